@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Throwaway servers for the programs of this folder: a LineraDB node and a PostgreSQL 15, side by side.
 
     with servers() as (node, postgres):
