@@ -141,8 +141,7 @@ slice        env_set_task(struct env *env, slice task);
 /* Let others run; long loops call it once per batch. */
 void MAY_YIELD   env_yield(struct env *env);
 /* Whether the running fiber has kept the worker for a few milliseconds, so that it is time for
- * env_yield(): for loops whose turns cost little or much. It counts most of the time, and looks at
- * the clock as seldom as the turns so far allow. False where nobody may yield. */
+ * env_yield(): for loops whose turns cost little or much. False where nobody may yield. */
 bool             env_yield_due(struct env *env);
 /* OK after at least `us` microseconds; CANCELLED earlier. */
 status MAY_YIELD env_sleep_us(struct env *env, uint64_t us) MUST_CHECK;

@@ -82,12 +82,6 @@ struct slices {
     struct log_limit limit;
 };
 
-/* How long the running fiber has been at it, for env_yield_due(). */
-struct turns {
-    unsigned left, each; /* until the clock is looked at; between two looks */
-    uint64_t from_us, looked_us;
-};
-
 struct env {
     const struct env_ops *ops;
     struct heap          *heap;
@@ -113,7 +107,7 @@ struct env {
     const char   *stack_low; /* of the stack that runs now */
     unsigned      no_yield, big_calls;
     bool          stopping;
-    struct turns  turns;
+    uint64_t      first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
     struct slices slices;
 
     struct env_metrics metrics;
@@ -223,6 +217,8 @@ enum post_queue { POST_NORMAL, POST_RESERVED, POST_QUEUE_COUNT };
 struct env_ops {
     uint64_t (*wall_us)(struct env *env);
     uint64_t (*mono_us)(struct env *env);
+    /* A monotonic clock that costs nanoseconds to read, and may move in steps of milliseconds. */
+    uint64_t (*coarse_us)(struct env *env);
     void (*random)(struct env *env, void *buf, size_t size);
     void (*offload)(struct env *env, enum env_lane lane, env_job_fn *fn, void *arg);
     status (*post)(struct env *env, enum post_queue queue, env_fn *fn, void *arg);

@@ -152,7 +152,7 @@ bool fiber_resume(struct fiber *f)
     f->state = FIBER_RUNNING;
     env->running = f;
     env->stack_low = f->stack.low;
-    env->turns = (struct turns){0};
+    env->first_turn_us = 0;
     leave_sched(f);
     t = jump_fcontext(f->context, f);
     enter_sched(env);

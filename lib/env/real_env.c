@@ -44,6 +44,12 @@ static uint64_t real_mono_us(struct env *env)
     return clock_us(CLOCK_BOOTTIME);
 }
 
+static uint64_t real_coarse_us(struct env *env)
+{
+    (void)env;
+    return clock_us(CLOCK_MONOTONIC_COARSE);
+}
+
 static void random_bytes(void *buf, size_t size)
 {
     char *at = buf;
@@ -109,6 +115,7 @@ static int real_on_signal(struct env *env, int signum, env_fn *fn, void *arg)
 static const struct env_ops real_ops = {
     .wall_us = real_wall_us,
     .mono_us = real_mono_us,
+    .coarse_us = real_coarse_us,
     .random = real_random,
     .offload = real_offload,
     .post = real_post,

@@ -161,31 +161,19 @@ void env_yield(struct env *env)
     fiber_suspend(env);
 }
 
-/* A look at the clock costs as much as some cheap turns. The distance between two looks doubles
- * while turns are quick, and starts again at one with each slice: a loop of slow turns overstays by
- * few of them. */
+/* Every turn looks at the clock. Counting turns instead would let dear ones that follow cheap ones
+ * run for long. */
 bool env_yield_due(struct env *env)
 {
-    enum { SLICE_US = 3000, QUICK_US = 50, TURNS_MAX = 256 };
-    struct turns *t = &env->turns;
-    uint64_t      now_us;
+    enum { SLICE_US = 3000 };
+    uint64_t now_us;
 
-    if (t->left > 0) {
-        t->left--;
-        return false;
-    }
     if (env->running == NULL || env->no_yield > 0)
         return false;
-    now_us = env_mono_us(env);
-    if (t->from_us == 0)
-        t->from_us = now_us;
-    else if (now_us - t->looked_us < QUICK_US)
-        t->each = MIN(2 * t->each + 1, (unsigned)TURNS_MAX);
-    else
-        t->each /= 4;
-    t->looked_us = now_us;
-    t->left = t->each;
-    return now_us - t->from_us >= SLICE_US;
+    now_us = env->ops->coarse_us(env);
+    if (env->first_turn_us == 0)
+        env->first_turn_us = now_us;
+    return now_us - env->first_turn_us >= SLICE_US;
 }
 
 /* ---- timers: a binary heap ---- */

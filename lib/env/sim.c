@@ -281,6 +281,7 @@ static int sim_on_signal(struct env *env, int signum, env_fn *fn, void *arg)
 static const struct env_ops sim_ops = {
     .wall_us = sim_wall_us,
     .mono_us = sim_mono_us,
+    .coarse_us = sim_mono_us,
     .random = sim_random,
     .offload = sim_offload,
     .post = sim_post,
