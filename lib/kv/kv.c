@@ -415,6 +415,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     m.without_value = l->arena == NULL;
     m.note = l->note;
     m.read_ts = l->read_ts;
+    m.stage = t->owner.stage;
     q.request.of_case = KV__REQUEST__OF_LOCK;
     q.request.lock = &m;
     TRY_RETURN(ask(kv, t, &q));
@@ -460,6 +461,14 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
 void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash)
 {
     lock_release(eval_locks(kv->evaluator), &t->owner, key, hash);
+}
+
+void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
+{
+    ASSERT(stage < t->owner.stage);
+    contacts_undo(kv, t, stage);
+    while (lock_undo_some(eval_locks(kv->evaluator), &t->owner, stage, RELEASE_BATCH))
+        env_yield(kv->env);
 }
 
 void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)

@@ -77,6 +77,11 @@ struct kv_txn {
     uint32_t           snapshot;
 };
 
+/* The clocks of other stores as the current snapshot has observed them, which bound its
+ * uncertainty. A transaction that returns to an earlier snapshot saves and restores them. */
+void kv_save_observed(const struct kv_txn *t, struct buf *out);
+void kv_restore_observed(struct kv_txn *t, slice saved);
+
 /* Release all locks, everywhere, and forget the transaction. `may_yield` lets others run in
  * between. */
 void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield);
@@ -130,6 +135,10 @@ status MAY_YIELD kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUS
 /* Give back a lock that was just taken, where this store has granted it; another's stays until
  * kv_end(). */
 void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash);
+
+/* Take back the locks from `stage` on, everywhere: see lock_undo_some(). The transaction has begun
+ * a new stage. A store that misses the message keeps the locks until kv_end(). */
+void MAY_YIELD kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage);
 
 /* Record that the transaction relies on the version that kv_lock() has read being the newest at
  * `ts`. SERIALIZATION: the lease has ended meanwhile. */

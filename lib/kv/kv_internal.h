@@ -241,6 +241,8 @@ status MAY_YIELD visitor_expel(struct kv *kv, uint64_t txn_id) MUST_CHECK;
 struct kv_contact *contact_get(const struct kv_txn *t, uint64_t node);
 struct kv_contact *contact_add(struct kv *kv, struct kv_txn *t, uint64_t node, slice key);
 void               contacts_end(struct kv *kv, struct kv_txn *t);
+/* Tell the other stores to take back the locks from `stage` on. */
+void               contacts_undo(struct kv *kv, const struct kv_txn *t, uint32_t stage);
 
 status         visitors_start(struct kv *kv) MUST_CHECK;
 void MAY_YIELD visitors_stop(struct kv *kv);

@@ -251,6 +251,7 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
     bool           moved;
 
     s->answer->visit = v->visit;
+    v->owner.stage = MAX(v->owner.stage, m->stage);
     TRY_RETURN(local_lock(s->kv, &v->owner, &l, &moved));
     if (!moved && l.granted && m->read && m->note) {
         TRY_RETURN(note_read(s, m, &l));

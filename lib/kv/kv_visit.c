@@ -5,6 +5,7 @@
  * gateway notices that the store has lost it. A visitor is removed when its gateway reports the end
  * of the transaction, omits it from a regular report, restarts, or is silent for too long. */
 #include "base/assert.h"
+#include "base/codec.h"
 #include "kv/kv_internal.h"
 
 enum {
@@ -47,6 +48,32 @@ struct kv_contact *contact_add(struct kv *kv, struct kv_txn *t, uint64_t node, s
     return c;
 }
 
+void kv_save_observed(const struct kv_txn *t, struct buf *out)
+{
+    buf_reset(out);
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->snapshot != t->snapshot)
+            continue;
+        buf_put_varint(out, c->node);
+        buf_put_varint(out, c->observed);
+    }
+}
+
+void kv_restore_observed(struct kv_txn *t, slice saved)
+{
+    uint64_t node, observed;
+
+    t->snapshot++;
+    while (take_varint(&saved, &node) && take_varint(&saved, &observed)) {
+        struct kv_contact *c = contact_get(t, node);
+
+        if (c == NULL)
+            continue;
+        c->observed = observed;
+        c->snapshot = t->snapshot;
+    }
+}
+
 static void say_ended(struct kv *kv, uint64_t node, uint64_t txn_id)
 {
     Kv__End m;
@@ -68,6 +95,23 @@ void contacts_end(struct kv *kv, struct kv_txn *t)
     if (t->contacts != NULL)
         list_remove(&t->link);
     t->contacts = NULL;
+}
+
+void contacts_undo(struct kv *kv, const struct kv_txn *t, uint32_t stage)
+{
+    Kv__Undo undo;
+    Kv__End  m;
+
+    kv__undo__init(&undo);
+    undo.txn_id = t->owner.id;
+    undo.from = stage;
+    undo.to = t->owner.stage;
+    kv__end__init(&m);
+    m.undo = &undo;
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->locks)
+            (void)rpc_send(kv->options.rpc, c->node, RPC_KV_END, &m.base);
+    }
 }
 
 static void report_to(struct kv *kv, uint64_t node, hlc_ts oldest)
@@ -287,6 +331,23 @@ static void take_report(struct kv *kv, const struct rpc_peer *from, const Kv__En
     umap_deinit(&alive);
 }
 
+/* A request of a later stage may overtake this message and rely on a lock that it finds held.
+ * From then on all locks stay. */
+static void undo_locks(struct kv *kv, const struct rpc_peer *from, const Kv__Undo *m)
+{
+    struct visitor *v = umap_get(&kv->visitors, m->txn_id);
+
+    if (v == NULL || v->gateway.node_id != from->node_id)
+        return;
+    if (v->owner.stage < m->to && v->owner.waiting != NULL)
+        fiber_cancel(v->fiber); /* the gateway has given up that request */
+    v->users++;
+    while (!v->ended && v->owner.stage < m->to &&
+           lock_undo_some(eval_locks(kv->evaluator), &v->owner, m->from, RELEASE_BATCH))
+        env_yield(kv->env);
+    visitor_unref(kv, v);
+}
+
 static void on_end(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *message)
 {
     struct kv     *kv = ctx;
@@ -294,6 +355,8 @@ static void on_end(void *ctx, const struct rpc_peer *from, const ProtobufCMessag
 
     if (m->is_report)
         take_report(kv, from, m);
+    if (m->undo != NULL)
+        undo_locks(kv, from, m->undo);
     for (size_t i = 0; i < m->n_ended; i++) {
         struct visitor *v = umap_get(&kv->visitors, m->ended[i]);
 

@@ -12,6 +12,7 @@ struct lock_hold {
     struct lock_hold  *lock_next, *owner_next;
     hlc_ts             seen_ts;
     enum lock_strength strength;
+    uint32_t stages[LOCK_UPDATE]; /* [s - 1]: the owner's stage when it got strength s or more */
 };
 
 /* Lives on the stack of the waiting fiber. */
@@ -59,9 +60,9 @@ static inline slice lock_key(const struct lock *l)
 bool lock_conflicts_with_holders(const struct lock *l, const struct lock_owner *o,
                                  enum lock_strength strength);
 
-/* `o` holds `strength` on the key, whoever else does; OUT_OF_MEMORY. */
+/* `o` holds `strength` on the key since `stage`, whoever else does; OUT_OF_MEMORY. */
 status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                enum lock_strength strength) MUST_CHECK;
+                enum lock_strength strength, uint32_t stage) MUST_CHECK;
 /* Free a hold that its owner has off its list, and the lock, if nobody is left. */
 void   lock_forget_hold(struct lock_table *t, struct lock_hold *h);
 void   lock_remember_lost(struct lock_table *t, struct lock_owner *o, slice key,
@@ -78,7 +79,8 @@ bool   lock_spans_conflict(const struct lock_table *t, const struct lock_owner *
 /* Put the row locks in the way of that request into the table. */
 status lock_spans_meet(struct lock_table *t, const struct lock_owner *o, slice key, uint64_t hash,
                        enum lock_strength strength) MUST_CHECK;
-void   lock_spans_release(struct lock_table *t, const struct lock_owner *o);
+/* Release the spans of `o` that have no lock from before `stage`. */
+void   lock_spans_release(struct lock_table *t, const struct lock_owner *o, uint32_t stage);
 void   lock_spans_drop(struct lock_table *t, slice start, slice end);
 
 /* DEADLOCK when `start`, which has just begun to wait, waits for itself by way of others. */

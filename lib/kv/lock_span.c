@@ -12,6 +12,7 @@ struct lock_span {
     struct list        link; /* of the table */
     struct lock_owner *owner;
     enum lock_strength strength;
+    uint32_t           stage;      /* of its oldest lock */
     slice              start, end; /* behind it, in the same allocation */
 };
 
@@ -56,7 +57,7 @@ status lock_spans_meet(struct lock_table *t, const struct lock_owner *o, slice k
         struct lock_span *s = span_of(it);
 
         if (s->owner != o && lock_conflicts(s->strength, strength) && span_has(s, key))
-            TRY_RETURN(lock_put(t, s->owner, key, hash, s->strength));
+            TRY_RETURN(lock_put(t, s->owner, key, hash, s->strength, s->stage));
     }
     return STATUS_OK;
 }
@@ -67,10 +68,10 @@ static void span_free(struct lock_span *s)
     heap_free(s);
 }
 
-void lock_spans_release(struct lock_table *t, const struct lock_owner *o)
+void lock_spans_release(struct lock_table *t, const struct lock_owner *o, uint32_t stage)
 {
     LIST_FOR_EACH (it, &t->spans) {
-        if (span_of(it)->owner == o)
+        if (span_of(it)->owner == o && span_of(it)->stage >= stage)
             span_free(span_of(it));
     }
 }
@@ -95,6 +96,7 @@ enum { FOREIGN_MAX = 1000 }; /* more keys of others than that would make too man
 struct cover {
     slice              group, start, last;
     enum lock_strength strength;
+    uint32_t           stage;
 };
 
 struct condensing {
@@ -130,11 +132,13 @@ static struct cover *cover_of(struct condensing *c, slice key)
             return &c->covers[c->found];
     }
     HEAP_GROW(env_heap(c->table->env), c->covers, c->count, c->capacity);
-    c->covers[c->count++] = (struct cover){.group = c->group(key), .start = key, .last = key};
+    c->covers[c->count++] =
+        (struct cover){.group = c->group(key), .start = key, .last = key, .stage = UINT32_MAX};
     return &c->covers[c->found];
 }
 
-static void cover(struct condensing *c, slice start, slice last, enum lock_strength strength)
+static void cover(struct condensing *c, slice start, slice last, enum lock_strength strength,
+                  uint32_t stage)
 {
     struct cover *v = cover_of(c, start);
 
@@ -143,6 +147,7 @@ static void cover(struct condensing *c, slice start, slice last, enum lock_stren
     if (slice_cmp(last, v->last) > 0)
         v->last = last;
     v->strength = MAX(v->strength, strength);
+    v->stage = MIN(v->stage, stage);
 }
 
 static bool is_in_old_span(const struct condensing *c, slice key)
@@ -184,7 +189,7 @@ struct bounds {
     bool  start_more, end_more;
 };
 
-static void make_span(struct condensing *c, const struct bounds *b, enum lock_strength strength)
+static void make_span(struct condensing *c, const struct bounds *b, const struct cover *v)
 {
     size_t            start_size = b->start.size + b->start_more;
     size_t            end_size = b->end.size + b->end_more;
@@ -195,7 +200,8 @@ static void make_span(struct condensing *c, const struct bounds *b, enum lock_st
     memcpy(at, b->start.data, b->start.size);
     memcpy(at + start_size, b->end.data, b->end.size);
     s->owner = c->owner;
-    s->strength = strength;
+    s->strength = v->strength;
+    s->stage = v->stage;
     s->start = slice_make(at, start_size);
     s->end = slice_make(at + start_size, end_size);
     list_push_back(&c->table->spans, &s->link);
@@ -210,14 +216,14 @@ static void make_spans(struct condensing *c, const struct cover *v)
             continue;
         b.end = c->foreign[i];
         if (slice_cmp(b.start, b.end) < 0)
-            make_span(c, &b, v->strength);
+            make_span(c, &b, v);
         b.start = c->foreign[i];
         b.start_more = true;
     }
     b.end = v->last;
     b.end_more = true;
     if (!b.start_more || slice_cmp(b.start, b.end) < 0)
-        make_span(c, &b, v->strength);
+        make_span(c, &b, v);
 }
 
 /* The row locks are in the spans now, but for those that others know of. */
@@ -255,7 +261,7 @@ static void replace_spans(struct condensing *c)
 
         if (s->owner != c->owner)
             continue;
-        cover(c, s->start, last_key(s->end), s->strength);
+        cover(c, s->start, last_key(s->end), s->strength, s->stage);
         list_remove(it);
         list_push_back(&old, it);
     }
@@ -275,7 +281,7 @@ void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start
                     NULL);
         for (const struct lock_hold *h = o->holds; h != NULL; h = h->owner_next) {
             if (is_condensed(&c, h->lock))
-                cover(&c, lock_key(h->lock), lock_key(h->lock), h->strength);
+                cover(&c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
         }
         replace_spans(&c);
         release_condensed(&c);

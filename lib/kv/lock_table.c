@@ -202,10 +202,12 @@ static bool conflicts_with_waiters(const struct lock *l, enum lock_strength stre
 
 /* Give `strength` to `o`: raise its hold or make one. NULL: no memory. */
 static struct lock_hold *grant(struct lock_table *t, struct lock *l, struct lock_owner *o,
-                               enum lock_strength strength)
+                               enum lock_strength strength, uint32_t stage)
 {
     struct lock_hold *h = hold_of(l, o);
 
+    if (h != NULL || stage != o->stage)
+        o->unordered_stage = o->stage;
     if (h == NULL) {
         h = l->first.owner == NULL ? &l->first : heap_alloc(env_heap(t->env), sizeof *h);
         if (h == NULL)
@@ -216,18 +218,19 @@ static struct lock_hold *grant(struct lock_table *t, struct lock *l, struct lock
         o->holds = h;
         o->hold_count++;
     }
-    h->strength = MAX(h->strength, strength);
+    for (; h->strength < strength; h->strength++)
+        h->stages[h->strength] = stage;
     return h;
 }
 
 status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                enum lock_strength strength)
+                enum lock_strength strength, uint32_t stage)
 {
     struct lock *l = lock_find(t, key, hash);
 
     if (l == NULL)
         l = lock_add(t, key, hash);
-    return l != NULL && grant(t, l, o, strength) != NULL ? STATUS_OK : STATUS_OOM;
+    return l != NULL && grant(t, l, o, strength, stage) != NULL ? STATUS_OK : STATUS_OOM;
 }
 
 void lock_note_seen(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
@@ -321,7 +324,7 @@ static void serve(struct lock_table *t, struct lock *l)
             continue;
         }
         waiter_remove(t, w);
-        w->hold = grant(t, l, w->owner, w->strength);
+        w->hold = grant(t, l, w->owner, w->strength, w->owner->stage);
         w->done = true;
         env_signal(t->env, &w->cond);
     }
@@ -423,7 +426,7 @@ status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint6
         return not_available();
     if (must_wait)
         return acquire_waiting(t, l, o, strength, mine != NULL, timeout_us, out);
-    out->granted = grant(t, l, o, strength) != NULL;
+    out->granted = grant(t, l, o, strength, o->stage) != NULL;
     DCHECK(lock_check(l));
     return out->granted ? STATUS_OK : STATUS_OOM;
 }
@@ -533,6 +536,18 @@ void lock_forget_hold(struct lock_table *t, struct lock_hold *h)
         lock_remove(t, l);
 }
 
+/* Release the hold at this place of its owner's list. */
+static void release_at(struct lock_table *t, struct lock_hold **at)
+{
+    struct lock_hold *h = *at;
+    struct lock      *l = h->lock;
+
+    *at = h->owner_next;
+    h->owner->hold_count--;
+    hold_unlink(h);
+    serve(t, l);
+}
+
 void lock_release(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash)
 {
     struct lock       *l = lock_find(t, key, hash);
@@ -543,26 +558,50 @@ void lock_release(struct lock_table *t, struct lock_owner *o, slice key, uint64_
         return;
     while (*at != h) /* the first, as a rule */
         at = &(*at)->owner_next;
-    *at = h->owner_next;
-    o->hold_count--;
-    hold_unlink(h);
-    serve(t, l);
+    release_at(t, at);
 }
 
 bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max)
 {
     if (UNLIKELY(!list_empty(&t->spans))) /* first, or they would come back as row locks */
-        lock_spans_release(t, o);
-    for (; o->holds != NULL && max > 0; max--) {
-        struct lock_hold *h = o->holds;
-        struct lock      *l = h->lock;
-
-        o->holds = h->owner_next;
-        o->hold_count--;
-        hold_unlink(h);
-        serve(t, l);
-    }
+        lock_spans_release(t, o, 0);
+    for (; o->holds != NULL && max > 0; max--)
+        release_at(t, &o->holds);
     return o->holds != NULL;
+}
+
+bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, size_t max)
+{
+    struct lock_hold **at = &o->holds;
+
+    lock_spans_release(t, o, stage);
+    while (*at != NULL && max > 0) {
+        struct lock_hold *h = *at;
+
+        if (h->stages[0] >= stage) {
+            release_at(t, at);
+            max--;
+            continue;
+        }
+        if (o->unordered_stage < stage)
+            return false; /* all further holds are older */
+        while (h->stages[h->strength - 1] >= stage)
+            h->strength--;
+        serve(t, h->lock);
+        at = &h->owner_next;
+    }
+    return *at != NULL;
+}
+
+bool lock_keeps_waiting(const struct lock_owner *o)
+{
+    for (const struct lock_hold *h = o->holds; h != NULL; h = h->owner_next) {
+        for (const struct lock_waiter *w = h->lock->waiters; w != NULL; w = w->next) {
+            if (w->owner != o && lock_conflicts(h->strength, w->strength))
+                return true;
+        }
+    }
+    return false;
 }
 
 static void remember_lost(struct lock_table *t, const struct lock_hold *h)

@@ -47,9 +47,13 @@ struct lock_owner {
     size_t              hold_count;
     struct lock_waiter *waiting; /* NULL when it does not */
     struct lost_lock   *lost;
+    /* Locks remember the `stage` in which they were granted, for lock_undo_some(). The transaction
+     * raises it with each savepoint and each rollback to one. */
+    uint32_t            stage;
+    uint32_t unordered_stage; /* the last in which `holds` changed other than by a new first one */
     /* Breadth-first search for cycles. */
-    uint64_t            mark;
-    struct lock_owner  *found_by, *queue_next;
+    uint64_t mark;
+    struct lock_owner *found_by, *queue_next;
 };
 
 struct lock_table *lock_table_new(struct env *env);
@@ -82,6 +86,9 @@ void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start
 bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o, slice key,
                           uint64_t hash, enum lock_strength strength);
 
+/* Whether another owner waits for a lock that `o` holds. */
+bool lock_keeps_waiting(const struct lock_owner *o);
+
 /* The keys that `o` has locked, one after the other; false at the end. Start with {owner}. */
 struct lock_walk {
     const struct lock_owner *owner;
@@ -94,6 +101,10 @@ bool lock_walk_next(struct lock_walk *w, slice *key);
 void lock_release(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash);
 /* Release at most `max` locks of `o`, handing them to waiters; true when there are more. */
 bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max);
+/* Take back what `o` was granted from `stage` on: new locks go, and locks that became stronger get
+ * their former strength. Releases at most `max`; true when there may be more. A span stays if any
+ * lock in it is older. */
+bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, size_t max);
 /* Forget what `o` lost. */
 void lock_owner_forget_lost(struct lock_owner *o);
 

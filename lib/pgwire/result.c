@@ -336,8 +336,29 @@ static struct result_sink *sink_silent(struct result_sink *k)
         wire_sink_init(&sink->silent->sink, &sink->silent->wire, sink->scratch);
     }
     wire_forget(&sink->silent->wire);
+    sink->silent->wire.sent = 0;
     wire_charge_to(&sink->silent->wire, sink->wire->account);
     return &sink->silent->sink.base;
+}
+
+static bool sink_replace(struct result_sink *k, size_t from, size_t *to)
+{
+    struct wire_sink *sink = sink_of(k);
+    struct wire      *w = sink->wire, *with = &sink->silent->wire;
+    size_t            end = from + with->out.size;
+
+    if (w->sent > from || with->sent > 0)
+        return false;
+    buf_append_slice(&with->out, slice_from(buf_slice(&w->out), *to - (size_t)w->sent));
+    buf_cut(&w->out, from - (size_t)w->sent);
+    buf_append_slice(&w->out, buf_slice(&with->out));
+    w->message_at = w->out.size;
+    if (sink->completed_at >= *to)
+        sink->completed_at += end - *to;
+    else if (sink->completed_at >= from)
+        sink->completed_at = from + sink->silent->sink.completed_at;
+    *to = end;
+    return true;
 }
 
 void wire_sink_deinit(struct wire_sink *k)
@@ -368,7 +389,8 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .keep_alive = sink_keep_alive,
                  .digest_begin = sink_digest_begin,
                  .digest_end = sink_digest_end,
-                 .silent = sink_silent},
+                 .silent = sink_silent,
+                 .replace = sink_replace},
         .wire = w,
         .scratch = scratch,
     };

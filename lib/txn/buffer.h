@@ -46,6 +46,7 @@ struct buffer {
 enum {
     NODE_LOCK_MASK = 0x7,     /* enum lock_strength held */
     NODE_NEVER_WRITTEN = 0x8, /* the engine had no version of it when it was locked */
+    NODE_STAGE_SHIFT = 32,    /* above: the transaction's stage of locks when this was noted */
 };
 
 void buffer_init(struct buffer *b, struct arena *arena);

@@ -38,11 +38,13 @@ static struct txn_cursor *cursor_new(struct txn_system *s)
     buf_init(&c->read_upto, heap);
     buf_init(&c->spill_from, heap);
     buf_init(&c->given, heap);
+    buf_init(&c->observed, heap);
     return c;
 }
 
 void txn_cursor_free(struct txn_cursor *c)
 {
+    buf_deinit(&c->observed);
     buf_deinit(&c->given);
     buf_deinit(&c->spill_from);
     buf_deinit(&c->read_upto);
@@ -60,12 +62,14 @@ static void cursor_reset(struct txn_cursor *c)
     arena_reset(kept.rows);
     buf_reset(&kept.from);
     buf_reset(&kept.read_upto);
+    buf_reset(&kept.observed);
     *c = (struct txn_cursor){.bounds = kept.bounds,
                              .rows = kept.rows,
                              .from = kept.from,
                              .read_upto = kept.read_upto,
                              .spill_from = kept.spill_from,
-                             .given = kept.given};
+                             .given = kept.given,
+                             .observed = kept.observed};
     list_init(&c->link);
 }
 
@@ -127,7 +131,7 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     c->untracked = all_private(t, c->start, c->end);
     c->lock = c->untracked ? LOCK_NONE : scan->lock;
     c->wait = scan->wait;
-    c->seq = t->seq;
+    c->seq = txn_read_seq(t);
     c->ts = t->isolation == TXN_READ_COMMITTED ? t->read_ts : 0;
     c->limit = t->limit_ts;
     c->batch_rows =
@@ -142,6 +146,30 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     list_push_back(&t->cursors, &c->link);
     *out = c;
     return STATUS_OK;
+}
+
+status txn_keep_view(struct txn *t, struct txn_cursor **out)
+{
+    slice key = slice_cstr("-"); /* any: the span is empty */
+
+    return txn_scan_open(t, &(struct txn_scan){.start = key, .end = key}, out);
+}
+
+void txn_use_view(struct txn *t, struct txn_cursor *view)
+{
+    ASSERT((view == NULL) != (t->view == NULL));
+    if (view == NULL && t->view->ts == t->read_ts) {
+        t->view->has_read |= t->snapshot_used;
+        kv_save_observed(&t->kv, &t->view->observed);
+    }
+    t->view = view;
+    if (view == NULL || view->ts == 0 || view->ts == t->read_ts)
+        return;
+    txn_forget_snapshot(t);
+    view->is_fixed = view->has_read;
+    t->read_ts = view->ts;
+    t->limit_ts = MAX(view->limit, view->ts);
+    kv_restore_observed(&t->kv, buf_slice(&view->observed));
 }
 
 static void forget_spill(struct txn_cursor *c)
@@ -534,7 +562,7 @@ static status lock_row(struct txn_cursor *c, struct merged_row *row, enum outcom
         return STATUS_OK;
     if (l.newest.ts <= cursor_ts(c)) {
         if (c->lock >= LOCK_NO_KEY_UPDATE)
-            txn_node_note(keymap_add(&t->buffer.map, row->key), c->lock, l.newest.found);
+            txn_node_note(t, keymap_add(&t->buffer.map, row->key), c->lock, l.newest.found);
         return STATUS_OK;
     }
     return newer_version(c, &l, row, outcome);

@@ -26,6 +26,8 @@ static status prove_reads_unchanged(struct txn *t, hlc_ts ts)
     struct txn_stats *stats = &t->system->stats;
     bool              changed = true;
 
+    if (t->view != NULL && t->view->is_fixed)
+        return txn_concurrent_update(false);
     if (!t->snapshot_used)
         return STATUS_OK;
     if (txn_tracks_reads(t))
@@ -61,6 +63,25 @@ status txn_advance(struct txn *t, hlc_ts ts)
     t->read_ts = ts;
     t->limit_ts = MAX(t->limit_ts, ts);
     return STATUS_OK;
+}
+
+status txn_catch_up(struct txn *t, slice start, slice end)
+{
+    struct kv_span span = {start, end};
+    bool           changed = true;
+    hlc_ts         now;
+
+    TRY_RETURN(txn_check(t));
+    if (t->read_ts == 0 || t->as_of || txn_is_private(t, start))
+        return STATUS_OK;
+    if (t->isolation == TXN_READ_COMMITTED) {
+        txn_forget_snapshot(t);
+        return STATUS_OK;
+    }
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    if (t->snapshot_used)
+        TRY_RETURN(kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &changed));
+    return changed ? txn_advance(t, now) : STATUS_OK;
 }
 
 static void give_own_value(const struct own_write *own, struct arena *a, slice *value, bool *found)
@@ -101,7 +122,7 @@ status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *fo
     TRY_RETURN(txn_ensure_read_ts(t, 0));
     if (txn_has_writes(t)) {
         /* Own writes that precede the running statement decide what the key holds. */
-        TRY_RETURN(txn_find_own(t, key, t->seq, a, &own));
+        TRY_RETURN(txn_find_own(t, key, txn_read_seq(t), a, &own));
         if (own.is_one) {
             give_own_value(&own, a, value, found);
             return STATUS_OK;
@@ -140,7 +161,7 @@ static status give_locked(struct txn *t, const struct kv_lock *l, struct txn_row
             TRY_RETURN(get_for_in_snapshot(t, l, out));
     }
     if (l->strength >= LOCK_NO_KEY_UPDATE && out->found)
-        txn_node_note(keymap_add(&t->buffer.map, l->key), l->strength, true);
+        txn_node_note(t, keymap_add(&t->buffer.map, l->key), l->strength, true);
     return txn_note_locked(t, l);
 }
 
@@ -153,7 +174,7 @@ static void give_own(const struct txn *t, const struct own_write *own, struct ar
 
 void txn_unlock_absent(struct txn *t, slice key)
 {
-    if (t->isolation == TXN_READ_COMMITTED && t->state == TXN_ACTIVE &&
+    if (t->isolation == TXN_READ_COMMITTED && t->state == TXN_ACTIVE && t->spilled == NULL &&
         buffer_newest(keymap_find(&t->buffer.map, key)) == NULL)
         kv_unlock(t->system->kv, &t->kv, key, key_hash(key));
 }

@@ -273,6 +273,11 @@ hlc_ts txn_commit_ts(const struct txn *t)
     return t->commit_ts;
 }
 
+bool txn_keeps_waiting(const struct txn *t)
+{
+    return lock_keeps_waiting(&t->kv.owner);
+}
+
 bool txn_has_writes(const struct txn *t)
 {
     return !buffer_is_empty(&t->buffer) || t->spilled != NULL;
@@ -303,6 +308,11 @@ hlc_ts txn_read_ts(struct txn *t)
     return t->read_ts;
 }
 
+bool txn_reads_before(const struct txn *t, hlc_ts ts)
+{
+    return t->read_ts != 0 && t->read_ts < ts;
+}
+
 static void next_command(struct txn *t)
 {
     /* Numbers are spent on writes only, so that 32 bits last. */
@@ -311,15 +321,19 @@ static void next_command(struct txn *t)
     t->wrote_in_step = false;
 }
 
+void txn_forget_snapshot(struct txn *t)
+{
+    t->read_ts = 0;
+    t->snapshot_used = false;
+    if (t->reads.count > 0)
+        readset_reset(&t->reads);
+}
+
 void txn_step(struct txn *t)
 {
     next_command(t);
-    if (t->isolation == TXN_READ_COMMITTED && !t->as_of) {
-        t->read_ts = 0;
-        t->snapshot_used = false;
-        if (t->reads.count > 0)
-            readset_reset(&t->reads);
-    }
+    if (t->isolation == TXN_READ_COMMITTED && !t->as_of)
+        txn_forget_snapshot(t);
 }
 
 void txn_step_within_statement(struct txn *t)
@@ -400,13 +414,19 @@ status txn_savepoint(struct txn *t, txn_savepoint_id *out)
     s = ARENA_NEW(t->arena, struct savepoint);
     *s = (struct savepoint){
         .outer = t->savepoint,
-        .id = ++t->savepoint_id_last,
+        .id = ++t->kv.owner.stage,
         .seq = t->seq,
         .mark = buffer_mark(&t->buffer),
+        .privates = t->privates,
     };
     t->savepoint = s;
     *out = s->id;
     return txn_charge(t);
+}
+
+txn_savepoint_id txn_innermost_savepoint(const struct txn *t)
+{
+    return t->savepoint != NULL ? t->savepoint->id : 0;
 }
 
 static struct savepoint *find_savepoint(const struct txn *t, txn_savepoint_id id)
@@ -429,16 +449,6 @@ static void run_hooks(struct txn *t, enum txn_event event, txn_savepoint_id save
         h->fn(h->arg, event, savepoint);
 }
 
-/* What was learnt of keys that have no write left does not count any more: a lost conflict may have
- * left a lock whose key was never validated. */
-static void forget_locks(struct txn *t)
-{
-    for (struct keymap_node *n = keymap_first(&t->buffer.map); n != NULL; n = keymap_next(n)) {
-        if (n->value.ptr == NULL)
-            n->value2 = LOCK_NONE;
-    }
-}
-
 status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
 {
     struct savepoint *s = find_savepoint(t, savepoint);
@@ -449,10 +459,12 @@ status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
         t->state = TXN_ACTIVE;
     TRY_RETURN(txn_check(t));
     buffer_undo(&t->buffer, s->mark);
-    forget_locks(t);
     spill_undo(t, s->seq);
+    t->privates = s->privates;
     t->savepoint = s;
     run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
+    t->undone_stage = ++t->kv.owner.stage;
+    kv_undo_locks(t->system->kv, &t->kv, savepoint);
     txn_step(t);
     return STATUS_OK;
 }

@@ -123,8 +123,12 @@ bool               txn_is_read_only(const struct txn *t);
 uint64_t           txn_id(const struct txn *t); /* unique in the cluster, never 0 */
 /* The snapshot of the running statement; takes one if none was taken yet. */
 hlc_ts             txn_read_ts(struct txn *t);
+/* Whether a snapshot has been taken, and is older than `ts`. */
+bool               txn_reads_before(const struct txn *t, hlc_ts ts);
 /* The commit timestamp; 0 unless committed with writes. */
 hlc_ts             txn_commit_ts(const struct txn *t);
+/* Whether another transaction waits for a lock that this one holds on this node. */
+bool               txn_keeps_waiting(const struct txn *t);
 /* Whether anything was written (and not rolled back to a savepoint). */
 bool               txn_has_writes(const struct txn *t);
 
@@ -140,6 +144,11 @@ void txn_step_within_statement(struct txn *t);
 /* The value of `key`. *value is a copy in `a`. *value is left alone when *found becomes false. */
 status MAY_YIELD txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
     MUST_CHECK;
+
+/* Make reads of [start, end) see everything that has been committed there: for a caller that keeps
+ * writers out of the span and builds something from its rows. The snapshot moves up if it must.
+ * SERIALIZATION: it must, and earlier reads do not allow that. */
+status MAY_YIELD txn_catch_up(struct txn *t, slice start, slice end) MUST_CHECK;
 
 /* Lock first, then read: enum lock_strength and enum lock_wait are in kv/lock.h. */
 struct txn_row {
@@ -163,7 +172,7 @@ void txn_unlock_absent(struct txn *t, slice key);
 
 /* Only the lock, on any key, read or not: what catalog holds and advisory locks are made of.
  * *skipped (may be NULL unless wait is LOCK_SKIP) tells that it was not granted. Held until the end
- * of the transaction. */
+ * of the transaction, or a rollback to an earlier savepoint. */
 status MAY_YIELD txn_lock(struct txn *t, slice key, enum lock_strength strength,
                           enum lock_wait wait, bool *skipped) MUST_CHECK;
 
@@ -198,6 +207,12 @@ status MAY_YIELD txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
 bool             txn_cursor_row_changed(const struct txn_cursor *c);
 void             txn_cursor_close(struct txn_cursor *c); /* Accepts NULL. */
 
+/* For a statement that continues after later ones have run, such as an SQL cursor: keep what the
+ * running statement sees. *out is a cursor without rows, the caller's. */
+status MAY_YIELD txn_keep_view(struct txn *t, struct txn_cursor **out) MUST_CHECK;
+/* Reads without a lock see what `view` has kept, until this is called with NULL. */
+void             txn_use_view(struct txn *t, struct txn_cursor *view);
+
 /* ---- writes ---- */
 
 /* Slices are copied. Each write takes the key's lock first: put FOR NO KEY UPDATE, insert and
@@ -208,10 +223,11 @@ void             txn_cursor_close(struct txn_cursor *c); /* Accepts NULL. */
 status MAY_YIELD txn_put(struct txn *t, slice key, slice value) MUST_CHECK;
 
 struct txn_existing {
-    bool  exists;      /* the key has a value already: nothing was written */
-    slice value;       /* that value, a copy in the caller's arena */
-    bool  own_command; /* the running statement has put it there */
-    bool  newer;       /* SNAPSHOT: it is not in the transaction's snapshot */
+    bool  exists;       /* the key has a value already: nothing was written */
+    slice value;        /* that value, a copy in the caller's arena */
+    bool  own_command;  /* the running statement has put it there */
+    bool  own_deletion; /* the key was free because this transaction had deleted it */
+    bool  newer;        /* SNAPSHOT: it is not in the transaction's snapshot */
 };
 /* Set `key` unless it has a value; locks it either way. With `a` NULL the existing value is not
  * copied. Serializable: that the key was absent, or what it holds, counts as read. */
@@ -235,10 +251,11 @@ status txn_mark_private(struct txn *t, slice start, slice end) MUST_CHECK;
 /* A savepoint is a number that grows; names are the session's. */
 typedef uint32_t txn_savepoint_id;
 status           txn_savepoint(struct txn *t, txn_savepoint_id *out) MUST_CHECK;
-/* Undo all writes since; later savepoints are gone, this one stays. Locks taken since stay held (as
- * CockroachDB does; PostgreSQL gives most back): nobody can observe the difference but by waiting.
+/* The savepoint that was set last and still exists; 0: none. */
+txn_savepoint_id txn_innermost_savepoint(const struct txn *t);
+/* Undo all writes, locks and private spans since; later savepoints are gone, this one stays.
  * Open cursors of statements after the savepoint must be closed first. */
-status           txn_rollback_to(struct txn *t, txn_savepoint_id savepoint) MUST_CHECK;
+status MAY_YIELD txn_rollback_to(struct txn *t, txn_savepoint_id savepoint) MUST_CHECK;
 /* Forget this savepoint and those after it, keeping their writes. */
 status           txn_release(struct txn *t, txn_savepoint_id savepoint) MUST_CHECK;
 

@@ -37,10 +37,11 @@ enum txn_state {
 };
 
 struct savepoint {
-    struct savepoint  *outer;
-    txn_savepoint_id   id;
-    uint32_t           seq;
-    struct buffer_mark mark;
+    struct savepoint    *outer;
+    txn_savepoint_id     id; /* the stage of locks that it begins */
+    uint32_t             seq;
+    struct buffer_mark   mark;
+    struct private_span *privates;
 };
 
 struct hook {
@@ -69,10 +70,10 @@ struct txn {
     hlc_ts             read_ts;  /* 0: none taken yet */
     hlc_ts             limit_ts; /* top of the uncertainty interval; at least read_ts */
     hlc_ts             floor_ts; /* the commit must be at or above: newer than what it overwrites */
-    hlc_ts             commit_ts; /* 0 until committed */
-    uint32_t           seq;       /* of the running statement, from 1 */
-    uint32_t           savepoint_id_last;
-    struct savepoint  *savepoint; /* innermost */
+    hlc_ts             commit_ts;    /* 0 until committed */
+    uint32_t           seq;          /* of the running statement, from 1 */
+    uint32_t           undone_stage; /* of locks, begun by the last rollback to a savepoint */
+    struct savepoint  *savepoint;    /* innermost */
     struct kv_txn      kv;
     struct arena      *arena; /* buffer, savepoints, hooks */
     struct mem_account  *account;
@@ -83,6 +84,7 @@ struct txn {
     struct readset       reads;
     struct private_span *privates;
     struct list          cursors; /* open ones */
+    struct txn_cursor   *view;    /* of txn_use_view(); or NULL */
     struct hook         *hook_first, *hook_last;
     struct engine_batch  batch;
 };
@@ -112,7 +114,16 @@ struct txn_cursor {
     struct buf          given;       /* the row returned last, if it was in the buffer's bulk */
     struct buf          read_upto;   /* locking scans: up to where reads were noted */
     bool                row_changed;
+    /* As a view at READ COMMITTED: once its reads are forgotten, its snapshot cannot move. */
+    bool                has_read, is_fixed;
+    struct buf          observed; /* kv_save_observed() */
 };
+
+/* Reads see the writes of statements before this one. */
+static inline uint32_t txn_read_seq(const struct txn *t)
+{
+    return UNLIKELY(t->view != NULL) ? t->view->seq : t->seq;
+}
 
 /* ---- txn_check.c ---- */
 /* Assert the invariants of README.md: before each commit and rollback in tests and in
@@ -125,6 +136,8 @@ status           txn_check(const struct txn *t) MUST_CHECK;
 status MAY_YIELD txn_check_write(struct txn *t, slice key, slice value) MUST_CHECK;
 /* Take the read timestamp if there is none: `ts`, or now when that is 0. */
 status MAY_YIELD txn_ensure_read_ts(struct txn *t, hlc_ts ts) MUST_CHECK;
+/* READ COMMITTED: the next read takes a new snapshot. */
+void             txn_forget_snapshot(struct txn *t);
 /* Pass `st` on; a lost conflict or deadlock dooms the transaction. Without a savepoint that frees
  * its locks at once: others need not wait for the client's ROLLBACK. */
 status           txn_fail(struct txn *t, status st) MUST_CHECK;
@@ -164,7 +177,8 @@ status txn_note_locked(struct txn *t, const struct kv_lock *l) MUST_CHECK;
 
 /* What is known of a key whose lock is held goes into its node, so that the next write need not
  * ask. */
-void txn_node_note(struct keymap_node *n, enum lock_strength strength, bool any_version);
+void txn_node_note(const struct txn *t, struct keymap_node *n, enum lock_strength strength,
+                   bool any_version);
 
 /* ---- spill.c: write sets that are larger than memory ---- */
 

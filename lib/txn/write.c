@@ -76,13 +76,16 @@ static status check_first_committer(struct txn *t, const struct kv_lock *l)
 
 static enum lock_strength node_lock(const struct txn *t, const struct keymap_node *n)
 {
-    /* After a loss of locks what the nodes say is void. */
-    return t->kv.owner.lost == NULL ? (enum lock_strength)(n->value2 & NODE_LOCK_MASK) : LOCK_NONE;
+    /* A loss of locks, and a rollback to a savepoint, void what the nodes say. */
+    if (t->kv.owner.lost != NULL || n->value2 >> NODE_STAGE_SHIFT < t->undone_stage)
+        return LOCK_NONE;
+    return (enum lock_strength)(n->value2 & NODE_LOCK_MASK);
 }
 
-void txn_node_note(struct keymap_node *n, enum lock_strength strength, bool any_version)
+void txn_node_note(const struct txn *t, struct keymap_node *n, enum lock_strength strength,
+                   bool any_version)
 {
-    n->value2 = (n->value2 & ~(uint64_t)NODE_LOCK_MASK) | strength;
+    n->value2 = (uint64_t)t->kv.owner.stage << NODE_STAGE_SHIFT | strength;
     if (!any_version)
         n->value2 |= NODE_NEVER_WRITTEN;
 }
@@ -113,11 +116,11 @@ static status lock_node(struct txn *t, slice key, enum lock_strength strength, s
     if (node_lock(t, n) >= strength)
         return STATUS_OK;
     if (txn_is_private(t, key)) {
-        txn_node_note(n, LOCK_UPDATE, false);
+        txn_node_note(t, n, LOCK_UPDATE, false);
         return STATUS_OK;
     }
     TRY_RETURN(lock_and_read(t, key, strength, a, note, l));
-    txn_node_note(n, strength, l->newest.found);
+    txn_node_note(t, n, strength, l->newest.found);
     *fresh = true;
     return STATUS_OK;
 }
@@ -181,6 +184,7 @@ static void give_existing(const struct own_write *own, uint32_t seq, struct aren
                           struct txn_existing *out)
 {
     out->exists = !own->tombstone;
+    out->own_deletion = own->tombstone;
     out->own_command = out->exists && own->seq == seq;
     if (out->exists && a != NULL)
         out->value = arena_copy(a, own->value);

@@ -2,6 +2,9 @@
 # Random input gets the same answers as from a PostgreSQL 15. The programs of tests/diff/ take other seeds by hand.
 
 load common
+load cluster
+
+teardown() { [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"; }
 
 agrees() { # PROGRAM ARGUMENT...
     LINERA_BIN=${LINERA_BIN:-bin} run "$ROOT/tests/diff/$1" "${@:2}" 3>&-
@@ -12,3 +15,17 @@ agrees() { # PROGRAM ARGUMENT...
 @test "dates, times, intervals and time zones mean what PostgreSQL 15 takes them for" { agrees literals --seed 1 --rounds 5; }
 
 @test "random queries on random tables have the rows that PostgreSQL 15 finds" { agrees queries --seed 1 --rounds 12; }
+
+@test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds 20; }
+
+@test "random sequences of messages get the answers of PostgreSQL 15" { agrees messages --seed 1 --rounds 400; }
+
+@test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
+
+@test "sessions wait for each other alike through a node that holds no lease" {
+    three_nodes
+    port_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql | split(":") | last'; }
+    local holder
+    holder=$(curl -s "http://$(cluster_file | jq -r '.nodes[0].http')/api/v1/ranges" | jq '.ranges[0].leaseholder')
+    "$ROOT/tests/diff/sessions" --gateway "$(port_of $((holder % 3 + 1)))" --leaseholder "$(port_of "$holder")"
+}

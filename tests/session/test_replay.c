@@ -310,6 +310,40 @@ static void large_results(void **state)
     play(large_result_scene, 1);
 }
 
+/* One message, so that the client has nothing of the transaction before its end. */
+static void unsent_main(struct env *env, void *arg)
+{
+    struct scene *s = arg;
+
+    (void)env;
+    assert_st_ok(pg_query(s->a, "begin; select sum(n) * 1000 from t; select n from t where id = 1; "
+                                "update t set n = n + 10 where id = 5 returning n; commit"));
+}
+
+static void unsent_scene(struct scene *s)
+{
+    struct fiber *a;
+
+    b_does(s, "begin; update t set n = n + 1 where id in (1, 5)");
+    assert_st_ok(env_spawn(s->env, "a", unsent_main, s, &a));
+    do
+        b_does(s, "select from pg_locks where not granted");
+    while (strcmp(pg_tag(s->b), "SELECT 0") == 0);
+    b_does(s, "commit");
+    fiber_join(a);
+    assert_null(pg_sqlstate(s->a));
+    assert_int_equal(pg_row_count(s->a), 3);
+    assert_string_equal(pg_value(s->a, 0, 0), "2000");
+    assert_string_equal(pg_value(s->a, 1, 0), "1");
+    assert_string_equal(pg_value(s->a, 2, 0), "11");
+}
+
+static void unsent(void **state)
+{
+    (void)state;
+    play(unsent_scene, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +351,7 @@ int main(void)
         T("nor is one at COMMIT", at_commit),
         T("nor is one after another transaction has failed", after_error),
         T("40001 when what the client has read is no longer so", seen),
+        T("results that have not left for the client are replaced", unsent),
         T("now() and statement_timestamp() stand still when a transaction runs again", time_stands),
         T("40001 when the client was shown a sequence's number", sequence_shown),
         T("a sequence's number that nobody has seen may become another one", sequence_unseen),

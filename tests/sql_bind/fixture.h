@@ -113,6 +113,20 @@ status catalog_table_by_oid(struct catalog_view *v, uint32_t oid, const struct t
     return STATUS_OK;
 }
 
+status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
+                            enum table_hold hold, const struct table_desc **out)
+{
+    (void)hold;
+    return catalog_table_by_name(v, schema, name, out);
+}
+
+status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold hold,
+                           const struct table_desc **out)
+{
+    (void)hold;
+    return catalog_table_by_oid(v, oid, out);
+}
+
 status catalog_index_by_name(struct catalog_view *v, const char *schema, const char *name,
                              const struct table_desc **table, size_t *position)
 {

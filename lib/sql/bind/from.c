@@ -160,7 +160,7 @@ static const struct view_source *source_called(const struct binder *b, const PgQ
     return NULL;
 }
 
-static status find_relation(struct scope *s, const PgQuery__RangeVar *r,
+static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum table_hold hold,
                             const struct table_desc **out)
 {
     struct binder            *b = s->b;
@@ -169,7 +169,7 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r,
 
     *out = NULL;
     if (source != NULL) {
-        TRY_RETURN(catalog_table_by_oid(b->c->catalog, source->oid, out));
+        TRY_RETURN(catalog_hold_by_oid(b->c->catalog, source->oid, hold, out));
         return *out != NULL ? STATUS_OK : relation_missing(s, r);
     }
     if (r->catalogname[0] != '\0' && strcmp(r->catalogname, b->c->database) != 0)
@@ -178,7 +178,7 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r,
                                     "cross-database references are not implemented: \"%s.%s.%s\"",
                                     r->catalogname, r->schemaname, r->relname));
     if (b->c->catalog != NULL)
-        TRY_RETURN(catalog_table_by_name(b->c->catalog, schema, r->relname, out));
+        TRY_RETURN(catalog_hold_by_name(b->c->catalog, schema, r->relname, hold, out));
     if (*out == NULL)
         return relation_missing(s, r);
     return STATUS_OK;
@@ -317,7 +317,7 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
     if (cte >= 0) {
         t = cte_ref(s, r->relname, cte, levels);
     } else {
-        TRY_RETURN(find_relation(s, r, &d));
+        TRY_RETURN(find_relation(s, r, HOLD_READ, &d));
         if (d->kind == RELATION_VIEW && d->virtual_table == NULL && !s->b->views_closed)
             TRY_RETURN(view_ref(s, d, r->relname, &t));
         else if (d->kind == RELATION_INDEX)
@@ -346,7 +346,7 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const c
                          status_new(ST_FEATURE_NOT_SUPPORTED,
                                     "relation \"%s\" cannot be the target of a modifying statement",
                                     r->relname));
-    TRY_RETURN(find_relation(s, r, &d));
+    TRY_RETURN(find_relation(s, r, HOLD_WRITE, &d));
     if (d->kind == RELATION_VIEW && d->virtual_table == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "%s view \"%s\" is not supported", verb,
                           d->name);

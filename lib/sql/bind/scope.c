@@ -259,7 +259,7 @@ status scope_find_item(struct scope *s, const char *schema, const char *name, in
     *out = NULL;
     *levels = 0;
     if (schema != NULL && s->b->c->catalog != NULL) {
-        TRY_RETURN(catalog_table_by_name(s->b->c->catalog, schema, name, &table));
+        TRY_RETURN(catalog_hold_by_name(s->b->c->catalog, schema, name, HOLD_READ, &table));
         if (table == NULL)
             return STATUS_OK;
     }

@@ -2,10 +2,9 @@
  *
  * Descriptors are values under /system, written through the transaction that changes them, so DDL
  * commits and rolls back with it. The node keeps the committed ones in a cache; a transaction that
- * has changed some sees its own on top. A statement takes a shared hold on each descriptor it uses
- * for the rest of its transaction; a change waits for the holds of others and keeps new ones out
- * until it commits or aborts, as PostgreSQL's ACCESS EXCLUSIVE lock does, deadlocks detected alike.
- */
+ * has changed some sees its own on top. A statement holds each descriptor that it uses for the rest
+ * of its transaction (enum table_hold). A change waits for conflicting holds and keeps new ones out
+ * until it commits or aborts, as PostgreSQL's table locks do, deadlocks detected alike. */
 #ifndef LINERA_SQL_CATALOG_CATALOG_H
 #define LINERA_SQL_CATALOG_CATALOG_H
 
@@ -54,15 +53,25 @@ void catalog_view_set_search_path(struct catalog_view *v, const char *const *sch
 
 /* Number that grows whenever anything a cached plan relies on may have changed: part of the plan
  * cache's key. Includes uncommitted changes of the view's own transaction. */
-uint64_t catalog_version(const struct catalog_view *v);
+uint64_t catalog_version(struct catalog_view *v);
 
-/* Take shared holds on the relations a cached plan uses, as the look-ups would. The caller compares
- * catalog_version() afterwards: while this waited, a change may have made the plan stale. Relations
- * that are gone are no error. MAY_YIELD. */
-status catalog_hold_tables(struct catalog_view *v, const uint32_t *oids, size_t count) MUST_CHECK;
+/* What a transaction may do with a relation, weak to strong, and PostgreSQL's name for it. */
+enum table_hold {
+    HOLD_READ = 1, /* ACCESS SHARE: conflicts with HOLD_CHANGE only */
+    HOLD_WRITE,    /* ROW EXCLUSIVE */
+    HOLD_EXTEND,   /* SHARE ROW EXCLUSIVE: add an index or a foreign key; only readers continue */
+    HOLD_CHANGE,   /* ACCESS EXCLUSIVE */
+};
 
-/* Look-ups take a shared hold. *out is NULL when there is nothing of that name; errors are real
- * ones (time-out, cancellation). `schema` NULL: along the search path. MAY_YIELD. */
+/* Find a relation and hold it. *out is NULL when there is nothing of that name; errors are real
+ * ones (time-out, cancellation). `schema` NULL: along the search path. The user of a cached plan
+ * compares catalog_version() afterwards: a change may have committed during the wait. MAY_YIELD. */
+status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
+                            enum table_hold hold, const struct table_desc **out) MUST_CHECK;
+status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold hold,
+                           const struct table_desc **out) MUST_CHECK;
+
+/* The same with HOLD_WRITE. MAY_YIELD. */
 status catalog_table_by_name(struct catalog_view *v, const char *schema, const char *name,
                              const struct table_desc **out) MUST_CHECK;
 status catalog_table_by_oid(struct catalog_view *v, uint32_t oid, const struct table_desc **out)

@@ -20,6 +20,12 @@ static bool storage_differs(const struct object *before, const struct object *af
     return false;
 }
 
+void object_date_storage(struct object *o, const struct object *before, hlc_ts ts)
+{
+    if (before != NULL)
+        o->storage_ts = storage_differs(before, o) ? ts : before->storage_ts;
+}
+
 static void publish(struct catalog_view *v)
 {
     struct catalog *c = v->catalog;
@@ -34,9 +40,7 @@ static void publish(struct catalog_view *v)
         struct object       *before = umap_get(&c->objects, key);
 
         if (change->object != NULL)
-            change->object->storage_ts = storage_differs(before, change->object)
-                                             ? txn_commit_ts(v->txn)
-                                             : (before != NULL ? before->storage_ts : 0);
+            object_date_storage(change->object, before, txn_commit_ts(v->txn));
         refresh_note_install(c, key);
         catalog_install(c, change->kind, change->oid,
                         change->object != NULL ? object_ref(change->object) : NULL);
@@ -46,8 +50,6 @@ static void publish(struct catalog_view *v)
 
 static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
 {
-    bool undone = false;
-
     while (v->change_count > 0 && v->changes[v->change_count - 1]->at > savepoint) {
         const struct change *change = v->changes[--v->change_count];
         uint64_t             key = object_key(change->kind, change->oid);
@@ -56,11 +58,12 @@ static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
             umap_put(&v->overlay, key, change->before);
         else
             umap_remove(&v->overlay, key);
-        undone = true;
     }
-    /* Never a number that was used before: a plan made between may be cached under it. */
-    if (undone)
-        v->version = v->change_count == 0 ? 0 : ++v->catalog->version_last;
+    view_undo_holds(v, savepoint);
+    /* Plans of the view's own version may rest on changes and holds that are gone. */
+    v->version = v->version_seen = 0;
+    if (v->change_count > 0)
+        view_new_version(v);
 }
 
 static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint)
@@ -85,6 +88,14 @@ static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint
     }
 }
 
+status view_hook(struct catalog_view *v)
+{
+    if (!v->hooked)
+        TRY_RETURN(txn_add_hook(v->txn, on_event, v));
+    v->hooked = true;
+    return STATUS_OK;
+}
+
 /* ---- writing ---- */
 
 static void append_change(struct catalog_view *v, struct change *change)
@@ -102,10 +113,7 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     txn_savepoint_id at;
     status           st;
 
-    if (!v->hooked) {
-        TRY(st, txn_add_hook(v->txn, on_event, v), fail);
-        v->hooked = true;
-    }
+    TRY(st, view_hook(v), fail);
     /* A savepoint's number tells which changes come after which savepoints. */
     TRY(st, txn_savepoint(v->txn, &at), fail);
     TRY(st, txn_release(v->txn, at), fail);
@@ -120,7 +128,7 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     }
     change->before = umap_put(&v->overlay, key, change);
     append_change(v, change);
-    v->version = ++v->catalog->version_last;
+    view_new_version(v);
     return STATUS_OK;
 
 fail:

@@ -2,8 +2,8 @@
  *
  * A change is written through the view's transaction and seen by the view at once, by others when
  * the transaction has committed. A descriptor is changed only under an exclusive hold, which the
- * look-ups here take; it lasts until the transaction ends. Every call here may fail with the lock
- * errors of txn/txn.h. */
+ * look-ups here take, or gains an index or a foreign key under HOLD_EXTEND. Every call here may
+ * fail with the lock errors of txn/txn.h. */
 #ifndef LINERA_SQL_CATALOG_CHANGE_H
 #define LINERA_SQL_CATALOG_CHANGE_H
 

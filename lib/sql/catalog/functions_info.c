@@ -331,7 +331,7 @@ FN(pg_get_serial_sequence)
     relation = name.parts[name.count - 1];
     oid = catalog_relation_oid(v, schema, relation);
     if (oid != 0)
-        TRY_RETURN(catalog_table_by_oid(v, oid, &t));
+        TRY_RETURN(catalog_hold_by_oid(v, oid, HOLD_READ, &t));
     if (t == NULL)
         return catalog_relation_missing(v, schema, relation);
     c = table_column_by_name(t, arena_cstr(call->arena, args[1].s));

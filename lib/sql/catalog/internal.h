@@ -59,14 +59,16 @@ struct catalog_view {
     const char *const *path; /* the session's */
     size_t             path_count;
     bool               path_names_pg_catalog;
-    struct umap        held; /* object_key() -> the struct object * that is pinned under the hold */
+    struct umap        held;    /* object_key() of a relation -> struct held *, see hold.c */
+    struct umap        pinned;  /* object_key() of anything else -> its pinned struct object * */
     struct umap        overlay; /* object_key() -> struct change *, the newest */
     struct change    **changes; /* all that are not undone, in order */
     size_t             change_count, change_capacity;
     struct object    **pins; /* references to give back when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
-    uint64_t           version; /* 0: nothing changed, the catalog's */
+    uint64_t           version; /* 0: it sees what the catalog has */
+    uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
@@ -89,6 +91,23 @@ void            view_pin_once(struct catalog_view *v, struct object *o);
  * Pinned. */
 struct object **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
                           uint32_t database_oid, size_t *count);
+
+/* Give the view a version that no cached plan has. */
+static inline void view_new_version(struct catalog_view *v)
+{
+    v->version = ++v->catalog->version_last;
+}
+
+/* hold.c: hold a relation and find the version to use; *out is NULL when it is gone. */
+status MAY_YIELD view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold,
+                           struct object **out) MUST_CHECK;
+/* The transaction gives back the locks that it has taken since the savepoint. */
+void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
+
+/* change.c: have the view hear of its transaction's end, and of rollbacks to savepoints. */
+status view_hook(struct catalog_view *v) MUST_CHECK;
+/* Set storage_ts of a version that was committed at or before `ts`. `before` may be NULL. */
+void   object_date_storage(struct object *o, const struct object *before, hlc_ts ts);
 
 /* All stored descriptors, in order of kind and OID; STATUS_NO_DATA behind the last. */
 status MAY_YIELD catalog_scan_open(struct catalog *c, struct txn *t, struct txn_cursor **out)

@@ -181,9 +181,13 @@ static const char *mode_name(bool relation, enum lock_strength strength)
                                        [LOCK_NO_KEY_UPDATE] = "ExclusiveLock",
                                        [LOCK_UPDATE] = "AccessExclusiveLock"};
 
-    if (relation)
-        return strength == LOCK_UPDATE ? "AccessExclusiveLock" : "AccessShareLock";
-    return rows[strength];
+    static const char *const relations[] = {[LOCK_NONE] = "",
+                                            [LOCK_KEY_SHARE] = "AccessShareLock",
+                                            [LOCK_SHARE] = "RowExclusiveLock",
+                                            [LOCK_NO_KEY_UPDATE] = "ShareRowExclusiveLock",
+                                            [LOCK_UPDATE] = "AccessExclusiveLock"};
+
+    return (relation ? relations : rows)[strength];
 }
 
 static status lock_row(struct rows *r, const struct lock_info *l, const struct table_desc *of_row)

@@ -26,7 +26,7 @@ void refresh_note_install(struct catalog *c, uint64_t key)
 
 /* A descriptor as it was read. One that is in the cache already stays the same object, since views
  * know what they hold by its address. */
-static void take_read(struct catalog *c, struct umap *seen, struct object *o)
+static void take_read(struct catalog *c, struct umap *seen, struct object *o, hlc_ts ts)
 {
     uint64_t             key = object_key(o->kind, o->oid);
     const struct object *before = umap_get(&c->objects, key);
@@ -37,6 +37,7 @@ static void take_read(struct catalog *c, struct umap *seen, struct object *o)
         object_unref(o);
         return;
     }
+    object_date_storage(o, before, ts);
     catalog_install(c, o->kind, o->oid, o);
     c->refresh_found = true;
 }
@@ -70,7 +71,7 @@ static status read_all(struct catalog *c, struct umap *seen)
     TRY(st, catalog_scan_open(c, t, &cursor), done);
     for (;;) {
         TRY(st, catalog_scan_next(c, cursor, &o), done);
-        take_read(c, seen, o);
+        take_read(c, seen, o, txn_read_ts(t));
     }
 done:
     txn_cursor_close(cursor);

@@ -20,6 +20,7 @@ static struct catalog_view *view_make(struct catalog *c)
     list_init(&v->link);
     v->arena = arena_new(c->heap, NULL);
     umap_init(&v->held, c->heap);
+    umap_init(&v->pinned, c->heap);
     umap_init(&v->overlay, c->heap);
     return v;
 }
@@ -27,6 +28,7 @@ static struct catalog_view *view_make(struct catalog *c)
 static void view_destroy(struct catalog_view *v)
 {
     umap_deinit(&v->held);
+    umap_deinit(&v->pinned);
     umap_deinit(&v->overlay);
     heap_free(v->pins);
     arena_free(v->arena);
@@ -74,6 +76,7 @@ void catalog_view_close(struct catalog_view *v)
         return;
     }
     umap_reset(&v->held);
+    umap_reset(&v->pinned);
     umap_reset(&v->overlay);
     arena_reset(v->arena);
     v->path = NULL;
@@ -82,7 +85,7 @@ void catalog_view_close(struct catalog_view *v)
     v->changes = NULL;
     v->change_count = v->change_capacity = 0;
     v->hooked = false;
-    v->version = 0;
+    v->version = v->version_seen = 0;
     v->txn = NULL;
     list_push_front(&c->views_free, &v->link);
     c->views_free_count++;
@@ -118,11 +121,6 @@ const char *const *catalog_view_search_path(const struct catalog_view *v, size_t
 {
     *count = v->path_count;
     return v->path;
-}
-
-uint64_t catalog_version(const struct catalog_view *v)
-{
-    return v->version != 0 ? v->version : v->catalog->version;
 }
 
 struct catalog *catalog_view_catalog(const struct catalog_view *v)
@@ -267,95 +265,12 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
     return list;
 }
 
-/* ---- holds ---- */
-
-/* With other nodes the lock alone does not say that the cache has the newest version: what is
- * stored does, and comes along with the lock. */
-static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
-                              slice key, enum lock_strength strength)
-{
-    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
-    const struct object        *o;
-    struct txn_stored           stored;
-    uint64_t                    version = 0;
-
-    TRY_RETURN(txn_lock_read(v->txn, key, strength, LOCK_WAIT, a, &stored));
-    if (stored.found)
-        TRY_RETURN(object_stored_version(stored.value, &version));
-    o = umap_get(&v->catalog->objects, object_key(kind, oid));
-    if (o != NULL ? o->version == version : !stored.found)
-        return STATUS_OK;
-    return catalog_refresh(v->catalog);
-}
-
-static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uint32_t oid,
-                              enum lock_strength strength)
-{
-    SCOPED(buf) struct buf key = {0};
-
-    buf_init(&key, v->catalog->heap);
-    catalog_key_descriptor(&key, kind, oid);
-    if (v->catalog->shared)
-        return lock_and_follow(v, kind, oid, buf_slice(&key), strength);
-    return txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL);
-}
-
-status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
-{
-    return lock_descriptor(v, kind, oid, exclusive ? LOCK_UPDATE : LOCK_SHARE);
-}
-
-/* The storage of a table, or an index of it, may be younger than the transaction's snapshot, which
- * would find it empty. Reading the descriptor's own key makes the transaction treat that as any
- * conflict with a younger write: SERIALIZABLE moves its snapshot up when what it has read allows,
- * SNAPSHOT fails with 40001, READ COMMITTED takes a new snapshot with each statement anyway. */
-static status catch_up(struct catalog_view *v, const struct object *o)
-{
-    SCOPED(buf) struct buf      key = {0};
-    struct txn_row              row;
-    SCOPED(arena) struct arena *a = NULL;
-
-    if (o->kind != OBJECT_TABLE || o->storage_ts == 0 || o->storage_ts <= txn_read_ts(v->txn))
-        return STATUS_OK;
-    a = arena_new(v->catalog->heap, NULL);
-    buf_init(&key, v->catalog->heap);
-    catalog_key_descriptor(&key, OBJECT_TABLE, o->oid);
-    return txn_get_for(v->txn, buf_slice(&key), LOCK_SHARE, LOCK_WAIT, a, &row);
-}
-
-/* Hold a descriptor and find its version; *out is NULL when it is gone. */
-static status hold_object(struct catalog_view *v, enum object_kind kind, uint32_t oid,
-                          enum lock_strength strength, struct object **out)
-{
-    uint64_t       key = object_key(kind, oid);
-    struct object *o = view_peek(v, kind, oid);
-
-    if (o == NULL && v->catalog->shared) {
-        TRY_RETURN(catalog_refresh(v->catalog));
-        o = view_peek(v, kind, oid);
-    }
-    *out = o;
-    if (o == NULL || object_is_builtin(o))
-        return STATUS_OK;
-    if (strength == LOCK_SHARE &&
-        (umap_has(&v->overlay, key) || umap_get(&v->held, key) == (void *)o))
-        return STATUS_OK;
-    TRY_RETURN(lock_descriptor(v, kind, oid, strength));
-    o = view_peek(v, kind, oid); /* another version may have been committed while this waited */
-    *out = o;
-    if (o == NULL || umap_has(&v->overlay, key))
-        return STATUS_OK;
-    if (umap_get(&v->held, key) != (void *)o) {
-        view_pin(v, o);
-        umap_put(&v->held, key, o);
-    }
-    return catch_up(v, o);
-}
+/* ---- finding with holds ---- */
 
 /* Find a relation, or the table of an index, by name and hold it. What was found before a wait may
  * have been dropped or renamed behind it, so the name must still lead to the same place. */
 static status hold_by_name(struct catalog_view *v, uint32_t schema_oid, const char *name,
-                           enum lock_strength strength, struct object **out, uint32_t *found)
+                           enum table_hold hold, struct object **out, uint32_t *found)
 {
     for (;;) {
         uint32_t oid = view_find_name(v, OBJECT_TABLE, schema_oid, name), owner;
@@ -365,7 +280,7 @@ static status hold_by_name(struct catalog_view *v, uint32_t schema_oid, const ch
         if (oid == 0)
             return STATUS_OK;
         owner = view_table_of_index(v, oid);
-        TRY_RETURN(hold_object(v, OBJECT_TABLE, owner != 0 ? owner : oid, strength, out));
+        TRY_RETURN(view_hold(v, owner != 0 ? owner : oid, hold, out));
         if (*out != NULL && view_find_name(v, OBJECT_TABLE, schema_oid, name) == oid)
             return STATUS_OK;
     }
@@ -396,7 +311,7 @@ static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
 enum { PATH_MAX_ON_STACK = 64 };
 
 static status find_relation(struct catalog_view *v, const char *schema, const char *name,
-                            enum lock_strength strength, struct object **out, uint32_t *found)
+                            enum table_hold hold, struct object **out, uint32_t *found)
 {
     uint32_t oids[PATH_MAX_ON_STACK];
     size_t   count;
@@ -406,7 +321,7 @@ static status find_relation(struct catalog_view *v, const char *schema, const ch
     if (schema != NULL) {
         uint32_t oid = schema_oid_by_name(v, schema);
 
-        return oid == 0 ? STATUS_OK : hold_by_name(v, oid, name, strength, out, found);
+        return oid == 0 ? STATUS_OK : hold_by_name(v, oid, name, hold, out, found);
     }
     if (v->path_count >= PATH_MAX_ON_STACK)
         return status_new(ST_LIMIT_EXCEEDED, "search_path names more than %d schemas",
@@ -415,7 +330,7 @@ static status find_relation(struct catalog_view *v, const char *schema, const ch
     for (size_t i = 0; i < count; i++) {
         if (oids[i] == 0 || view_find_name(v, OBJECT_TABLE, oids[i], name) == 0)
             continue;
-        TRY_RETURN(hold_by_name(v, oids[i], name, strength, out, found));
+        TRY_RETURN(hold_by_name(v, oids[i], name, hold, out, found));
         if (*out != NULL)
             return STATUS_OK;
     }
@@ -424,13 +339,13 @@ static status find_relation(struct catalog_view *v, const char *schema, const ch
 
 /* A name that leads nowhere may have been made on another node a moment ago. */
 static status hold_relation(struct catalog_view *v, const char *schema, const char *name,
-                            enum lock_strength strength, struct object **out, uint32_t *found)
+                            enum table_hold hold, struct object **out, uint32_t *found)
 {
-    TRY_RETURN(find_relation(v, schema, name, strength, out, found));
+    TRY_RETURN(find_relation(v, schema, name, hold, out, found));
     if (*out != NULL || !v->catalog->shared)
         return STATUS_OK;
     TRY_RETURN(catalog_refresh(v->catalog));
-    return find_relation(v, schema, name, strength, out, found);
+    return find_relation(v, schema, name, hold, out, found);
 }
 
 /* The same for what has no schema. */
@@ -467,14 +382,14 @@ status catalog_search_path(struct catalog_view *v, struct arena *a, bool implici
 
 /* ---- look-ups: catalog.h ---- */
 
-static status table_by_name(struct catalog_view *v, const char *schema, const char *name,
-                            enum lock_strength strength, const struct table_desc **out)
+status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
+                            enum table_hold hold, const struct table_desc **out)
 {
     struct object *o;
     uint32_t       found;
 
     *out = NULL;
-    TRY_RETURN(hold_relation(v, schema, name, strength, &o, &found));
+    TRY_RETURN(hold_relation(v, schema, name, hold, &o, &found));
     if (o != NULL && o->oid == found) /* else the name is an index's */
         *out = o->table;
     return STATUS_OK;
@@ -483,22 +398,22 @@ static status table_by_name(struct catalog_view *v, const char *schema, const ch
 status catalog_table_by_name(struct catalog_view *v, const char *schema, const char *name,
                              const struct table_desc **out)
 {
-    return table_by_name(v, schema, name, LOCK_SHARE, out);
+    return catalog_hold_by_name(v, schema, name, HOLD_WRITE, out);
 }
 
 status catalog_table_by_name_for_change(struct catalog_view *v, const char *schema,
                                         const char *name, const struct table_desc **out)
 {
-    return table_by_name(v, schema, name, LOCK_UPDATE, out);
+    return catalog_hold_by_name(v, schema, name, HOLD_CHANGE, out);
 }
 
-static status table_by_oid(struct catalog_view *v, uint32_t oid, enum lock_strength strength,
+status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold hold,
                            const struct table_desc **out)
 {
     struct object *o;
 
     *out = NULL;
-    TRY_RETURN(hold_object(v, OBJECT_TABLE, oid, strength, &o));
+    TRY_RETURN(view_hold(v, oid, hold, &o));
     if (o != NULL)
         *out = o->table;
     return STATUS_OK;
@@ -506,22 +421,13 @@ static status table_by_oid(struct catalog_view *v, uint32_t oid, enum lock_stren
 
 status catalog_table_by_oid(struct catalog_view *v, uint32_t oid, const struct table_desc **out)
 {
-    return table_by_oid(v, oid, LOCK_SHARE, out);
+    return catalog_hold_by_oid(v, oid, HOLD_WRITE, out);
 }
 
 status catalog_table_by_oid_for_change(struct catalog_view *v, uint32_t oid,
                                        const struct table_desc **out)
 {
-    return table_by_oid(v, oid, LOCK_UPDATE, out);
-}
-
-status catalog_hold_tables(struct catalog_view *v, const uint32_t *oids, size_t count)
-{
-    const struct table_desc *ignored;
-
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(table_by_oid(v, oids[i], LOCK_SHARE, &ignored));
-    return STATUS_OK;
+    return catalog_hold_by_oid(v, oid, HOLD_CHANGE, out);
 }
 
 static void find_index(const struct object *o, uint32_t oid, const struct table_desc **table,
@@ -537,14 +443,13 @@ static void find_index(const struct object *o, uint32_t oid, const struct table_
 }
 
 static status index_by_name(struct catalog_view *v, const char *schema, const char *name,
-                            enum lock_strength strength, const struct table_desc **table,
-                            size_t *position)
+                            enum table_hold hold, const struct table_desc **table, size_t *position)
 {
     struct object *o;
     uint32_t       found;
 
     *table = NULL;
-    TRY_RETURN(hold_relation(v, schema, name, strength, &o, &found));
+    TRY_RETURN(hold_relation(v, schema, name, hold, &o, &found));
     find_index(o, found, table, position);
     return STATUS_OK;
 }
@@ -552,14 +457,14 @@ static status index_by_name(struct catalog_view *v, const char *schema, const ch
 status catalog_index_by_name(struct catalog_view *v, const char *schema, const char *name,
                              const struct table_desc **table, size_t *position)
 {
-    return index_by_name(v, schema, name, LOCK_SHARE, table, position);
+    return index_by_name(v, schema, name, HOLD_WRITE, table, position);
 }
 
 status catalog_index_by_name_for_change(struct catalog_view *v, const char *schema,
                                         const char *name, const struct table_desc **table,
                                         size_t *position)
 {
-    return index_by_name(v, schema, name, LOCK_UPDATE, table, position);
+    return index_by_name(v, schema, name, HOLD_CHANGE, table, position);
 }
 
 status catalog_index_by_oid(struct catalog_view *v, uint32_t oid, const struct table_desc **table,
@@ -571,7 +476,7 @@ status catalog_index_by_oid(struct catalog_view *v, uint32_t oid, const struct t
     *table = NULL;
     if (owner == 0)
         return STATUS_OK;
-    TRY_RETURN(hold_object(v, OBJECT_TABLE, owner, LOCK_SHARE, &o));
+    TRY_RETURN(view_hold(v, owner, HOLD_WRITE, &o));
     find_index(o, oid, table, position);
     return STATUS_OK;
 }
@@ -583,10 +488,10 @@ static struct object *pinned(struct catalog_view *v, enum object_kind kind, uint
     struct object *o = oid == 0 ? NULL : view_peek(v, kind, oid);
     uint64_t       key = object_key(kind, oid);
 
-    if (o == NULL || object_is_builtin(o) || umap_get(&v->held, key) == (void *)o)
+    if (o == NULL || object_is_builtin(o) || umap_get(&v->pinned, key) == (void *)o)
         return o;
     view_pin(v, o);
-    umap_put(&v->held, key, o);
+    umap_put(&v->pinned, key, o);
     return o;
 }
 

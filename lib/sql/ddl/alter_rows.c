@@ -74,7 +74,7 @@ status alter_check_keys(const struct ddl *d)
     const struct alteration *al = d->alteration;
     const struct table_desc *t, *other;
 
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, al->table, &t));
+    TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
 
@@ -144,7 +144,7 @@ status alter_finish(const struct ddl *d)
     const struct table_desc *t;
     bool                     rewritten;
 
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, al->table, &t));
+    TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
     rewritten = t->storage_id != al->before->storage_id;
     if (rewritten) {
         TRY_RETURN(rewrite(d, t));

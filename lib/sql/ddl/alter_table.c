@@ -304,14 +304,14 @@ static status run_passes(const struct ddl *d)
 
             if ((int)step.pass != pass)
                 continue;
-            TRY_RETURN(catalog_table_by_oid_for_change(d->v, al->table, &t));
+            TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
             if (step.command != NULL)
                 TRY_RETURN(run_table_command(d, t, step.command));
             else
                 TRY_RETURN(add_constraint(d, t, step.constraint, step.column));
             txn_step_within_statement(d->c->txn);
         }
-        if (pass == PASS_TYPE) {
+        if (pass == PASS_TYPE && memchr(al->retyped, true, COLUMNS_MAX) != NULL) {
             TRY_RETURN(alter_retype_texts(d));
             TRY_RETURN(alter_check_keys(d));
         }
@@ -344,6 +344,21 @@ static status alter(const struct ddl *d, const struct table_desc *t,
     return t->kind == RELATION_TABLE ? alter_finish(&at_work) : STATUS_OK;
 }
 
+/* Readers continue while foreign keys are added and constraints are validated. */
+static enum table_hold hold_for(const PgQuery__AlterTableStmt *s)
+{
+    for (size_t i = 0; i < s->n_cmds; i++) {
+        const PgQuery__AlterTableCmd *cmd = s->cmds[i]->alter_table_cmd;
+        bool                          adds_foreign_key =
+            cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint &&
+            cmd->def->constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
+
+        if (!adds_foreign_key && cmd->subtype != PG_QUERY__ALTER_TABLE_TYPE__AT_ValidateConstraint)
+            return HOLD_CHANGE;
+    }
+    return HOLD_EXTEND;
+}
+
 status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
 {
     const struct table_desc *t;
@@ -358,7 +373,7 @@ status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
         if (done)
             return STATUS_OK;
     }
-    TRY_RETURN(ddl_relation(d, s->relation, wanted(s), s->missing_ok, &t));
+    TRY_RETURN(ddl_hold_relation(d, s->relation, wanted(s), s->missing_ok, hold_for(s), &t));
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_refuse_in_use(d, t, "ALTER TABLE"));

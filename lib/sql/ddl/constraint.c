@@ -411,7 +411,7 @@ status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_
     struct table_desc       *changed = t;
 
     if (ref_table_oid != t->oid) {
-        TRY_RETURN(catalog_table_by_oid_for_change(d->v, ref_table_oid, &ref));
+        TRY_RETURN(catalog_hold_by_oid(d->v, ref_table_oid, HOLD_EXTEND, &ref));
         if (ref == NULL)
             return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
         changed = table_desc_copy(d->a, ref, 1);
@@ -456,7 +456,7 @@ static status find_referenced(const struct ddl *d, const struct table_desc *t,
             return STATUS_OK;
         }
     }
-    TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, k->pktable->relname, out));
+    TRY_RETURN(catalog_hold_by_name(d->v, schema, k->pktable->relname, HOLD_EXTEND, out));
     if (*out == NULL)
         return catalog_relation_missing(d->v, schema, k->pktable->relname);
     if ((*out)->oid < OID_FIRST_USER)

@@ -291,7 +291,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
     d->result->tag = "CREATE INDEX";
     TRY_RETURN(refuse_extras(d, s));
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_ANY, false, &before));
+    TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false, HOLD_EXTEND, &before));
     if (before->kind != RELATION_TABLE)
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                         "cannot create index on relation \"%s\"", before->name),

@@ -63,6 +63,10 @@ enum { WANT_TABLE = 1, WANT_VIEW = 2, WANT_SEQUENCE = 4, WANT_ANY = 7 };
  * WRONG_OBJECT_TYPE; INSUFFICIENT_PRIVILEGE for system tables. */
 status ddl_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
                     bool missing_ok, const struct table_desc **out) MUST_CHECK;
+/* The same with any hold. */
+status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
+                         bool missing_ok, enum table_hold hold, const struct table_desc **out)
+    MUST_CHECK;
 /* The schema name to look a RangeVar up in, NULL for the path; checks its database. */
 status ddl_schema_name(const struct ddl *d, const PgQuery__RangeVar *rv, const char **out)
     MUST_CHECK;

@@ -41,6 +41,7 @@ static status reader_open(struct reader *r, const struct ddl *d, const struct ta
     r->batch = arena_new(arena_heap(d->a), NULL);
     TRY(st, table_layout_new(d->c, r->a, t, &r->layout), fail);
     TRY(st, table_open(d->c, r->a, r->layout, &r->table), fail);
+    TRY(st, table_catch_up(r->table), fail);
     TRY(st,
         table_scan_open(r->table, &(struct table_scan){.index = &r->layout->indexes[0]},
                         &r->cursor),
@@ -201,6 +202,7 @@ static status target_open(const struct ddl *d, struct reader *r, const struct ta
         return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
     TRY_RETURN(table_layout_new(d->c, r->a, ref, &layout));
     TRY_RETURN(table_open(d->c, r->a, layout, &out->table));
+    TRY_RETURN(table_catch_up(out->table));
     for (size_t i = 0; i < layout->index_count; i++)
         if (layout->indexes[i].desc->oid == k->index_oid)
             out->index = &layout->indexes[i];

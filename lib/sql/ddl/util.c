@@ -237,10 +237,16 @@ static status check_kind(const struct table_desc *t, unsigned want)
 status ddl_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
                     bool missing_ok, const struct table_desc **out)
 {
+    return ddl_hold_relation(d, rv, want, missing_ok, HOLD_CHANGE, out);
+}
+
+status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
+                         bool missing_ok, enum table_hold hold, const struct table_desc **out)
+{
     const char *schema;
 
     TRY_RETURN(ddl_schema_name(d, rv, &schema));
-    TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, rv->relname, out));
+    TRY_RETURN(catalog_hold_by_name(d->v, schema, rv->relname, hold, out));
     if (*out != NULL)
         return check_kind(*out, want);
     if (!missing_ok)

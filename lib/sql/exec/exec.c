@@ -93,10 +93,30 @@ static void cut_window(struct execution *x, size_t rows_max)
         x->row_count += take;
 }
 
+status execution_keep_view(struct execution *x)
+{
+    /* A statement that writes runs to its end at once. */
+    if (x->view != NULL || x->plan->root->kind == PLAN_MODIFY)
+        return STATUS_OK;
+    return txn_keep_view(x->c->txn, &x->view);
+}
+
+static status next_batch(struct execution *x)
+{
+    status st;
+
+    if (x->view == NULL)
+        return op_next(x->root, &x->pending);
+    txn_use_view(x->c->txn, x->view);
+    st = op_next(x->root, &x->pending);
+    txn_use_view(x->c->txn, NULL);
+    return st;
+}
+
 status execution_next(struct execution *x, size_t rows_max, const struct batch **out)
 {
     if (x->pending == NULL) {
-        status st = x->done ? STATUS_NO_DATA : op_next(x->root, &x->pending);
+        status st = x->done ? STATUS_NO_DATA : next_batch(x);
 
         if (!st_ok(st)) {
             if (st == STATUS_NO_DATA && !x->done && x->plan->root->kind == PLAN_MODIFY)
@@ -125,5 +145,6 @@ void execution_close(struct execution *x)
         return;
     op_close(x->root);
     subplans_close(x);
+    txn_cursor_close(x->view);
     arena_free(x->arena);
 }

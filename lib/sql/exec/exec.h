@@ -43,4 +43,8 @@ struct result_column {
 };
 const struct result_column *plan_result_columns(const struct plan *p, size_t *count);
 
+/* Other statements of the transaction may run before this one ends: it keeps seeing the rows of
+ * now. MAY_YIELD. */
+status execution_keep_view(struct execution *x) MUST_CHECK;
+
 #endif

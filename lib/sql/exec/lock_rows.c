@@ -6,12 +6,14 @@
 #include "sql/exec/op.h"
 
 struct lock_op {
-    struct op         op;
-    struct batch      raw;
-    struct table    **tables;
-    struct table_row *rows;
-    struct eval      *recheck;
-    uint16_t         *selection;
+    struct op           op;
+    struct batch        raw;
+    struct table      **tables;
+    struct table_row   *rows;
+    struct eval        *recheck;
+    const struct batch *input; /* NULL: none at hand */
+    size_t              input_at;
+    uint16_t            selected;
 };
 
 static const char *command_name(enum row_lock l)
@@ -36,7 +38,6 @@ static status lock_open(struct op *op)
 
     TRY_RETURN(refuse_in_read_only(x, command_name(n->lock.locks[0].strength)));
     batch_init(x, &o->raw, n->raw_types, n->raw_count);
-    o->selection = ARENA_ARRAY(x->arena, uint16_t, x->eval.batch_rows);
     o->tables = ARENA_ARRAY(x->arena, struct table *, n->lock.count);
     o->rows = ARENA_ARRAY(x->arena, struct table_row, n->lock.count);
     for (size_t i = 0; i < n->lock.count; i++) {
@@ -57,6 +58,7 @@ static void lock_close(struct op *op)
 
 static status lock_rewind(struct op *op)
 {
+    ((struct lock_op *)op)->input = NULL;
     return op_rewind(op->left);
 }
 
@@ -114,7 +116,7 @@ static status lock_one(struct lock_op *o, size_t lock, size_t at, bool *take)
     TRY_RETURN(table_get_for(o->tables[lock], o->raw.columns[position].values[at].s,
                              strength_of(l->strength), wait_of(l->wait), o->op.rows, &o->rows[lock],
                              &row));
-    *take = !row.skipped && row.found;
+    *take = !row.skipped && table_row_remains(&row);
     return *take && row.changed ? look_again(o, at, take) : STATUS_OK;
 }
 
@@ -126,28 +128,28 @@ static void copy_row(struct lock_op *o, const struct batch *b, size_t at)
     }
 }
 
+/* One row at a time: a LIMIT or a FETCH above must not leave rows locked that it does not take. */
 static status lock_next(struct op *op, const struct batch **out)
 {
-    struct lock_op     *o = (struct lock_op *)op;
-    const struct batch *b;
-    size_t              kept = 0;
+    struct lock_op *o = (struct lock_op *)op;
+    bool            take = false;
 
-    while (kept == 0) {
-        TRY_RETURN(op_next(op->left, &b));
-        for (size_t i = 0; i < batch_live_count(b); i++) {
-            size_t at = batch_live_row(b, i);
-            bool   take = true;
-
-            copy_row(o, b, at);
-            for (size_t k = 0; take && k < op->node->lock.count; k++)
-                TRY_RETURN(lock_one(o, k, at, &take));
-            if (take)
-                o->selection[kept++] = (uint16_t)at;
+    while (!take) {
+        while (o->input == NULL || o->input_at == batch_live_count(o->input)) {
+            o->input = NULL;
+            o->input_at = 0;
+            TRY_RETURN(op_next(op->left, &o->input));
         }
-        o->raw.rows = b->rows;
+        TRY_RETURN(sql_turn(op->x->c));
+        o->selected = (uint16_t)batch_live_row(o->input, o->input_at++);
+        copy_row(o, o->input, o->selected);
+        take = true;
+        for (size_t k = 0; take && k < op->node->lock.count; k++)
+            TRY_RETURN(lock_one(o, k, o->selected, &take));
     }
-    o->raw.selected = o->selection;
-    o->raw.selected_count = kept;
+    o->raw.rows = o->input->rows;
+    o->raw.selected = &o->selected;
+    o->raw.selected_count = 1;
     *out = &o->raw;
     return STATUS_OK;
 }

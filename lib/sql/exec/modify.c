@@ -254,7 +254,8 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
 
     TRY_RETURN(table_get_for(write_target_table(o->target), key, strength, LOCK_WAIT, o->op.rows,
                              &o->old, &lock));
-    *take = lock.found && !lock.own_command; /* a second match of UPDATE ... FROM changes nothing */
+    /* A second match of UPDATE ... FROM changes nothing. */
+    *take = table_row_remains(&lock) && !lock.own_command;
     if (!*take)
         return STATUS_OK;
     wide_target(o, &o->old);

@@ -69,6 +69,7 @@ struct execution {
     struct mem_account     account;
     struct eval_context    eval;
     struct op             *root;
+    struct txn_cursor     *view;  /* of execution_keep_view(); or NULL */
     struct op_stats      **stats; /* by node id; NULL: not instrumented */
     struct subplan_state **subplans;
     struct batch           window; /* the part of a batch that a portal takes */

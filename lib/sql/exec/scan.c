@@ -293,7 +293,8 @@ static status read_point(struct scan_op *o, const struct span *span, bool *found
     const struct plan_scan *s = &o->op.node->scan;
     slice                   value, key;
 
-    if (s->keys_only) {
+    /* At READ COMMITTED the snapshot decides whether there is a row to wait for. */
+    if (s->keys_only && txn_isolation(o->op.x->c->txn) != TXN_READ_COMMITTED) {
         o->row.key = span->start;
         *found = true;
         return STATUS_OK;

@@ -11,7 +11,8 @@
  *
  * with nulls and columns held by the key left out; values are type_value_encode()'s. A column that
  * lies behind the count was added later and has its missing_text's value (descriptor.h). Where the
- * key does not give a value back exactly (numeric 1.0 and 1.00), the row holds it too.
+ * key does not give a value back exactly (numeric 1.0 and 1.00), the row holds it too. A count
+ * that is padded with a zero byte marks a successor: its transaction deleted a row of that key.
  *
  * Secondary indexes: each part is a marker byte (1 null in front, 2 value, 3 null behind), then the
  * value's key bytes, inverted when descending. The parts are followed by the primary key's bytes,
@@ -137,6 +138,14 @@ struct table_scan {
 };
 status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
     MUST_CHECK;
+
+/* Whether table_get_for() has found the row that the statement's snapshot shows, or a later version
+ * of it: not nothing, and not another row that has taken its key. */
+bool table_row_remains(const struct txn_row *lock);
+
+/* Before a schema change reads the rows, while it keeps writers out: have it see those that were
+ * committed after its snapshot. As txn_catch_up(). MAY_YIELD. */
+status table_catch_up(struct table *t) MUST_CHECK;
 
 /* ---- writing ---- */
 

@@ -120,6 +120,33 @@ void row_encode_value(const struct table_layout *l, const struct table_row *row,
     }
 }
 
+/* Where the column count of a row ends. */
+static size_t count_last_byte(slice value)
+{
+    size_t at = 0;
+
+    while (at + 1 < value.size && (value.data[at] & 0x80) != 0)
+        at++;
+    return at;
+}
+
+void row_mark_successor(struct buf *value)
+{
+    size_t at = count_last_byte(buf_slice(value));
+
+    buf_put_u8(value, 0);
+    memmove(value->data + at + 2, value->data + at + 1, value->size - at - 2);
+    value->data[at] |= (char)0x80;
+    value->data[at + 1] = 0;
+}
+
+bool table_row_remains(const struct txn_row *lock)
+{
+    size_t at = lock->found && lock->changed ? count_last_byte(lock->value) : 0;
+
+    return lock->found && (at == 0 || lock->value.data[at] != 0);
+}
+
 /* ---- entries ---- */
 
 static void set_slots(struct eval_row *r, const struct table_row *row)

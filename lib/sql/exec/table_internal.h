@@ -48,6 +48,8 @@ void row_value_begin(const struct table_layout *l, struct buf *out);
 void row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
                     bool *inexact);
 void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
+/* Mark an encoded row as the successor of a deleted one with the same key. */
+void row_mark_successor(struct buf *value);
 
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;

@@ -90,3 +90,12 @@ status table_scan_open(struct table *t, const struct table_scan *s, struct txn_c
     scan.end = buf_slice(&t->key_old);
     return txn_scan_open(t->txn, &scan, out);
 }
+
+status table_catch_up(struct table *t)
+{
+    slice prefix = t->layout->indexes[0].prefix;
+
+    buf_reset(&t->key);
+    key_append_prefix_end(&t->key, prefix);
+    return txn_catch_up(t->txn, prefix, buf_slice(&t->key));
+}

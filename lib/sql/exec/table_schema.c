@@ -84,6 +84,7 @@ status table_backfill_index(struct sql_context *c, const struct table_desc *desc
     TRY(st, table_layout_new(c, a, desc, &l), out);
     ASSERT(index_position > 0 && index_position < l->index_count);
     TRY(st, table_open(c, a, l, &t), out);
+    TRY(st, table_catch_up(t), out);
     TRY(st, table_scan_open(t, &(struct table_scan){.index = &l->indexes[0]}, &cursor), out);
     st = backfill_all(c, a, batch, t, index_position, cursor, rows);
 

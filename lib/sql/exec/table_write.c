@@ -207,6 +207,10 @@ status table_insert(struct table *t, struct table_row *row)
     TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
     if (exists)
         return primary_violation(t, row);
+    if (existing.own_deletion) {
+        row_mark_successor(&t->value);
+        TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
+    }
     return insert_entries(t, row, t->scratch);
 }
 

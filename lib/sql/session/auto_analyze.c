@@ -33,7 +33,7 @@ static status analyze_in(struct sql_server *server, struct txn *txn, struct cata
 
     c.settings.extra_float_digits = 1;
     c.settings.standard_conforming_strings = true;
-    TRY_RETURN(catalog_table_by_oid(v, oid, &t));
+    TRY_RETURN(catalog_hold_by_oid(v, oid, HOLD_READ, &t));
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_analyze(&c, a, t));

@@ -104,7 +104,8 @@ static status resolve(struct copy *c, slice whole)
         return resolve_query(c, whole);
     }
     schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-    TRY_RETURN(catalog_table_by_name(c->s->view, schema, r->relname, &c->table));
+    TRY_RETURN(catalog_hold_by_name(c->s->view, schema, r->relname,
+                                    c->stmt->is_from ? HOLD_WRITE : HOLD_READ, &c->table));
     if (c->table == NULL)
         return catalog_relation_missing(c->s->view, schema, r->relname);
     if (c->table->kind != RELATION_TABLE)

@@ -58,6 +58,8 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
     x = portal_new(s, stmt->portalname, p);
     portal_inherit_params(s, x);
     st = portal_open(s, x);
+    if (st_ok(st))
+        st = execution_keep_view(x->execution);
     if (st_ok(st) && (stmt->options & CURSOR_BINARY))
         make_binary(x);
     if (!st_ok(st))

@@ -175,6 +175,8 @@ static status bind_and_plan(struct sql_session *s, struct prepared *p, struct pl
         p->param_count = q->param_count;
     }
     collect_query(&set, q);
+    if (q->target_table >= 0)
+        planned->target_oid = q->tables[q->target_table]->table->oid;
     if (x != NULL && x->params == NULL && p->param_count > 0)
         TRY_RETURN(portal_bind_literals(s, x));
     if (x != NULL)
@@ -266,9 +268,14 @@ static bool plan_is_current(const struct sql_session *s, const struct prepared *
 
 status prepared_hold(struct sql_session *s, struct prepared *p, bool *current)
 {
-    if (plan_is_current(s, p))
-        TRY_RETURN(catalog_hold_tables(s->view, p->planned->table_oids,
-                                       p->planned->table_count)); /* may wait for a change to end */
+    /* Each hold may wait for a change, which makes the plan stale. */
+    for (size_t i = 0; plan_is_current(s, p) && i < p->planned->table_count; i++) {
+        uint32_t                 oid = p->planned->table_oids[i];
+        const struct table_desc *t;
+
+        TRY_RETURN(catalog_hold_by_oid(s->view, oid,
+                                       oid == p->planned->target_oid ? HOLD_WRITE : HOLD_READ, &t));
+    }
     *current = plan_is_current(s, p);
     s->queried = true;
     return STATUS_OK;

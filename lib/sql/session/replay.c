@@ -1,7 +1,9 @@
-/* Running a transaction again after a lost conflict, without its client noticing. What has run so far is kept with a digest of the bytes that the client
- * got for it. After 40001 or 40P01 the transaction begins anew, at a later timestamp and with the
- * same now(); the steps run again into a sink that keeps nothing, and each must give the same
- * bytes. Then the statement that had failed runs. */
+/* Running a transaction again after a lost conflict, without its client noticing.
+ *
+ * Each statement is kept with a digest of its output. After 40001 or 40P01 the transaction begins
+ * again, at a later timestamp and with the same now(), and the steps run into a silent sink. Output
+ * that has left for the client must come out the same; output that has not is replaced. Then the
+ * statement that had failed runs. */
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/session/session_internal.h"
@@ -27,8 +29,7 @@ struct replay {
     struct step  *steps;
     size_t        count, capacity, bytes, mark;
     int           attempts;
-    bool          taken_back; /* the newest step is about to run for the client */
-    bool          off;        /* this transaction is not run again */
+    bool          off; /* this transaction is not run again */
     bool          running;
     bool          retrying; /* the statement that had failed runs again */
 };
@@ -70,7 +71,7 @@ void replay_reset(struct sql_session *s)
     ASSERT(!r->running);
     drop_steps(s);
     r->attempts = 0;
-    r->off = r->taken_back = r->retrying = false;
+    r->off = r->retrying = false;
 }
 
 void replay_new_transaction(struct sql_session *s)
@@ -210,26 +211,38 @@ static status run_step(struct sql_session *s, const struct step *e)
     return portal_run(s, e->portal, 0, &suspended);
 }
 
-static status diverged(void)
+/* The step has given other output: put that in the place of the old, unless the client has it. */
+static status replace_output(struct replay *r, struct step *e, struct result_sink *sink)
 {
-    return status_new(ST_INTERNAL, "the transaction has given other results");
+    size_t old_end = e->end;
+
+    if (!sink->replace(sink, e->mark, &e->end))
+        return status_new(ST_INTERNAL, "the transaction has given other results");
+    for (struct step *later = e + 1; later < r->steps + r->count; later++) {
+        later->mark += e->end - old_end;
+        later->end += e->end - old_end;
+    }
+    return STATUS_OK;
 }
 
-static status run_steps(struct sql_session *s)
+static status run_steps(struct sql_session *s, struct result_sink *sink)
 {
     struct replay *r = s->replay;
 
     for (size_t i = 0; i < r->count; i++) {
-        const struct step *e = &r->steps[i];
-        status             st;
+        struct step *e = &r->steps[i];
+        uint64_t     digest;
+        status       st;
 
         s->context.statement_start_us = e->start_us;
+        s->sink = sink->silent(sink);
         s->sink->digest_begin(s->sink);
         st = run_step(s, e);
-        if (s->sink->digest_end(s->sink) != e->digest && st_ok(st))
-            st = diverged();
-        if (!st_ok(st))
-            return st;
+        digest = s->sink->digest_end(s->sink);
+        TRY_RETURN(st);
+        if (digest != e->digest)
+            TRY_RETURN(replace_output(r, e, sink));
+        e->digest = digest;
         TRY_RETURN(sql_check_interrupts(&s->context));
     }
     return STATUS_OK;
@@ -245,19 +258,19 @@ static status run_again(struct sql_session *s)
     s->sink = sink->silent(sink);
     r->running = true;
     start_over(s);
-    st = run_steps(s);
+    st = run_steps(s, sink);
     r->running = false;
     s->sink = sink;
     s->context.statement_start_us = now_us;
     return st;
 }
 
-static bool is_conflict(status st)
+bool status_is_conflict(status st)
 {
     return status_code(st) == ST_SERIALIZATION || status_code(st) == ST_DEADLOCK;
 }
 
-/* Who lost to somebody who is still at it would lose again at once. */
+/* Back off: the winner is probably still running, and an immediate retry would lose again. */
 static status pause(struct sql_session *s)
 {
     int      attempt = s->replay->attempts++;
@@ -276,7 +289,7 @@ static status run_until_done(struct sql_session *s)
 
         if (st_ok(st))
             st = run_again(s);
-        if (!is_conflict(st) || s->replay->attempts == ATTEMPTS_MAX)
+        if (!status_is_conflict(st) || s->replay->attempts == ATTEMPTS_MAX)
             return st;
         st_clear(st);
     }
@@ -286,10 +299,9 @@ static bool may_replay(const struct sql_session *s, status st)
 {
     const struct replay *r = s->replay;
 
-    if (!is_conflict(st) || r->off || r->running || r->attempts == ATTEMPTS_MAX)
+    if (!status_is_conflict(st) || r->off || r->running || r->attempts == ATTEMPTS_MAX)
         return false;
-    return r->count > 0 || r->taken_back ||
-           (s->txn != NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED);
+    return r->count > 0 || (s->txn != NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED);
 }
 
 /* Keep the running transaction's snapshot, in case that it must be restored. */
@@ -343,7 +355,7 @@ status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node,
         st_clear(st);
         return STATUS_OK;
     }
-    s->server->replays_diverged += !is_conflict(again);
+    s->server->replays_diverged += !status_is_conflict(again);
     if (kept != NULL)
         restore(s, kept);
     else
@@ -356,22 +368,4 @@ status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node,
     }
     st_clear(again);
     return st;
-}
-
-/* Its new results can take the place of the old ones, as nothing was written behind them. */
-struct portal *replay_take_back(struct sql_session *s, status st)
-{
-    struct replay *r = s->replay;
-    struct step   *e = r->count > 0 ? &r->steps[r->count - 1] : NULL;
-    struct portal *x;
-
-    if (!may_replay(s, st) || e == NULL || e->portal == NULL || s->sink->mark(s->sink) != e->end ||
-        !s->sink->rewind(s->sink, e->mark))
-        return NULL;
-    x = e->portal;
-    r->mark = e->mark;
-    r->count--;
-    r->taken_back = true;
-    make_ready(x);
-    return x;
 }

@@ -117,6 +117,8 @@ status portal_send_rows(struct sql_session *s, struct portal *x, uint64_t rows_m
 
     *suspended = false;
     x->sent = 0;
+    if (rows_max > 0)
+        TRY_RETURN(execution_keep_view(x->execution));
     for (;;) {
         const struct batch *b;
         status              st;
@@ -328,21 +330,11 @@ void session_note_error(struct sql_session *s)
         portals_close_all(s);
 }
 
-/* Put the new results of the newest statement in the place of those that were taken back. */
-static status run_taken_back(struct sql_session *s, struct portal *x)
-{
-    bool suspended;
-
-    TRY_RETURN(transaction_begin_statement(s));
-    return run_in_transaction(s, x, 0, &suspended);
-}
-
 /* Commit; what the client has seen of the transaction must be what it is when it commits. */
 static status commit_implicit(struct sql_session *s)
 {
     for (;;) {
-        struct portal *x;
-        status         st;
+        status st;
 
         replay_begin(s);
         st = transaction_end_statement(s, false);
@@ -351,11 +343,7 @@ static status commit_implicit(struct sql_session *s)
                 replay_reset(s);
             return st;
         }
-        x = replay_take_back(s, st);
         st = replay_retry(s, st, NULL, NULL);
-        if (st_ok(st) && x != NULL)
-            st = run_taken_back(s, x);
-        portal_free(s, x);
         if (!st_ok(st)) {
             st_clear(transaction_end_statement(s, true));
             return st;
@@ -473,7 +461,7 @@ static status run_alone(struct sql_session *s, const struct parse_statement *stm
                 continue;
         }
         st_clear(transaction_end_statement(s, true));
-        if (!s->replayable || status_code(st) != ST_SERIALIZATION || attempt == REPLAYS_MAX ||
+        if (!s->replayable || !status_is_conflict(st) || attempt == REPLAYS_MAX ||
             !s->sink->rewind(s->sink, mark))
             return st;
         st_clear(st);
@@ -665,7 +653,7 @@ static status run_shape(struct sql_session *s, slice text, struct prepared **ran
             }
         }
         st_clear(transaction_end_statement(s, true));
-        if (!s->replayable || status_code(st) != ST_SERIALIZATION || attempt == REPLAYS_MAX ||
+        if (!s->replayable || !status_is_conflict(st) || attempt == REPLAYS_MAX ||
             !s->sink->rewind(s->sink, mark))
             return st;
         st_clear(st);

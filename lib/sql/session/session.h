@@ -108,8 +108,11 @@ struct result_sink {
     /* A digest of all that is written between the two calls. */
     void (*digest_begin)(struct result_sink *k);
     uint64_t (*digest_end)(struct result_sink *k);
-    /* A sink that writes what `k` would and keeps nothing but the digest; `k` owns it. */
+    /* An empty sink that writes what `k` would and sends nothing; `k` owns it. */
     struct result_sink *(*silent)(struct result_sink *k);
+    /* Put what the silent sink has got since silent() in the place of what lies between the marks
+ * `from` and *to, and move *to. False: some of the old output has left, or the new is too large. */
+    bool (*replace)(struct result_sink *k, size_t from, size_t *to);
 };
 
 /* ---- sessions ---- */

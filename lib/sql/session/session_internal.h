@@ -73,6 +73,7 @@ struct planned {
     uint64_t      settings; /* settings generation likewise (search_path) */
     size_t        table_count;
     uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
+    uint32_t      target_oid; /* the one that it writes; 0: none */
 };
 
 enum { OTHER_PLANS_MAX = 3 };
@@ -173,6 +174,7 @@ struct sql_session {
     bool                 commit_now;       /* the running statement is committed without Sync */
     bool                 setting;          /* a setting gets a new value, not an old one back */
     bool                 queried;          /* the transaction has begun to read or write */
+    bool                 isolation_named;  /* the client has set the level of this transaction */
     struct held_rows    *held;       /* rows go there, not to the client; NULL: to the client */
     bool                 replayable; /* the running statement may be run again unseen */
     struct replay       *replay;     /* of the running transaction */
@@ -355,10 +357,8 @@ void   replay_note(struct sql_session *s, const PgQuery__Node *node, slice text,
  * Otherwise the error for the client. MAY_YIELD. */
 status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
     MUST_CHECK;
-/* The commit behind Sync has failed with `st`. The newest statement need not give the same results
- * again when the client has nothing of it yet: its portal, to be run after replay_retry(), then
- * freed; or NULL. */
-struct portal *replay_take_back(struct sql_session *s, status st);
+/* 40001 or 40P01: another try may succeed. */
+bool status_is_conflict(status st);
 
 /* ---- utility.c ---- */
 

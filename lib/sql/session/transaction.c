@@ -126,6 +126,7 @@ status transaction_begin_statement(struct sql_session *s)
                 s, settings_get(s->settings, SETTING_DEFAULT_TRANSACTION_ISOLATION),
                 settings_get_int(s->settings, SETTING_DEFAULT_TRANSACTION_READ_ONLY) != 0,
                 settings_get_int(s->settings, SETTING_DEFAULT_TRANSACTION_DEFERRABLE) != 0);
+            s->isolation_named = false;
             s->block = BLOCK_IMPLICIT;
         }
         if (!replaying) {
@@ -188,10 +189,10 @@ status transaction_end_statement(struct sql_session *s, bool failed)
             portals_fail_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
             settings_rollback_to(s->settings,
                                  s->savepoints != NULL ? s->savepoints->settings_mark : 0);
-            /* Nothing of a failed block can be committed any more, so others need not wait for its
-             * locks; a savepoint may still bring it back, though, and then its locks must be there.
-             */
-            if (s->savepoints == NULL && s->txn != NULL)
+            /* Others need not wait for the locks of work that can no longer commit. */
+            if (s->savepoints != NULL)
+                return txn_rollback_to(s->txn, s->savepoints->txn_savepoint);
+            if (s->txn != NULL)
                 txn_rollback(s->txn);
         }
         return STATUS_OK;
@@ -245,15 +246,26 @@ static status too_late(const char *text)
     return status_new(ST_ACTIVE_TRANSACTION, "%s", text);
 }
 
+/* A client that has never named a level may believe that PostgreSQL's default holds. For that
+ * client SERIALIZABLE is a change, and comes too late where any other level would. */
+static bool keeps_isolation(const struct sql_session *s, const char *value)
+{
+    const char *source = settings_get_source(s->settings, SETTING_DEFAULT_TRANSACTION_ISOLATION);
+
+    return strcmp(value, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) == 0 &&
+           (s->isolation_named || strcmp(source, "default") != 0);
+}
+
 static status apply_isolation(struct sql_session *s, const char *value)
 {
-    if (strcmp(value, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) == 0)
+    if (keeps_isolation(s, value))
         return STATUS_OK;
     if (s->queried)
         return too_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
     if (s->savepoints != NULL)
         return too_late("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
     TRY_RETURN(txn_set_isolation(s->txn, isolation_of(value)));
+    s->isolation_named = true;
     if (s->resume != NULL) /* READ COMMITTED has dropped it with its first statement */
         txn_read_as(s->txn, s->resume);
     return STATUS_OK;

@@ -422,7 +422,11 @@ static status vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, con
  * everybody out, which is more than they ask for and never less. */
 static status lock_tables(struct sql_session *s, const PgQuery__LockStmt *stmt)
 {
-    enum { ROW_EXCLUSIVE_LOCK = 3 };
+    enum { ROW_SHARE = 2, ROW_EXCLUSIVE = 3, SHARE_ROW_EXCLUSIVE = 6 };
+    enum table_hold hold = stmt->mode <= ROW_SHARE             ? HOLD_READ
+                           : stmt->mode == ROW_EXCLUSIVE       ? HOLD_WRITE
+                           : stmt->mode <= SHARE_ROW_EXCLUSIVE ? HOLD_EXTEND
+                                                               : HOLD_CHANGE;
 
     if (!transaction_is_block(s))
         return status_new(ST_NO_ACTIVE_TRANSACTION,
@@ -434,9 +438,7 @@ static status lock_tables(struct sql_session *s, const PgQuery__LockStmt *stmt)
         const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
         const struct table_desc *t;
 
-        TRY_RETURN(stmt->mode <= ROW_EXCLUSIVE_LOCK
-                       ? catalog_table_by_name(s->view, schema, r->relname, &t)
-                       : catalog_table_by_name_for_change(s->view, schema, r->relname, &t));
+        TRY_RETURN(catalog_hold_by_name(s->view, schema, r->relname, hold, &t));
         if (t == NULL)
             return catalog_relation_missing(s->view, schema, r->relname);
     }
@@ -465,11 +467,10 @@ static bool is_in_use(const struct sql_session *s, uint32_t oid)
 static status check_not_in_use(struct sql_session *s, const PgQuery__RangeVar *r,
                                const char *command)
 {
-    const struct table_desc *t;
+    const char *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
 
-    TRY_RETURN(catalog_table_by_name(s->view, r->schemaname[0] != '\0' ? r->schemaname : NULL,
-                                     r->relname, &t));
-    if (t == NULL || !is_in_use(s, t->oid))
+    /* Without a hold: two commands that each began with a weak one would deadlock. */
+    if (!is_in_use(s, catalog_relation_oid(s->view, schema, r->relname)))
         return STATUS_OK; /* one that is missing is an error of the command itself, perhaps */
     return status_new(ST_OBJECT_IN_USE,
                       "cannot %s \"%s\" because it is being used by active queries in this session",

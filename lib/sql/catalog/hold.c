@@ -1,0 +1,190 @@
+/* Holds: locks on the keys of descriptors, and the version that a transaction uses under each.
+ *
+ * HOLD_EXTEND lets readers continue, so a new version may commit while they hold the old one. They
+ * keep the old one: their snapshot would find the new index empty. */
+#include "kv/keys.h"
+#include "sql/catalog/internal.h"
+
+/* The strengths of row locks conflict with each other exactly as holds must. */
+static const enum lock_strength strengths[] = {
+    [HOLD_READ] = LOCK_KEY_SHARE,
+    [HOLD_WRITE] = LOCK_SHARE,
+    [HOLD_EXTEND] = LOCK_NO_KEY_UPDATE,
+    [HOLD_CHANGE] = LOCK_UPDATE,
+};
+
+struct held {
+    struct object   *object; /* pinned; NULL: a rollback to a savepoint has ended the hold */
+    enum table_hold  hold;   /* at least */
+    txn_savepoint_id since;  /* the innermost savepoint when the hold began */
+};
+
+/* ---- locks ---- */
+
+/* With other nodes the lock alone does not say that the cache has the newest version: what is
+ * stored does, and comes along with the lock. */
+static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
+                              slice key, enum lock_strength strength)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct object        *o;
+    struct txn_stored           stored;
+    uint64_t                    version = 0;
+
+    TRY_RETURN(txn_lock_read(v->txn, key, strength, LOCK_WAIT, a, &stored));
+    if (stored.found)
+        TRY_RETURN(object_stored_version(stored.value, &version));
+    o = umap_get(&v->catalog->objects, object_key(kind, oid));
+    if (o != NULL ? o->version == version : !stored.found)
+        return STATUS_OK;
+    return catalog_refresh(v->catalog);
+}
+
+static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uint32_t oid,
+                              enum lock_strength strength)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    buf_init(&key, v->catalog->heap);
+    catalog_key_descriptor(&key, kind, oid);
+    if (v->catalog->shared)
+        return lock_and_follow(v, kind, oid, buf_slice(&key), strength);
+    return txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL);
+}
+
+status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
+{
+    return lock_descriptor(v, kind, oid, strengths[exclusive ? HOLD_CHANGE : HOLD_READ]);
+}
+
+/* ---- versions ---- */
+
+/* The storage of a table, or an index of it, may be younger than the transaction's snapshot, which
+ * would find it empty. Reading the descriptor's own key makes the transaction treat that as any
+ * conflict with a younger write: SERIALIZABLE moves its snapshot up when what it has read allows,
+ * SNAPSHOT fails with 40001, READ COMMITTED takes a new snapshot. */
+static status catch_up(struct catalog_view *v, const struct object *o)
+{
+    SCOPED(buf) struct buf      key = {0};
+    struct txn_row              row;
+    SCOPED(arena) struct arena *a = NULL;
+
+    if (o->storage_ts == 0 || !txn_reads_before(v->txn, o->storage_ts))
+        return STATUS_OK;
+    a = arena_new(v->catalog->heap, NULL);
+    buf_init(&key, v->catalog->heap);
+    catalog_key_descriptor(&key, OBJECT_TABLE, o->oid);
+    TRY_RETURN(txn_get_for(v->txn, buf_slice(&key), strengths[HOLD_READ], LOCK_WAIT, a, &row));
+    return row.changed ? txn_catch_up(v->txn, buf_slice(&key), key_next(a, buf_slice(&key)))
+                       : STATUS_OK;
+}
+
+/* Whether all that a reader of `before` needs is still stored. Its lock alone does not prove that:
+ * locks are lost when their lease moves. */
+static bool only_extends(const struct table_desc *before, const struct table_desc *after)
+{
+    bool same = before->kind == RELATION_TABLE && before->storage_id == after->storage_id &&
+                before->column_count == after->column_count &&
+                before->index_count <= after->index_count;
+
+    for (size_t i = 0; same && i < before->index_count; i++)
+        same = before->indexes[i].key_id == after->indexes[i].key_id;
+    return same;
+}
+
+static bool holds_old_version(const struct catalog_view *v)
+{
+    size_t   pos = 0;
+    uint64_t key;
+    void    *value;
+
+    while (umap_next(&v->held, &pos, &key, &value)) {
+        const struct held *h = value;
+
+        if (h->object != NULL && h->object != umap_get(&v->catalog->objects, key))
+            return true;
+    }
+    return false;
+}
+
+uint64_t catalog_version(struct catalog_view *v)
+{
+    /* Plans for an old version must not outlive the view that pins it. */
+    if (v->version_seen != v->catalog->version && holds_old_version(v))
+        view_new_version(v);
+    v->version_seen = v->catalog->version;
+    return v->version != 0 ? v->version : v->catalog->version;
+}
+
+/* ---- holding ---- */
+
+static status note_hold(struct catalog_view *v, uint64_t key, struct object *o,
+                        enum table_hold hold)
+{
+    txn_savepoint_id savepoint = txn_innermost_savepoint(v->txn);
+    struct held     *h = umap_get(&v->held, key);
+
+    if (savepoint != 0)
+        TRY_RETURN(view_hook(v));
+    if (h == NULL) {
+        h = ARENA_NEW(v->arena, struct held);
+        umap_put(&v->held, key, h);
+    }
+    if (h->object == NULL)
+        h->since = savepoint;
+    else if (h->object != o)
+        view_new_version(v);
+    if (h->object != o)
+        view_pin(v, o);
+    h->object = o;
+    h->hold = hold;
+    return STATUS_OK;
+}
+
+status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, struct object **out)
+{
+    uint64_t           key = object_key(OBJECT_TABLE, oid);
+    const struct held *h = umap_get(&v->held, key);
+    struct object     *o = view_peek(v, OBJECT_TABLE, oid);
+
+    if (o == NULL && v->catalog->shared) {
+        TRY_RETURN(catalog_refresh(v->catalog));
+        o = view_peek(v, OBJECT_TABLE, oid);
+    }
+    *out = o;
+    if (o == NULL || object_is_builtin(o))
+        return STATUS_OK;
+    if (umap_has(&v->overlay, key)) /* writing the descriptor has taken HOLD_EXTEND */
+        return hold == HOLD_CHANGE ? lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold])
+                                   : STATUS_OK;
+    if (h != NULL && h->object != NULL && h->hold >= hold &&
+        (h->object == o || (h->hold == HOLD_READ && only_extends(h->object->table, o->table)))) {
+        *out = h->object;
+        return STATUS_OK;
+    }
+    TRY_RETURN(lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]));
+    *out = o = view_peek(v, OBJECT_TABLE, oid); /* another version may have come during the wait */
+    if (o == NULL)
+        return STATUS_OK;
+    TRY_RETURN(note_hold(v, key, o, hold));
+    status st = catch_up(v, o);
+
+    if (!st_ok(st)) /* the next statement must not take this version for proved */
+        ((struct held *)umap_get(&v->held, key))->object = NULL;
+    return st;
+}
+
+void view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint)
+{
+    size_t   pos = 0;
+    uint64_t key;
+    void    *value;
+
+    while (umap_next(&v->held, &pos, &key, &value)) {
+        struct held *h = value;
+
+        if (h->since >= savepoint)
+            h->object = NULL;
+        h->hold = HOLD_READ;
+    }
+}
