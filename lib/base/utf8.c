@@ -55,11 +55,21 @@ static bool is_continuation(char c)
     return ((uint8_t)c & 0xc0) == 0x80;
 }
 
+/* Characters that begin in these eight bytes. */
+static size_t characters_in(const char *p)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101), word = get_u64le(p);
+
+    return (((~word >> 7 | word >> 6) & ones) * ones) >> 56;
+}
+
 size_t utf8_length(slice s)
 {
-    size_t n = 0;
+    size_t n = 0, i = 0;
 
-    for (size_t i = 0; i < s.size; i++)
+    for (; i + 8 <= s.size; i += 8)
+        n += characters_in(s.data + i);
+    for (; i < s.size; i++)
         n += !is_continuation(s.data[i]);
     return n;
 }
@@ -68,6 +78,8 @@ size_t utf8_offset(slice s, size_t n)
 {
     size_t at = 0;
 
+    for (; at + 8 <= s.size && n >= 8; at += 8)
+        n -= characters_in(s.data + at);
     for (; at < s.size; at++)
         if (!is_continuation(s.data[at]) && n-- == 0)
             break;

@@ -83,6 +83,8 @@ static status take_sample(struct sample *s, struct txn_cursor *cursor, struct ar
             arena_reset(scratch);
             env_yield(s->c->env);
             TRY_RETURN(sql_check_interrupts(s->c));
+            if (s->c->session == NULL && txn_keeps_waiting(s->c->txn))
+                return status_new(ST_LOCK_NOT_AVAILABLE, "a schema change waits for the table");
         }
     }
 }

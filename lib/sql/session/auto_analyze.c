@@ -71,6 +71,10 @@ static void analyze_main(struct env *env, void *arg)
             continue;
         }
         st = analyze(server, oid);
+        while (status_code(st) == ST_LOCK_NOT_AVAILABLE && !server->analyze_stopping) {
+            st_clear(st); /* it has given way to a schema change, and now queues behind it */
+            st = analyze(server, oid);
+        }
         if (!st_ok(st) && !server->analyze_stopping)
             log_warn(env_log(env), "statistics could not be taken", kv_u64("table", oid),
                      kv_status(st));

@@ -142,10 +142,8 @@ void length_typmod_output(int32_t typmod, struct buf *out)
  * out. */
 status string_fit(slice s, size_t characters, bool cut, const char *type, slice *out)
 {
-    size_t at = 0;
+    size_t at = s.size <= characters ? s.size : utf8_offset(s, characters);
 
-    for (size_t n = 0; n < characters && at < s.size; n++)
-        at += utf8_size_of_first((uint8_t)s.data[at]);
     for (size_t i = at; i < s.size && !cut; i++) {
         if (s.data[i] != ' ')
             return status_new(ST_STRING_TRUNCATION, "value too long for type %s(%zu)", type,

@@ -21,9 +21,11 @@ enum {
 };
 
 struct engine_runs {
-    struct lsm            *lsm;
-    struct version_set     set;
-    uint64_t               size;
+    struct lsm        *lsm;
+    struct version_set set;
+    uint64_t           size;
+    struct buf         gap_start,
+        gap_end;                 /* no table has a key of [start, end); an empty end: none behind */
     struct lsm_table_value held; /* what the last get returned lies in it */
     struct buf             key;  /* being looked for, with its space */
     struct lsm_joining     joining;
@@ -58,6 +60,8 @@ status lsm_runs_open(struct engine *e, struct engine_runs **out)
     r->lsm = r->joining.lsm = l;
     version_set_init(&r->set, l->heap, file_gone, r);
     buf_init(&r->key, l->heap);
+    buf_init(&r->gap_start, l->heap);
+    buf_init(&r->gap_end, l->heap);
     *out = r;
     return STATUS_OK;
 }
@@ -70,6 +74,8 @@ void engine_runs_close(struct engine_runs *r)
     version_set_deinit(&r->set, file_gone);
     lsm_joining_deinit(&r->joining);
     buf_deinit(&r->key);
+    buf_deinit(&r->gap_start);
+    buf_deinit(&r->gap_end);
     heap_free(r);
 }
 
@@ -241,6 +247,33 @@ static void add_run(struct engine_runs *r, const struct lsm_joining *metas)
     buf_deinit(&room);
 }
 
+/* A load in order of key continues behind the tables that it wrote last: remember how far that is
+ * free, so that its inserts need not search the tables. */
+static void find_gap(struct engine_runs *r, slice after)
+{
+    const struct version *v = r->set.current;
+
+    buf_set(&r->gap_start, slice_from(after, 1));
+    buf_put_u8(&r->gap_start, 0);
+    buf_reset(&r->gap_end);
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        for (size_t i = 0; i < v->levels[level].count; i++) {
+            const struct table_meta *t = &v->levels[level].tables[i]->meta;
+            slice                    least = slice_from(t->least, 1);
+
+            if (slice_cmp(t->greatest, after) > 0 &&
+                (r->gap_end.size == 0 || slice_cmp(least, buf_slice(&r->gap_end)) < 0))
+                buf_set(&r->gap_end, least);
+        }
+    }
+}
+
+static bool is_in_gap(const struct engine_runs *r, slice key)
+{
+    return slice_cmp(key, buf_slice(&r->gap_start)) >= 0 &&
+           (r->gap_end.size == 0 || slice_cmp(key, buf_slice(&r->gap_end)) < 0);
+}
+
 status engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
 {
     struct lsm_joining metas = {0};
@@ -248,6 +281,8 @@ status engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
     ASSERT(!r->is_settled);
     TRY_RETURN(write_tables(r, next, ctx, true, &metas));
     add_run(r, &metas);
+    if (metas.table_count > 0)
+        find_gap(r, metas.tables[metas.table_count - 1].greatest);
     lsm_joining_deinit(&metas);
     return STATUS_OK;
 }
@@ -286,7 +321,9 @@ status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool
                        struct engine_run_entry *out)
 {
     lsm_table_value_release(&r->held);
-    r->held.found = false;
+    *found = r->held.found = false;
+    if (is_in_gap(r, key))
+        return STATUS_OK;
     buf_reset(&r->key);
     buf_put_u8(&r->key, LSM_SPACE_DATA);
     buf_append_slice(&r->key, key);
