@@ -56,7 +56,14 @@ status mem_account_room(struct mem_account *a, size_t more) MUST_CHECK;
 void   mem_account_fail(struct mem_account *a);
 
 /* Between pieces of work on a value, each about a megabyte: lets others run if it is time. */
-void mem_account_pause(struct mem_account *a);
+void               mem_account_pause(struct mem_account *a);
+/* The same in turn `i` of a loop over the bytes or elements of a value. */
+static inline void mem_account_step(struct mem_account *a, size_t i)
+{
+    if (UNLIKELY(i % 8192 == 8191))
+        mem_account_pause(a);
+}
+
 /* memcpy() for values, which may be of hundreds of megabytes, with pauses. */
 void mem_account_copy(struct mem_account *a, void *to, const void *from, size_t size);
 

@@ -46,6 +46,8 @@ static void note_long(struct env *env, const struct env_slice *ran, const struct
     if (f != NULL && f->describe != NULL)
         f->describe(f->described, &what);
     env->slices.limit.interval_us = WARN_INTERVAL_US;
+    if (ran->us == env_longest_slice(env).us) /* the longest is never held back */
+        env->slices.limit.next_us = 0;
     log_warn_limited(env->log, &env->slices.limit, "a fiber kept the worker for long",
                      kv_str("fiber", ran->fiber), kv_u64("us", ran->us),
                      kv_u64("cpu_us", ran->cpu_us), kv_str("at", buf_cstr(&what)));

@@ -57,6 +57,17 @@ static inline slice lock_key(const struct lock *l)
     return slice_make(l->key, l->key_size);
 }
 
+/* For a walk over all buckets that is at bucket `i`: each lock would be a cache miss. */
+static inline void lock_prefetch(struct lock *const *buckets, size_t count, size_t i)
+{
+    const struct lock *l = buckets[(i + 64) & (count - 1)];
+
+    if (l != NULL) {
+        __builtin_prefetch(l);
+        __builtin_prefetch(&l->first.lock_next);
+    }
+}
+
 bool lock_conflicts_with_holders(const struct lock *l, const struct lock_owner *o,
                                  enum lock_strength strength);
 

@@ -26,16 +26,22 @@ static bool span_has(const struct lock_span *s, slice key)
     return slice_cmp(key, s->start) >= 0 && slice_cmp(key, s->end) < 0;
 }
 
-bool lock_spans_hold(const struct lock_table *t, const struct lock_owner *o, slice key,
-                     enum lock_strength strength)
+static const struct lock_span *span_holding(const struct lock_table *t, const struct lock_owner *o,
+                                            slice key, enum lock_strength strength)
 {
     LIST_FOR_EACH (it, &t->spans) {
         const struct lock_span *s = span_of(it);
 
         if (s->owner == o && s->strength >= strength && span_has(s, key))
-            return true;
+            return s;
     }
-    return false;
+    return NULL;
+}
+
+bool lock_spans_hold(const struct lock_table *t, const struct lock_owner *o, slice key,
+                     enum lock_strength strength)
+{
+    return span_holding(t, o, key, strength) != NULL;
 }
 
 bool lock_spans_conflict(const struct lock_table *t, const struct lock_owner *o, slice key,
@@ -90,7 +96,10 @@ void lock_spans_drop(struct lock_table *t, slice start, slice end)
 
 /* ---- from locks to spans ---- */
 
-enum { FOREIGN_MAX = 1000 }; /* more keys of others than that would make too many spans */
+enum {
+    FOREIGN_MAX = 1000,   /* more keys of others than that would make too many spans */
+    RELEASE_BATCH = 4096, /* locks dropped between two yields */
+};
 
 /* What is to be one span, but for the keys of others in it: [start, last], both included. */
 struct cover {
@@ -162,6 +171,7 @@ static bool find_foreign(struct condensing *c)
     struct lock_table *t = c->table;
 
     for (size_t i = 0; i < t->bucket_count; i++) {
+        lock_prefetch(t->buckets, t->bucket_count, i);
         for (const struct lock *l = t->buckets[i]; l != NULL; l = l->bucket_next) {
             slice key = lock_key(l);
 
@@ -226,22 +236,32 @@ static void make_spans(struct condensing *c, const struct cover *v)
         make_span(c, &b, v);
 }
 
-/* The row locks are in the spans now, but for those that others know of. */
-static void release_condensed(struct condensing *c)
+static bool span_replaces(const struct lock_table *t, const struct lock_hold *h)
+{
+    const struct lock_span *s = span_holding(t, h->owner, lock_key(h->lock), h->strength);
+
+    return s != NULL && s->stage <= h->stages[0];
+}
+
+/* Drop some of the row locks that the spans stand for now; true when there may be more. Those that
+ * others know of stay. */
+static bool release_condensed(struct condensing *c)
 {
     struct lock_hold **at = &c->owner->holds;
 
-    while (*at != NULL) {
+    for (size_t left = RELEASE_BATCH; *at != NULL && left > 0;) {
         struct lock_hold *h = *at;
 
-        if (!is_condensed(c, h->lock)) {
+        if (!is_condensed(c, h->lock) || !span_replaces(c->table, h)) {
             at = &h->owner_next;
             continue;
         }
         *at = h->owner_next;
         c->owner->hold_count--;
         lock_forget_hold(c->table, h);
+        left--;
     }
+    return *at != NULL;
 }
 
 /* An end is just behind a key, or a key of somebody else, which is then looked at again. */
@@ -284,7 +304,8 @@ void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start
                 cover(&c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
         }
         replace_spans(&c);
-        release_condensed(&c);
+        while (release_condensed(&c))
+            env_yield(t->env);
     }
     heap_free(c.covers);
     heap_free(c.foreign);

@@ -79,8 +79,8 @@ void lock_note_seen(struct lock_table *t, struct lock_owner *o, slice key, uint6
 
 /* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
  * keys between the first and the last of a group, but for those on which others hold locks. */
-void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start, slice end,
-                         slice (*group)(slice key));
+void MAY_YIELD lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start,
+                                   slice end, slice (*group)(slice key));
 
 /* Whether somebody other than `o` holds a lock that conflicts with `strength`. */
 bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o, slice key,

@@ -122,6 +122,7 @@ class Postgres(Server):
     """A PostgreSQL 15, on a socket in the temporary folder."""
 
     stop_signal = signal.SIGQUIT                 # immediate shutdown: the data are thrown away
+    fsync = "off"
 
     def __init__(self, folder, *flags):
         super().__init__(folder)
@@ -139,7 +140,7 @@ class Postgres(Server):
                         "--encoding=UTF8", "--no-sync"])
             if self.process.wait(START_SECONDS) != 0:
                 self.give_up()
-        settings = {"listen_addresses": "", "unix_socket_directories": self.host, "fsync": "off", "timezone": "UTC",
+        settings = {"listen_addresses": "", "unix_socket_directories": self.host, "fsync": self.fsync, "timezone": "UTC",
                     "max_connections": "200"}
         self.spawn([f"{PG_BIN}/postgres", "-D", self.folder, "-p", str(self.port), *self.flags,
                     *[word for name, value in settings.items() for word in ("-c", f"{name}={value}")]])
@@ -162,7 +163,7 @@ def servers(kinds=(Node, Postgres)):
     folder, started = tempfile.mkdtemp(prefix="linera-diff-"), []
     try:
         os.chmod(folder, 0o755)
-        if Postgres in kinds and os.getuid() == 0:
+        if any(issubclass(kind, Postgres) for kind in kinds) and os.getuid() == 0:
             shutil.chown(folder, "postgres", "postgres")
         for kind in kinds:
             started.append(kind(f"{folder}/{kind.__name__.lower()}"))

@@ -60,3 +60,21 @@ END
     q "select pg_cancel_backend(pid) from pg_stat_activity where query like '%300000000%' and pid <> pg_backend_pid()"
     run wait "$long"
 }
+
+@test "the text of an array takes memory by its size, and a template that has no room is refused" {
+    start_node mem: --sql-memory 64MB
+    [ "$(q "select cardinality(('{' || repeat('7,', 199999) || '7}')::int[])")" = 200000 ]
+    run psql -X -v VERBOSITY=sqlstate -c "select to_char(now(), repeat('y', 10000000))"
+    [[ $output == *53200* ]]
+}
+
+@test "statement_timeout ends a single call that would take hours" {
+    start_node mem:
+    local call
+    for call in "translate(repeat('a', 3000000), repeat('b', 1000000), '')" \
+        "repeat('a', 3000000) like '%' || repeat('_', 1000000) || 'b'" \
+        "array_fill(1, array[1000000]) && array_fill(2, array[1000000])"; do
+        PGOPTIONS="-c statement_timeout=200ms" run timeout 60 psql -X -v VERBOSITY=sqlstate -c "select $call"
+        [[ $output == *57014* ]]
+    done
+}

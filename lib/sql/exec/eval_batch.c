@@ -222,6 +222,8 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
         *out = &columns[e->expr->slot.position];
         return STATUS_OK;
     case EXPR_CALL:
+        if (count > 1) /* a batch of a wide query has thousands of calls */
+            TRY_RETURN(sql_turn(e->context->c));
         return batch_call(e, columns, selected, count, a, out);
     case EXPR_AND:
     case EXPR_OR:

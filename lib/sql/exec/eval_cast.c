@@ -66,6 +66,7 @@ static status cast_array(struct eval *e, datum v, struct arena *a, datum *out)
     for (size_t i = 0; i < view.count; i++) {
         if (!nulls[i])
             TRY_RETURN(cast_element(e, view.element, to, values[i], a, &values[i], &nulls[i]));
+        TRY_RETURN(sql_turn(e->context->c));
     }
     return array_build_shaped(a, to, view.dimensions, view.lengths, view.lower, values, nulls,
                               &out->s);

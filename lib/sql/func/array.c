@@ -268,8 +268,8 @@ static bool same(const struct type *t, datum a, bool a_null, datum b, bool b_nul
     return t->compare != NULL && t->compare(a, b) == 0;
 }
 
-static status position_from(const datum *args, const bool *nulls, int64_t start, datum *out,
-                            bool *null)
+static status position_from(struct fn_call *call, const datum *args, const bool *nulls,
+                            int64_t start, datum *out, bool *null)
 {
     struct array_view v;
     datum             x;
@@ -283,6 +283,7 @@ static status position_from(const datum *args, const bool *nulls, int64_t start,
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "searching for elements in multidimensional arrays is not supported");
     for (int64_t at = v.lower[0]; array_next(&v, &x, &x_null); at++) {
+        TRY_RETURN(fn_work(call, 1));
         if (at >= start && same(v.element, x, x_null, args[1], nulls[1])) {
             out->i = at;
             *null = false;
@@ -294,14 +295,14 @@ static status position_from(const datum *args, const bool *nulls, int64_t start,
 
 FN(array_position)
 {
-    return position_from(args, nulls, INT32_MIN, out, null);
+    return position_from(call, args, nulls, INT32_MIN, out, null);
 }
 
 FN(array_position_start)
 {
     if (nulls[2])
         return status_new(ST_NULL_NOT_ALLOWED, "initial position must not be null");
-    return position_from(args, nulls, args[2].i, out, null);
+    return position_from(call, args, nulls, args[2].i, out, null);
 }
 
 FN(array_positions)
@@ -320,6 +321,7 @@ FN(array_positions)
                           "searching for elements in multidimensional arrays is not supported");
     TRY_RETURN(arena_try_alloc(call->arena, (v.count + 1) * sizeof *found, (void **)&found));
     for (int64_t at = v.lower[0]; array_next(&v, &x, &x_null); at++) {
+        TRY_RETURN(fn_work(call, 1));
         if (same(v.element, x, x_null, args[1], nulls[1]))
             found[n++].i = at;
     }
@@ -342,6 +344,7 @@ static status replace_elements(struct fn_call *call, const datum *args, const bo
     for (size_t i = 0; i < v.count; i++) {
         bool match = same(v.element, values[i], value_nulls[i], args[1], nulls[1]);
 
+        TRY_RETURN(fn_work(call, 1));
         if (match && drop)
             continue;
         values[n] = match ? args[2] : values[i];
@@ -381,7 +384,7 @@ static bool array_has(slice packed, const struct type *t, datum x)
     return false;
 }
 
-static status contains(slice whole, slice part, bool *out)
+static status contains(struct fn_call *call, slice whole, slice part, bool *out)
 {
     struct array_view v;
     datum             x;
@@ -389,19 +392,21 @@ static status contains(slice whole, slice part, bool *out)
 
     TRY_RETURN(array_open(part, &v));
     *out = true;
-    while (*out && array_next(&v, &x, &x_null))
+    while (*out && array_next(&v, &x, &x_null)) {
         *out = !x_null && array_has(whole, v.element, x);
+        TRY_RETURN(fn_work(call, whole.size));
+    }
     return STATUS_OK;
 }
 
 FN(arraycontains)
 {
-    return contains(args[0].s, args[1].s, &out->b);
+    return contains(call, args[0].s, args[1].s, &out->b);
 }
 
 FN(arraycontained)
 {
-    return contains(args[1].s, args[0].s, &out->b);
+    return contains(call, args[1].s, args[0].s, &out->b);
 }
 
 FN(arrayoverlap)
@@ -412,8 +417,10 @@ FN(arrayoverlap)
 
     TRY_RETURN(array_open(args[0].s, &v));
     out->b = false;
-    while (!out->b && array_next(&v, &x, &x_null))
+    while (!out->b && array_next(&v, &x, &x_null)) {
         out->b = !x_null && array_has(args[1].s, v.element, x);
+        TRY_RETURN(fn_work(call, args[1].s.size));
+    }
     return STATUS_OK;
 }
 
@@ -442,6 +449,7 @@ static status to_text(struct fn_call *call, slice packed, slice separator, const
             buf_append_slice(&b, separator);
         buf_append_slice(&b, s);
         first = false;
+        TRY_RETURN(fn_work(call, 1));
     }
     return fn_return_text(call, buf_slice(&b), out);
 }
@@ -485,23 +493,20 @@ static bool next_field(slice *s, const slice *separator, bool *done, slice *fiel
 static status from_text(struct fn_call *call, slice s, const slice *separator,
                         const slice *for_null, datum *out)
 {
-    datum *values = NULL;
-    bool  *value_nulls = NULL, done = s.size == 0;
-    size_t n = 0, capacity = 0;
+    datum *values;
+    bool  *value_nulls, done = s.size == 0;
+    size_t n = 0;
     slice  field;
 
-    while (next_field(&s, separator, &done, &field)) {
-        if (n == capacity) {
-            size_t more = MAX(16, 2 * capacity);
-
-            TRY_RETURN(arena_check(call->arena));
-            values = arena_realloc(call->arena, values, capacity * sizeof *values,
-                                   more * sizeof *values);
-            value_nulls = arena_realloc(call->arena, value_nulls, capacity, more);
-            capacity = more;
-        }
-        values[n].s = field;
-        value_nulls[n++] = for_null != NULL && slice_eq(field, *for_null);
+    for (slice rest = s; next_field(&rest, separator, &done, &field); n++)
+        TRY_RETURN(fn_work(call, 1));
+    TRY_RETURN(arena_try_alloc(call->arena, n * sizeof *values, (void **)&values));
+    TRY_RETURN(arena_try_alloc(call->arena, n, (void **)&value_nulls));
+    done = n == 0;
+    for (size_t i = 0; next_field(&s, separator, &done, &field); i++) {
+        values[i].s = field;
+        value_nulls[i] = for_null != NULL && slice_eq(field, *for_null);
+        TRY_RETURN(fn_work(call, 1));
     }
     return array_build(call->arena, type_by_oid(OID_TEXT), values, value_nulls, n, &out->s);
 }
@@ -683,6 +688,7 @@ static status fill(struct fn_call *call, const datum *args, const bool *nulls, c
     for (size_t i = 0; i < total; i++) {
         values[i] = args[0];
         value_nulls[i] = nulls[0];
+        TRY_RETURN(fn_work(call, 1));
     }
     return array_build_shaped(call->arena, element, count, sizes, lower, values, value_nulls,
                               &out->s);

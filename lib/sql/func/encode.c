@@ -11,11 +11,19 @@
 static status digest(struct fn_call *call, const char *algorithm, slice s, slice *out)
 {
     unsigned char bytes[EVP_MAX_MD_SIZE];
-    size_t        size = sizeof bytes;
+    unsigned      size = 0;
+    const EVP_MD *kind = EVP_get_digestbyname(algorithm);
+    EVP_MD_CTX   *state = EVP_MD_CTX_new();
+    bool          ok = kind != NULL && state != NULL && EVP_DigestInit_ex(state, kind, NULL) == 1;
 
-    /* A FIPS build of the library may lack MD5. */
-    if (EVP_Q_digest(NULL, algorithm, NULL, s.data != NULL ? s.data : "", s.size, bytes, &size) !=
-        1)
+    for (size_t at = 0; ok && at < s.size; at += MEM_PIECE) {
+        if (at > 0)
+            mem_account_pause(arena_account(call->arena));
+        ok = EVP_DigestUpdate(state, s.data + at, MIN(s.size - at, (size_t)MEM_PIECE)) == 1;
+    }
+    ok = ok && EVP_DigestFinal_ex(state, bytes, &size) == 1;
+    EVP_MD_CTX_free(state);
+    if (!ok) /* a FIPS build of the library may lack MD5 */
         return status_new(ST_INTERNAL, "could not compute %s hash: unsupported", algorithm);
     *out = arena_copy(call->arena, slice_make(bytes, size));
     return STATUS_OK;
@@ -83,6 +91,7 @@ static void base64_encode(slice s, struct buf *out)
         buf_put_u8(out, n > 2 ? (uint8_t)base64_digits[v & 63] : '=');
         s = slice_from(s, n);
         line += 4;
+        mem_account_step(out->account, s.size / 3);
     }
 }
 
@@ -101,6 +110,7 @@ static status base64_decode(slice s, struct buf *out)
         char        c = s.data[i];
         const char *digit = c != '\0' ? strchr(base64_digits, c) : NULL;
 
+        mem_account_step(out->account, i);
         if (c == ' ' || c == '\t' || c == '\n' || c == '\r')
             continue;
         if (c == '=') {
@@ -148,6 +158,7 @@ static void escape_encode(slice s, struct buf *out)
     for (size_t i = 0; i < s.size; i++) {
         uint8_t b = (uint8_t)s.data[i];
 
+        mem_account_step(out->account, i);
         if (b == 0 || b >= 0x80)
             buf_printf(out, "\\%03o", b);
         else if (b == '\\')

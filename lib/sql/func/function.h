@@ -29,6 +29,7 @@ struct fn_call {
     bool                   variadic_array; /* VARIADIC arr was written: of a function that takes
                                               VARIADIC "any", the last argument is the array */
     void                  *state;          /* NULL at first */
+    size_t                 work;           /* since fn_work() last asked for a turn */
 };
 
 /* One row. A strict function is never called with a null; others read nulls[]. *null is false at

@@ -32,6 +32,19 @@
     extern const struct aggregate agg_##name;                                                      \
     const struct aggregate        agg_##name
 
+/* For a loop within one call, which has just looked at about `units` bytes or elements: as
+ * sql_turn() now and then. MAY_YIELD. */
+static inline status fn_work(struct fn_call *call, size_t units)
+{
+    enum { UNITS_PER_TURN = 4096 };
+
+    call->work += units;
+    if (LIKELY(call->work < UNITS_PER_TURN))
+        return STATUS_OK;
+    call->work = 0;
+    return sql_turn(call->context);
+}
+
 /* A text result: copies `s` into the call's arena, unless that is over its limit. */
 static inline status fn_return_text(struct fn_call *call, slice s, datum *out)
 {

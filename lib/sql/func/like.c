@@ -33,7 +33,7 @@ static status check_after_percent(slice s, slice pattern, bool bytes)
     return pattern.size == 1 && pattern.data[0] == '\\' ? bad_escape() : STATUS_OK;
 }
 
-static status like(slice s, slice pattern, bool bytes, bool *out)
+static status like(struct fn_call *call, slice s, slice pattern, bool bytes, bool *out)
 {
     slice s_back = SLICE_EMPTY, pattern_back = SLICE_EMPTY;
     bool  can_go_back = false;
@@ -68,6 +68,7 @@ static status like(slice s, slice pattern, bool bytes, bool *out)
         *out = false;
         if (!can_go_back || s_back.size == 0)
             return STATUS_OK;
+        TRY_RETURN(fn_work(call, 1 + s_back.size - s.size));
         s_back = slice_from(s_back, step(s_back, bytes));
         s = s_back;
         pattern = pattern_back;
@@ -80,17 +81,17 @@ static status ilike(struct fn_call *call, slice s, slice pattern, bool *out)
 {
     TRY_RETURN(text_lower(call, s, &s));
     TRY_RETURN(text_lower(call, pattern, &pattern));
-    return like(s, pattern, false, out);
+    return like(call, s, pattern, false, out);
 }
 
 #define LIKE(yes, no, bytes)                                                                       \
     FN(yes)                                                                                        \
     {                                                                                              \
-        return like(args[0].s, args[1].s, bytes, &out->b);                                         \
+        return like(call, args[0].s, args[1].s, bytes, &out->b);                                   \
     }                                                                                              \
     FN(no)                                                                                         \
     {                                                                                              \
-        TRY_RETURN(like(args[0].s, args[1].s, bytes, &out->b));                                    \
+        TRY_RETURN(like(call, args[0].s, args[1].s, bytes, &out->b));                              \
         out->b = !out->b;                                                                          \
         return STATUS_OK;                                                                          \
     }

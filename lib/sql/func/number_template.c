@@ -617,7 +617,7 @@ static status numeric_to_int4(struct fn_call *call, slice v, int64_t *out)
 static status prepare(struct fn_call *call, slice format, const struct template **t,
                       struct places *p)
 {
-    *t = template_of_call(call, format, number_patterns, false);
+    TRY_RETURN(template_of_call(call, format, number_patterns, false, t));
     return measure(*t, p);
 }
 

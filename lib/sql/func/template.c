@@ -90,11 +90,12 @@ static unsigned take_suffix(slice *t)
     return found;
 }
 
-void template_read(struct arena *a, slice text, const struct template_pattern *patterns,
-                   bool modifiers, struct template *out)
+/* The result lives in `a` and points into `text`. */
+static status template_read(struct arena *a, slice text, const struct template_pattern *patterns,
+                            bool modifiers, struct template *out)
 {
     out->count = 0;
-    out->nodes = ARENA_ARRAY(a, struct template_node, text.size + 1);
+    TRY_RETURN(arena_try_alloc(a, (text.size + 1) * sizeof *out->nodes, (void **)&out->nodes));
     while (text.size > 0) {
         unsigned                       found = modifiers ? take_prefix(&text) : 0;
         const struct template_pattern *p = find_pattern(text, patterns);
@@ -107,7 +108,10 @@ void template_read(struct arena *a, slice text, const struct template_pattern *p
         } else if (text.size > 0) {
             text = read_text(text, modifiers, out);
         }
+        mem_account_step(arena_account(a), out->count);
     }
+    out->nodes[out->count] = (struct template_node){0};
+    return STATUS_OK;
 }
 
 struct kept {
@@ -115,8 +119,8 @@ struct kept {
     struct template template;
 };
 
-const struct template *template_of_call(struct fn_call *call, slice text,
-                                        const struct template_pattern *patterns, bool modifiers)
+status template_of_call(struct fn_call *call, slice text, const struct template_pattern *patterns,
+                        bool modifiers, const struct template **out)
 {
     struct kept     *k = call->state;
     struct template *t;
@@ -124,14 +128,14 @@ const struct template *template_of_call(struct fn_call *call, slice text,
     if (k == NULL) {
         k = ARENA_NEW(call->call_arena, struct kept);
         k->text = arena_copy(call->call_arena, text);
-        template_read(call->call_arena, k->text, patterns, modifiers, &k->template);
+        TRY_RETURN(template_read(call->call_arena, k->text, patterns, modifiers, &k->template));
         call->state = k;
     }
+    *out = &k->template;
     if (slice_eq(k->text, text))
-        return &k->template;
-    t = ARENA_NEW(call->arena, struct template);
-    template_read(call->arena, text, patterns, modifiers, t);
-    return t;
+        return STATUS_OK;
+    *out = t = ARENA_NEW(call->arena, struct template);
+    return template_read(call->arena, text, patterns, modifiers, t);
 }
 
 const char *ordinal_suffix(slice digits, bool upper)

@@ -37,14 +37,10 @@ struct template
 };
 
 /* Cut `text`. `modifiers`: FM, TM, TH and SP around patterns are modifiers, and marks are
- * separators: so it is with dates. The result lives in `a` and points into `text`. */
-void template_read(struct arena *a, slice text, const struct template_pattern *patterns,
-                   bool modifiers, struct template *out);
-
-/* The same for a call, which keeps the template of its first row: it is nearly always a constant.
- */
-const struct template *template_of_call(struct fn_call *call, slice text,
-                                        const struct template_pattern *patterns, bool modifiers);
+ * separators: so it is with dates. The call keeps the template of its first row: it is nearly
+ * always a constant. OUT_OF_MEMORY. MAY_YIELD. */
+status template_of_call(struct fn_call *call, slice text, const struct template_pattern *patterns,
+                        bool modifiers, const struct template **out) MUST_CHECK;
 
 bool template_is_separator(char c);
 

@@ -308,6 +308,7 @@ FN(text_reverse)
 
         at -= n;
         memcpy(p + at, s.data, n);
+        TRY_RETURN(fn_work(call, 1));
         s = slice_from(s, n);
     }
     return STATUS_OK;
@@ -428,6 +429,7 @@ FN(translate)
             has = utf8_take(&to, &replacement);
             found = candidate == c;
         }
+        TRY_RETURN(fn_work(call, 1 + args[1].s.size));
         if (!found) {
             memcpy(p + n, next.data, next.size - s.size);
             n += next.size - s.size;
@@ -441,63 +443,50 @@ FN(translate)
 
 /* ---- trimming ---- */
 
-static bool is_among(uint32_t c, slice set)
+/* In UTF-8 a character is never a part of another one. */
+static bool is_among(slice character, slice set)
 {
-    uint32_t candidate;
-
-    while (utf8_take(&set, &candidate)) {
-        if (candidate == c)
-            return true;
-    }
-    return false;
+    return set.size > 0 && memmem(set.data, set.size, character.data, character.size) != NULL;
 }
 
-static slice trim_left(slice s, slice set)
+static slice last_character(slice s)
 {
-    slice    rest = s;
-    uint32_t c;
+    size_t start = s.size - 1;
 
-    while (utf8_take(&rest, &c) && is_among(c, set))
-        s = rest;
-    return s;
+    while (start > 0 && ((uint8_t)s.data[start] & 0xc0) == 0x80)
+        start--;
+    return slice_from(s, start);
 }
 
-static slice trim_right(slice s, slice set)
+static status trim(struct fn_call *call, slice s, slice set, bool left, bool right, slice *out)
 {
-    while (s.size > 0) {
-        size_t   start = s.size - 1;
-        slice    last;
-        uint32_t c;
-
-        while (start > 0 && ((uint8_t)s.data[start] & 0xc0) == 0x80)
-            start--;
-        last = slice_from(s, start);
-        if (!utf8_take(&last, &c) || !is_among(c, set))
-            break;
-        s.size = start;
+    while (left && s.size > 0 && is_among(utf8_first_character(s), set)) {
+        s = slice_from(s, utf8_first_character(s).size);
+        TRY_RETURN(fn_work(call, set.size));
     }
-    return s;
+    while (right && s.size > 0 && is_among(last_character(s), set)) {
+        s.size -= last_character(s).size;
+        TRY_RETURN(fn_work(call, set.size));
+    }
+    *out = s;
+    return STATUS_OK;
 }
 
 static const slice blank = {" ", 1};
 
-#define TRIM(name, expression_set, expression_blank)                                               \
+#define TRIM(name, left, right)                                                                    \
     FN(name)                                                                                       \
     {                                                                                              \
-        slice s = args[0].s, set = args[1].s;                                                      \
-        out->s = expression_set;                                                                   \
-        return STATUS_OK;                                                                          \
+        return trim(call, args[0].s, args[1].s, left, right, &out->s);                             \
     }                                                                                              \
     FN(name##1)                                                                                    \
     {                                                                                              \
-        slice s = args[0].s;                                                                       \
-        out->s = expression_blank;                                                                 \
-        return STATUS_OK;                                                                          \
+        return trim(call, args[0].s, blank, left, right, &out->s);                                 \
     }
 
-TRIM(btrim, trim_right(trim_left(s, set), set), trim_right(trim_left(s, blank), blank))
-TRIM(ltrim, trim_left(s, set), trim_left(s, blank))
-TRIM(rtrim, trim_right(s, set), trim_right(s, blank))
+TRIM(btrim, true, true)
+TRIM(ltrim, true, false)
+TRIM(rtrim, false, true)
 
 /* ---- padding, repeating ---- */
 

@@ -33,7 +33,8 @@ static status change_case(struct fn_call *call, slice s, enum text_case how, sli
     TRY_RETURN(text_alloc(call, 2 * s.size + UTF8_SIZE_MAX, &p));
     while (utf8_take(&s, &c)) {
         n += utf8_put(p + n, map_case(c, how, in_word));
-        in_word = u_isalnum((UChar32)c);
+        in_word = how == CASE_INITCAP && u_isalnum((UChar32)c);
+        TRY_RETURN(fn_work(call, 1));
     }
     *out = slice_make(p, n);
     return STATUS_OK;

@@ -48,7 +48,7 @@ static status to_utf16(struct fn_call *call, slice s, UChar **out, int32_t *size
 }
 
 /* One character becomes eighteen at most (U+FDFA in NFKC), and each needs three bytes. */
-static status normalize(struct fn_call *call, const UNormalizer2 *form, slice s, slice *out)
+static status normalize_piece(struct fn_call *call, const UNormalizer2 *form, slice s, slice *out)
 {
     UErrorCode error = U_ZERO_ERROR;
     UChar     *from, *to;
@@ -68,6 +68,34 @@ static status normalize(struct fn_call *call, const UNormalizer2 *form, slice s,
     u_strToUTF8(text, to_size * 3 + 1, &size, to, to_size, &error);
     *out = slice_make(text, (size_t)size);
     return U_SUCCESS(error) ? STATUS_OK : icu_failed(error);
+}
+
+/* A piece ends where what follows cannot combine with it. */
+static size_t piece_size(const UNormalizer2 *form, slice s)
+{
+    enum { PIECE_CHARACTERS = 16384 };
+    slice    rest = slice_from(s, utf8_offset(s, PIECE_CHARACTERS));
+    uint32_t c;
+
+    for (slice next = rest; utf8_take(&next, &c) && !unorm2_hasBoundaryBefore(form, (UChar32)c);)
+        rest = next;
+    return s.size - rest.size;
+}
+
+static status normalize(struct fn_call *call, const UNormalizer2 *form, slice s, slice *out)
+{
+    struct buf all SCOPED(buf);
+
+    buf_init_in(&all, call->arena);
+    for (size_t size; s.size > 0; s = slice_from(s, size)) {
+        slice piece = SLICE_EMPTY;
+
+        size = piece_size(form, s);
+        TRY_RETURN(normalize_piece(call, form, slice_make(s.data, size), &piece));
+        buf_append_slice(&all, piece);
+        TRY_RETURN(fn_work(call, size));
+    }
+    return arena_try_copy(call->arena, buf_slice(&all), out);
 }
 
 FN(unicode_normalize_func)

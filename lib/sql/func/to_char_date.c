@@ -334,12 +334,14 @@ static status put_pattern(const struct moment *m, const struct template_node *n,
 
 static status moment_to_text(struct fn_call *call, const struct moment *m, slice format, datum *out)
 {
-    const struct template *t = template_of_call(call, format, date_patterns, true);
+    const struct template *t;
     struct buf             b;
     status                 st = STATUS_OK;
 
+    TRY_RETURN(template_of_call(call, format, date_patterns, true, &t));
     buf_init_in(&b, call->arena);
     for (size_t i = 0; i < t->count && st_ok(st); i++) {
+        mem_account_step(b.account, i);
         if (t->nodes[i].kind == TEMPLATE_PATTERN)
             st = put_pattern(m, &t->nodes[i], &b);
         else

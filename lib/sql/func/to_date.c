@@ -624,10 +624,8 @@ static status read_moment(struct fn_call *call, const datum *args, struct readin
 
     memcpy(copy, args[0].s.data, args[0].s.size);
     copy[args[0].s.size] = '\0';
-    *r = (struct reading){.call = call,
-                          .at = copy,
-                          .text = args[0].s,
-                          .template = template_of_call(call, args[1].s, date_patterns, true)};
+    *r = (struct reading){.call = call, .at = copy, .text = args[0].s};
+    TRY_RETURN(template_of_call(call, args[1].s, date_patterns, true, &r->template));
     TRY_RETURN(read_fields(r));
     st = make_time(r, time_us);
     /* An hour beyond its clock is found before the date, other times behind it. */

@@ -105,7 +105,6 @@ status array_build_shaped(struct arena *a, const struct type *element, unsigned 
     struct buf b SCOPED(buf);
     size_t       count;
     bool         has_nulls;
-    void        *copy;
 
     buf_init_in(&b, a);
     TRY_RETURN(shape_count(dimensions, lengths, &count));
@@ -126,11 +125,9 @@ status array_build_shaped(struct arena *a, const struct type *element, unsigned 
             buf_put_u8(&b, nulls[i]);
         if (!has_nulls || !nulls[i])
             type_value_encode(element, values[i], &b);
+        mem_account_step(arena_account(a), i);
     }
-    TRY_RETURN(arena_try_alloc(a, b.size, &copy));
-    memcpy(copy, b.data, b.size);
-    *out = slice_make(copy, b.size);
-    return STATUS_OK;
+    return arena_try_copy(a, buf_slice(&b), out);
 }
 
 status array_build(struct arena *a, const struct type *element, const datum *values,
@@ -152,7 +149,7 @@ status array_unpack(struct arena *a, slice packed, struct array_view *view, datu
     TRY_RETURN(arena_try_alloc(a, view->count + 1, &p));
     *nulls = p;
     for (size_t i = 0; array_next(view, *values + i, *nulls + i); i++)
-        ;
+        mem_account_step(arena_account(a), i);
     return view->left == 0 ? STATUS_OK : array_damaged();
 }
 

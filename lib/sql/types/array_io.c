@@ -11,13 +11,14 @@ struct array_parser {
     const struct type  *element;
     int32_t             typmod;
     slice               text, rest;
-    unsigned            dimensions; /* 0 until the first element shows the depth */
-    bool                declared;   /* "[1:3]=" stood in front: lengths are given */
-    size_t              lengths[ARRAY_DIMENSIONS_MAX];
-    int32_t             lower[ARRAY_DIMENSIONS_MAX];
-    datum              *values;
-    bool               *nulls;
-    size_t              count, capacity;
+    char    *plain;      /* as long as `text`: each element without its escapes, at its own place */
+    unsigned dimensions; /* 0 until the first element shows the depth */
+    bool     declared;   /* "[1:3]=" stood in front: lengths are given */
+    size_t   lengths[ARRAY_DIMENSIONS_MAX];
+    int32_t  lower[ARRAY_DIMENSIONS_MAX];
+    datum   *values;
+    bool    *nulls;
+    size_t   count, capacity;
 };
 
 static status malformed(const struct array_parser *p, const char *detail)
@@ -95,12 +96,13 @@ static status add_element(struct array_parser *p, slice text, bool null)
         if (p->count >= ARRAY_ELEMENTS_MAX)
             return status_new(ST_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
                               ARRAY_ELEMENTS_MAX);
+        TRY_RETURN(mem_account_room(arena_account(p->arena), capacity * (sizeof *p->values + 1)));
         p->values = arena_realloc(p->arena, p->values, p->capacity * sizeof *p->values,
                                   capacity * sizeof *p->values);
         p->nulls = arena_realloc(p->arena, p->nulls, p->capacity, capacity);
         p->capacity = capacity;
-        TRY_RETURN(arena_check(p->arena));
     }
+    mem_account_step(arena_account(p->arena), p->count);
     p->nulls[p->count] = null;
     if (!null)
         TRY_RETURN(p->element->input(p->context, p->arena, p->element, text, p->typmod,
@@ -116,7 +118,9 @@ static status parse_element(struct array_parser *p)
     char  *text;
     size_t n = 0, n_trimmed = 0;
 
-    TRY_RETURN(arena_try_alloc(p->arena, p->rest.size + 1, (void **)&text));
+    if (p->plain == NULL)
+        TRY_RETURN(arena_try_alloc(p->arena, p->text.size + 1, (void **)&p->plain));
+    text = p->plain + (p->text.size - p->rest.size);
     for (;; p->rest = slice_from(p->rest, 1)) {
         char c = p->rest.size > 0 ? p->rest.data[0] : '\0';
 
@@ -262,6 +266,7 @@ static status output_element(struct sql_context *c, struct array_view *v, struct
     buf_reset(text);
     TRY_RETURN(v->element->output(c, v->element, value, text));
     append_element(buf_slice(text), out);
+    mem_account_step(out->account, v->left);
     return STATUS_OK;
 }
 

@@ -490,7 +490,7 @@ static void visit(void *arg, const char *name)
     char                    path[NAME_SIZE * 2];
     status                  st;
 
-    if (used + strlen(name) + 2 > sizeof w->dir)
+    if (used + strlen(name) + 2 > sizeof w->dir || (used == 0 && strcmp(name, "right") == 0))
         return;
     snprintf(w->dir + used, sizeof w->dir - used, "%s%s", used > 0 ? "/" : "", name);
     st = time_zone_find_named(w->zones, slice_cstr(w->dir), &tz);
