@@ -78,3 +78,10 @@ END
         [[ $output == *57014* ]]
     done
 }
+
+@test "a line of COPY with ten million fields is refused for its fields" {
+    start_node mem: --sql-memory 64MB
+    q 'create table t (a text)'
+    run psql -X -v VERBOSITY=sqlstate -c 'copy t from stdin (format csv, force_null (a))' < <(head -c 10000000 /dev/zero | tr '\0' ,)
+    [[ $output == *22P04* ]]
+}

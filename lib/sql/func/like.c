@@ -140,6 +140,7 @@ FN(like_escape)
         }
         memcpy(p + n, pattern.data, size);
         n += size;
+        TRY_RETURN(fn_work(call, 1));
         pattern = slice_from(pattern, size);
     }
     out->s = slice_make(p, n);

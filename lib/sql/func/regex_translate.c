@@ -607,10 +607,14 @@ static status directors(struct translation *t)
 status regex_translate(slice pattern, struct regex_flags flags, struct buf *out,
                        enum regex_preference *preference, bool *choices)
 {
+    enum { PATTERN_SIZE_MAX = 256 << 10 }; /* PCRE2 compiles to 64 KiB at most */
     struct translation t = {.rest = pattern, .flags = flags, .out = out};
 
     *preference = REGEX_NONE;
     *choices = false;
+    if (pattern.size > PATTERN_SIZE_MAX)
+        return status_new(ST_INVALID_REGEXP, "regular expression is %zu bytes, maximum is %d",
+                          pattern.size, PATTERN_SIZE_MAX);
     if (!flags.literal)
         TRY_RETURN(directors(&t));
     if (t.flags.ignore_case)

@@ -495,8 +495,10 @@ static void append_fill(struct buf *b, slice fill, size_t n)
 {
     size_t whole = utf8_length(fill);
 
-    for (; whole > 0 && n >= whole; n -= whole)
+    for (; whole > 0 && n >= whole; n -= whole) {
         buf_append_slice(b, fill);
+        mem_account_step(b->account, n / whole);
+    }
     buf_append(b, fill.data, utf8_offset(fill, n));
 }
 
@@ -512,6 +514,7 @@ static status pad(struct fn_call *call, slice s, int64_t length, slice fill, boo
         out->s = slice_make(s.data, utf8_offset(s, want));
         return STATUS_OK;
     }
+    TRY_RETURN(mem_account_room(b.account, want));
     if (left)
         append_fill(&b, fill, want - have);
     buf_append_slice(&b, s);

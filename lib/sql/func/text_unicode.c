@@ -234,9 +234,8 @@ static status not_an_identifier(slice whole, const char *detail)
     return detail != NULL ? status_detail(st, "%s", detail) : st;
 }
 
-static status take_quoted(struct fn_call *call, slice whole, slice *rest, slice *out)
+static status take_quoted(char *p, slice whole, slice *rest, slice *out)
 {
-    char  *p = arena_alloc(call->arena, rest->size + 1);
     size_t n = 0, i = 1;
 
     for (;; i++) {
@@ -254,9 +253,8 @@ static status take_quoted(struct fn_call *call, slice whole, slice *rest, slice 
     return STATUS_OK;
 }
 
-static slice take_bare(struct fn_call *call, slice *rest)
+static slice take_bare(char *p, slice *rest)
 {
-    char  *p = arena_alloc(call->arena, rest->size + 1);
     size_t n = 0;
 
     for (; n < rest->size; n++) {
@@ -270,12 +268,12 @@ static slice take_bare(struct fn_call *call, slice *rest)
     return slice_make(p, n);
 }
 
-static status take_name(struct fn_call *call, slice whole, slice *rest, bool after_dot, slice *out)
+static status take_name(char *p, slice whole, slice *rest, bool after_dot, slice *out)
 {
     if (rest->size > 0 && rest->data[0] == '"')
-        return take_quoted(call, whole, rest, out);
+        return take_quoted(p, whole, rest, out);
     if (rest->size > 0 && begins_identifier(rest->data[0])) {
-        *out = take_bare(call, rest);
+        *out = take_bare(p, rest);
         return STATUS_OK;
     }
     if (rest->size > 0 && rest->data[0] == '.')
@@ -287,12 +285,17 @@ static status take_name(struct fn_call *call, slice whole, slice *rest, bool aft
 FN(parse_ident)
 {
     slice  whole = args[0].s, rest = skip_spaces(whole);
-    datum *names = ARENA_ARRAY(call->arena, datum, whole.size + 1);
-    size_t count = 0;
+    datum *names = NULL;
+    size_t count = 0, capacity = 0;
     bool   after_dot = false;
+    char  *plain; /* each name without its quotes, at its own place */
 
+    TRY_RETURN(text_alloc(call, whole.size, &plain));
     for (;;) {
-        TRY_RETURN(take_name(call, whole, &rest, after_dot, &names[count++].s));
+        TRY_RETURN(fn_work(call, 1));
+        ARENA_GROW(call->arena, names, count, capacity);
+        TRY_RETURN(take_name(plain + (whole.size - rest.size), whole, &rest, after_dot,
+                             &names[count++].s));
         rest = skip_spaces(rest);
         if (rest.size == 0)
             break;

@@ -275,7 +275,7 @@ static status split_text(const struct copy_options *o, struct field_list *l, sli
 {
     size_t start = 0;
 
-    for (size_t i = 0; i <= line.size; i++) {
+    for (size_t i = 0; i <= line.size && l->count < COPY_FIELDS_MAX; i++) {
         if (i + 1 < line.size && line.data[i] == '\\') {
             i++;
             continue;
@@ -290,11 +290,11 @@ static status split_text(const struct copy_options *o, struct field_list *l, sli
     return STATUS_OK;
 }
 
-/* One CSV field from *at on; *at ends on the delimiter or the line's end. */
+/* One CSV field from *at on; *at ends on the delimiter or the line's end. `out` has room for
+ * the rest of the line. */
 static status take_csv_field(const struct copy_options *o, struct field_list *l, slice line,
-                             size_t *at)
+                             size_t *at, char *out)
 {
-    char  *out = arena_alloc(l->arena, line.size - *at + 1);
     size_t n = 0, i = *at;
     bool   quoted = false, inside = false;
     bool   is_null;
@@ -336,8 +336,11 @@ status copy_split(const struct copy_options *o, struct arena *a, slice line,
     if (!o->csv) {
         TRY_RETURN(split_text(o, &l, line));
     } else {
-        for (size_t at = 0; at <= line.size; at++)
-            TRY_RETURN(take_csv_field(o, &l, line, &at));
+        char *plain;
+
+        TRY_RETURN(arena_try_alloc(a, line.size + 1, (void **)&plain));
+        for (size_t at = 0; at <= line.size && l.count < COPY_FIELDS_MAX; at++)
+            TRY_RETURN(take_csv_field(o, &l, line, &at, plain + at));
     }
     *fields = l.fields;
     *count = l.count;

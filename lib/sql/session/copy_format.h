@@ -7,6 +7,9 @@
 #include "base/buf.h"
 #include "base/status.h"
 
+/* A line is not split further: it has more fields than any table has columns. */
+enum { COPY_FIELDS_MAX = 2048 };
+
 struct copy_options {
     bool        binary; /* copy_binary.h; nothing below counts then */
     bool        csv;
@@ -16,7 +19,7 @@ struct copy_options {
     const char *null_text;
     char        quote, escape;
     bool        alone; /* a single column: what would end the data is quoted */
-    /* By column position of the COPY's list; NULL: none. */
+    /* By position in the line, COPY_FIELDS_MAX of them; NULL: none. */
     const bool *force_quote, *force_null, *force_not_null;
 };
 

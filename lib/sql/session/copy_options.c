@@ -248,7 +248,7 @@ static status column_set(struct copy *c, const PgQuery__DefElem *o, const bool *
     const char *what = strcmp(o->defname, "force_quote") == 0  ? "FORCE_QUOTE"
                        : strcmp(o->defname, "force_null") == 0 ? "FORCE_NULL"
                                                                : "FORCE_NOT_NULL";
-    bool       *set = ARENA_ARRAY(c->arena, bool, c->name_count);
+    bool       *set = ARENA_ARRAY(c->arena, bool, MAX(c->name_count, (size_t)COPY_FIELDS_MAX));
 
     *out = set;
     if (o->arg->node_case == PG_QUERY__NODE__NODE_A_STAR) {
