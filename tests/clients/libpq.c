@@ -539,7 +539,11 @@ static char *copy_out(PGconn *c, const char *sql, int *size)
     PQclear(r);
     *size = 0;
     while ((n = PQgetCopyData(c, &piece, 0)) > 0) {
-        all = realloc(all, *size + n + 1);
+        char *grown = realloc(all, *size + n + 1);
+
+        if (grown == NULL)
+            abort();
+        all = grown;
         memcpy(all + *size, piece, n);
         all[ *size += n] = 0;
         PQfreemem(piece);

@@ -362,7 +362,7 @@ static void *take_many(void *arg)
 static void threads_never_share(void **state)
 {
     struct hlc_options o = {.wall_us = real_us, .mono_us = real_us};
-    struct taker       takers[THREADS];
+    struct taker       takers[THREADS] = {0};
     pthread_t          threads[THREADS];
     size_t             at[THREADS] = {0};
     hlc_ts             previous = 0;
@@ -376,11 +376,11 @@ static void threads_never_share(void **state)
     for (int i = 0; i < THREADS; i++)
         pthread_join(threads[i], NULL);
     for (int n = 0; n < THREADS * PER_THREAD; n++) {
-        int least = -1;
+        int least = 0;
 
         for (int i = 0; i < THREADS; i++)
-            if (at[i] < PER_THREAD &&
-                (least < 0 || takers[i].taken[at[i]] < takers[least].taken[at[least]]))
+            if (at[i] < PER_THREAD && (at[least] == PER_THREAD ||
+                                       takers[i].taken[at[i]] < takers[least].taken[at[least]]))
                 least = i;
         assert_true(takers[least].taken[at[least]] > previous);
         previous = takers[least].taken[at[least]++];

@@ -87,7 +87,7 @@ static void do_group(struct play *p, const struct words *w)
 
 static void do_log(struct play *p, const struct words *w)
 {
-    uint64_t terms[40], term = number_option(w, "term");
+    uint64_t terms[40] = {0}, term = number_option(w, "term");
     size_t   count = w->count - 2 - (term != 0 ? 2 : 0);
 
     for (size_t i = 0; i < count; i++)
