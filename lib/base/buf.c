@@ -103,6 +103,8 @@ static void *nowhere(struct buf *b, size_t size)
 
 void *buf_reserve(struct buf *b, size_t size)
 {
+    if (UNLIKELY(b->size > PIECES_FROM) && (b->is_lossy || b->size % MEM_PIECE + size >= MEM_PIECE))
+        mem_account_pause(b->account); /* a large value that is written in small pieces */
     if (UNLIKELY(b->is_lossy))
         return nowhere(b, size);
     if (b->capacity - b->size < size && !grow(b, size))

@@ -395,12 +395,18 @@ status txn_charge(struct txn *t)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     if (t->account == NULL)
         return STATUS_OK;
-    size += t->kv.owner.hold_count * LOCK_MEMORY;
+    size += t->kv.owner.hold_count * LOCK_MEMORY + t->kept_by_caller;
     if (size > t->charged) {
         mem_account_charge(t->account, size - t->charged);
         t->charged = size;
     }
     return mem_account_check(t->account);
+}
+
+status txn_charge_for(struct txn *t, size_t size)
+{
+    t->kept_by_caller += size;
+    return txn_charge(t);
 }
 
 /* ---- savepoints ---- */

@@ -246,6 +246,9 @@ status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CH
  * locks, the timestamp cache and read tracking. Slices are copied. */
 status txn_mark_private(struct txn *t, slice start, slice end) MUST_CHECK;
 
+/* Charge the transaction for `size` bytes that the caller keeps until its end. OUT_OF_MEMORY. */
+status txn_charge_for(struct txn *t, size_t size) MUST_CHECK;
+
 /* ---- savepoints ---- */
 
 /* A savepoint is a number that grows; names are the session's. */

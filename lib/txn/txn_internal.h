@@ -78,6 +78,7 @@ struct txn {
     struct arena      *arena; /* buffer, savepoints, hooks */
     struct mem_account  *account;
     size_t               charged;
+    size_t               kept_by_caller; /* txn_charge_for() */
     struct buffer        buffer;
     struct spilled      *spilled;    /* the writes that have left the buffer; or NULL */
     bool                 stays_here; /* they cannot leave it */

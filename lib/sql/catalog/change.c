@@ -114,6 +114,9 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     status           st;
 
     TRY(st, view_hook(v), fail);
+    TRY(st, txn_charge_for(v->txn, o != NULL ? arena_size(o->arena) : 0), fail);
+    if (env_yield_due(v->catalog->env))
+        env_yield(v->catalog->env);
     /* A savepoint's number tells which changes come after which savepoints. */
     TRY(st, txn_savepoint(v->txn, &at), fail);
     TRY(st, txn_release(v->txn, at), fail);

@@ -489,7 +489,9 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         status st;
 
         statement_started(s, parsed->statements[i].text);
-        st = statement_admit(s, parsed->statements[i].text);
+        st = sql_turn(&s->context);
+        if (st_ok(st))
+            st = statement_admit(s, parsed->statements[i].text);
         if (st_ok(st))
             st = run_one_of_several(s, &parsed->statements[i]);
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
