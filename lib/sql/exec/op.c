@@ -5,6 +5,11 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/exec/eval_internal.h"
+#include "sql/exec/scan_cache.h"
+
+/* A cache costs about two passes. Only complete passes count, so that filling it reads no row that
+ * the statement would not have read. */
+enum { PASSES_BEFORE_CACHE = 3 };
 
 /* ---- making operators ---- */
 
@@ -107,6 +112,7 @@ void op_close(struct op *op)
         op->class->close(op);
     op_close(op->left);
     op_close(op->right);
+    scan_cache_free(op->cache);
     arena_free(op->arena);
     arena_free(op->rows);
 }
@@ -121,12 +127,31 @@ status refuse_in_read_only(const struct execution *x, const char *command)
                       command);
 }
 
+bool is_data_exception(status st)
+{
+    return !st_ok(st) && strncmp(status_sqlstate(st), "22", 2) == 0;
+}
+
 status op_rewind(struct op *op)
 {
     op->stats.loops++;
     op->stats.in_loop = false;
     arena_reset(op->arena);
-    return op->class->rewind(op);
+    if (op->full_passes >= PASSES_BEFORE_CACHE && !op->cache_tried) {
+        op->cache_tried = true;
+        TRY_RETURN(scan_cache_new(op, &op->cache));
+    }
+    if (op->cache != NULL)
+        TRY_RETURN(scan_cache_seek(op->cache, &op->from_cache));
+    return op->from_cache ? STATUS_OK : op->class->rewind(op);
+}
+
+static status next_raw(struct op *op, const struct batch **out)
+{
+    status st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
+
+    op->full_passes += st == STATUS_NO_DATA;
+    return st;
 }
 
 static status project(struct op *op, const struct batch *raw)
@@ -154,7 +179,7 @@ static status next_rows(struct op *op, const struct batch **out)
         struct batch        b;
 
         arena_reset(op->rows);
-        TRY_RETURN(op->class->next(op, &raw));
+        TRY_RETURN(next_raw(op, &raw));
         if (op->filter == NULL && op->outputs == NULL) {
             *out = raw;
             break;

@@ -11,6 +11,7 @@
 #include "sql/plan/node.h"
 
 struct op;
+struct scan_cache;
 
 struct op_class {
     size_t size; /* of the operator's own struct, which begins with struct op */
@@ -45,6 +46,9 @@ struct op {
     struct arena           *arena;     /* until rewind */
     struct arena           *rows;      /* until the next batch */
     struct op_stats         stats;
+    uint64_t                full_passes; /* how often the raw rows were read to their end */
+    struct scan_cache      *cache;       /* NULL: none */
+    bool                    cache_tried, from_cache;
 };
 
 /* A row kept beyond its batch. */
@@ -84,6 +88,8 @@ struct execution {
 status op_new(struct execution *x, const struct plan_node *n, struct op **out) MUST_CHECK;
 /* READ_ONLY_TRANSACTION (25006) naming the command, before anything is done. */
 status refuse_in_read_only(const struct execution *x, const char *command) MUST_CHECK;
+/* Is it an error of SQLSTATE class 22, which a value causes? Accepts OK. */
+bool   is_data_exception(status st);
 status op_rewind(struct op *op) MUST_CHECK;
 status op_next(struct op *op, const struct batch **out) MUST_CHECK;
 void   op_close(struct op *op);
