@@ -254,11 +254,9 @@ static int log_weight(const struct num *n)
         int    decimal = weight * 4;
 
         mpz_set(near.m, n->m);
-        near.scale = n->scale;
-        num_round(&near, 4 - decimal, NUMERIC_TRUNC);
+        near.scale = n->scale + decimal - 4; /* shift first: n itself may not fit a double */
+        num_round(&near, 0, NUMERIC_TRUNC);
         digits = mpz_get_d(near.m);
-        if (4 - decimal < 0)
-            digits /= pow(10, decimal - 4);
         ln = log(digits) + (decimal - 4) * ln_10;
         result = ln == 0 ? 0 : (int)log10(fabs(ln));
     }
@@ -578,13 +576,14 @@ status numeric_power(struct arena *a, slice x, slice y, slice *out)
     num_load(&nx, x);
     num_load(&ny, y);
     num_load(&e, y);
+    if ((mpz_sgn(nx.m) < 0 || nx.class == NUMERIC_NEG_INFINITY) && num_is_finite(&ny) &&
+        !is_integer(&ny))
+        return status_new(ST_INVALID_POWER, "a negative number raised to a non-integer power "
+                                            "yields a complex result");
     if (!num_is_finite(&nx) || !num_is_finite(&ny))
         return power_special(a, &nx, &ny, out);
     if (mpz_sgn(nx.m) == 0 && mpz_sgn(ny.m) < 0)
         return power_undefined();
-    if (mpz_sgn(nx.m) < 0 && !is_integer(&ny))
-        return status_new(ST_INVALID_POWER, "a negative number raised to a non-integer power "
-                                            "yields a complex result");
     if (is_integer(&ny)) {
         num_round(&e, 0, NUMERIC_TRUNC);
         if (mpz_sgn(e.m) == 0) {
