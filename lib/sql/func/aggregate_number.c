@@ -10,7 +10,7 @@
 /* ---- exact totals ---- */
 
 /* A sum as 128 bits times 10^-scale; what outgrows that moves into `big`, a numeric in the arena.
- */
+ * `big` may exceed the type's limits: only the aggregate's result must fit. */
 struct total {
     int128_t sum;
     unsigned scale;
@@ -18,10 +18,17 @@ struct total {
     slice    big;
 };
 
+static status add_exactly(struct arena *a, slice x, slice y, slice *out)
+{
+    static const char one[] = {NUMERIC_POSITIVE, 0, 0, 1};
+
+    return numeric_add_product(a, x, y, slice_make(one, sizeof one), out);
+}
+
 static status total_add_big(struct arena *a, struct total *t, slice v)
 {
     if (t->has_big)
-        return numeric_add(a, t->big, v, &t->big);
+        return add_exactly(a, t->big, v, &t->big);
     t->has_big = true;
     t->big = arena_copy(a, v);
     return STATUS_OK;
@@ -35,13 +42,16 @@ static status total_spill(struct arena *a, struct total *t)
     return total_add_big(a, t, v);
 }
 
-/* Multiply by 10^by; false when it does not fit. */
+/* Multiply by 10^by; false, and *v is unchanged, when it does not fit. */
 static bool scale_up(int128_t *v, unsigned by)
 {
+    int128_t scaled = *v;
+
     for (; by > 0; by--) {
-        if (__builtin_mul_overflow(*v, 10, v))
+        if (__builtin_mul_overflow(scaled, 10, &scaled))
             return false;
     }
+    *v = scaled;
     return true;
 }
 
@@ -78,6 +88,19 @@ static status total_add(struct arena *a, struct total *t, slice v)
     return total_add_big(a, t, v);
 }
 
+static status total_add_square(struct arena *a, struct total *t, slice v)
+{
+    int128_t coefficient, square;
+    unsigned scale;
+
+    if (numeric_is_small(v, &coefficient, &scale) && scale <= 18 &&
+        !__builtin_mul_overflow(coefficient, coefficient, &square))
+        return total_add_scaled(a, t, square, 2 * scale);
+    if (!t->has_big)
+        TRY_RETURN(total_spill(a, t));
+    return numeric_add_product(a, t->big, v, v, &t->big);
+}
+
 static status total_merge(struct arena *a, struct total *t, const struct total *other)
 {
     if (other->has_big)
@@ -90,7 +113,7 @@ static status total_merge(struct arena *a, struct total *t, const struct total *
 static status total_value(struct arena *a, const struct total *t, slice *out)
 {
     *out = numeric_from_scaled(a, t->sum, t->scale);
-    return t->has_big ? numeric_add(a, t->big, *out, out) : STATUS_OK;
+    return t->has_big ? add_exactly(a, t->big, *out, out) : STATUS_OK;
 }
 
 /* ---- sum, avg, variance of integers and numeric ---- */
@@ -133,11 +156,9 @@ static status numeric_square_update(struct fn_call *call, void *state, const dat
                                     const bool *nulls)
 {
     struct moments *m = state;
-    slice           square;
 
     TRY_RETURN(numeric_moments_update(call, state, args, nulls));
-    TRY_RETURN(numeric_mul(call->arena, args[0].s, args[0].s, &square));
-    return total_add(call->arena, &m->xx, square);
+    return total_add_square(call->arena, &m->xx, args[0].s);
 }
 
 static status moments_combine(struct fn_call *call, void *state, const void *other)
@@ -155,7 +176,10 @@ static status sum_finish(struct fn_call *call, void *state, datum *out, bool *nu
     struct moments *m = state;
 
     *null = m->count == 0;
-    return *null ? STATUS_OK : total_value(call->arena, &m->x, &out->s);
+    if (*null)
+        return STATUS_OK;
+    out->s = numeric_from_scaled(call->arena, m->x.sum, m->x.scale);
+    return m->x.has_big ? numeric_add(call->arena, m->x.big, out->s, &out->s) : STATUS_OK;
 }
 
 static status avg_finish(struct fn_call *call, void *state, datum *out, bool *null)
@@ -175,14 +199,13 @@ static status variance(struct arena *a, const struct moments *m, bool sample, bo
 
     TRY_RETURN(total_value(a, &m->x, &x));
     TRY_RETURN(total_value(a, &m->xx, &xx));
-    TRY_RETURN(numeric_mul(a, x, x, &x));
-    TRY_RETURN(numeric_mul(a, xx, n, &xx));
-    TRY_RETURN(numeric_sub(a, xx, x, &x));
+    TRY_RETURN(numeric_add_product(a, numeric_from_int64(a, 0), xx, n, &xx));
+    TRY_RETURN(numeric_add_product(a, xx, numeric_negate(a, x), x, &x));
     if (numeric_class(x) > NUMERIC_NEGATIVE) {
         *out = numeric_special(a, NUMERIC_NAN);
         return STATUS_OK;
     }
-    if (numeric_is_zero(x) || numeric_class(x) == NUMERIC_NEGATIVE) { /* rounding may go below */
+    if (numeric_is_zero(x)) {
         *out = numeric_from_int64(a, 0);
         return STATUS_OK;
     }

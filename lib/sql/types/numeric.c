@@ -129,6 +129,14 @@ status num_overflow(void)
 
 status num_pack(struct arena *a, const struct num *n, slice *out)
 {
+    if (num_is_finite(n) && (n->scale > NUMERIC_SCALE_MAX ||
+                             num_digits(n) > (size_t)(NUMERIC_INTEGER_DIGITS_MAX + n->scale)))
+        return num_overflow();
+    return num_pack_wide(a, n, out);
+}
+
+status num_pack_wide(struct arena *a, const struct num *n, slice *out)
+{
     size_t size = (mpz_sizeinbase(n->m, 2) + 7) / 8;
     void  *p;
     char  *end;
@@ -137,8 +145,7 @@ status num_pack(struct arena *a, const struct num *n, slice *out)
         *out = numeric_special(a, n->class);
         return STATUS_OK;
     }
-    if (n->scale > NUMERIC_SCALE_MAX ||
-        num_digits(n) > (size_t)(NUMERIC_INTEGER_DIGITS_MAX + n->scale))
+    if (n->scale > UINT16_MAX)
         return num_overflow();
     TRY_RETURN(arena_try_alloc(a, HEADER_SIZE + size, &p));
     end =

@@ -65,6 +65,9 @@ status numeric_div(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
 status numeric_div_trunc(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
 status numeric_mod(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
 slice  numeric_negate(struct arena *a, slice x);
+/* sum + x * y, exactly. For intermediate results: *out may exceed the type's limits, and is then good
+ * only as an operand of the functions above. */
+status numeric_add_product(struct arena *a, slice sum, slice x, slice y, slice *out) MUST_CHECK;
 
 enum numeric_rounding { NUMERIC_ROUND, NUMERIC_TRUNC, NUMERIC_CEIL, NUMERIC_FLOOR };
 /* To `scale` digits behind the point, which may be negative; the result has that scale, or 0. */

@@ -262,6 +262,25 @@ status numeric_mul(struct arena *a, slice x, slice y, slice *out)
     return num_pack(a, &nx, out);
 }
 
+status numeric_add_product(struct arena *a, slice sum, slice x, slice y, slice *out)
+{
+    struct num total SCOPED(num), nx SCOPED(num), ny SCOPED(num);
+
+    num_load(&total, sum);
+    num_load(&nx, x);
+    num_load(&ny, y);
+    if (!num_is_finite(&nx) || !num_is_finite(&ny)) {
+        TRY_RETURN(numeric_mul(a, x, y, &x));
+        return add_special(a, sum, x, 1, out);
+    }
+    mpz_mul(nx.m, nx.m, ny.m);
+    nx.scale += ny.scale;
+    num_rescale_up(&total, nx.scale);
+    num_rescale_up(&nx, total.scale);
+    mpz_add(total.m, total.m, nx.m);
+    return num_pack_wide(a, &total, out);
+}
+
 /* ---- / div % ---- */
 
 static status division_by_zero(void)

@@ -30,6 +30,8 @@ static inline bool num_is_finite(const struct num *n)
 
 /* 22003 when the number is outside the format. */
 status num_pack(struct arena *a, const struct num *n, slice *out) MUST_CHECK;
+/* The same for intermediate results: only the scale is limited, to 16 bits. */
+status num_pack_wide(struct arena *a, const struct num *n, slice *out) MUST_CHECK;
 
 /* m = 10^n, n >= 0. */
 void   num_pow10(mpz_t m, unsigned long n);
