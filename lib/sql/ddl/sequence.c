@@ -54,7 +54,7 @@ static status apply_type(const struct ddl *d, const struct sequence_options *o,
     int32_t  typmod;
     int64_t  old_min, old_max;
 
-    *reset_min = *reset_max = create;
+    *reset_min = *reset_max = false;
     if (o->as == NULL)
         return STATUS_OK;
     TRY_RETURN(column_type(d, o->as->arg->type_name, &type, &typmod));
@@ -65,30 +65,30 @@ static status apply_type(const struct ddl *d, const struct sequence_options *o,
                       o->as->location);
     /* Bounds that were the old type's own follow to the new one's. */
     type_bounds(q->type, &old_min, &old_max);
-    *reset_max |= q->increment > 0 ? q->max == old_max : false;
-    *reset_min |= q->increment < 0 ? q->min == old_min : false;
+    *reset_max = !create && q->max == old_max;
+    *reset_min = !create && q->min == old_min;
     q->type = type;
     return STATUS_OK;
 }
 
 static status apply_bounds(const struct ddl *d, const struct sequence_options *o,
-                           struct sequence_desc *q, bool reset_min, bool reset_max)
+                           struct sequence_desc *q, bool create, bool reset_min, bool reset_max)
 {
     int64_t type_min, type_max;
 
     type_bounds(q->type, &type_min, &type_max);
     if (o->max != NULL && o->max->arg != NULL)
         TRY_RETURN(defelem_int64(d, o->max, &q->max));
-    else if (o->max != NULL || reset_max)
-        q->max = q->increment > 0 ? type_max : -1;
+    else if (o->max != NULL || create || reset_max)
+        q->max = q->increment > 0 || reset_max ? type_max : -1;
     if (q->max < type_min || q->max > type_max)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "MAXVALUE (%lld) is out of range for sequence data type %s",
                           (long long)q->max, type_format(d->a, q->type, -1));
     if (o->min != NULL && o->min->arg != NULL)
         TRY_RETURN(defelem_int64(d, o->min, &q->min));
-    else if (o->min != NULL || reset_min)
-        q->min = q->increment > 0 ? 1 : type_min;
+    else if (o->min != NULL || create || reset_min)
+        q->min = q->increment < 0 || reset_min ? type_min : 1;
     if (q->min < type_min || q->min > type_max)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "MINVALUE (%lld) is out of range for sequence data type %s",
@@ -217,7 +217,7 @@ status sequence_apply_options(const struct ddl *d, struct table_desc *sequence,
         return status_new(ST_INVALID_PARAMETER_VALUE, "INCREMENT must not be zero");
     if (o.cycle != NULL)
         TRY_RETURN(defelem_bool(d, o.cycle, &q->cycle));
-    TRY_RETURN(apply_bounds(d, &o, q, reset_min, reset_max));
+    TRY_RETURN(apply_bounds(d, &o, q, create, reset_min, reset_max));
     if (o.start != NULL)
         TRY_RETURN(defelem_int64(d, o.start, &q->start));
     else if (create)
