@@ -269,7 +269,6 @@ static status check_setting(const struct ddl *d, const struct column_desc *c,
                             const PgQuery__AlterTableCmd *cmd)
 {
     static const char *const storages[] = {"plain", "external", "extended", "main"};
-    static const char *const methods[] = {"pglz", "lz4", "default"};
     bool                     is_plain = type_by_oid(c->type)->storage == 'p';
     const char              *text = ddl_node_string(cmd->def);
 
@@ -289,12 +288,7 @@ static status check_setting(const struct ddl *d, const struct column_desc *c,
                                      type_format(d->a, c->type, -1))
                    : STATUS_OK;
     }
-    if (is_plain)
-        return ddl_unsupported("column data type %s does not support compression",
-                               type_format(d->a, c->type, -1));
-    return is_one_of(text, methods, ARRAY_LEN(methods))
-               ? STATUS_OK
-               : status_new(ST_INVALID_PARAMETER_VALUE, "invalid compression method \"%s\"", text);
+    return column_check_compression(d, c, text);
 }
 
 /* ---- all ---- */

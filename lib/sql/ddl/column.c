@@ -244,6 +244,19 @@ static status check_name(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
+status column_check_compression(const struct ddl *d, const struct column_desc *c,
+                                const char *method)
+{
+    if (!given(method) || strcasecmp(method, "default") == 0)
+        return STATUS_OK;
+    if (type_by_oid(c->type)->storage == 'p')
+        return ddl_unsupported("column data type %s does not support compression",
+                               type_format(d->a, c->type, -1));
+    if (strcasecmp(method, "pglz") != 0 && strcasecmp(method, "lz4") != 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid compression method \"%s\"", method);
+    return STATUS_OK;
+}
+
 status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__ColumnDef *def,
                      struct pending *pending, struct column_extras *extras)
 {
@@ -269,6 +282,7 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
     } else {
         TRY_RETURN(column_type(d, def->type_name, &column->type, &column->typmod));
     }
+    TRY_RETURN(column_check_compression(d, column, def->compression));
     column->not_null |= def->is_not_null;
     TRY_RETURN(column_collation(d, def->coll_clause, column->type, &column->collation));
     for (size_t i = 0; i < def->n_constraints; i++)

@@ -381,13 +381,15 @@ static status fk_actions(const struct ddl *d, const struct table_desc *t,
                                                "constraint containing generated column");
     }
     TRY_RETURN(fk_columns(d, t, k->fk_del_set_cols, k->n_fk_del_set_cols, c->on_delete_set));
-    c->on_delete_set_count = k->n_fk_del_set_cols;
     for (size_t i = 0; i < k->n_fk_del_set_cols; i++)
         if (!column_in(c->columns, c->column_count, c->on_delete_set[i]))
             return status_new(ST_INVALID_COLUMN_REFERENCE,
                               "column \"%s\" referenced in ON DELETE SET action must be part of "
                               "foreign key",
                               ddl_node_string(k->fk_del_set_cols[i]));
+    for (size_t i = 0; i < k->n_fk_del_set_cols; i++) /* keep each column once */
+        if (!column_in(c->on_delete_set, c->on_delete_set_count, c->on_delete_set[i]))
+            c->on_delete_set[c->on_delete_set_count++] = c->on_delete_set[i];
     return STATUS_OK;
 }
 

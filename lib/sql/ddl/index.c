@@ -165,6 +165,9 @@ static status element_part(const struct ddl *d, const struct table_desc *t,
         TRY_RETURN(expression_part(d, t, node, part));
     if (e->n_opclass > 0)
         TRY_RETURN(choose_class(d, ddl_node_string(e->opclass[e->n_opclass - 1]), part));
+    if (e->n_opclass > 0 && e->n_opclassopts > 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "operator class %s has no options",
+                          ddl_node_string(e->opclass[e->n_opclass - 1]));
     TRY_RETURN(choose_collation(d, t, &clause, part));
     part->descending = e->ordering == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
     part->nulls_first =
@@ -367,6 +370,8 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     size_t                   position;
 
     d->result->tag = "REINDEX";
+    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM)
+        return STATUS_OK; /* system tables have no indexes */
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE) {
         TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE, false, &t));
         return rebuild_all(d, t);

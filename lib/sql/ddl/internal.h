@@ -153,6 +153,9 @@ void   pending_add(const struct ddl *d, struct pending *p, const PgQuery__Constr
                    const char *column);
 status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__ColumnDef *def,
                      struct pending *pending, struct column_extras *extras) MUST_CHECK;
+/* COMPRESSION has no effect, but must suit the column. An empty or NULL method passes. */
+status column_check_compression(const struct ddl *d, const struct column_desc *c,
+                                const char *method) MUST_CHECK;
 /* Default, generation expression, serial and identity, once all columns are known. */
 status column_finish(const struct ddl *d, struct table_desc *t, int16_t number,
                      const struct column_extras *extras) MUST_CHECK;
