@@ -285,14 +285,18 @@ static status add_using_alias(struct scope *s, const struct join *j)
 {
     const PgQuery__Alias *alias = j->n->join_using_alias;
     struct table_ref     *t;
+    int                   position;
 
-    if (alias == NULL || j->n->alias != NULL) /* (... USING (a) AS x) AS y hides x as all others */
+    if (alias == NULL)
         return STATUS_OK;
     t = join_ref(s, alias->aliasname, j->using_count);
     t->alias_written = true;
     t->is_using_alias = true;
     add_merged(t, j);
-    TRY_RETURN(scope_add_item(s, scope_add_table(s, t)));
+    position = scope_add_table(s, t);
+    if (j->n->alias != NULL) /* (... USING (a) AS x) AS y hides x, but a view still prints it */
+        return STATUS_OK;
+    TRY_RETURN(scope_add_item(s, position));
     s->items[s->item_count - 1].columns_visible = false;
     return STATUS_OK;
 }
