@@ -520,4 +520,8 @@ void settings_reset_all(struct settings *s)
             st_clear(settings_set(s, (enum setting_id)id, NULL,
                                   SETTING_FOR_SESSION)); /* a default is never refused */
     }
+    for (size_t i = 0; i < s->custom_count; i++) {
+        push_undo(s, SETTING_COUNT + (int)i);
+        store(s, &s->customs[i].value, NULL, SETTING_FOR_SESSION);
+    }
 }
