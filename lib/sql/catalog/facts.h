@@ -36,6 +36,7 @@ struct prepared_info {
 struct cursor_info {
     const char *name, *statement;
     int64_t     created_us;
+    bool        binary;
 };
 
 struct sql_facts {

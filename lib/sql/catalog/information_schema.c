@@ -296,6 +296,116 @@ status scan_columns(struct rows *r)
     return STATUS_OK;
 }
 
+/* ---- what views and generated columns read ---- */
+
+static status each_table(struct rows *r, status (*fn)(struct rows *r, const struct table_desc *t))
+{
+    const struct table_desc **list;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(fn(r, list[i]));
+    return STATUS_OK;
+}
+
+/* The table or view of a view's dependency; NULL if it is neither, or an earlier entry names it too
+ * (with `by_column`: names the same column). */
+static const struct table_desc *first_use(struct rows *r, const struct table_desc *view, size_t at,
+                                          bool by_column)
+{
+    const struct relation_dependency *d = &view->depends[at];
+    const struct object              *o = view_peek(r->v, OBJECT_TABLE, d->table_oid);
+
+    for (size_t i = 0; i < at; i++)
+        if (view->depends[i].table_oid == d->table_oid &&
+            (!by_column || view->depends[i].column == d->column))
+            return NULL;
+    return o != NULL && o->table->kind != RELATION_SEQUENCE ? o->table : NULL;
+}
+
+static status tables_of_view(struct rows *r, const struct table_desc *view)
+{
+    for (size_t i = 0; i < view->depends_count; i++) {
+        const struct table_desc *t = first_use(r, view, i, false);
+
+        if (t == NULL)
+            continue;
+        row_begin(r);
+        NAME_OF_TABLE(r, view_table_usage, view_catalog, view_schema, view_name, view);
+        NAME_OF_TABLE(r, view_table_usage, table_catalog, table_schema, table_name, t);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+status scan_view_table_usage(struct rows *r)
+{
+    return each_table(r, tables_of_view);
+}
+
+static status columns_of_view(struct rows *r, const struct table_desc *view)
+{
+    for (size_t i = 0; i < view->depends_count; i++) {
+        const struct table_desc *t = first_use(r, view, i, true);
+        int16_t                  number = view->depends[i].column;
+
+        if (t == NULL || number <= 0 || (size_t)number > t->column_count)
+            continue;
+        row_begin(r);
+        NAME_OF_TABLE(r, view_column_usage, view_catalog, view_schema, view_name, view);
+        NAME_OF_TABLE(r, view_column_usage, table_catalog, table_schema, table_name, t);
+        row_text(r, COLUMN_AT(view_column_usage, column_name), t->columns[number - 1].name);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+status scan_view_column_usage(struct rows *r)
+{
+    return each_table(r, columns_of_view);
+}
+
+static bool mark_columns(struct expr **e, void *is_read)
+{
+    if ((*e)->kind == EXPR_COLUMN && (*e)->column.column > 0)
+        ((bool *)is_read)[(*e)->column.column - 1] = true;
+    return expr_walk_children(*e, mark_columns, is_read);
+}
+
+static status inputs_of_column(struct rows *r, const struct table_desc *t,
+                               const struct column_desc *generated)
+{
+    bool        *is_read = ARENA_ARRAY(r->a, bool, t->column_count);
+    struct expr *e;
+
+    TRY_RETURN(bind_expression_text(r->c, r->a, generated->default_text, t, 0, -1, &e));
+    mark_columns(&e, is_read);
+    for (size_t i = 0; i < t->column_count; i++) {
+        if (!is_read[i])
+            continue;
+        row_begin(r);
+        NAME_OF_TABLE(r, column_column_usage, table_catalog, table_schema, table_name, t);
+        row_text(r, COLUMN_AT(column_column_usage, column_name), t->columns[i].name);
+        row_text(r, COLUMN_AT(column_column_usage, dependent_column), generated->name);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+static status generated_columns(struct rows *r, const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->column_count; i++)
+        if (t->columns[i].generated_stored && !t->columns[i].dropped)
+            TRY_RETURN(inputs_of_column(r, t, &t->columns[i]));
+    return STATUS_OK;
+}
+
+status scan_column_column_usage(struct rows *r)
+{
+    return each_table(r, generated_columns);
+}
+
 /* ---- constraints ---- */
 
 typedef status constraint_fn(struct rows *r, const struct table_desc *t,
@@ -413,6 +523,21 @@ status scan_check_constraints(struct rows *r)
     return not_null_rows(r, true);
 }
 
+/* Where a foreign key's column stands in the referenced key, which may have another order; from 1. */
+static int64_t place_in_key(struct rows *r, const struct constraint_desc *c, size_t at)
+{
+    const struct object *ref = view_peek(r->v, OBJECT_TABLE, c->ref_table_oid);
+
+    for (size_t i = 0; ref != NULL && i < ref->table->index_count; i++) {
+        const struct index_desc *x = &ref->table->indexes[i];
+
+        for (size_t k = 0; x->oid == c->index_oid && k < x->part_count; k++)
+            if (x->parts[k].column == c->ref_columns[at])
+                return (int64_t)k + 1;
+    }
+    return (int64_t)at + 1;
+}
+
 static status key_columns(struct rows *r, const struct table_desc *t,
                           const struct constraint_desc *c)
 {
@@ -422,7 +547,8 @@ static status key_columns(struct rows *r, const struct table_desc *t,
         row_text(r, COLUMN_AT(key_column_usage, column_name), t->columns[c->columns[i] - 1].name);
         row_int(r, COLUMN_AT(key_column_usage, ordinal_position), (int64_t)i + 1);
         if (c->kind == CONSTRAINT_FOREIGN)
-            row_int(r, COLUMN_AT(key_column_usage, position_in_unique_constraint), (int64_t)i + 1);
+            row_int(r, COLUMN_AT(key_column_usage, position_in_unique_constraint),
+                    place_in_key(r, c, i));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
@@ -464,6 +590,8 @@ static status constraint_table(struct rows *r, const struct table_desc *t,
         c->kind == CONSTRAINT_FOREIGN ? view_peek(r->v, OBJECT_TABLE, c->ref_table_oid) : NULL;
     const struct table_desc *at = o != NULL ? o->table : t;
 
+    if (c->kind == CONSTRAINT_CHECK)
+        return STATUS_OK;
     NAME_OF_CONSTRAINT(r, constraint_table_usage, t, c);
     NAME_OF_TABLE(r, constraint_table_usage, table_catalog, table_schema, table_name, at);
     return row_end(r);

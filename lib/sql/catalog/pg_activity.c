@@ -277,7 +277,7 @@ status scan_pg_cursors(struct rows *r)
         row_text(r, COLUMN_AT(pg_cursors, name), list[i].name);
         row_text(r, COLUMN_AT(pg_cursors, statement), list[i].statement);
         row_bool(r, COLUMN_AT(pg_cursors, is_holdable), false);
-        row_bool(r, COLUMN_AT(pg_cursors, is_binary), false);
+        row_bool(r, COLUMN_AT(pg_cursors, is_binary), list[i].binary);
         row_bool(r, COLUMN_AT(pg_cursors, is_scrollable), false);
         row_int(r, COLUMN_AT(pg_cursors, creation_time), list[i].created_us);
         TRY_RETURN(row_end(r));

@@ -109,6 +109,9 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v);
     X(tables)                                                                                      \
     X(views)                                                                                       \
     X(pg_views)                                                                                    \
+    X(view_table_usage)                                                                            \
+    X(view_column_usage)                                                                           \
+    X(column_column_usage)                                                                         \
     X(columns)                                                                                     \
     X(table_constraints)                                                                           \
     X(check_constraints)                                                                           \

@@ -101,7 +101,8 @@ static struct cursor_info *facts_cursors(struct sql_context *c, struct arena *a,
 
         infos[(*count)++] = (struct cursor_info){.name = arena_cstr(a, name),
                                                  .statement = arena_cstr(a, x->statement->text),
-                                                 .created_us = x->created_us};
+                                                 .created_us = x->created_us,
+                                                 .binary = x->binary};
     }
     sort_stable(NULL, infos, *count, sizeof *infos, compare_cursors, NULL);
     return infos;
