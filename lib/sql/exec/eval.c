@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/exec/eval_internal.h"
+#include "sql/types/record.h"
 
 enum { COMPUTED_PER_SLICE = 50000 };
 
@@ -134,6 +135,26 @@ static status null_test_one(struct eval *e, const struct eval_row *row, struct a
     }
     out->b = holds;
     *null = false;
+    return STATUS_OK;
+}
+
+/* The same of a row that arrives as one packed value. */
+static status record_null_test_one(struct eval *e, const struct eval_row *row, struct arena *a,
+                                   datum *out, bool *null)
+{
+    bool               negated = e->expr->unary.negated, is_null;
+    struct record_view fields;
+    const struct type *type;
+    datum              v;
+
+    TRY_RETURN(e->args[0]->one(e->args[0], row, a, &v, &is_null));
+    *null = false;
+    out->b = !is_null || !negated;
+    if (is_null)
+        return STATUS_OK;
+    TRY_RETURN(record_open(v.s, &fields));
+    while (out->b && record_next(&fields, &type, &v, &is_null))
+        out->b = is_null != negated;
     return STATUS_OK;
 }
 
@@ -360,6 +381,8 @@ static status compile_null_test(struct eval *e)
     e->one = null_test_one;
     if (arg->kind == EXPR_ROW)
         return compile_args(e, arg->list.args, arg->list.count);
+    if (arg->type == OID_RECORD)
+        e->one = record_null_test_one;
     return compile_args(e, &arg, 1);
 }
 

@@ -231,7 +231,7 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
     case EXPR_NOT:
         return batch_not(e, columns, selected, count, a, out);
     case EXPR_NULL_TEST:
-        if (e->expr->unary.arg->kind != EXPR_ROW)
+        if (e->expr->unary.arg->kind != EXPR_ROW && e->expr->unary.arg->type != OID_RECORD)
             return batch_null_test(e, columns, selected, count, a, out);
         return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_CAST:

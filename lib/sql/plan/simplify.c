@@ -215,7 +215,7 @@ static void simplify_null_test(struct level *lv, struct expr **e)
 {
     struct expr *x = *e;
 
-    if (is_const(x->unary.arg))
+    if (is_const(x->unary.arg) && x->unary.arg->type != OID_RECORD)
         *e = bool_const(lv->p->a, x->unary.arg->constant.is_null != x->unary.negated);
 }
 
