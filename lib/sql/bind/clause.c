@@ -199,6 +199,10 @@ static status bind_group_item(struct scope *s, const PgQuery__Node *n)
         return binder_at(
             s->b, q->targets[target].expr->location,
             status_new(ST_GROUPING_ERROR, "aggregate functions are not allowed in GROUP BY"));
+    if (expr_contains(q->targets[target].expr, EXPR_WINDOW))
+        return binder_at(
+            s->b, q->targets[target].expr->location,
+            status_new(ST_WINDOWING_ERROR, "window functions are not allowed in GROUP BY"));
     q->group[q->group_count++] = target;
     return STATUS_OK;
 }

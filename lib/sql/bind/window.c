@@ -30,6 +30,9 @@ static status bind_key(struct scope *s, const PgQuery__Node *node, const PgQuery
         return binder_at(s->b, e->location,
                          status_new(ST_WINDOWING_ERROR,
                                     "window functions are not allowed in window definitions"));
+    if (expr_contains(e, EXPR_SET_CALL))
+        return binder_unsupported(
+            s->b, e->location, "set-returning functions in window definitions are not supported");
     if (e->type == OID_UNKNOWN)
         TRY_RETURN(coerce_type(s->b, e, OID_TEXT, -1, CAST_IMPLICIT, true, e->location, &e));
     TRY_RETURN(sort_key_for(s, by, 0, e, &key));

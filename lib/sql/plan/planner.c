@@ -162,10 +162,47 @@ static void complete_from(struct level *lv)
     }
 }
 
+struct shared_subqueries {
+    struct arena *a;
+    struct exprs  seen;
+};
+
+static bool share_visit(struct expr **place, void *ctx)
+{
+    struct shared_subqueries *w = ctx;
+
+    if ((*place)->kind != EXPR_SUBQUERY)
+        return expr_walk_children(*place, share_visit, ctx);
+    if (expr_calls_volatile(*place))
+        return true;
+    for (size_t i = 0; i < w->seen.count; i++) {
+        if (expr_equal(w->seen.items[i], *place)) {
+            *place = w->seen.items[i];
+            return true;
+        }
+    }
+    exprs_add(w->a, &w->seen, *place);
+    return true;
+}
+
+/* Planning changes a subquery, so two equal ones differ afterwards. Plan them as one: a use of a
+ * group key must still be recognised above the grouping. */
+static void share_subqueries(struct level *lv)
+{
+    struct shared_subqueries w = {.a = lv->p->a};
+
+    for (size_t i = 0; i < lv->q->target_count; i++)
+        share_visit(&lv->q->targets[i].expr, &w);
+    if (lv->q->having != NULL)
+        share_visit(&lv->q->having, &w);
+}
+
 static status prepare_targets(struct level *lv)
 {
     struct query *q = lv->q;
 
+    if (q->group_count > 0)
+        share_subqueries(lv);
     for (size_t i = 0; i < q->target_count; i++)
         TRY_RETURN(prepare_expr(lv, &q->targets[i].expr));
     TRY_RETURN(prepare_expr(lv, &q->having));
