@@ -312,6 +312,20 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
                                .collation = e->expr->collation};
 }
 
+/* Most volatile functions change or read state, as nextval() and currval() do. */
+static void note_effect(struct eval_context *ec, const struct function *fn)
+{
+    static const char *const harmless[] = {"random", "gen_random_uuid", "clock_timestamp"};
+
+    if (fn->volatility != VOLATILITY_VOLATILE)
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
+        if (strcmp(fn->name, harmless[i]) == 0)
+            return;
+    ec->effects++;
+    ec->changes_settings |= strcmp(fn->name, "set_config") == 0;
+}
+
 static status compile_call(struct eval *e)
 {
     const struct expr *x = e->expr;
@@ -322,6 +336,7 @@ static status compile_call(struct eval *e)
     prepare_call(e, x->call.fn, x->call.args, x->call.arg_count);
     e->call.variadic_array = x->call.variadic_array;
     e->one = call_one;
+    note_effect(e->context, x->call.fn);
     return compile_args(e, x->call.args, x->call.arg_count);
 }
 
@@ -544,7 +559,8 @@ static void keep_if_fixed(struct eval *e)
         e->is_fixed = !e->context->params_vary;
         return;
     case EXPR_CALL:
-        if (e->call.fn->volatility == VOLATILITY_VOLATILE)
+        if (e->call.fn->volatility == VOLATILITY_VOLATILE ||
+            (e->call.fn->volatility == VOLATILITY_STABLE && e->context->changes_settings))
             return;
         break;
     case EXPR_CAST:

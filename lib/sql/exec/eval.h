@@ -27,6 +27,8 @@ struct eval_context {
     struct execution   *execution;  /* runs subqueries; NULL where there can be none */
     size_t              batch_rows; /* capacity of batches */
     size_t              computed;   /* in long lists, since others had their turn */
+    size_t              effects;    /* compiled calls whose number and order can be observed */
+    bool                changes_settings; /* set_config() is among them */
 };
 
 /* The row an expression is computed on: row `row` of columns, or, with columns NULL, a plain array.

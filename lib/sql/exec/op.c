@@ -100,7 +100,12 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
         TRY_RETURN(op_new(x, n->left, &op->left));
     if (n->right != NULL)
         TRY_RETURN(op_new(x, n->right, &op->right));
+    size_t effects_before = x->eval.effects;
     TRY_RETURN(compile_outputs(op));
+    /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order. */
+    op->has_effects =
+        x->eval.effects > effects_before &&
+        !(x->eval.effects == 1 && x->plan->root->kind == PLAN_MODIFY && n == x->plan->root->left);
     return class->open != NULL ? class->open(op) : STATUS_OK;
 }
 
@@ -134,6 +139,7 @@ bool is_data_exception(status st)
 
 status op_rewind(struct op *op)
 {
+    op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
     arena_reset(op->arena);
@@ -172,35 +178,77 @@ static status project(struct op *op, const struct batch *raw)
     return STATUS_OK;
 }
 
+/* Filter and project into op->result. *any: some row has passed. */
+static status compute(struct op *op, struct batch b, bool *any)
+{
+    size_t before = batch_live_count(&b);
+
+    if (op->filter != NULL)
+        TRY_RETURN(eval_filter(op->filter, &b, op->selection, op->rows));
+    *any = op->filter == NULL || b.selected_count > 0;
+    if (op->outputs == NULL)
+        op->result = b;
+    else if (*any)
+        TRY_RETURN(project(op, &b));
+    op->stats.filtered += before - batch_live_count(&b);
+    return STATUS_OK;
+}
+
+static status compute_next_row(struct op *op, bool *any)
+{
+    struct batch one = op->input;
+
+    op->input_row = (uint16_t)batch_live_row(&one, batch_live_count(&one) - op->input_left--);
+    one.selected = &op->input_row;
+    one.selected_count = 1;
+    return compute(op, one, any);
+}
+
+static bool may_compute_twice(const struct plan_node *n)
+{
+    for (size_t i = 0; i < n->output_count; i++)
+        if (expr_volatility(n->outputs[i]) == VOLATILITY_VOLATILE)
+            return false;
+    return n->filter == NULL || expr_volatility(n->filter) != VOLATILITY_VOLATILE;
+}
+
+/* A batch that fails is repeated row by row: LIMIT or EXISTS may stop before the bad row. */
+static status compute_batch(struct op *op, const struct batch *raw, bool *any)
+{
+    if (!op->has_effects || batch_live_count(raw) <= 1) {
+        status st = compute(op, *raw, any);
+
+        if (!is_data_exception(st) || batch_live_count(raw) <= 1 || !may_compute_twice(op->node))
+            return st;
+        st_clear(st);
+    }
+    op->input = *raw;
+    op->input_left = batch_live_count(raw);
+    return compute_next_row(op, any);
+}
+
 static status next_rows(struct op *op, const struct batch **out)
 {
     for (;;) {
         const struct batch *raw;
-        struct batch        b;
+        bool                any = false;
 
-        arena_reset(op->rows);
-        TRY_RETURN(next_raw(op, &raw));
-        if (op->filter == NULL && op->outputs == NULL) {
-            *out = raw;
+        if (op->input_left > 0) {
+            TRY_RETURN(compute_next_row(op, &any));
+        } else {
+            arena_reset(op->rows);
+            TRY_RETURN(next_raw(op, &raw));
+            if (op->filter == NULL && op->outputs == NULL) {
+                *out = raw;
+                break;
+            }
+            TRY_RETURN(compute_batch(op, raw, &any));
+        }
+        if (any) {
+            *out = &op->result;
             break;
         }
-        b = *raw;
-        if (op->filter != NULL) {
-            size_t before = batch_live_count(&b);
-
-            TRY_RETURN(eval_filter(op->filter, &b, op->selection, op->rows));
-            op->stats.filtered += before - b.selected_count;
-            if (b.selected_count == 0) {
-                TRY_RETURN(sql_check_interrupts(op->x->c));
-                continue;
-            }
-        }
-        if (op->outputs != NULL)
-            TRY_RETURN(project(op, &b));
-        else
-            op->result = b;
-        *out = &op->result;
-        break;
+        TRY_RETURN(sql_check_interrupts(op->x->c));
     }
     return mem_account_check(&op->x->account);
 }

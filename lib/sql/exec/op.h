@@ -46,6 +46,10 @@ struct op {
     struct arena           *arena;     /* until rewind */
     struct arena           *rows;      /* until the next batch */
     struct op_stats         stats;
+    bool                    has_effects; /* its expressions must run row by row */
+    struct batch            input;       /* raw rows that are computed one by one */
+    size_t                  input_left;  /* live rows of `input` that still wait */
+    uint16_t                input_row;   /* the selection of one row */
     uint64_t                full_passes; /* how often the raw rows were read to their end */
     struct scan_cache      *cache;       /* NULL: none */
     bool                    cache_tried, from_cache;
