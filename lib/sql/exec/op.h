@@ -138,7 +138,7 @@ struct arena     *row_table_arena(const struct row_table *t);
 /* Entries in order of insertion. */
 struct row_entry *row_table_at(const struct row_table *t, size_t position);
 
-/* Only the first `rows` will be asked for. */
+/* Only the first `rows` will be asked for; 0: all. */
 void sort_set_top(struct op *op, size_t rows);
 /* Read the input anew at the next rewind. */
 void materialize_forget(struct op *op);

@@ -162,6 +162,8 @@ static status sort_fill(struct sort_op *o)
         TRY_RETURN(sort_runs_start(o->runs));
     } else {
         TRY_RETURN(sort_rows(o));
+        if (o->top > 0)
+            o->count = MIN(o->count, o->top);
     }
     o->sorted = true;
     return STATUS_OK;
@@ -328,9 +330,12 @@ static status limit_rewind(struct op *op)
     TRY_RETURN(count_of(o, o->offset, "OFFSET", ST_INVALID_OFFSET, 0, &o->skip, &no_offset));
     TRY_RETURN(count_of(o, o->limit, "LIMIT", ST_INVALID_LIMIT, 0, &o->left, &o->unlimited));
     o->full = !o->unlimited && o->left == 0;
-    if (op->left->node->kind == PLAN_SORT && !o->unlimited && !op->node->limit.with_ties &&
-        o->left < 10000 && o->skip < 10000)
-        sort_set_top(op->left, (size_t)MAX(1, o->left + o->skip));
+    if (op->left->node->kind == PLAN_SORT) {
+        bool few = !o->unlimited && !op->node->limit.with_ties && o->left < SORT_TOP_MAX &&
+                   o->skip < SORT_TOP_MAX;
+
+        sort_set_top(op->left, few ? (size_t)MAX(1, o->left + o->skip) : 0);
+    }
     return op_rewind(op->left);
 }
 

@@ -44,6 +44,8 @@ enum {
     ROW_PRESENT_COLUMN = -2 /* of any table: true; null where an outer join found no row */
 };
 
+enum { SORT_TOP_MAX = 10000 }; /* below a smaller LIMIT, a sort keeps only the first rows */
+
 struct plan_key {                /* one key of a sort, a grouping, a merge */
     int                position; /* in the node's raw columns */
     const struct type *type;
@@ -211,7 +213,8 @@ struct plan_node {
         struct {
             size_t           key_count;
             struct plan_key *keys;
-        } sort; /* and UNIQUE */
+            bool computes_targets; /* volatile targets and subqueries run on the sorted rows */
+        } sort;                    /* and UNIQUE */
         struct {
             struct expr     *limit, *offset;
             bool             with_ties;

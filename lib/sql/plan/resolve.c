@@ -431,23 +431,34 @@ static status resolve_keys(struct planner *p, struct plan_key *keys, size_t coun
     return STATUS_OK;
 }
 
+static bool waits_for_sort(const struct plan_node *n, struct expr *e)
+{
+    if (n->kind != PLAN_SORT || !n->sort.computes_targets || expr_is_stable(e))
+        return false;
+    for (size_t i = 0; i < n->sort.key_count; i++)
+        if (expr_equal(n->sort.keys[i].expr, e))
+            return false;
+    return n->query->limit != NULL || expr_calls_volatile(e);
+}
+
 /* Nodes that hand their input's rows on: sort, limit and their like, with what they look at. */
 static status resolve_pass(struct planner *p, struct plan_node *n, struct expr **want, size_t count,
                            struct plan_key *keys, size_t key_count)
 {
-    struct exprs input = {0};
+    struct exprs  input = {0};
+    struct leaves w = {.p = p};
 
-    for (size_t i = 0; i < count; i++)
-        exprs_add(p->a, &input, want[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (waits_for_sort(n, want[i]))
+            add_leaves(&w, want[i]);
+        else
+            exprs_add(p->a, &input, want[i]);
+    }
     for (size_t i = 0; i < key_count; i++)
         add_missing(p, &input, keys[i].expr);
-    if (n->filter != NULL) {
-        struct leaves w = {.p = p};
-
-        add_leaves(&w, n->filter);
-        for (size_t i = 0; i < w.list.count; i++)
-            add_missing(p, &input, w.list.items[i]);
-    }
+    add_leaves(&w, n->filter);
+    for (size_t i = 0; i < w.list.count; i++)
+        add_missing(p, &input, w.list.items[i]);
     TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
     TRY_RETURN(resolve_keys(p, keys, key_count, &input));
     return finish(p, n, want, count, input.items, input.count);

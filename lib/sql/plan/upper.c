@@ -510,6 +510,14 @@ static struct plan_node *in_order(struct level *lv, struct plan_node *n)
     return keys.count > 0 && !order_satisfied(lv, &keys, n) ? sort_node(lv, n, &keys) : n;
 }
 
+static bool has_volatile_key(const struct path_keys *keys)
+{
+    for (size_t i = 0; i < keys->count; i++)
+        if (expr_calls_volatile(keys->keys[i].expr))
+            return true;
+    return false;
+}
+
 status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out)
 {
     struct query     *q = lv->q;
@@ -545,6 +553,8 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         n = in_order(lv, distinct_node(lv, best_ordered(lv, paths, &none, 0)));
     else
         n = best_ordered(lv, paths, &keys, lv->wanted_rows);
+    if (n->kind == PLAN_SORT && paths != &one && !q->distinct && q->distinct_on_count == 0)
+        n->sort.computes_targets = !has_volatile_key(&keys);
     return plan_tail(lv, sets_last ? plan_set_calls(lv, n) : n, out);
 }
 
