@@ -137,14 +137,30 @@ static status spill_run(struct sort_op *o)
     return STATUS_OK;
 }
 
+/* Add the next batch of the input. NO_DATA: the input has ended, or its presorted keys have changed
+ * behind the top rows, so that no later row can be among them. */
+static status sort_read(struct sort_op *o)
+{
+    const struct plan_node *n = o->op.node;
+    const struct batch     *b;
+
+    TRY_RETURN(op_next(o->op.left, &b));
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        struct kept_row r = row_keep(o->op.arena, &o->shape, b->columns, batch_live_row(b, i));
+
+        if (n->sort.presorted > 0 && o->top > 0 && o->count >= o->top &&
+            row_compare(n->sort.keys, n->sort.presorted, &o->rows[o->top - 1], &r) != 0)
+            return STATUS_NO_DATA;
+        sort_add(o, r);
+    }
+    return STATUS_OK;
+}
+
 static status sort_fill(struct sort_op *o)
 {
-    const struct batch *b;
-    status              st;
+    status st;
 
-    while (st_ok(st = op_next(o->op.left, &b))) {
-        for (size_t i = 0; i < batch_live_count(b); i++)
-            sort_add(o, row_keep(o->op.arena, &o->shape, b->columns, batch_live_row(b, i)));
+    while (st_ok(st = sort_read(o))) {
         if (o->top > 0 && o->runs == NULL && o->count > 4 * o->top + BATCH_ROWS_MAX)
             TRY_RETURN(cut_top(o));
         if (spill_wanted(&o->op, arena_size(o->op.arena)))

@@ -365,6 +365,8 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
         break;
     case PLAN_SORT:
         put_keys(x, n, indent, "Sort Key", n->sort.keys, n->sort.key_count);
+        if (n->sort.presorted > 0)
+            put_keys(x, n, indent, "Presorted Key", n->sort.keys, n->sort.presorted);
         put_sort_method(x, n, indent);
         break;
     case PLAN_RESULT:

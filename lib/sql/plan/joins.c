@@ -37,8 +37,8 @@ double cost_sort(double rows)
 
 /* ---- path sets ---- */
 
-bool order_satisfied(const struct level *lv, const struct path_keys *wanted,
-                     const struct plan_node *n)
+size_t order_prefix(const struct level *lv, const struct path_keys *wanted,
+                    const struct plan_node *n)
 {
     size_t at = 0;
 
@@ -51,15 +51,23 @@ bool order_satisfied(const struct level *lv, const struct path_keys *wanted,
             at++;
         if (at == n->order_count || !exprs_equal_in(lv, n->order[at].expr, w->expr) ||
             n->order[at].descending != w->descending || n->order[at].nulls_first != w->nulls_first)
-            return false;
+            return at > 0 ? i : 0;
         at++;
     }
-    return true;
+    return wanted->count;
 }
 
-static bool has_wanted_order(const struct level *lv, const struct plan_node *n)
+bool order_satisfied(const struct level *lv, const struct path_keys *wanted,
+                     const struct plan_node *n)
 {
-    return lv->wanted.count > 0 && order_satisfied(lv, &lv->wanted, n);
+    return order_prefix(lv, wanted, n) == wanted->count;
+}
+
+size_t useful_order(const struct level *lv, const struct plan_node *n)
+{
+    size_t keys = order_prefix(lv, &lv->wanted, n);
+
+    return keys == lv->wanted.count || lv->sorts_top ? keys : 0;
 }
 
 /* Does x come in every order of y that a merge could use? */
@@ -81,7 +89,7 @@ static bool has_merge_order(const struct level *lv, const struct plan_node *x,
 static bool dominates(const struct level *lv, const struct plan_node *x, const struct plan_node *y)
 {
     return x->total <= y->total && (lv->wanted_rows == 0 || x->startup <= y->startup) &&
-           (has_wanted_order(lv, x) || !has_wanted_order(lv, y)) && has_merge_order(lv, x, y);
+           useful_order(lv, x) >= useful_order(lv, y) && has_merge_order(lv, x, y);
 }
 
 /* Ways that are neither the cheapest nor in the wanted order are kept for a later merge alone; a
@@ -97,7 +105,7 @@ bool path_is_wanted(const struct level *lv, const struct path_set *s, const stru
             return false;
         cheapest &= n->total < s->paths[i]->total;
     }
-    return s->count < PATHS_MAX || cheapest || has_wanted_order(lv, n);
+    return s->count < PATHS_MAX || cheapest || useful_order(lv, n) > 0;
 }
 
 void path_add(struct level *lv, struct path_set *s, struct plan_node *n)

@@ -213,8 +213,9 @@ struct plan_node {
         struct {
             size_t           key_count;
             struct plan_key *keys;
-            bool computes_targets; /* volatile targets and subqueries run on the sorted rows */
-        } sort;                    /* and UNIQUE */
+            bool   computes_targets; /* volatile targets and subqueries run on the sorted rows */
+            size_t presorted;        /* the input is in the order of so many leading keys */
+        } sort;                      /* and UNIQUE */
         struct {
             struct expr     *limit, *offset;
             bool             with_ties;

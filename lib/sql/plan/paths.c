@@ -380,7 +380,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
 
 static bool order_helps(const struct level *lv, const struct plan_node *n)
 {
-    return lv->wanted.count > 0 && order_satisfied(lv, &lv->wanted, n);
+    return useful_order(lv, n) > 0;
 }
 
 static void index_paths(struct level *lv, struct rel *r, const struct index_layout *ix,

@@ -232,6 +232,8 @@ static void choose_wanted(struct level *lv)
         if (q->offset != NULL && q->offset->kind == EXPR_CONST && !q->offset->constant.is_null)
             lv->wanted_rows += (double)q->offset->constant.value.i;
         lv->wanted_rows = MAX(1, lv->wanted_rows);
+        lv->sorts_top = lv->wanted_rows < SORT_TOP_MAX && !q->limit_with_ties &&
+                        q->lock_count == 0 && !q->has_set_calls && !q->has_windows;
     }
 }
 

@@ -98,6 +98,7 @@ struct level {
     struct implied    *implied;
     struct path_keys   wanted;      /* the order the top would like */
     double             wanted_rows; /* how many rows the top will take; 0: all */
+    bool               sorts_top;   /* the final sort will know wanted_rows, and can stop early */
 };
 
 struct planner {
@@ -257,6 +258,11 @@ void   path_add(struct level *lv, struct path_set *s, struct plan_node *n);
 /* Do the node's rows come in this order? */
 bool   order_satisfied(const struct level *lv, const struct path_keys *wanted,
                        const struct plan_node *n);
+/* In the order of how many leading keys do they come? */
+size_t order_prefix(const struct level *lv, const struct path_keys *wanted,
+                    const struct plan_node *n);
+/* The same for the level's wanted order; 0 where a part of it saves nothing. */
+size_t useful_order(const struct level *lv, const struct plan_node *n);
 struct plan_node *node_new(struct planner *p, enum plan_kind kind);
 struct plan_node *node_over(struct planner *p, enum plan_kind kind, struct plan_node *input);
 struct plan_node *sort_node(struct level *lv, struct plan_node *input,

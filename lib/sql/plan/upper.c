@@ -49,6 +49,22 @@ static double cost_of_first(const struct plan_node *n, double wanted)
     return n->startup + (n->total - n->startup) * (wanted / n->rows);
 }
 
+/* Cost of sorting a node's rows. If they are in the order of the first keys, a sort for `wanted`
+ * rows stops at the next change of these keys. */
+static double cost_sorted(struct level *lv, const struct plan_node *n, const struct path_keys *keys,
+                          double wanted)
+{
+    size_t presorted = lv->sorts_top && wanted > 0 ? order_prefix(lv, keys, n) : 0;
+    double rows = n->rows;
+
+    if (presorted > 0) {
+        double groups = group_estimate(lv, &keys->keys[presorted - 1].expr, 1, rows, 0.1);
+
+        rows = MIN(rows, wanted + rows / groups);
+    }
+    return cost_of_first(n, rows) + cost_sort(rows);
+}
+
 /* The cheapest way to have the rows in this order. */
 static struct plan_node *best_ordered(struct level *lv, const struct path_set *paths,
                                       const struct path_keys *keys, double wanted)
@@ -60,7 +76,7 @@ static struct plan_node *best_ordered(struct level *lv, const struct path_set *p
     for (size_t i = 0; i < paths->count; i++) {
         struct plan_node *n = paths->paths[i];
         bool              sorted = order_satisfied(lv, keys, n);
-        double            cost = sorted ? cost_of_first(n, wanted) : n->total + cost_sort(n->rows);
+        double cost = sorted ? cost_of_first(n, wanted) : cost_sorted(lv, n, keys, wanted);
 
         if (best == NULL || cost < best_cost) {
             best = n;
@@ -68,7 +84,12 @@ static struct plan_node *best_ordered(struct level *lv, const struct path_set *p
             best_sorted = sorted;
         }
     }
-    return best_sorted ? best : sort_node(lv, best, keys);
+    if (best_sorted)
+        return best;
+    best = sort_node(lv, best, keys);
+    best->sort.presorted = lv->sorts_top ? order_prefix(lv, keys, best->left) : 0;
+    best->startup = best->total = best_cost;
+    return best;
 }
 
 /* ---- set-returning functions of the target list ---- */
@@ -405,6 +426,30 @@ static struct plan_node *distinct_node(struct level *lv, struct plan_node *input
     return n;
 }
 
+/* Hashing reads all rows first. Below a LIMIT, rows that come in order need only be compared with
+ * their neighbours. */
+static struct plan_node *plan_distinct(struct level *lv, const struct path_set *paths,
+                                       const struct path_keys *keys)
+{
+    const struct expr *limit = lv->q->limit;
+    struct path_keys   none = {0};
+    struct plan_node  *hashed = distinct_node(lv, best_ordered(lv, paths, &none, 0)), *n;
+    double             wanted;
+
+    if (limit == NULL || limit->kind != EXPR_CONST || limit->constant.is_null ||
+        keys->count != lv->q->target_count)
+        return hashed;
+    wanted = (double)limit->constant.value.i * hashed->left->rows / hashed->rows;
+    n = best_ordered(lv, paths, keys, wanted);
+    if (n->kind == PLAN_SORT || cost_of_first(n, wanted) >= hashed->total)
+        return hashed;
+    n = node_over(lv->p, PLAN_UNIQUE, n);
+    n->sort.key_count = keys->count;
+    n->sort.keys = plan_keys(lv, keys);
+    n->rows = hashed->rows;
+    return n;
+}
+
 /* Sorted by the ON expressions, then by what ORDER BY adds; of equal ones the first stays. */
 static struct plan_node *distinct_on_node(struct level *lv, const struct path_set *paths)
 {
@@ -550,7 +595,7 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
     if (q->distinct_on_count > 0)
         n = in_order(lv, distinct_on_node(lv, paths));
     else if (q->distinct)
-        n = in_order(lv, distinct_node(lv, best_ordered(lv, paths, &none, 0)));
+        n = in_order(lv, plan_distinct(lv, paths, &keys));
     else
         n = best_ordered(lv, paths, &keys, lv->wanted_rows);
     if (n->kind == PLAN_SORT && paths != &one && !q->distinct && q->distinct_on_count == 0)
