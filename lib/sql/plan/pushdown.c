@@ -1,5 +1,5 @@
 /* Conditions on a subquery of FROM move into it where that changes nothing but the work: below
- * UNION ALL and its kin, below grouping when they name group keys only. */
+ * UNION ALL and its kin, below grouping, windows and DISTINCT ON when they name their keys only. */
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
 
@@ -18,6 +18,31 @@ static bool is_group_key(const struct query *q, const struct expr *e)
     return false;
 }
 
+static bool partitions_by(struct expr **place, void *key)
+{
+    const struct expr *e = *place;
+
+    if (e->kind != EXPR_WINDOW)
+        return expr_walk_children(*place, partitions_by, key);
+    for (size_t i = 0; i < e->window.partition_count; i++)
+        if (expr_equal(e->window.keys[i], key))
+            return true;
+    return false;
+}
+
+/* Does a condition on `e` keep or drop each partition of each window, and each set of DISTINCT ON,
+ * as a whole? */
+static bool keeps_sets_whole(const struct query *q, struct expr *e)
+{
+    for (size_t i = 0; q->has_windows && i < q->target_count; i++)
+        if (!partitions_by(&q->targets[i].expr, e))
+            return false;
+    for (size_t i = 0; i < q->distinct_on_count; i++)
+        if (expr_equal(q->targets[q->distinct_on[i]].expr, e))
+            return true;
+    return q->distinct_on_count == 0;
+}
+
 static bool target_may_move(const struct query *q, int16_t column)
 {
     struct expr *e;
@@ -26,17 +51,15 @@ static bool target_may_move(const struct query *q, int16_t column)
         return false;
     e = q->targets[column - 1].expr;
     if (!expr_is_stable(e) || expr_has_kind(e, EXPR_SET_CALL) || expr_has_kind(e, EXPR_AGGREGATE) ||
-        expr_has_kind(e, EXPR_SUBQUERY))
+        expr_has_kind(e, EXPR_SUBQUERY) || !keeps_sets_whole(q, e))
         return false;
     return !(q->has_aggregates || q->has_group) || is_group_key(q, e);
 }
 
 static bool query_takes_conditions(const struct query *q)
 {
-    if (q->limit != NULL || q->offset != NULL || q->lock_count > 0 || q->has_set_calls ||
-        q->has_windows || q->kind != QUERY_SELECT)
-        return false;
-    return q->distinct_on_count == 0;
+    return q->limit == NULL && q->offset == NULL && q->lock_count == 0 && !q->has_set_calls &&
+           q->kind == QUERY_SELECT;
 }
 
 static bool may_move_visit(struct expr **place, void *ctx)

@@ -304,8 +304,26 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
                  hoist && !right && f->join != JOIN_SEMI && f->join != JOIN_ANTI);
 }
 
+/* A condition of HAVING on group keys alone can filter the rows, where an index may serve it. */
+static void having_to_where(struct arena *a, struct query *q)
+{
+    struct exprs all = {0}, kept = {0};
+
+    if (q->having == NULL || q->group_count == 0)
+        return;
+    exprs_add_conjuncts(a, &all, q->having);
+    for (size_t i = 0; i < all.count; i++) {
+        if (expr_is_stable(all.items[i]) && !expr_has_kind(all.items[i], EXPR_AGGREGATE))
+            q->where = expr_and(a, q->where, all.items[i]);
+        else
+            exprs_add(a, &kept, all.items[i]);
+    }
+    q->having = exprs_and(a, &kept);
+}
+
 status rewrite_query(struct level *lv)
 {
+    having_to_where(lv->p->a, lv->q);
     drop_unread_columns(lv);
     pull_up_from(lv, &lv->q->from, false, true);
     TRY_RETURN(rewrite_sublinks(lv));
