@@ -365,16 +365,23 @@ static status fetch_part_left(struct join_op *o)
 
 /* ---- joining ---- */
 
-/* Pairs of the current left batch, as many as fit. */
+enum { FIRST_CANDIDATES = 16 };
+
+/* Pairs of the current left batch, as many as fit. A semi- or anti-join with a condition judges the
+ * first few pairs of a row before it collects more: one match settles the row. */
 static size_t hash_candidates(struct join_op *o)
 {
-    bool one_is_enough =
-        o->condition == NULL && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI));
-    size_t n = 0;
+    bool   wants_one = joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI);
+    bool   one_is_enough = wants_one && o->condition == NULL;
+    size_t n = 0, end = o->op.x->eval.batch_rows;
 
-    while (n < o->op.x->eval.batch_rows && o->left_at < batch_live_count(o->left)) {
+    while (n < end && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
 
+        if (wants_one && o->matched[row])
+            o->entry = NULL;
+        if (wants_one && !o->in_row)
+            end = MIN(n + FIRST_CANDIDATES, o->op.x->eval.batch_rows);
         if (!o->in_row) {
             o->in_row = true;
             o->entry = NULL;
