@@ -374,6 +374,15 @@ struct expr *shown_key(struct arena *a, const struct expr *clause, const struct 
     return e;
 }
 
+/* FULL JOIN ... ON true has no other way to run than a hash join without keys. */
+static bool is_full_on_constant(const struct join_args *j)
+{
+    for (size_t i = 0; i < j->clauses.count; i++)
+        if (j->clauses.items[i]->kind != EXPR_CONST)
+            return false;
+    return j->kind == JOIN_FULL;
+}
+
 static void add_hash_join(struct level *lv, const struct join_args *j, struct path_set *out)
 {
     struct arena     *a = lv->p->a;
@@ -386,7 +395,7 @@ static void add_hash_join(struct level *lv, const struct join_args *j, struct pa
 
     for (size_t i = 0; i < j->clauses.count; i++)
         keys += hash_clause(lv, j, j->clauses.items[i], &x, &y);
-    if (keys == 0)
+    if (keys == 0 && !is_full_on_constant(j))
         return;
     probe.startup = outer->startup + inner->total + inner->rows * COST_HASH + off;
     probe.total = off + outer->total + inner->total + (outer->rows + inner->rows) * COST_HASH +

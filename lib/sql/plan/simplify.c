@@ -72,6 +72,12 @@ static void simplify_call(struct level *lv, struct expr **e)
         *e = null_like(lv->p->a, x);
         return;
     }
+    if (x->call.op != NULL && x->call.op->order == '=' && x->call.op->left_type == OID_BOOL &&
+        x->call.args[0]->kind == EXPR_CALL && x->call.args[0]->call.op != NULL &&
+        x->call.args[0]->call.op->order != 0 && is_const_bool(x->call.args[1], true)) {
+        *e = x->call.args[0]; /* (a = b) = true would hide a key from joins and indexes */
+        return;
+    }
     if (all_const && x->call.fn->volatility == VOLATILITY_IMMUTABLE && x->call.fn->scalar != NULL)
         fold(lv, e);
 }
