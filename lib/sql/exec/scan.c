@@ -19,6 +19,7 @@ struct scan_op {
     struct table_row   row;
     struct batch       raw;
     bool               copies; /* wanted values point into what is read */
+    bool               has_spans;
     struct span       *spans;
     size_t             span_count, span_capacity, span_at;
     struct txn_cursor *cursor;
@@ -239,6 +240,14 @@ static status scan_rewind(struct op *op)
     o->spans = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
+    o->has_spans = false;
+    return STATUS_OK;
+}
+
+/* Not at the rewind: a bound may run a subquery, which must wait until a row is wanted. */
+static status find_spans(struct scan_op *o)
+{
+    o->has_spans = true;
     buf_reset(&o->key);
     TRY_RETURN(add_spans(o, 0));
     order_spans(o);
@@ -366,6 +375,8 @@ static status scan_next(struct op *op, const struct batch **out)
     struct scan_op *o = (struct scan_op *)op;
     size_t          count = 0;
 
+    if (!o->has_spans)
+        TRY_RETURN(find_spans(o));
     o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
     if (op->node->scan.unique_point)
         TRY_RETURN(next_point(o, &count));

@@ -67,9 +67,25 @@ static bool encodes_alike(const struct layout_part *p, const struct expr *e)
     return t != NULL && t->key_encode != NULL && t->key_encode == p->type->key_encode;
 }
 
+/* May it be computed once per scan instead of once per row? An uncorrelated subquery runs once
+ * anyway, whatever it calls. */
+static bool is_repeatable(struct expr **place, void *plan)
+{
+    struct expr *e = *place;
+
+    if (e->kind == EXPR_SUBQUERY) {
+        if (((struct plan *)plan)->subplans[e->subquery.plan_id]->uses_outer &&
+            expr_calls_volatile(e))
+            return false;
+    } else if (expr_own_volatility(e) == VOLATILITY_VOLATILE) {
+        return false;
+    }
+    return plan_walk_children(e, is_repeatable, plan);
+}
+
 static bool usable_value(struct level *lv, struct expr *e, uint64_t outer_rels)
 {
-    return (expr_rels(lv, e) & ~outer_rels) == 0 && expr_is_stable(e) &&
+    return (expr_rels(lv, e) & ~outer_rels) == 0 && is_repeatable(&e, lv->p->plan) &&
            !expr_has_kind(e, EXPR_AGGREGATE);
 }
 
