@@ -183,10 +183,10 @@ void note_guess(struct level *lv, const struct plan_guess *g)
             (g->order != '!' || type_by_oid(g->type)->compare(x->exact, g->exact) == 0))
             return;
     }
-    if (plan->guess_count == GUESSES_MAX)
-        return; /* the first ones decide */
-    if (plan->guesses == NULL)
-        plan->guesses = ARENA_ARRAY(lv->p->a, struct plan_guess, GUESSES_MAX);
+    /* Of estimates the first ones decide. The use of a partial index is no estimate. */
+    if (plan->guess_count >= GUESSES_MAX && g->order != '!')
+        return;
+    ARENA_GROW(lv->p->a, plan->guesses, plan->guess_count, lv->p->guess_capacity);
     plan->guesses[plan->guess_count] = *g;
     plan->guesses[plan->guess_count++].value = plan_copy_expr(lv->p->a, g->value);
 }

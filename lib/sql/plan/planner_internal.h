@@ -108,7 +108,7 @@ struct planner {
     struct level       *level; /* the one being planned */
     size_t              outer_count, outer_capacity;
     struct outer_value *outer;
-    size_t              subplan_capacity, table_capacity;
+    size_t              subplan_capacity, table_capacity, guess_capacity;
     size_t              initplan_count;
     size_t              outer_scans; /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
