@@ -85,54 +85,74 @@ static void add_prefix_span(struct scan_op *o)
     buf_deinit(&end);
 }
 
+struct range_end {
+    size_t count; /* of parts; 0: open */
+    datum  values[INDEX_KEY_PARTS_MAX];
+    bool   inclusive;
+};
+
 /* One end of a range in key order: the bytes at or behind which (start), or before which (end), the
  * rows lie. */
-static void append_range_end(struct scan_op *o, const struct layout_part *p, datum *value,
-                             bool inclusive, bool is_start, struct buf *out)
+static void append_range_end(struct scan_op *o, const struct layout_part *p,
+                             const struct range_end *end, bool is_start, struct buf *out)
 {
     bool primary = o->op.node->scan.index->desc->primary;
 
     buf_append_slice(out, buf_slice(&o->key));
-    if (value == NULL) {
+    if (end->count == 0) {
         if (!primary)
             buf_put_u8(out, is_start ? MARK_VALUE : MARK_VALUE + 1); /* nulls lie outside */
         else if (!is_start && !table_key_successor(out))
             buf_reset(out);
         return;
     }
-    table_encode_part(p, primary, *value, false, out, NULL);
-    if (inclusive != is_start && !table_key_successor(out))
+    for (size_t i = 0; i < end->count; i++)
+        table_encode_part(&p[i], primary, end->values[i], false, out, NULL);
+    if (end->inclusive != is_start && !table_key_successor(out))
         buf_reset(out);
+}
+
+/* *empty: an end is null, and nothing compares with null. */
+static status compute_ends(struct scan_op *o, size_t bound, struct range_end ends[2], bool *empty)
+{
+    const struct part_bound *b = &o->op.node->scan.bounds[bound];
+    struct eval_row          row = {0};
+
+    *empty = false;
+    ends[0].count = ends[1].count = 0;
+    ends[0].inclusive = b->low_inclusive;
+    ends[1].inclusive = b->high_inclusive;
+    for (size_t i = 0; i < b->value_count; i++) {
+        struct range_end *end = &ends[i < 2 ? i : b->long_end];
+        bool              null;
+
+        if (o->values[bound][i] == NULL)
+            continue;
+        TRY_RETURN(
+            eval_one(o->values[bound][i], &row, o->op.arena, &end->values[end->count], &null));
+        if (null) {
+            *empty = i < 2; /* in a later part, the earlier ones may still decide */
+            break;
+        }
+        end->count++;
+    }
+    return STATUS_OK;
 }
 
 static status add_range_span(struct scan_op *o, size_t bound)
 {
-    const struct part_bound  *b = &o->op.node->scan.bounds[bound];
     const struct layout_part *p = &o->op.node->scan.index->parts[bound];
-    struct eval_row           row = {0};
-    datum                     v[2];
-    datum                    *ends[2] = {NULL, NULL};
+    struct range_end          ends[2];
     struct buf                start, end;
+    bool                      empty;
 
-    for (size_t i = 0; i < 2; i++) {
-        bool null;
-
-        if (o->values[bound][i] == NULL)
-            continue;
-        TRY_RETURN(eval_one(o->values[bound][i], &row, o->op.arena, &v[i], &null));
-        if (null)
-            return STATUS_OK; /* nothing compares with null */
-        ends[i] = &v[i];
-    }
+    TRY_RETURN(compute_ends(o, bound, ends, &empty));
+    if (empty)
+        return STATUS_OK;
     buf_init(&start, NULL);
     buf_init(&end, NULL);
-    if (!p->descending) {
-        append_range_end(o, p, ends[0], b->low_inclusive, true, &start);
-        append_range_end(o, p, ends[1], b->high_inclusive, false, &end);
-    } else {
-        append_range_end(o, p, ends[1], b->high_inclusive, true, &start);
-        append_range_end(o, p, ends[0], b->low_inclusive, false, &end);
-    }
+    append_range_end(o, p, &ends[p->descending], true, &start);
+    append_range_end(o, p, &ends[!p->descending], false, &end);
     if (end.size == 0 || slice_cmp(buf_slice(&start), buf_slice(&end)) < 0)
         add_span(o, buf_slice(&start), buf_slice(&end));
     buf_deinit(&start);

@@ -61,6 +61,8 @@ struct part_bound {
     size_t        value_count;
     bool          in_array;
     bool          low_inclusive, high_inclusive;
+    /* RANGE from (a, b) > (x, y): values[2...] continue values[long_end] over the next parts. */
+    size_t        long_end;
 };
 
 struct plan_scan {

@@ -14,7 +14,8 @@ static double clamp_rows(double rows)
 struct index_match {
     size_t            bound_count;
     struct part_bound bounds[INDEX_KEY_PARTS_MAX];
-    struct exprs      used; /* conditions the bounds say exactly */
+    struct exprs      used;  /* conditions that the bounds come from */
+    struct exprs      loose; /* those of them that the bounds do not say exactly */
     double            selectivity, seeks;
     bool              all_equal; /* every part is EQUAL or IN */
     bool              has_in;
@@ -188,38 +189,113 @@ static double range_selectivity(struct level *lv, struct expr *const *sides, siz
                : fallback;
 }
 
-/* All range conditions on one part; of two on the same side the first counts, the other filters. */
-static bool match_range(struct level *lv, const struct rel *r, const struct layout_part *p,
-                        const struct exprs *conds, uint64_t outer_rels, struct index_match *m,
-                        struct part_bound *b)
+/* The range of one part, while conditions are matched with it. */
+struct range_match {
+    struct level             *lv;
+    const struct rel         *r;
+    const struct layout_part *part;
+    size_t                    parts_left; /* from `part` on */
+    uint64_t                  outer_rels;
+    struct part_bound        *bound;
+    size_t                    side_count;
+    struct expr              *sides[2]; /* as comparisons, for the estimate */
+};
+
+/* Of two conditions on the same end the first counts, the other filters. */
+static bool take_end(struct range_match *w, size_t end, struct expr *value, bool inclusive,
+                     struct expr *comparison)
 {
-    struct expr *sides[2];
-    struct exprs range = {.items = sides};
+    if (w->bound->values[end] != NULL || comparison == NULL)
+        return false;
+    w->bound->values[end] = value;
+    *(end == 0 ? &w->bound->low_inclusive : &w->bound->high_inclusive) = inclusive;
+    w->sides[w->side_count++] = comparison;
+    return true;
+}
 
-    b->kind = PART_RANGE;
-    b->values = ARENA_ARRAY(lv->p->a, struct expr *, 2);
-    b->value_count = 2;
-    for (size_t i = 0; i < conds->count; i++) {
-        struct expr *value;
-        char         order;
-        size_t       side;
+static bool match_exact_end(struct range_match *w, struct expr *e)
+{
+    struct expr *value;
+    char         order;
 
-        if (!comparison_with_part(lv, r, p, conds->items[i], outer_rels, &order, &value) ||
-            order == '=')
-            continue;
-        side = order == '>' || order == 'g' ? 0 : 1;
-        if (b->values[side] != NULL)
-            continue;
-        b->values[side] = value;
-        if (side == 0)
-            b->low_inclusive = order == 'g';
-        else
-            b->high_inclusive = order == 'l';
-        exprs_add(lv->p->a, &m->used, conds->items[i]);
-        range.items[range.count++] = conds->items[i];
+    return comparison_with_part(w->lv, w->r, w->part, e, w->outer_rels, &order, &value) &&
+           order != '=' &&
+           take_end(w, order == '<' || order == 'l', value, order == 'g' || order == 'l', e);
+}
+
+static bool is_key_of(const struct range_match *w, const struct layout_part *p, struct expr *e)
+{
+    return e != NULL && matches_part(w->lv, w->r, p, e) && encodes_alike(p, e);
+}
+
+static bool is_value_of(const struct range_match *w, const struct layout_part *p, struct expr *e)
+{
+    return e != NULL && usable_value(w->lv, e, w->outer_rels) && encodes_alike(p, e);
+}
+
+/* Follow a comparison of rows as far as the index has its columns in one direction. */
+static void lengthen_end(struct range_match *w, const struct expr *e, int key, size_t end)
+{
+    struct expr **keys = key == 0 ? e->row_compare.left : e->row_compare.right;
+    struct expr **values = key == 0 ? e->row_compare.right : e->row_compare.left;
+
+    w->bound->long_end = end;
+    for (size_t i = 1; i < MIN(e->row_compare.count, w->parts_left); i++) {
+        const struct layout_part *p = &w->part[i];
+
+        if (p->descending != w->part->descending || !is_key_of(w, p, keys[i]) ||
+            !is_value_of(w, p, values[i]))
+            return;
+        w->bound->values[w->bound->value_count++] = values[i];
     }
-    m->selectivity *= range_selectivity(lv, range.items, range.count);
-    return b->values[0] != NULL || b->values[1] != NULL;
+}
+
+static bool match_loose_ends(struct range_match *w, struct expr *e, int key)
+{
+    struct expr *operand = loose_range_key(e, key), *ends[2];
+    bool         any = false;
+
+    if (!is_key_of(w, w->part, operand))
+        return false;
+    loose_range_ends(w->lv, e, key, ends);
+    for (size_t end = 0; end < 2; end++) {
+        if (!is_value_of(w, w->part, ends[end]) ||
+            !take_end(w, end, ends[end], true,
+                      make_comparison(w->lv, operand, end == 0 ? 'g' : 'l', ends[end])))
+            continue;
+        any = true;
+        if (e->kind == EXPR_ROW_COMPARE && w->bound->value_count == 2)
+            lengthen_end(w, e, key, end);
+    }
+    return any;
+}
+
+/* All range conditions on the first part that has no bound yet. Without any, the bound is still
+ * valid: it leaves out the nulls. */
+static bool match_range(struct level *lv, const struct rel *r, const struct index_layout *ix,
+                        const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
+{
+    struct range_match w = {.lv = lv,
+                            .r = r,
+                            .part = &ix->parts[m->bound_count],
+                            .parts_left = ix->part_count - m->bound_count,
+                            .outer_rels = outer_rels,
+                            .bound = &m->bounds[m->bound_count]};
+
+    w.bound->kind = PART_RANGE;
+    w.bound->values = ARENA_ARRAY(lv->p->a, struct expr *, 1 + w.parts_left);
+    w.bound->value_count = 2;
+    for (size_t i = 0; i < conds->count; i++)
+        if (match_exact_end(&w, conds->items[i]))
+            exprs_add(lv->p->a, &m->used, conds->items[i]);
+    for (size_t i = 0; i < conds->count; i++) {
+        if (match_loose_ends(&w, conds->items[i], 0) || match_loose_ends(&w, conds->items[i], 1)) {
+            exprs_add(lv->p->a, &m->used, conds->items[i]);
+            exprs_add(lv->p->a, &m->loose, conds->items[i]);
+        }
+    }
+    m->selectivity *= range_selectivity(lv, w.sides, w.side_count);
+    return w.side_count > 0;
 }
 
 static bool match_point(struct level *lv, const struct rel *r, const struct index_layout *ix,
@@ -262,7 +338,7 @@ static void match_index(struct level *lv, const struct rel *r, const struct inde
         if (match_point(lv, r, ix, &ix->parts[i], conds, outer_rels, m))
             continue;
         m->all_equal = false;
-        if (match_range(lv, r, &ix->parts[i], conds, outer_rels, m, &m->bounds[m->bound_count]))
+        if (match_range(lv, r, ix, conds, outer_rels, m))
             m->bound_count++;
         break;
     }
@@ -384,6 +460,8 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     matched = s->unique_point ? m->seeks : clamp_rows(r->raw_rows * m->selectivity);
     n->filter = rest_filter(lv, conds, &m->used);
     n->rows = n->filter != NULL ? clamp_rows(matched * selectivity(lv, n->filter)) : matched;
+    for (size_t i = 0; i < m->loose.count; i++) /* `matched` has counted them */
+        n->filter = expr_and(lv->p->a, plan_copy_expr(lv->p->a, m->loose.items[i]), n->filter);
     n->startup = COST_SEEK;
     n->total = m->seeks * COST_SEEK + matched * COST_ROW +
                (s->covering ? 0 : matched * COST_LOOKUP) +

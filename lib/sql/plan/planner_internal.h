@@ -202,13 +202,15 @@ void          level_use_outer(struct level *lv, int slot);
 struct level *level_up(struct level *lv, int levels);
 
 /* quals.c */
-status build_join_tree(struct level *lv, struct join_node **out) MUST_CHECK;
-bool   is_equality(const struct expr *e, struct expr **left, struct expr **right);
+status       build_join_tree(struct level *lv, struct join_node **out) MUST_CHECK;
+bool         is_equality(const struct expr *e, struct expr **left, struct expr **right);
+/* x `order` y by the operator of x's type, over copies; NULL if the type has none. */
+struct expr *make_comparison(struct level *lv, struct expr *x, char order, struct expr *y);
 /* Are the two the same, or made equal by a condition that holds in every row of the level? */
-bool   exprs_equal_in(const struct level *lv, const struct expr *x, const struct expr *y);
+bool         exprs_equal_in(const struct level *lv, const struct expr *x, const struct expr *y);
 /* The class of values that an equality belongs to when one equality of that class between two sets
  * of relations says as much as all of them: each relation has one member at most. 0: none. */
-int    equality_class(const struct level *lv, const struct expr *e);
+int          equality_class(const struct level *lv, const struct expr *e);
 
 /* conditions.c: an AND's parts in the order in which they run: the cheapest first. NULL: NULL. */
 struct expr *conditions_in_order(struct planner *p, struct expr *e);
@@ -221,6 +223,11 @@ double       implied_selectivity(struct level *lv, const struct expr *e);
 
 /* pushdown.c: conditions of a FROM subquery's relation that may stand inside of it move there. */
 void push_into_subquery(struct level *lv, struct rel *r);
+
+/* loose_range.c: operand `key` (0 or 1) of a condition that may imply a range of it; else NULL. */
+struct expr *loose_range_key(const struct expr *e, int key);
+/* The low and the high end of that range, both inclusive; NULL: open. */
+void loose_range_ends(struct level *lv, const struct expr *e, int key, struct expr *ends[2]);
 
 /* paths.c */
 status            rel_paths(struct level *lv, struct rel *r, struct path_set *out) MUST_CHECK;

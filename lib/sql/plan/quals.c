@@ -264,9 +264,9 @@ static bool joins_class(struct expr *e, struct expr **x, struct expr **y)
     return (*x)->type == (*y)->type && (*x)->collation == (*y)->collation;
 }
 
-static struct expr *make_equality(struct level *lv, struct expr *x, struct expr *y)
+struct expr *make_comparison(struct level *lv, struct expr *x, char order, struct expr *y)
 {
-    const struct operator_def *op = operator_for_order(x->type, '=');
+    const struct operator_def *op = operator_for_order(x->type, order);
     struct expr               *e;
 
     if (op == NULL || op->fn == NULL)
@@ -287,7 +287,7 @@ static void add_equality(struct level *lv, struct exprs *quals, size_t written, 
                          struct expr *y)
 {
     struct exprs first = {.count = written, .items = quals->items};
-    struct expr *e = make_equality(lv, x, y), *mirrored = make_equality(lv, y, x);
+    struct expr *e = make_comparison(lv, x, '=', y), *mirrored = make_comparison(lv, y, '=', x);
 
     if (e != NULL && !exprs_have(&first, e) && !exprs_have(&first, mirrored))
         exprs_add(lv->p->a, quals, e);
