@@ -3,10 +3,15 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
-#include "sql/exec/op.h"
+#include "sql/exec/spill.h"
 #include "sql/types/array.h"
 
-enum { FIRST_BATCH_ROWS = 16, MARK_VALUE = 2 };
+enum {
+    FIRST_BATCH_ROWS = 16,
+    MARK_VALUE = 2,
+    FOUND_KEYS_MAX = 50000, /* they are sorted without a yield */
+    KEY_COST = 16,          /* of finding a key, in comparisons */
+};
 
 struct span {
     slice start, end; /* [start, end); an empty end is open */
@@ -20,6 +25,8 @@ struct scan_op {
     struct batch       raw;
     bool               copies; /* wanted values point into what is read */
     bool               has_spans;
+    bool               by_points; /* each span is the key of one entry */
+    struct op        **finders;   /* of the node's children */
     struct span       *spans;
     size_t             span_count, span_capacity, span_at;
     struct txn_cursor *cursor;
@@ -43,6 +50,10 @@ static status scan_open(struct op *op)
         o->copies |= t == NULL || t->datum_kind == DATUM_SLICE;
     }
     o->copies |= s->reads_row || !s->covering;
+    if (op->node->child_count > 0)
+        o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
+    for (size_t i = 0; i < op->node->child_count; i++)
+        TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
     o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count);
     for (size_t i = 0; i < s->bound_count; i++) {
         o->values[i] = ARENA_ARRAY(x->arena, struct eval *, s->bounds[i].value_count);
@@ -59,6 +70,8 @@ static void scan_close(struct op *op)
     struct scan_op *o = (struct scan_op *)op;
 
     txn_cursor_close(o->cursor);
+    for (size_t i = 0; o->finders != NULL && i < op->node->child_count; i++)
+        op_close(o->finders[i]);
     table_close(o->table);
     buf_deinit(&o->key);
 }
@@ -264,12 +277,37 @@ static status scan_rewind(struct op *op)
     return STATUS_OK;
 }
 
+/* Add the keys that one child finds. If they are too many, drop all keys and clear by_points: the
+ * filter gives the same rows from a scan of the whole table. */
+static status add_found_keys(struct scan_op *o, struct op *finder)
+{
+    const struct batch *b;
+    status              st;
+
+    TRY_RETURN(op_rewind(finder));
+    while (st_ok(st = op_next(finder, &b))) {
+        for (size_t i = 0; i < batch_live_count(b); i++)
+            add_span(o, b->columns[0].values[batch_live_row(b, i)].s, SLICE_EMPTY);
+        if (o->span_count > FOUND_KEYS_MAX || spill_wanted(&o->op, arena_size(o->op.arena))) {
+            o->by_points = false;
+            o->span_count = 0;
+            return STATUS_OK;
+        }
+        TRY_RETURN(eval_breathe(&o->op.x->eval, b->rows * KEY_COST));
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 /* Not at the rewind: a bound may run a subquery, which must wait until a row is wanted. */
 static status find_spans(struct scan_op *o)
 {
     o->has_spans = true;
     buf_reset(&o->key);
-    TRY_RETURN(add_spans(o, 0));
+    o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
+    for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
+        TRY_RETURN(add_found_keys(o, o->finders[i]));
+    if (o->finders == NULL || !o->by_points)
+        TRY_RETURN(add_spans(o, 0));
     order_spans(o);
     return STATUS_OK;
 }
@@ -398,7 +436,7 @@ static status scan_next(struct op *op, const struct batch **out)
     if (!o->has_spans)
         TRY_RETURN(find_spans(o));
     o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    if (op->node->scan.unique_point)
+    if (o->by_points)
         TRY_RETURN(next_point(o, &count));
     else
         TRY_RETURN(next_scanned(o, &count));

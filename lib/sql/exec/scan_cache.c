@@ -39,7 +39,7 @@ static bool repeats_its_rows(const struct op *op)
 
         return !n->cte.working && !cte->uses_outer && !cte->changes_by_round;
     }
-    if (n->kind != PLAN_SCAN)
+    if (n->kind != PLAN_SCAN || n->child_count > 0)
         return false;
     for (size_t i = 0; i < n->scan.bound_count; i++) {
         const struct part_bound *b = &n->scan.bounds[i];

@@ -130,6 +130,8 @@ const char *explain_scan_name(const struct plan_node *n)
 {
     bool primary = n->scan.index == &n->scan.layout->indexes[0];
 
+    if (n->child_count > 0)
+        return "Key Union Scan";
     if (primary && n->scan.bound_count == 0 && !n->scan.reverse)
         return "Seq Scan";
     return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";

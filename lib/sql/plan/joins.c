@@ -211,19 +211,18 @@ static bool to_outer_visit(struct expr **place, void *ctx)
 }
 
 /* Columns of the left side in the inner scan become values handed in for each row. */
-static void parameterise(struct level *lv, struct plan_node *join, struct plan_node *scan,
-                         uint64_t rels)
+static void parameterise(struct to_outer *w, struct plan_node *scan)
 {
-    struct to_outer w = {.lv = lv, .rels = rels, .join = join};
-
+    for (size_t i = 0; i < scan->child_count; i++)
+        parameterise(w, scan->children[i]);
     for (size_t i = 0; i < scan->scan.bound_count; i++) {
         for (size_t k = 0; k < scan->scan.bounds[i].value_count; k++) {
             if (scan->scan.bounds[i].values[k] != NULL)
-                to_outer_visit(&scan->scan.bounds[i].values[k], &w);
+                to_outer_visit(&scan->scan.bounds[i].values[k], w);
         }
     }
     if (scan->filter != NULL)
-        to_outer_visit(&scan->filter, &w);
+        to_outer_visit(&scan->filter, w);
 }
 
 static struct plan_node *loop_node(struct level *lv, const struct join_args *j,
@@ -263,7 +262,7 @@ static void add_param_loop(struct level *lv, const struct join_args *j, struct p
         return;
     n = loop_node(lv, j, outer, *inner);
     n->total = probe.total;
-    parameterise(lv, n, *inner, j->left->rels);
+    parameterise(&(struct to_outer){.lv = lv, .rels = j->left->rels, .join = n}, *inner);
     path_add(lv, out, n);
     *inner = NULL;
 }

@@ -112,7 +112,7 @@ struct plan_node {
     int                 width;
 
     struct plan_node  *left, *right;
-    size_t             child_count; /* APPEND, SET_OP */
+    size_t             child_count; /* APPEND, SET_OP; SCAN: they find the keys of its rows */
     struct plan_node **children;
 
     struct expr  *filter;

@@ -166,6 +166,27 @@ static bool match_in(struct level *lv, const struct rel *r, const struct layout_
     return true;
 }
 
+/* part = x OR part = y is part IN (x, y). */
+static bool match_or(struct level *lv, const struct rel *r, const struct layout_part *p,
+                     struct expr *e, uint64_t outer_rels, struct part_bound *b)
+{
+    struct exprs values = {0};
+
+    if (e->kind != EXPR_OR)
+        return false;
+    for (size_t i = 0; i < e->list.count; i++) {
+        struct expr *value;
+        char         order;
+
+        if (!comparison_with_part(lv, r, p, e->list.args[i], outer_rels, &order, &value) ||
+            order != '=')
+            return false;
+        exprs_add(lv->p->a, &values, value);
+    }
+    *b = (struct part_bound){.kind = PART_IN, .values = values.items, .value_count = values.count};
+    return true;
+}
+
 static bool match_null(struct level *lv, const struct rel *r, const struct layout_part *p,
                        struct expr *e, bool primary, struct part_bound *b)
 {
@@ -309,7 +330,7 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
 
         if (match_equal(lv, r, p, e, outer_rels, b)) {
             m->selectivity *= condition_selectivity(lv, e, 0.005);
-        } else if (match_in(lv, r, p, e, outer_rels, b)) {
+        } else if (match_in(lv, r, p, e, outer_rels, b) || match_or(lv, r, p, e, outer_rels, b)) {
             m->selectivity *=
                 condition_selectivity(lv, e, MIN(0.5, 0.005 * (double)b->value_count));
             m->seeks *= b->in_array ? 10 : (double)MAX(b->value_count, 1);
@@ -470,6 +491,90 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     return n;
 }
 
+/* ---- several scans for one relation ---- */
+
+/* Each arm is matched with all conditions and becomes an operator; joins plan look-ups many times. */
+enum { OR_ARMS_MAX = 256, JOIN_OR_ARMS_MAX = 16, OR_CONDITIONS_MAX = 32 };
+
+static bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix)
+{
+    return ix->desc->state == INDEX_PUBLIC && predicate_holds(lv, r, ix, &r->quals);
+}
+
+/* Read the rows that any of `finders` finds, each once, and filter them by all conditions. */
+static struct plan_node *union_node(struct level *lv, struct rel *r, const struct exprs *conds,
+                                    struct plan_node **finders, size_t count)
+{
+    struct index_match all = {.selectivity = 1, .seeks = 1};
+    struct plan_node  *n = scan_node(lv, r, &r->layout->indexes[0], &all, conds, false);
+    double             found = 0;
+
+    n->children = finders;
+    n->child_count = count;
+    for (size_t i = 0; i < count; i++) {
+        n->startup += finders[i]->total;
+        found += finders[i]->rows;
+    }
+    n->rows = MIN(n->rows, found);
+    n->total = n->startup + found * (COST_LOOKUP + COST_OPERATOR);
+    return n;
+}
+
+/* The cheapest scan whose bounds use the arm; `others` may bound further parts. NULL: none. */
+static struct plan_node *arm_path(struct level *lv, struct rel *r, struct expr *arm,
+                                  const struct exprs *others, uint64_t outer_rels)
+{
+    struct exprs      own = {0}, conds = {0}, none = {0};
+    struct rel        keys_only = *r;
+    struct plan_node *best = NULL;
+
+    keys_only.needed = ARENA_ARRAY(lv->p->a, bool, r->layout->column_count);
+    exprs_add_conjuncts(lv->p->a, &own, arm);
+    exprs_add_all(lv->p->a, &conds, &own);
+    exprs_add_all(lv->p->a, &conds, others);
+    for (size_t i = 0; i < r->layout->index_count; i++) {
+        const struct index_layout *ix = &r->layout->indexes[i];
+        struct index_match         m;
+        struct plan_node          *n;
+        bool                       uses_arm = false;
+
+        if (!index_is_usable(lv, r, ix))
+            continue;
+        match_index(lv, r, ix, &conds, outer_rels, &m);
+        for (size_t k = 0; k < m.used.count; k++)
+            uses_arm |= exprs_have(&own, m.used.items[k]);
+        if (!uses_arm)
+            continue;
+        m.loose = none; /* the union filters */
+        n = scan_node(lv, &keys_only, ix, &m, &none, false);
+        if (best == NULL || n->total < best->total)
+            best = n;
+    }
+    return best;
+}
+
+/* One index scan per arm of `e`, which is one of `conds`. NULL: it is no OR, or an arm has none. */
+static struct plan_node *or_path(struct level *lv, struct rel *r, const struct expr *e,
+                                 const struct exprs *conds, uint64_t outer_rels)
+{
+    struct exprs       others = {0};
+    struct plan_node **arms;
+
+    if (e->kind != EXPR_OR || conds->count > OR_CONDITIONS_MAX ||
+        e->list.count > (outer_rels != 0 ? JOIN_OR_ARMS_MAX : OR_ARMS_MAX))
+        return NULL;
+    for (size_t i = 0; i < conds->count; i++)
+        if (conds->items[i]->kind == EXPR_CALL)
+            exprs_add(lv->p->a, &others, conds->items[i]);
+    arms = ARENA_ARRAY(lv->p->a, struct plan_node *, e->list.count);
+    for (size_t i = 0; i < e->list.count; i++) {
+        arms[i] = arm_path(lv, r, e->list.args[i], &others, outer_rels);
+        if (arms[i] == NULL)
+            return NULL;
+    }
+    return union_node(lv, r, conds, arms, e->list.count);
+}
+
 /* ---- stored tables ---- */
 
 static bool order_helps(const struct level *lv, const struct plan_node *n)
@@ -483,7 +588,7 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     struct index_match m;
     struct plan_node  *n;
 
-    if (ix->desc->state != INDEX_PUBLIC || !predicate_holds(lv, r, ix, &r->quals))
+    if (!index_is_usable(lv, r, ix))
         return;
     match_index(lv, r, ix, &r->quals, 0, &m);
     n = scan_node(lv, r, ix, &m, &r->quals, false);
@@ -510,7 +615,7 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
         struct plan_node          *n;
         bool                       uses_outer = false;
 
-        if (ix->desc->state != INDEX_PUBLIC || !predicate_holds(lv, r, ix, &r->quals))
+        if (!index_is_usable(lv, r, ix))
             continue;
         match_index(lv, r, ix, &conds, outer_rels, &m);
         for (size_t k = 0; k < m.used.count; k++)
@@ -521,7 +626,25 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
         if (best == NULL || n->total < best->total)
             best = n;
     }
+    for (size_t i = 0; i < more->count; i++) {
+        struct plan_node *n = or_path(lv, r, more->items[i], &conds, outer_rels);
+
+        if (n != NULL && (best == NULL || n->total < best->total))
+            best = n;
+    }
     return best;
+}
+
+static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
+{
+    for (size_t i = 0; i < r->layout->index_count; i++)
+        index_paths(lv, r, &r->layout->indexes[i], out);
+    for (size_t i = 0; i < r->quals.count; i++) {
+        struct plan_node *n = or_path(lv, r, r->quals.items[i], &r->quals, 0);
+
+        if (n != NULL)
+            path_add(lv, out, n);
+    }
 }
 
 /* ---- other relations ---- */
@@ -710,8 +833,7 @@ status rel_paths(struct level *lv, struct rel *r, struct path_set *out)
 {
     out->rels = UINT64_C(1) << lv->rel_of_table[r->table];
     if (r->layout != NULL) {
-        for (size_t i = 0; i < r->layout->index_count; i++)
-            index_paths(lv, r, &r->layout->indexes[i], out);
+        table_paths(lv, r, out);
     } else {
         struct plan_node *n = NULL;
 

@@ -189,6 +189,12 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
     add_leaves_of(&w, want, count);
     add_leaves(&w, n->filter);
     sort_columns(&w.list);
+    for (size_t i = 0; i < n->child_count; i++) {
+        struct expr **key = ARENA_ARRAY(p->a, struct expr *, 1);
+
+        *key = expr_column(p->a, NULL, n->scan.table, ROW_KEY_COLUMN);
+        TRY_RETURN(resolve_plan(p, n->children[i], key, 1));
+    }
     n->scan.column_count = w.list.count;
     n->scan.columns = ARENA_ARRAY(p->a, int16_t, w.list.count);
     n->scan.wanted = ARENA_ARRAY(p->a, bool, n->scan.layout->column_count);

@@ -439,6 +439,13 @@ double condition_selectivity(struct level *lv, struct expr *e, double fallback)
     if (as_comparison(lv, e, &c) || (e->kind == EXPR_ARRAY_OP && stats_of(lv, e->binary.left)) ||
         (e->kind == EXPR_NULL_TEST && stats_of(lv, e->unary.arg) != NULL))
         return selectivity(lv, e);
+    if (e->kind == EXPR_OR) { /* of equalities on one column, which exclude each other */
+        double sum = 0;
+
+        for (size_t i = 0; i < e->list.count; i++)
+            sum += condition_selectivity(lv, e->list.args[i], fallback / (double)e->list.count);
+        return MIN(1, sum);
+    }
     if (is_equality(e, &x, &y)) { /* of two relations: a look-up for each outer row */
         double other = distinct_values(lv, y);
 
