@@ -575,6 +575,53 @@ static struct plan_node *or_path(struct level *lv, struct rel *r, const struct e
     return union_node(lv, r, conds, arms, e->list.count);
 }
 
+/* The first row that an index gives for min() or max(); NULL if it does not order the argument. */
+static struct plan_node *first_row_path(struct level *lv, struct rel *r,
+                                        const struct index_layout *ix, const struct expr *aggregate)
+{
+    struct expr       *arg = aggregate->aggregate.args[0];
+    bool               is_max = strcmp(aggregate->aggregate.fn->name, "max") == 0;
+    struct index_match m;
+    struct plan_node  *n;
+    size_t             at = 0;
+
+    if (!index_is_usable(lv, r, ix))
+        return NULL;
+    match_index(lv, r, ix, &r->quals, 0, &m);
+    while (at < m.bound_count && m.bounds[at].kind != PART_RANGE)
+        at++;
+    if (m.has_in || at == ix->part_count || !matches_part(lv, r, &ix->parts[at], arg) ||
+        !encodes_alike(&ix->parts[at], arg))
+        return NULL;
+    m.bound_count = at + 1; /* even an open range leaves out the nulls */
+    n = node_over(lv->p, PLAN_LIMIT,
+                  scan_node(lv, r, ix, &m, &r->quals, is_max != ix->parts[at].descending));
+    n->limit.limit = expr_const(lv->p->a, OID_INT8, (datum){.i = 1}, -1);
+    n->total = n->startup + (n->total - n->startup) / n->rows;
+    n->rows = 1;
+    return n;
+}
+
+/* The level's aggregates give the same results over the rows that hold their extremes. */
+static void add_extremes_path(struct level *lv, struct rel *r, struct path_set *out)
+{
+    size_t             count = lv->extremes.count;
+    struct plan_node **best = ARENA_ARRAY(lv->p->a, struct plan_node *, count);
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < r->layout->index_count; k++) {
+            struct plan_node *n =
+                first_row_path(lv, r, &r->layout->indexes[k], lv->extremes.items[i]);
+
+            if (n != NULL && (best[i] == NULL || n->total < best[i]->total))
+                best[i] = n;
+        }
+        if (best[i] == NULL)
+            return;
+    }
+    path_add(lv, out, count == 1 ? best[0] : union_node(lv, r, &r->quals, best, count));
+}
+
 /* ---- stored tables ---- */
 
 static bool order_helps(const struct level *lv, const struct plan_node *n)
@@ -645,6 +692,8 @@ static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
         if (n != NULL)
             path_add(lv, out, n);
     }
+    if (lv->extremes.count > 0)
+        add_extremes_path(lv, r, out);
 }
 
 /* ---- other relations ---- */

@@ -258,6 +258,7 @@ static status plan_from(struct level *lv, struct path_set *out)
         TRY_RETURN(rel_setup(lv, &lv->rels[i]));
     find_needed(lv, tree);
     choose_wanted(lv);
+    find_extremes(lv, tree);
     return plan_join_tree(lv, tree, out);
 }
 

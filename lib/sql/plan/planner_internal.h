@@ -92,6 +92,7 @@ struct level {
     int          cte_recursing; /* position + 1 of the one whose recursive term is being planned */
     struct exprs extra;         /* expressions the level must give beside its targets */
     struct exprs bound;         /* expressions that equal a constant in every row */
+    struct exprs extremes;      /* its aggregates, if all are min() or max() of its only relation */
     struct exprs merge_exprs;   /* sides of equalities that joins could merge by */
     struct eq_classes *equals;  /* what is equal in every row of the level; NULL: nothing */
     size_t             implied_count, implied_capacity;
@@ -277,6 +278,7 @@ struct plan_node *sort_node(struct level *lv, struct plan_node *input,
 double            cost_sort(double rows);
 
 /* upper.c */
+void   find_extremes(struct level *lv, const struct join_node *tree); /* sets lv->extremes */
 status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out) MUST_CHECK;
 status plan_set_operation(struct level *lv, struct plan_node **out) MUST_CHECK;
 status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out) MUST_CHECK;

@@ -218,6 +218,42 @@ static bool collect_visit(struct expr **place, void *ctx)
     return plan_walk_children(*place, collect_visit, ctx);
 }
 
+static void collect_aggregates(struct collect *w)
+{
+    struct query *q = w->lv->q;
+
+    for (size_t i = 0; i < q->target_count; i++)
+        collect_visit(&q->targets[i].expr, w);
+    if (q->having != NULL)
+        collect_visit(&q->having, w);
+}
+
+static bool any_volatile(const struct exprs *l)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (expr_calls_volatile(l->items[i]))
+            return true;
+    return false;
+}
+
+void find_extremes(struct level *lv, const struct join_node *tree)
+{
+    struct collect w = {.lv = lv};
+
+    if (!lv->q->has_aggregates || lv->q->group_count > 0 || lv->rel_count != 1 ||
+        any_volatile(&tree->quals) || any_volatile(&lv->rels[0].quals))
+        return;
+    collect_aggregates(&w);
+    for (size_t i = 0; i < w.aggregates.count; i++) {
+        const struct expr *e = w.aggregates.items[i];
+        const char        *name = e->aggregate.fn->name;
+
+        if (e->aggregate.filter != NULL || (strcmp(name, "min") != 0 && strcmp(name, "max") != 0))
+            return;
+    }
+    lv->extremes = w.aggregates;
+}
+
 static struct plan_aggregate *plan_aggregates(struct level *lv, const struct exprs *aggregates)
 {
     struct plan_aggregate *out = ARENA_ARRAY(lv->p->a, struct plan_aggregate, aggregates->count);
@@ -300,10 +336,7 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
     enum aggregate_strategy strategy;
     struct plan_node       *input = choose_group_input(lv, paths, &strategy), *n;
 
-    for (size_t i = 0; i < q->target_count; i++)
-        collect_visit(&q->targets[i].expr, &w);
-    if (q->having != NULL)
-        collect_visit(&q->having, &w);
+    collect_aggregates(&w);
     if (strategy == AGG_HASHED && !groups_hash(lv))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "could not implement GROUP BY");
     if (!q->has_aggregates && !q->has_group) { /* HAVING alone: one row, whatever there is */
