@@ -12,10 +12,13 @@ enum {
     STEPS_PER_BYTE = 8,
     BACKTRACK_KIB_MAX = 32 << 10,
     LONGEST_WORKSPACE = 1000,
+    ONE_PASS_BYTES_MAX = 4096, /* see matches_in_one_pass() */
+    ONE_PASS_LOOKAROUNDS_MAX = 16,
 };
 
 struct regex {
     pcre2_code           *code;
+    slice                 anywhere; /* the pattern behind a prefix that matches every text */
     enum regex_preference preference;
     bool                  choices;
     size_t                groups;
@@ -105,6 +108,11 @@ status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, s
     pcre2_pattern_info(r->code, PCRE2_INFO_BACKREFMAX, &back_reference);
     if (back_reference > 0)
         r->choices = false;
+    buf_reset(&whole);
+    buf_append_cstr(&whole, "(?s:.*)(?:");
+    buf_append_slice(&whole, s);
+    buf_append_cstr(&whole, ")");
+    r->anywhere = arena_copy(a, buf_slice(&whole));
     r->workspace = ARENA_ARRAY(a, int, LONGEST_WORKSPACE);
     *out = r;
 
@@ -136,11 +144,12 @@ static int refuse_other_ends(pcre2_callout_block *at, void *wanted_end)
 }
 
 struct search {
-    const struct regex  *r;
-    slice                text;
-    pcre2_match_context *context;
-    pcre2_match_data    *data;
-    pcre2_match_data    *longest; /* has no groups */
+    const struct regex    *r;
+    slice                  text;
+    pcre2_general_context *memory;
+    pcre2_match_context   *context;
+    pcre2_match_data      *data;
+    pcre2_match_data      *longest; /* has no groups */
 };
 
 static void read_spans(const struct search *s, int count, struct regex_span *spans)
@@ -182,6 +191,37 @@ static status settle(struct search *s, struct regex_span *spans)
     return n > 0 || n == PCRE2_ERROR_NOMATCH ? STATUS_OK : match_error(n);
 }
 
+/* Backtracking is exponential for expressions like (\w+\s?)*$ on a text that does not match. Following
+ * all choices at once tells whether there is a match, but not where. It has no limit of steps, so it
+ * gets short texts only. Returns false if it cannot decide. */
+static bool matches_in_one_pass(struct search *s, size_t from, bool *found)
+{
+    pcre2_compile_context *context;
+    pcre2_code            *code;
+    PCRE2_SIZE             offset;
+    int                    n;
+
+    if (s->text.size - from > ONE_PASS_BYTES_MAX)
+        return false;
+    context = pcre2_compile_context_create(s->memory);
+    if (context == NULL)
+        return false;
+    pcre2_set_newline(context, PCRE2_NEWLINE_LF);
+    code = pcre2_compile((PCRE2_SPTR)s->r->anywhere.data, s->r->anywhere.size,
+                         PCRE2_UTF | PCRE2_NO_UTF_CHECK | PCRE2_UCP | PCRE2_NO_AUTO_POSSESS, &n,
+                         &offset, context);
+    pcre2_compile_context_free(context);
+    if (code == NULL)
+        return false;
+    pcre2_set_match_limit(s->context, ONE_PASS_LOOKAROUNDS_MAX);
+    n = pcre2_dfa_match(code, (PCRE2_SPTR)s->text.data, s->text.size, from,
+                        PCRE2_ANCHORED | PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, s->longest,
+                        s->context, s->r->workspace, LONGEST_WORKSPACE);
+    pcre2_code_free(code);
+    *found = n >= 0;
+    return n >= 0 || n == PCRE2_ERROR_NOMATCH;
+}
+
 static status search(struct search *s, size_t from, bool *found, struct regex_span *spans)
 {
     size_t steps = STEPS_MAX + STEPS_PER_BYTE * s->text.size;
@@ -192,6 +232,9 @@ static status search(struct search *s, size_t from, bool *found, struct regex_sp
     n = pcre2_match(s->r->code, (PCRE2_SPTR)(s->text.data != NULL ? s->text.data : ""),
                     s->text.size, from, PCRE2_NO_UTF_CHECK, s->data, s->context);
     *found = n > 0;
+    if (n == PCRE2_ERROR_MATCHLIMIT && matches_in_one_pass(s, from, found) &&
+        (!*found || spans == NULL))
+        return STATUS_OK;
     if (n == PCRE2_ERROR_NOMATCH)
         return STATUS_OK;
     if (n < 0)
@@ -206,7 +249,7 @@ status regex_search(const struct regex *r, struct heap *heap, slice text, size_t
                     struct regex_span *spans)
 {
     pcre2_general_context *memory = pcre2_general_context_create(heap_malloc, heap_release, heap);
-    struct search          s = {.r = r, .text = text};
+    struct search          s = {.r = r, .text = text, .memory = memory};
     status                 st = STATUS_OOM;
 
     if (memory == NULL)
