@@ -281,7 +281,15 @@ status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr *
 
 /* ---- CASE ---- */
 
-static status bind_case_condition(struct scope *s, const PgQuery__CaseExpr *n,
+/* A plain operand is repeated in each condition, where the planner can fold it. A volatile one must
+ * have one value for all conditions, and copies of nested ones would multiply. */
+static bool must_share_operand(struct expr *operand)
+{
+    return operand->kind != EXPR_ROW &&
+           (expr_volatility(operand) == VOLATILITY_VOLATILE || expr_contains(operand, EXPR_CASE));
+}
+
+static status bind_case_condition(struct scope *s, const PgQuery__CaseExpr *n, const struct expr *e,
                                   const PgQuery__Node *when, struct expr **out)
 {
     struct expr *operand, *value;
@@ -290,7 +298,14 @@ static status bind_case_condition(struct scope *s, const PgQuery__CaseExpr *n,
         TRY_RETURN(bind_expr(s, when, out));
         return coerce_to_boolean(s->b, *out, "CASE/WHEN", out);
     }
-    TRY_RETURN(bind_expr(s, n->arg, &operand));
+    if (e->case_when.shares_operand) {
+        const struct expr *x = e->case_when.operand;
+
+        operand = expr_new(s->b->a, EXPR_CASE_OPERAND, x->type, x->typmod, x->location);
+        operand->collation = x->collation;
+    } else {
+        TRY_RETURN(bind_expr(s, n->arg, &operand));
+    }
     if (operand->type == OID_UNKNOWN)
         TRY_RETURN(coerce_type(s->b, operand, OID_TEXT, -1, CAST_IMPLICIT, true, operand->location,
                                &operand));
@@ -337,11 +352,12 @@ status bind_case(struct scope *s, const PgQuery__CaseExpr *n, struct expr **out)
         if (e->case_when.operand->type == OID_UNKNOWN)
             TRY_RETURN(coerce_type(s->b, e->case_when.operand, OID_TEXT, -1, CAST_IMPLICIT, true,
                                    -1, &e->case_when.operand));
+        e->case_when.shares_operand = must_share_operand(e->case_when.operand);
     }
     for (size_t i = 0; i < n->n_args; i++) {
         const PgQuery__CaseWhen *w = n->args[i]->case_when;
 
-        TRY_RETURN(bind_case_condition(s, n, w->expr, &e->case_when.conditions[i]));
+        TRY_RETURN(bind_case_condition(s, n, e, w->expr, &e->case_when.conditions[i]));
         TRY_RETURN(bind_expr(s, w->result, &e->case_when.results[i]));
     }
     if (n->defresult != NULL)

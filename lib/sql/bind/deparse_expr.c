@@ -748,6 +748,9 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
     case EXPR_SUBQUERY:
         put_subquery(d, e);
         return;
+    case EXPR_CASE_OPERAND: /* only in a plan whose condition has lost the form x = value */
+        put(d, "operand");
+        return;
     case EXPR_DEFAULT:
         put(d, "DEFAULT");
         return;

@@ -234,6 +234,7 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
         return equal_aggregate(a, b);
     case EXPR_SUBQUERY:
         return equal_subquery(a, b);
+    case EXPR_CASE_OPERAND:
     case EXPR_DEFAULT:
         return true;
     }

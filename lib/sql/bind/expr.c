@@ -68,6 +68,7 @@ bool expr_walk_children(struct expr *e, expr_visit visit, void *ctx)
     case EXPR_COLUMN:
     case EXPR_SLOT:
     case EXPR_OUTER:
+    case EXPR_CASE_OPERAND:
     case EXPR_DEFAULT:
         return true;
     case EXPR_CALL:

@@ -24,6 +24,7 @@ enum expr_kind {
     EXPR_OR,
     EXPR_NOT,
     EXPR_CASE,
+    EXPR_CASE_OPERAND, /* in a condition of CASE x WHEN ...: the value of x, computed once */
     EXPR_COALESCE,
     EXPR_MINMAX, /* GREATEST, LEAST */
     EXPR_NULLIF,
@@ -133,7 +134,8 @@ struct expr {
                              made the conditions whole (x = value), keeping operand for printing */
             struct expr **conditions, **results;
             size_t        count;
-            struct expr  *otherwise; /* never NULL: a null constant when ELSE is absent */
+            struct expr  *otherwise;      /* never NULL: a null constant when ELSE is absent */
+            bool          shares_operand; /* the conditions have EXPR_CASE_OPERAND in place of x */
         } case_when;
         struct {
             struct expr               *left, *right;

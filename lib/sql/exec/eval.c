@@ -197,6 +197,8 @@ static status case_one(struct eval *e, const struct eval_row *row, struct arena 
 {
     struct eval *chosen = e->args[e->arg_count - 1];
 
+    if (e->operand != NULL)
+        TRY_RETURN(eval_one(e->operand, row, a, &e->constant, &e->constant_null));
     for (size_t i = 0; i + 1 < e->arg_count; i += 2) {
         bool holds;
 
@@ -207,6 +209,12 @@ static status case_one(struct eval *e, const struct eval_row *row, struct arena 
         }
     }
     return chosen->one(chosen, row, a, out, null);
+}
+
+static status case_operand_one(struct eval *e, const struct eval_row *row, struct arena *a,
+                               datum *out, bool *null)
+{
+    return constant_one(e->owner, row, a, out, null);
 }
 
 static status coalesce_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
@@ -379,6 +387,8 @@ static status compile_case(struct eval *e)
     const struct expr *x = e->expr;
     size_t             n = x->case_when.count;
     struct expr      **args = ARENA_ARRAY(e->context->arena, struct expr *, 2 * n + 1);
+    struct eval       *around = e->context->open_case;
+    status             st;
 
     for (size_t i = 0; i < n; i++) {
         args[2 * i] = x->case_when.conditions[i];
@@ -386,7 +396,13 @@ static status compile_case(struct eval *e)
     }
     args[2 * n] = x->case_when.otherwise;
     e->one = case_one;
-    return compile_args(e, args, 2 * n + 1);
+    if (x->case_when.shares_operand) {
+        TRY_RETURN(eval_compile(e->context, x->case_when.operand, &e->operand));
+        e->context->open_case = e;
+    }
+    st = compile_args(e, args, 2 * n + 1);
+    e->context->open_case = around;
+    return st;
 }
 
 static status compile_null_test(struct eval *e)
@@ -494,6 +510,12 @@ static status compile_kind(struct eval *e)
         return compile_unary(e, not_one);
     case EXPR_CASE:
         return compile_case(e);
+    case EXPR_CASE_OPERAND:
+        e->one = case_operand_one;
+        e->owner = e->context->open_case;
+        if (e->owner == NULL)
+            break;
+        return STATUS_OK;
     case EXPR_COALESCE:
         return compile_list(e, coalesce_one);
     case EXPR_MINMAX:

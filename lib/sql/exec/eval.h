@@ -12,6 +12,7 @@
 
 #include "sql/bind/expr.h"
 
+struct eval;
 struct execution;
 
 /* What is the same for all expressions of an execution. */
@@ -29,6 +30,7 @@ struct eval_context {
     size_t              computed;   /* in long lists, since others had their turn */
     size_t              effects;    /* compiled calls whose number and order can be observed */
     bool                changes_settings; /* set_config() is among them */
+    struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 
 /* The row an expression is computed on: row `row` of columns, or, with columns NULL, a plain array.
@@ -39,8 +41,6 @@ struct eval_row {
     const datum         *values;
     const bool          *nulls;
 };
-
-struct eval;
 
 /* Make `e` ready; slots refer to the columns of the batches or rows it will be given. */
 status eval_compile(struct eval_context *ec, const struct expr *e, struct eval **out) MUST_CHECK;

@@ -32,6 +32,8 @@ struct eval {
     const struct column **arg_columns;
     uint16_t             *narrowed; /* AND, OR: rows still undecided */
     struct eval         **fields;   /* NULL_TEST of a row: its fields */
+    struct eval          *operand;  /* CASE: the shared one, whose value is kept in `constant` */
+    struct eval          *owner;    /* CASE_OPERAND: its CASE */
 };
 
 /* eval_cast.c */

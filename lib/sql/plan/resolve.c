@@ -470,6 +470,14 @@ static status resolve_pass(struct planner *p, struct plan_node *n, struct expr *
     return finish(p, n, want, count, input.items, input.count);
 }
 
+/* False for a part of a CASE that reads the shared operand: no other node can compute it. */
+static bool stands_alone(struct expr **place, void *ctx)
+{
+    if ((*place)->kind == EXPR_CASE)
+        return true;
+    return (*place)->kind != EXPR_CASE_OPERAND && plan_walk_children(*place, stands_alone, ctx);
+}
+
 struct set_leaves {
     struct leaves           leaves;
     const struct plan_node *n;
@@ -499,7 +507,7 @@ static bool set_free_visit(struct expr **place, void *ctx)
 
     if (is_set_of(w->n, *place))
         return true; /* its arguments are asked for separately */
-    if (!is_free_of_sets(place, (void *)(uintptr_t)w->n))
+    if (!is_free_of_sets(place, (void *)(uintptr_t)w->n) || !stands_alone(place, NULL))
         return plan_walk_children(*place, set_free_visit, ctx);
     if ((*place)->kind != EXPR_CONST && (*place)->kind != EXPR_PARAM &&
         (*place)->kind != EXPR_OUTER)
@@ -556,7 +564,7 @@ static bool window_free_visit(struct expr **place, void *ctx)
 {
     struct window_leaves *w = ctx;
 
-    if (computed_visit(place, (void *)(uintptr_t)w->n)) {
+    if (computed_visit(place, (void *)(uintptr_t)w->n) && stands_alone(place, NULL)) {
         if ((*place)->kind != EXPR_CONST && (*place)->kind != EXPR_PARAM &&
             (*place)->kind != EXPR_OUTER)
             add_missing(w->leaves.p, &w->leaves.list, *place);

@@ -177,7 +177,7 @@ static void simplify_case(struct level *lv, struct expr **e)
         x->case_when.conditions[kept] = condition;
         x->case_when.results[kept++] = x->case_when.results[i];
     }
-    if (kept != x->case_when.count)
+    if (kept != x->case_when.count && !x->case_when.shares_operand)
         x->case_when.operand = NULL; /* its printed form no longer fits */
     x->case_when.count = kept;
     if (kept == 0)
