@@ -168,6 +168,35 @@ static bool is_grouped(const struct query *q, int target)
     return false;
 }
 
+struct aggregate_search {
+    int           levels;
+    struct expr **found;
+};
+
+static bool lacks_aggregate(struct expr **e, int levels, void *found);
+
+static bool child_lacks_aggregate(struct expr **e, void *ctx)
+{
+    const struct aggregate_search *w = ctx;
+
+    return lacks_aggregate(e, w->levels, w->found);
+}
+
+/* Looks for an aggregate of the query `levels` further out, in subqueries too. */
+static bool lacks_aggregate(struct expr **e, int levels, void *found)
+{
+    struct aggregate_search w = {.levels = levels, .found = found};
+
+    if ((*e)->kind == EXPR_AGGREGATE && (*e)->aggregate.levels_up == levels) {
+        *w.found = *e;
+        return false;
+    }
+    if ((*e)->kind == EXPR_SUBQUERY &&
+        !query_walk((*e)->subquery.query, levels + 1, lacks_aggregate, found))
+        return false;
+    return expr_walk_children(*e, child_lacks_aggregate, &w);
+}
+
 /* (a, b) in GROUP BY is a and b. */
 static size_t count_items(PgQuery__Node *const *nodes, size_t count)
 {
@@ -195,9 +224,10 @@ static status bind_group_item(struct scope *s, const PgQuery__Node *n)
     if (is_grouped(q, target))
         return STATUS_OK;
     TRY_RETURN(operator_equality(s->b, q->targets[target].expr->type, node_location(n), &eq));
-    if (expr_contains(q->targets[target].expr, EXPR_AGGREGATE))
+    struct expr *aggregate = NULL;
+    if (!lacks_aggregate(&q->targets[target].expr, 0, &aggregate))
         return binder_at(
-            s->b, q->targets[target].expr->location,
+            s->b, aggregate->location,
             status_new(ST_GROUPING_ERROR, "aggregate functions are not allowed in GROUP BY"));
     if (expr_contains(q->targets[target].expr, EXPR_WINDOW))
         return binder_at(

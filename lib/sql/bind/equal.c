@@ -129,15 +129,34 @@ static bool equal_positions(const int *a, size_t a_count, const int *b, size_t b
     return a_count == b_count && (a_count == 0 || memcmp(a, b, a_count * sizeof *a) == 0);
 }
 
-/* Two SELECTs that say the same give the same rows. Those that lock rows, or have a WITH or a set
- * operation of their own, are told apart by identity alone: no more is needed of them. */
+static bool equal_set_op(const struct set_op *a, const struct set_op *b)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    return a->kind == b->kind && a->all == b->all && equal_queries(a->left_query, b->left_query) &&
+           equal_queries(a->right_query, b->right_query) && equal_set_op(a->left_op, b->left_op) &&
+           equal_set_op(a->right_op, b->right_op);
+}
+
+static bool equal_ctes(const struct query *a, const struct query *b)
+{
+    bool same = a->cte_count == b->cte_count;
+
+    for (size_t i = 0; same && i < a->cte_count; i++)
+        same = a->ctes[i].recursive_all == b->ctes[i].recursive_all &&
+               equal_queries(a->ctes[i].query, b->ctes[i].query) &&
+               equal_queries(a->ctes[i].recursive, b->ctes[i].recursive);
+    return same;
+}
+
+/* Two SELECTs that say the same give the same rows. Those that lock rows are told apart by identity
+ * alone. */
 static bool equal_queries(const struct query *a, const struct query *b)
 {
     if (a == b)
         return true;
     if (a == NULL || b == NULL || a->kind != b->kind ||
-        (a->kind != QUERY_SELECT && a->kind != QUERY_VALUES) || a->set_op != NULL ||
-        b->set_op != NULL || a->cte_count + b->cte_count + a->lock_count + b->lock_count > 0 ||
+        (a->kind != QUERY_SELECT && a->kind != QUERY_VALUES) || a->lock_count + b->lock_count > 0 ||
         a->table_count != b->table_count || a->target_count != b->target_count ||
         a->has_group != b->has_group || a->distinct != b->distinct ||
         a->limit_with_ties != b->limit_with_ties ||
@@ -155,7 +174,8 @@ static bool equal_queries(const struct query *a, const struct query *b)
             return false;
     return equal_from(a->from, b->from) && equal_or_null(a->where, b->where) &&
            equal_or_null(a->having, b->having) && equal_or_null(a->limit, b->limit) &&
-           equal_or_null(a->offset, b->offset);
+           equal_or_null(a->offset, b->offset) && equal_set_op(a->set_op, b->set_op) &&
+           equal_ctes(a, b);
 }
 
 static bool equal_subquery(const struct expr *a, const struct expr *b)

@@ -121,7 +121,7 @@ static bool check_child(struct expr **child, void *ctx)
     if (e->kind == EXPR_COLUMN) {
         if (e->column.levels_up != g->levels)
             return true;
-        if (!key_is_grouped(g->s->q, e->column.table) || e->column.column == 0)
+        if (!key_is_grouped(g->s->q, e->column.table))
             return report_column(g, e);
         group_by_dependent(g, e);
         return true;

@@ -11,7 +11,8 @@ static status check_place(struct scope *s, const PgQuery__FuncCall *n)
         return binder_at(s->b, n->location,
                          status_new(ST_GROUPING_ERROR, "aggregate function calls cannot contain "
                                                        "window function calls"));
-    if (s->q == NULL || (s->clause != CLAUSE_TARGET && s->clause != CLAUSE_ORDER_BY))
+    if (s->q == NULL || (s->clause != CLAUSE_TARGET && s->clause != CLAUSE_ORDER_BY &&
+                         s->clause != CLAUSE_DISTINCT_ON))
         return binder_at(s->b, n->location,
                          status_new(ST_WINDOWING_ERROR, "window functions are not allowed in %s",
                                     clause_aggregate_name(s->clause)));
