@@ -47,17 +47,19 @@ static bool is_key(const struct query *q, size_t target)
     return false;
 }
 
-static void drop_unread(struct arena *a, struct query *q, const bool *read)
+/* Plain columns stay where they let the subquery be pulled up; a LATERAL one never is. */
+static void drop_unread(struct arena *a, const struct table_ref *ref, const bool *read)
 {
-    size_t visible = 0;
+    struct query *q = ref->query;
+    size_t        visible = 0;
 
     for (size_t i = 0; i < q->target_count; i++) {
         struct target *t = &q->targets[i];
         struct expr   *null;
 
         if (t->hidden || read[visible++] || t->expr->kind == EXPR_CONST ||
-            t->expr->kind == EXPR_COLUMN || is_key(q, i) || expr_has_kind(t->expr, EXPR_SET_CALL) ||
-            expr_calls_volatile(t->expr))
+            (t->expr->kind == EXPR_COLUMN && !ref->lateral) || is_key(q, i) ||
+            expr_has_kind(t->expr, EXPR_SET_CALL) || expr_calls_volatile(t->expr))
             continue;
         null = expr_null(a, t->expr->type, t->expr->location);
         null->typmod = t->expr->typmod;
@@ -85,6 +87,6 @@ void drop_unread_columns(struct level *lv)
     query_map_columns(q, 0, note_read, &u);
     for (size_t i = 0; i < q->table_count; i++) {
         if (u.read[i] != NULL)
-            drop_unread(lv->p->a, q->tables[i]->query, u.read[i]);
+            drop_unread(lv->p->a, q->tables[i], u.read[i]);
     }
 }
