@@ -225,7 +225,7 @@ static void choose_wanted(struct level *lv)
             lv->wanted.keys[i].expr = q->targets[q->group[i]].expr;
         return;
     }
-    lv->wanted = sort_keys_of(lv, q->sort, q->sort_count);
+    lv->wanted = q->has_windows ? first_window_keys(lv) : sort_keys_of(lv, q->sort, q->sort_count);
     if (q->limit != NULL && q->limit->kind == EXPR_CONST && !q->limit->constant.is_null &&
         !q->distinct && q->distinct_on_count == 0) {
         lv->wanted_rows = (double)q->limit->constant.value.i;

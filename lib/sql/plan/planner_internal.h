@@ -282,6 +282,7 @@ void   find_extremes(struct level *lv, const struct join_node *tree); /* sets lv
 status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out) MUST_CHECK;
 status plan_set_operation(struct level *lv, struct plan_node **out) MUST_CHECK;
 status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out) MUST_CHECK;
+struct path_keys first_window_keys(struct level *lv);
 struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count);
 
 /* modify.c */

@@ -393,6 +393,15 @@ static struct path_keys window_keys(struct level *lv, const struct expr *w)
     return k;
 }
 
+struct path_keys first_window_keys(struct level *lv)
+{
+    struct collect w = {.lv = lv};
+
+    for (size_t i = 0; i < lv->q->target_count; i++)
+        window_visit(&lv->q->targets[i].expr, &w);
+    return w.aggregates.count > 0 ? window_keys(lv, w.aggregates.items[0]) : (struct path_keys){0};
+}
+
 /* One node for each window, over its rows in order. */
 static struct plan_node *window_node(struct level *lv, struct plan_node *input,
                                      const struct exprs *calls, const struct expr *first)
@@ -400,7 +409,7 @@ static struct plan_node *window_node(struct level *lv, struct plan_node *input,
     struct path_keys  keys = window_keys(lv, first);
     struct plan_node *n;
 
-    if (keys.count > 0)
+    if (!order_satisfied(lv, &keys, input))
         input = sort_node(lv, input, &keys);
     n = node_over(lv->p, PLAN_WINDOW, input);
     n->window.key_count = keys.count;
@@ -613,7 +622,10 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         lv->wanted_rows = 0;
     }
     if (q->has_windows) {
-        n = plan_windows(lv, best_ordered(lv, paths, &none, 0));
+        struct path_keys first = first_window_keys(lv);
+
+        n = plan_windows(lv,
+                         best_ordered(lv, paths, &first, q->sort_count == 0 ? lv->wanted_rows : 0));
         one = (struct path_set){0};
         path_add(lv, &one, n);
         paths = &one;
@@ -739,6 +751,40 @@ static void finish_set_nodes(struct level *lv, struct plan_node *n, const struct
         finish_set_nodes(lv, n->children[i], ref);
 }
 
+/* The count of a prepared LIMIT or OFFSET if it is a small constant; else SORT_TOP_MAX. */
+static int64_t small_count(const struct expr *e)
+{
+    if (e->kind != EXPR_CONST || e->constant.is_null || e->constant.value.i < 0)
+        return SORT_TOP_MAX;
+    return MIN(e->constant.value.i, (int64_t)SORT_TOP_MAX);
+}
+
+static void limit_operand(struct level *lv, struct query *operand, int64_t rows)
+{
+    const struct query *q = lv->q;
+
+    if (operand == NULL || !query_is_simple(operand) || operand->target_count != q->target_count)
+        return;
+    for (size_t i = 0; i < q->target_count; i++)
+        if (operand->targets[i].expr->type != q->targets[i].expr->type)
+            return;
+    operand->sort = q->sort;
+    operand->sort_count = q->sort_count;
+    operand->limit = expr_const(lv->p->a, OID_INT8, (datum){.i = rows}, -1);
+}
+
+/* The first rows of a sorted UNION ALL are among the first rows of its operands, which an index may
+ * give. */
+static void limit_operands(struct level *lv, const struct set_op *op, int64_t rows)
+{
+    if (op == NULL || op->kind != SET_OP_UNION || !op->all || rows >= SORT_TOP_MAX)
+        return;
+    limit_operands(lv, op->left_op, rows);
+    limit_operands(lv, op->right_op, rows);
+    limit_operand(lv, op->left_query, rows);
+    limit_operand(lv, op->right_query, rows);
+}
+
 status plan_set_operation(struct level *lv, struct plan_node **out)
 {
     struct query     *q = lv->q;
@@ -752,6 +798,9 @@ status plan_set_operation(struct level *lv, struct plan_node **out)
         TRY_RETURN(prepare_expr(lv, &q->targets[i].expr));
     TRY_RETURN(prepare_expr(lv, &q->limit));
     TRY_RETURN(prepare_expr(lv, &q->offset));
+    if (q->sort_count > 0 && q->limit != NULL && !q->limit_with_ties)
+        limit_operands(lv, q->set_op,
+                       small_count(q->limit) + (q->offset != NULL ? small_count(q->offset) : 0));
     TRY_RETURN(plan_set_op_node(lv, q->set_op, &n));
     finish_set_nodes(lv, n, q->tables[0]);
     return plan_tail(lv, in_order(lv, n), out);
