@@ -549,6 +549,18 @@ static status power_integer(struct arena *a, struct num *x, const struct num *y,
     return num_pack(a, x, out);
 }
 
+/* Decimal position of the first digit of x^y, for the scale. PostgreSQL estimates it from logarithms
+ * of eight digits; their rounding decides where the result is a power of ten. */
+static int power_weight(const struct num *x, const struct num *y, double exact)
+{
+    double unit = pow(10, 8 - log_weight(x)), ln_x;
+
+    if (unit > 1e15)
+        return (int)exact;
+    ln_x = round(decimal_log(x) * ln_10 * unit);
+    return (int)(round(ln_x * to_double_roughly(y)) / unit / ln_10);
+}
+
 static status power_real(struct arena *a, struct num *x, const struct num *y, slice *out)
 {
     double weight = decimal_log(x) * to_double_roughly(y);
@@ -562,7 +574,9 @@ static status power_real(struct arena *a, struct num *x, const struct num *y, sl
         x->scale = NUMERIC_DISPLAY_SCALE_MAX;
         return num_pack(a, x, out);
     }
-    scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - (int)weight, MAX(x->scale, y->scale));
+    scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS -
+                            (mpz_sgn(x->m) > 0 ? power_weight(x, y, weight) : (int)weight),
+                        MAX(x->scale, y->scale));
     power_by_log(x, y, weight, scale);
     if (negative)
         mpz_neg(x->m, x->m);
