@@ -353,6 +353,7 @@ static bool hash_clause(struct level *lv, const struct join_args *j, struct expr
 {
     const struct type *l, *r;
 
+    e = equality_in_one_type(lv, e);
     if (!join_key_sides(lv, j, e, left, right) || !e->call.op->can_hash)
         return false;
     l = type_by_oid((*left)->type);

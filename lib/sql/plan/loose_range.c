@@ -169,6 +169,21 @@ static void time_range(struct arena *a, const struct expr *e, int key, struct ex
         ends[1] = call_of(a, &time_high_function, type, e->call.args[1 - key]);
 }
 
+struct expr *equality_in_one_type(struct level *lv, struct expr *e)
+{
+    struct expr *sides[2];
+    size_t       narrow;
+
+    if (e->kind != EXPR_CALL || e->call.op == NULL || !compares_across_types(e->call.op) ||
+        strcmp(e->call.op->name, "=") != 0)
+        return e;
+    memcpy(sides, e->call.args, sizeof sides);
+    /* Towards the wider type the conversion is exact: the operator does the same. */
+    narrow = sides[1]->type == OID_DATE || sides[0]->type == OID_TIMESTAMPTZ;
+    sides[narrow] = call_of(lv->p->a, &time_low_function, sides[1 - narrow]->type, sides[narrow]);
+    return make_comparison(lv, sides[0], '=', sides[1]);
+}
+
 /* ---- all ---- */
 
 struct expr *loose_range_key(const struct expr *e, int key)

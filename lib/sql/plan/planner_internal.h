@@ -229,6 +229,8 @@ void push_into_subquery(struct level *lv, struct rel *r);
 struct expr *loose_range_key(const struct expr *e, int key);
 /* The low and the high end of that range, both inclusive; NULL: open. */
 void loose_range_ends(struct level *lv, const struct expr *e, int key, struct expr *ends[2]);
+/* date = timestamp and its kin in a form that can be hashed; any other `e` as it is. */
+struct expr *equality_in_one_type(struct level *lv, struct expr *e);
 
 /* paths.c */
 status            rel_paths(struct level *lv, struct rel *r, struct path_set *out) MUST_CHECK;

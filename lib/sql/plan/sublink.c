@@ -161,11 +161,21 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
     return STATUS_OK;
 }
 
-static bool query_is_correlated(struct query *q)
+static struct expr *find_parent(struct expr *e, int depth, void *ctx)
+{
+    struct find_outer *f = ctx;
+
+    f->found |=
+        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
+    return e;
+}
+
+/* Columns of levels further out are constants for the join. */
+static bool reads_parent_row(struct query *q)
 {
     struct find_outer f = {0};
 
-    query_map_columns(q, 0, find_outer, &f);
+    query_map_columns(q, 0, find_parent, &f);
     return f.found;
 }
 
@@ -203,7 +213,7 @@ static status in_to_join(struct level *lv, struct expr *e, bool *done)
     struct exprs  on = {0};
     int           table;
 
-    if (lv->q->from == NULL || sub->kind != QUERY_SELECT || query_is_correlated(sub) ||
+    if (lv->q->from == NULL || sub->kind != QUERY_SELECT || reads_parent_row(sub) ||
         sub->lock_count > 0 || lv->q->table_count + sub->table_count > RELS_MAX / 2)
         return STATUS_OK;
     for (size_t i = 0; i < e->subquery.left_count; i++) {
