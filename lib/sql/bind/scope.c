@@ -420,7 +420,7 @@ static const struct table_ref *likely_table(struct scope *s, const char *schema,
         for (size_t i = 0; i < s->q->table_count; i++) {
             const struct table_ref *t = s->q->tables[i];
 
-            if (t->kind == TABLE_REF_JOIN && !t->alias_written)
+            if (t->kind == TABLE_REF_JOIN && (!t->alias_written || t->is_using_alias))
                 continue;
             if (t->table != NULL && strcmp(t->table->name, name) == 0)
                 return t;
