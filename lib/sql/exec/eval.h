@@ -14,6 +14,7 @@
 
 struct eval;
 struct execution;
+struct type;
 
 /* What is the same for all expressions of an execution. */
 struct eval_context {
@@ -44,6 +45,10 @@ struct eval_row {
 
 /* Make `e` ready; slots refer to the columns of the batches or rows it will be given. */
 status eval_compile(struct eval_context *ec, const struct expr *e, struct eval **out) MUST_CHECK;
+
+/* Less than, equal to or greater than 0, for values of two types that one operator compares. */
+int eval_compare(const struct eval_context *ec, const struct type *s, datum x, const struct type *t,
+                 datum y);
 
 /* Compute on one row; what needs memory goes to `a`. MAY_YIELD where there are subqueries. */
 status eval_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out, bool *null)

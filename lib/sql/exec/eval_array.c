@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/eval_internal.h"
+#include "sql/func/datetime.h"
 #include "sql/types/array.h"
 #include "sql/types/record.h"
 #include "sql/types/string.h"
@@ -214,6 +215,25 @@ status eval_row_value_one(struct eval *e, const struct eval_row *row, struct are
     return record_build(a, types, e->arg_values, e->arg_nulls, e->arg_count, &out->s);
 }
 
+/* A date or timestamp on the scale on which it compares with one of type `other`. */
+static int64_t comparable_time(const struct eval_context *ec, uint32_t type, datum v,
+                               uint32_t other)
+{
+    int64_t us = type == OID_DATE ? date_to_us(v.i) : v.i;
+
+    return other == OID_TIMESTAMPTZ ? local_to_utc(ec->c->settings.time_zone, us) : us;
+}
+
+int eval_compare(const struct eval_context *ec, const struct type *s, datum x, const struct type *t,
+                 datum y)
+{
+    if (s == t || !is_point_in_time(s->oid))
+        return s->compare(x, y);
+    x.i = comparable_time(ec, s->oid, x, t->oid);
+    y.i = comparable_time(ec, t->oid, y, s->oid);
+    return (x.i > y.i) - (x.i < y.i);
+}
+
 /* (a, b) < (c, d): decided by the first pair that differs; a null met before makes it unknown. */
 status eval_row_compare_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
                             bool *null)
@@ -233,7 +253,7 @@ status eval_row_compare_one(struct eval *e, const struct eval_row *row, struct a
             *null = true;
             return STATUS_OK;
         }
-        c = e->args[i]->type->compare(x, y);
+        c = eval_compare(e->context, e->args[i]->type, x, e->args[n + i]->type, y);
     }
     out->b = order == '<' ? c < 0 : order == 'l' ? c <= 0 : order == 'g' ? c >= 0 : c > 0;
     return STATUS_OK;

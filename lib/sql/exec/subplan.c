@@ -277,13 +277,19 @@ static status array_value(struct subplan_site *site, struct arena *a, datum *out
     return array_build(a, type_by_oid(t->element_oid), values, nulls, s->count, &out->s);
 }
 
+/* By name: operators between dates and timestamps have no `order`. */
+static bool compares_by(const struct subplan_site *site, const char *name)
+{
+    return strcmp(site->expr->subquery.ops[0]->name, name) == 0;
+}
+
 /* Rows are in order by the first pair that differs; a null met before makes it unknown. */
 static void compare_ordered(const struct subplan_site *site, const datum *left,
                             const bool *left_nulls, const struct column *columns, size_t row,
                             datum *out, bool *null)
 {
-    char order = site->expr->subquery.ops[0]->order;
-    int  c = 0;
+    const char *name = site->expr->subquery.ops[0]->name;
+    int         c = 0;
 
     *null = false;
     for (size_t i = 0; i < site->expr->subquery.left_count && c == 0; i++) {
@@ -291,25 +297,17 @@ static void compare_ordered(const struct subplan_site *site, const datum *left,
             *null = true;
             return;
         }
-        c = type_by_oid(site->expr->subquery.left[i]->type)
-                ->compare(left[i], columns[i].values[row]);
+        c = eval_compare(site->context, type_by_oid(site->expr->subquery.left[i]->type), left[i],
+                         site->state->shape.types[i], columns[i].values[row]);
     }
-    out->b = order == '<' ? c < 0 : order == 'l' ? c <= 0 : order == 'g' ? c >= 0 : c > 0;
+    out->b = c == 0 ? name[1] == '=' : (c < 0) == (name[0] == '<');
 }
 
 static bool is_ordered(const struct subplan_site *site)
 {
-    char order = site->expr->subquery.ops[0]->order;
-
     return site->expr->subquery.left_count > 1 &&
-           (order == '<' || order == 'l' || order == 'g' || order == '>');
-}
-
-static bool is_unequal(const struct subplan_site *site)
-{
-    const struct operator_def *op = site->expr->subquery.ops[0];
-
-    return op->negator != 0 && operator_by_oid(op->negator)->order == '=';
+           (compares_by(site, "<") || compares_by(site, "<=") || compares_by(site, ">=") ||
+            compares_by(site, ">"));
 }
 
 /* The comparison of the left row with one row: true, false or unknown. Of several columns = asks for all to be equal, and
@@ -318,7 +316,7 @@ static status compare_row(struct subplan_site *site, const datum *left, const bo
                           const struct column *columns, size_t row, struct arena *a, datum *out,
                           bool *null)
 {
-    bool decides = site->expr->subquery.left_count > 1 && is_unequal(site);
+    bool decides = site->expr->subquery.left_count > 1 && compares_by(site, "<>");
 
     if (is_ordered(site)) {
         compare_ordered(site, left, left_nulls, columns, row, out, null);

@@ -6,8 +6,15 @@
 #include "sql/func/implement.h"
 #include "sql/types/calendar.h"
 #include "sql/types/timezone.h"
+#include "sql/types/type.h"
 
 #define UNIX_EPOCH_US (INT64_C(946684800) * US_PER_SECOND)
+
+/* These types compare with each other, though their values have different scales. */
+static inline bool is_point_in_time(uint32_t type)
+{
+    return type == OID_DATE || type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ;
+}
 
 /* The session's zone; NULL is UTC. */
 static inline const struct time_zone *zone_of(const struct fn_call *call)

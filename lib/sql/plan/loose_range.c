@@ -146,11 +146,6 @@ static datum time_high(struct fn_call *call, datum v)
 PRIVATE_FUNCTION(time_low);
 PRIVATE_FUNCTION(time_high);
 
-static bool is_point_in_time(uint32_t type)
-{
-    return type == OID_DATE || type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ;
-}
-
 static bool compares_across_types(const struct operator_def *op)
 {
     return is_point_in_time(op->left_type) && is_point_in_time(op->right_type) &&
@@ -202,8 +197,12 @@ void loose_range_ends(struct level *lv, const struct expr *e, int key, struct ex
     ends[0] = ends[1] = NULL;
     if (e->kind == EXPR_ROW_COMPARE) {
         bool less = e->row_compare.order == '<' || e->row_compare.order == 'l';
+        bool high = less == (key == 0);
 
-        ends[less == (key == 0)] = loose_range_key(e, 1 - key);
+        ends[high] = loose_range_key(e, 1 - key);
+        if (compares_across_types(e->row_compare.ops[0]))
+            ends[high] = call_of(lv->p->a, high ? &time_high_function : &time_low_function,
+                                 loose_range_key(e, key)->type, ends[high]);
     } else if (e->call.op->oid == OPERATOR_TEXT_LIKE) {
         like_range(lv, e->call.args[1], ends);
     } else {

@@ -264,6 +264,8 @@ static void lengthen_end(struct range_match *w, const struct expr *e, int key, s
     for (size_t i = 1; i < MIN(e->row_compare.count, w->parts_left); i++) {
         const struct layout_part *p = &w->part[i];
 
+        if (e->row_compare.ops[0]->order == 0 || e->row_compare.ops[i]->order == 0)
+            return; /* a date and a timestamp: the value is no exact key */
         if (p->descending != w->part->descending || !is_key_of(w, p, keys[i]) ||
             !is_value_of(w, p, values[i]))
             return;
