@@ -52,6 +52,12 @@ answers_like_postgres() { # DATABASE
     answers_like_postgres levels
 }
 
+@test "queries that indexes serve answer as PostgreSQL 15 does" {
+    start_node
+    q 'create database indexes'
+    answers_like_postgres indexes
+}
+
 @test "COPY takes, refuses and gives rows as PostgreSQL 15 does" {
     start_node
     q 'create database copy'

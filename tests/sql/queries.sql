@@ -141,3 +141,36 @@ select a, (select count(*) from sq_u where sq_u.t_id=sq_t.a) from sq_t group by 
 select (select count(*) from sq_u where sq_u.t_id=sq_t.a) + a as s, rank() over (order by (select count(*) from sq_u where sq_u.t_id=sq_t.a)) from sq_t order by 1,2;
 create view rf_g as select g from rf_t, generate_series(1, rf_t.a) g;
 select pg_get_viewdef('rf_g');
+-- Effects happen row by row, and only for rows that are asked for.
+create table pair (a int primary key, b int);
+insert into pair values (1, 1), (2, 2), (3, null);
+create sequence counter;
+select nextval('counter'), currval('counter'), nextval('counter') from pair;
+select nextval('counter') from generate_series(1, 100) limit 2;
+select a, nextval('counter') from pair order by -a limit 2;
+create table numbered (a int default nextval('counter'), b int default currval('counter'), c int);
+insert into numbered (c) values (1), (2) returning *;
+insert into numbered select nextval('counter'), currval('counter') from pair returning *;
+select set_config('my.value', a::text, false), current_setting('my.value') from pair;
+reset all;
+show my.value;
+select 1 / (3 - i) from generate_series(1, 5) i limit 2;
+select 1 / (3 - i) from generate_series(1, 5) i limit 3;
+select exists (select from pair where 1 / (2 - a) = 1);
+-- The operand of CASE has one value.
+select case nextval('counter') % 3 when 0 then 'a' when 1 then 'b' when 2 then 'c' end from pair;
+select case (select b) when 1 then rank() over (order by a) when case (select a) when 2 then 2.0 end then 7 end from pair;
+create view nested_case as select case case b when 1 then 'x' end when null then 0 when 'x' then 1 end from pair;
+select pg_get_viewdef('nested_case');
+table nested_case;
+-- Records, groups and joins
+select r is null, r is not null from (values (row(null::int, null::int)), (row(1, null::int)), (row(1, 2)), (null)) q (r);
+select pair from pair group by a order by a;
+select distinct on (rank() over (order by a)) a from pair;
+select rank() over () from pair group by 1;
+select (select max(pair.b)), count(*) from pair group by 1;
+select (select (select t.b + u.a) from pair u order by a limit 1 offset t.b) + 1 from pair t group by (select (select t.b + u.a) from pair u order by a limit 1 offset t.b) order by 1;
+select (with c as (select b) table c union select b) + 1 from pair group by (with c as (select b) table c union select b) order by 1;
+select count(*) from pair x full join pair y on true;
+select count(*) from pair x full join pair y on false;
+select x.a, y.a from (select * from pair where a > 5) x full join pair y on true order by 2;

@@ -196,3 +196,28 @@ create index on o5 (b collate "nope");
 create table o5 (a serial null);
 create table o5 (a int default nowhere);
 comment on database nowhere is 'x';
+-- Bounds that are the limits of a sequence's type follow the type.
+create sequence widened_up as smallint minvalue -32768;
+create sequence widened_down as smallint maxvalue 32767 increment -1;
+alter sequence widened_up as int;
+alter sequence widened_down as bigint;
+select min_value, max_value from pg_sequences where sequencename like 'widened%' order by 1;
+-- Clauses without an effect are still checked.
+create table packed (a int compression pglz);
+create table packed (a text compression zip);
+create table packed (a text compression lz4, b int compression default, c int generated always as (b + b) stored check (c > 0), primary key (a, b));
+create index on packed (b int4_ops (x = 1));
+-- What uses what
+create table packed_child (x int, y text, foreign key (x, y) references packed (b, a) on delete set null (x, x));
+select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'packed_child'::regclass;
+create view packed_view as select y.a from (packed join (select b from packed) p using (b) as x) as y;
+select pg_get_viewdef('packed_view');
+select view_name, table_name from information_schema.view_table_usage where table_name = 'packed';
+select column_name from information_schema.view_column_usage where table_name = 'packed' order by 1;
+select column_name, dependent_column from information_schema.column_column_usage where table_name = 'packed';
+select column_name, position_in_unique_constraint from information_schema.key_column_usage where table_name = 'packed_child' order by 1;
+select constraint_name from information_schema.constraint_table_usage where table_name = 'packed' order by 1;
+begin;
+declare in_binary binary cursor for select 1;
+select name, is_binary from pg_cursors;
+commit;

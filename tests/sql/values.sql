@@ -50,3 +50,15 @@ select regcollation('"POSIX"'), 'pg_catalog."C"'::regcollation, 950::regcollatio
 select 'nocollation'::regcollation;
 select regexp_matches('llmmmfff', r) from (values ('^(l*){1,1}(.*)(f*)$'), ('^(l*){1,1}?(.*)(f*)$'), ('^(l*?){1,1}(.*)(f*)$'), ('^(l*?){1,1}?(.*)(f*)$'), ('^(l*?){1,1}?(.*){1,1}?(f*)$')) v(r);
 select substring('abcdefg' similar 'a#"%#"g' escape '#'), substring('abcdefg' similar 'a*#"%#"g*' escape '#'), substring('foobar' from 'o(.)b');
+-- Intermediate results may exceed the limits of numeric.
+select variance(7e131071 + i), stddev_pop(7e131071 + i) from generate_series(1, 4) i;
+select trim_scale(var_pop(x) * 1e1000) from (values (0), (0), (1e-500 - 1e-16000), (1e-16000 - 1e-500)) t (x);
+select variance(x) from (values (1.5), (1e18), (0.000000000000000001), (2e18)) t (x);
+select variance(x), sum(x) from (values (1e30), ('infinity'), (2)) t (x);
+select sum(7e131071) from generate_series(1, 2);
+select ln(3e450), log(2e999), ln(1e-450) = -ln(1e450), power(1e400, 0.005);
+select power(100.0, 0.5), power(10000.0, 0.5), power(1e6, 0.5), power(0.01, 1.5), power(1e10, 0.3), power(7.0, 2.5);
+select power('-infinity'::numeric, -0.5);
+-- Backtracking alone would not end.
+select 'Pack my box with five dozen liquor jugs and send it home!' ~ '^(\w+\s?)*$', repeat('a', 40) || '!' ~ '^([a-z]+ ?)*$|!';
+select regexp_replace(repeat('a', 40) || '!', '^([a-z]+ ?)*$', '');

@@ -186,6 +186,47 @@ SQL_TEST(long_lists)
     assert_rows(s, "SELECT a FROM t WHERE a <> ALL ('{}'::int[]) ORDER BY a", "1\n12\nnull\n");
 }
 
+/* ---- indexes ---- */
+
+SQL_TEST(index_plans)
+{
+    static const struct {
+        const char *query, *part_of_plan;
+    } cases[] = {
+        {"SELECT * FROM k WHERE u = 1 OR u = 2", "Index Cond: ((u = 1) OR"},
+        {"SELECT * FROM k WHERE id = 1 OR u = 2", "Key Union Scan"},
+        {"SELECT * FROM k a JOIN k b ON b.id = a.u OR b.u = a.id", "Key Union Scan"},
+        {"SELECT * FROM k WHERE u = (SELECT 1)", "Index Cond"},
+        {"SELECT * FROM k WHERE x LIKE 'a%'", "Index Cond"},
+        {"SELECT * FROM k WHERE x LIKE '%a'", "Seq Scan"},
+        {"SELECT * FROM k WHERE ts = current_date", "Index Cond"},
+        {"SELECT * FROM k WHERE (id, u) > (1, 2)", "Index Cond"},
+        {"SELECT max(u) FROM k", "Backward using k_u_idx"},
+        {"SELECT min(u), max(id) FROM k", "Key Union Scan"},
+        {"SELECT * FROM k ORDER BY u, x LIMIT 5", "Presorted Key: u"},
+        {"SELECT DISTINCT u FROM k ORDER BY u LIMIT 5", "Unique"},
+        {"SELECT id FROM k UNION ALL SELECT u FROM k ORDER BY 1 LIMIT 5", "k_u_idx"},
+        {"SELECT u FROM k GROUP BY u HAVING u = 5", "Index Cond"},
+        {"SELECT * FROM (SELECT DISTINCT ON (u) * FROM k) q WHERE u = 5", "Index Cond"},
+        {"SELECT * FROM (SELECT u, rank() OVER (PARTITION BY u) FROM k) q WHERE u = 5",
+         "Index Cond"},
+        {"SELECT * FROM (SELECT *, row_number() OVER (ORDER BY u) r FROM k) q WHERE r < 5",
+         "k_u_idx"},
+    };
+
+    sql_run(s, "CREATE TABLE k (id int PRIMARY KEY, u int, x text, ts timestamp);"
+               "CREATE INDEX ON k (u); CREATE INDEX ON k (x); CREATE INDEX ON k (ts)");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        char        text[200];
+        const char *plan;
+
+        snprintf(text, sizeof text, "EXPLAIN %s", cases[i].query);
+        plan = sql_rows(s, text);
+        if (strstr(plan, cases[i].part_of_plan) == NULL)
+            fail_msg("%s\n%s", text, plan);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +237,7 @@ int main(void)
         T("EXISTS that is no join finds what it finds as one", exists_below_or),
         T("EXISTS within EXISTS is a join, too", nested_exists),
         T("a long list is looked up as a short one is compared", long_lists),
+        T("ordinary selective queries read an index, not the whole table", index_plans),
     };
 
     return cmocka_run_group_tests_name("sql_exec planner", tests, NULL, NULL);

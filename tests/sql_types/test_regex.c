@@ -29,12 +29,17 @@ static void assert_refused(const char *pattern, slice text)
 
 static void hostile_patterns(void **state)
 {
-    static char text[200];
+    static char text[5000];
+    bool        found = true;
 
     (void)state;
     memset(text, 'a', sizeof text);
     assert_refused("^(a|aa)+[bc]$", slice_make(text, sizeof text));
     assert_refused("^(a+)+[bc]$", slice_make(text, sizeof text));
+    assert_refused("^(a+)+[bc]$", slice_make(text, 200));
+    /* A short text with few choices at a time is decided without backtracking. */
+    assert_st_ok(search("^(a|aa)+[bc]$", slice_make(text, 200), &found));
+    assert_false(found);
 }
 
 static void deep_patterns(void **state)
