@@ -84,3 +84,4 @@ select count(*) from k a where not exists (select from k b where b.v + 0 = a.v a
 select count(*) from k a join k b on (a.w = b.w) = true;
 select count(*) from k a join k b on a.d + 9000 = b.ts::timestamp;
 select sum((select count(*) from k b where b.u in (select c.w from k c where c.id = a.id))) from k a where id < 99;
+select n, (select max((select n::text)) from k where w < (select count(*) from k where w > n)) from (values (1.0), (1.00), (null), (2)) t (n);

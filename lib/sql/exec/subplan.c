@@ -29,6 +29,8 @@ struct subplan_state {
     bool                  too_large; /* to be kept: its rows are made for each outer row */
     struct spill_file    *file;      /* WITH: rows behind those in memory */
     struct spill_tape    *tape;
+    struct arena         *memo;   /* holds `inputs` and their `value` */
+    struct kept_row       inputs; /* of the last run; see struct subplan */
 };
 
 struct subplan_site {
@@ -68,6 +70,7 @@ void subplans_close(struct execution *x)
         if (x->subplans[i] == NULL)
             continue;
         spill_close(x->subplans[i]->file);
+        arena_free(x->subplans[i]->memo);
         arena_free(x->subplans[i]->kept);
     }
 }
@@ -577,6 +580,79 @@ static status run(struct subplan_site *site, const struct eval_row *row, struct 
     }
 }
 
+/* ---- results that hold for many rows ---- */
+
+static bool is_slice_type(uint32_t oid)
+{
+    const struct type *t = type_by_oid(oid);
+
+    return t == NULL || t->datum_kind == DATUM_SLICE;
+}
+
+static datum copy_value(struct arena *a, uint32_t type, datum v, bool null)
+{
+    return null || !is_slice_type(type) ? v : (datum){.s = arena_copy(a, v.s)};
+}
+
+/* By their bytes: 1.0 and 1.00 are equal, but may give different results. */
+static bool same_value(uint32_t type, datum x, datum y)
+{
+    if (is_slice_type(type))
+        return slice_eq(x.s, y.s);
+    if (type == OID_BOOL)
+        return x.b == y.b;
+    if (type_by_oid(type)->datum_kind == DATUM_INT || type_by_oid(type)->datum_kind == DATUM_FLOAT)
+        return x.i == y.i;
+    return memcmp(&x, &y, sizeof x) == 0;
+}
+
+static bool same_inputs(const struct execution *x, const struct subplan_state *s)
+{
+    for (size_t i = 0; i < s->plan->input_count; i++) {
+        int  slot = s->plan->inputs[i];
+        bool null = x->eval.outer_nulls[slot];
+
+        if (null != s->inputs.nulls[i] ||
+            (!null && !same_value(x->plan->outer_exprs[slot]->type, x->eval.outer[slot],
+                                  s->inputs.values[i])))
+            return false;
+    }
+    return true;
+}
+
+static void keep_inputs(struct execution *x, struct subplan_state *s)
+{
+    if (s->memo == NULL)
+        s->memo = arena_new(arena_heap(x->arena), &x->account);
+    arena_reset(s->memo);
+    s->inputs.values = ARENA_ARRAY(s->memo, datum, s->plan->input_count);
+    s->inputs.nulls = ARENA_ARRAY(s->memo, bool, s->plan->input_count);
+    for (size_t i = 0; i < s->plan->input_count; i++) {
+        int slot = s->plan->inputs[i];
+
+        s->inputs.nulls[i] = x->eval.outer_nulls[slot];
+        s->inputs.values[i] = copy_value(s->memo, x->plan->outer_exprs[slot]->type,
+                                         x->eval.outer[slot], s->inputs.nulls[i]);
+    }
+}
+
+static status run_if_changed(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                             datum *out, bool *null)
+{
+    struct execution     *x = site->context->execution;
+    struct subplan_state *s = site->state;
+
+    if (!s->computed || !same_inputs(x, s)) {
+        s->computed = false;
+        keep_inputs(x, s);
+        TRY_RETURN(run(site, row, s->memo, &s->value, &s->null));
+        s->computed = true;
+    }
+    *null = s->null;
+    *out = copy_value(a, site->expr->type, s->value, s->null);
+    return STATUS_OK;
+}
+
 status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
                     datum *out, bool *null)
 {
@@ -586,6 +662,8 @@ status subplan_eval(struct subplan_site *site, const struct eval_row *row, struc
 
     TRY_RETURN(state_of(x, site->expr->subquery.plan_id, &site->state));
     s = site->state;
+    if (s->plan->input_count > 0)
+        return run_if_changed(site, row, a, out, null);
     once = !s->plan->uses_outer && site->expr->subquery.left_count == 0;
     if (once && s->computed) {
         *out = s->value;

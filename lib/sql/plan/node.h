@@ -88,10 +88,13 @@ struct plan_scan {
 struct subplan {
     struct plan_node *node;
     int               id;
-    const char       *name; /* "SubPlan 1", "InitPlan 2", "CTE x" */
-    bool changes_by_round;  /* within a recursive term, and reads what the round before gave */
-    bool uses_outer;        /* depends on values from outside, so it runs again for each row */
-    bool hashed;            /* ANY over '=': rows are kept in a table */
+    const char       *name;      /* "SubPlan 1", "InitPlan 2", "CTE x" */
+    bool       changes_by_round; /* within a recursive term, and reads what the round before gave */
+    bool       uses_outer;       /* depends on values from outside, so it runs again for each row */
+    bool       hashed;           /* ANY over '=': rows are kept in a table */
+    /* Outer values that alone decide the result, so that it holds until one changes; or none. */
+    size_t     input_count;
+    const int *inputs;
 };
 
 struct plan_aggregate {
