@@ -174,3 +174,5 @@ select (with c as (select b) table c union select b) + 1 from pair group by (wit
 select count(*) from pair x full join pair y on true;
 select count(*) from pair x full join pair y on false;
 select x.a, y.a from (select * from pair where a > 5) x full join pair y on true order by 2;
+select a from pair left join (select max(1 / (a - 1)) m from pair) q on m = a order by a;
+select a, (select q) from pair left join (select max(a) m from pair) q on m = a order by a;

@@ -182,6 +182,8 @@ int    query_adopt_tables(struct level *lv, struct query *sub);
 
 /* unread.c: FROM subqueries give nulls for the columns that the level does not read. */
 void drop_unread_columns(struct level *lv);
+/* Remove LEFT JOINs below *place whose right side is one row of aggregates that nothing reads. */
+void drop_unread_joins(struct query *q, struct from_node **place);
 
 /* whole_row.c */
 /* What a whole row of one of q's tables (column 0) stands for. */

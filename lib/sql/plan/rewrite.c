@@ -330,5 +330,6 @@ status rewrite_query(struct level *lv)
     /* A joined subquery may bring simple ones of its own. */
     drop_unread_columns(lv);
     pull_up_from(lv, &lv->q->from, false, true);
+    drop_unread_joins(lv->q, &lv->q->from);
     return STATUS_OK;
 }

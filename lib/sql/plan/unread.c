@@ -90,3 +90,47 @@ void drop_unread_columns(struct level *lv)
             drop_unread(lv->p->a, q->tables[i], u.read[i]);
     }
 }
+
+/* ---- joins ---- */
+
+struct table_use {
+    int    table;
+    size_t count;
+};
+
+static struct expr *count_use(struct expr *e, int depth, void *ctx)
+{
+    struct table_use *u = ctx;
+
+    u->count +=
+        e->kind == EXPR_COLUMN && e->column.levels_up == depth && e->column.table == u->table;
+    return e;
+}
+
+/* A subquery of one row at most, without effects. */
+static bool is_plain_aggregate(const struct table_ref *t)
+{
+    struct expr whole = {.kind = EXPR_SUBQUERY, .subquery.query = t->query};
+
+    return t->kind == TABLE_REF_SUBQUERY && t->query->has_aggregates &&
+           t->query->group_count == 0 && !t->query->has_set_calls && !expr_calls_volatile(&whole);
+}
+
+void drop_unread_joins(struct query *q, struct from_node **place)
+{
+    struct from_node *f = *place;
+    struct table_use  all, in_condition;
+
+    if (f == NULL || f->kind == FROM_TABLE)
+        return;
+    drop_unread_joins(q, &f->left);
+    drop_unread_joins(q, &f->right);
+    if (f->join != JOIN_LEFT || f->right->kind != FROM_TABLE ||
+        !is_plain_aggregate(q->tables[f->right->table]))
+        return;
+    all = in_condition = (struct table_use){.table = f->right->table};
+    query_map_columns(q, 0, count_use, &all);
+    expr_map_columns(f->on, 0, count_use, &in_condition);
+    if (all.count == in_condition.count)
+        *place = f->left;
+}
