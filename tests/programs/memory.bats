@@ -85,3 +85,11 @@ END
     run psql -X -v VERBOSITY=sqlstate -c 'copy t from stdin (format csv, force_null (a))' < <(head -c 10000000 /dev/zero | tr '\0' ,)
     [[ $output == *22P04* ]]
 }
+
+@test "subqueries that each double an expression are planned in little memory" {
+    start_node mem: --sql-memory 128MB
+    q 'create table t as select 1::int8 as a'
+    local query='select a from t'
+    for _ in {1..40}; do query="select a + a as a from ($query) q"; done
+    [ "$(q "select a from ($query) q where a > 0")" = $((1 << 40)) ]
+}

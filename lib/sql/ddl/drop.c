@@ -294,6 +294,7 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
     const struct table_desc      *t = find_table(p, item->oid);
     const struct constraint_desc *c;
 
+    TRY_RETURN(sql_turn(p->d->c));
     switch (item->kind) {
     case DROP_SCHEMA:
         return schema_dependents(p, item->oid, at);

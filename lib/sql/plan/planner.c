@@ -355,9 +355,11 @@ static double rows_max(const struct plan_node *n)
     return rows;
 }
 
-/* Arrays of a batch cost time to make: small results get small ones. */
-static size_t choose_batch_rows(const struct plan *plan)
+/* Arrays of a batch cost time to make: small results get small ones. So do large queries, where
+ * each node of each expression has such an array. */
+static size_t choose_batch_rows(const struct plan *plan, size_t query_bytes)
 {
+    enum { LARGE_QUERY = 512 << 10 };
     double rows = rows_max(plan->root);
 
     for (size_t i = 0; i < plan->subplan_count; i++) {
@@ -367,6 +369,8 @@ static size_t choose_batch_rows(const struct plan *plan)
     }
     if (rows <= 1)
         return 4;
+    if (query_bytes > LARGE_QUERY)
+        return 32;
     return rows <= 64 ? 64 : BATCH_ROWS_MAX;
 }
 
@@ -384,6 +388,7 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
                       const struct plan_values *v, struct plan **out)
 {
     struct planner *p = ARENA_NEW(a, struct planner);
+    size_t          bound_bytes = arena_size(a);
     struct level   *lv;
 
     p->c = c;
@@ -407,7 +412,8 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
         p->plan->outer_exprs[i] = p->outer[i].expr;
         p->plan->outer_queries[i] = p->outer[i].owner->q;
     }
-    p->plan->batch_rows = choose_batch_rows(p->plan);
+    p->plan->batch_rows =
+        choose_batch_rows(p->plan, bound_bytes + p->copied_nodes * sizeof(struct expr));
     *out = p->plan;
     return STATUS_OK;
 }

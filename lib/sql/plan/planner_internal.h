@@ -111,7 +111,8 @@ struct planner {
     struct outer_value *outer;
     size_t              subplan_capacity, table_capacity, guess_capacity;
     size_t              initplan_count;
-    size_t              outer_scans; /* so many scans are of a WITH that depends on an outer row */
+    size_t              copied_nodes; /* growth.c */
+    size_t              outer_scans;  /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
     const struct plan_values *values; /* of the parameters; NULL: not known */
     unsigned                  breaths;
@@ -184,6 +185,10 @@ int    query_adopt_tables(struct level *lv, struct query *sub);
 void drop_unread_columns(struct level *lv);
 /* Remove LEFT JOINs below *place whose right side is one row of aggregates that nothing reads. */
 void drop_unread_joins(struct query *q, struct from_node **place);
+
+/* growth.c: pay for putting the expressions of the subquery `table` in the place of its columns,
+ * in `within` or, if that is NULL, in the whole level. False: the plan would grow too much. */
+bool afford_copies(struct level *lv, int table, struct expr *within);
 
 /* whole_row.c */
 /* What a whole row of one of q's tables (column 0) stands for. */

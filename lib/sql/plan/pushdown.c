@@ -190,7 +190,7 @@ void push_into_subquery(struct level *lv, struct rel *r)
     for (size_t i = 0; i < r->quals.count; i++) {
         struct expr *e = r->quals.items[i];
 
-        if (expr_is_stable(e) && query_takes(r->ref->query, e))
+        if (expr_is_stable(e) && query_takes(r->ref->query, e) && afford_copies(lv, r->table, e))
             give(lv->p->a, r->ref->query, e);
         else
             exprs_add(lv->p->a, &kept, e);

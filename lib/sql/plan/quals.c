@@ -221,6 +221,9 @@ struct eq_class {
     bool         apart; /* no two members are of one relation, and none is of several */
 };
 
+/* Deriving more from equalities takes the square of their number; the rest stay as written. */
+enum { EQUALITIES_MAX = 256 };
+
 struct eq_classes {
     size_t          count;
     struct eq_class classes[64];
@@ -289,6 +292,7 @@ static void add_equality(struct level *lv, struct exprs *quals, size_t written, 
     struct exprs first = {.count = written, .items = quals->items};
     struct expr *e = make_comparison(lv, x, '=', y), *mirrored = make_comparison(lv, y, '=', x);
 
+    mem_account_pause(arena_account(lv->p->a));
     if (e != NULL && !exprs_have(&first, e) && !exprs_have(&first, mirrored))
         exprs_add(lv->p->a, quals, e);
 }
@@ -372,9 +376,11 @@ static void complete_equalities(struct level *lv, struct join_node *top)
     struct expr       *x, *y;
     size_t             written = top->quals.count;
 
-    for (size_t i = 0; i < top->quals.count; i++) {
-        if (joins_class(top->quals.items[i], &x, &y))
-            class_join(lv, s, x, y);
+    for (size_t i = 0, taken = 0; i < top->quals.count && taken < EQUALITIES_MAX; i++) {
+        if (!joins_class(top->quals.items[i], &x, &y))
+            continue;
+        class_join(lv, s, x, y);
+        taken++;
     }
     for (size_t i = 0; i < s->count; i++) {
         complete_class(lv, &s->classes[i], &top->quals, written);
@@ -412,7 +418,7 @@ int equality_class(const struct level *lv, const struct expr *e)
 /* Orders by these are worth keeping: a join may merge by them. */
 static void note_merge_exprs(struct level *lv, const struct exprs *quals)
 {
-    for (size_t i = 0; i < quals->count; i++) {
+    for (size_t i = 0; i < quals->count && lv->merge_exprs.count < EQUALITIES_MAX; i++) {
         struct expr *x, *y;
 
         if (!is_equality(quals->items[i], &x, &y) || expr_rels(lv, x) == 0 ||

@@ -290,7 +290,8 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
         struct table_ref *ref = lv->q->tables[f->table];
 
         inline_cte(lv, ref);
-        if (may_pull_up(lv, ref, nullable) && !is_locked(lv->q, f->table)) {
+        if (may_pull_up(lv, ref, nullable) && !is_locked(lv->q, f->table) &&
+            afford_copies(lv, f->table, NULL)) {
             pull_up(lv, place, nullable, hoist);
             pull_up_from(lv, place, nullable, hoist); /* what came up may itself contain some */
         }

@@ -418,8 +418,24 @@ static status vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, con
     return STATUS_OK; /* old versions are collected in the background, always: docs/limits.md */
 }
 
-/* Holds on descriptors come in two strengths. Modes that let others write share; the rest keep
- * everybody out, which is more than they ask for and never less. */
+/* Hold all that a view reads, also through other views, which may read each other. */
+static status hold_sources(struct sql_session *s, const struct table_desc *view,
+                           enum table_hold hold, struct umap *seen)
+{
+    TRY_RETURN(sql_check_stack(&s->context));
+    for (size_t i = 0; view->kind == RELATION_VIEW && i < view->depends_count; i++) {
+        const struct table_desc *t;
+
+        if (umap_put(seen, view->depends[i].table_oid, s) != NULL)
+            continue;
+        TRY_RETURN(catalog_hold_by_oid(s->view, view->depends[i].table_oid, hold, &t));
+        if (t != NULL)
+            TRY_RETURN(hold_sources(s, t, hold, seen));
+    }
+    return STATUS_OK;
+}
+
+/* A mode without a hold of its own gets the next stronger one. */
 static status lock_tables(struct sql_session *s, const PgQuery__LockStmt *stmt)
 {
     enum { ROW_SHARE = 2, ROW_EXCLUSIVE = 3, SHARE_ROW_EXCLUSIVE = 6 };
@@ -437,10 +453,16 @@ static status lock_tables(struct sql_session *s, const PgQuery__LockStmt *stmt)
         const PgQuery__RangeVar *r = stmt->relations[i]->range_var;
         const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
         const struct table_desc *t;
+        struct umap              seen;
+        status                   st;
 
         TRY_RETURN(catalog_hold_by_name(s->view, schema, r->relname, hold, &t));
         if (t == NULL)
             return catalog_relation_missing(s->view, schema, r->relname);
+        umap_init(&seen, s->heap);
+        st = hold_sources(s, t, hold, &seen);
+        umap_deinit(&seen);
+        TRY_RETURN(st);
     }
     return STATUS_OK;
 }

@@ -256,6 +256,8 @@ static status decimal_value(struct arena *a, const struct decimal_text *d, slice
         *out = numeric_from_int64(a, 0);
         return STATUS_OK;
     }
+    if (d->count - strspn(d->digits, "0") > NUMERIC_INTEGER_DIGITS_MAX + NUMERIC_SCALE_MAX)
+        return num_overflow(); /* before a conversion that would take seconds */
     mpz_set_str(n.m, d->digits, 10);
     if (d->negative)
         mpz_neg(n.m, n.m);

@@ -127,15 +127,21 @@ static void log_series(mpz_t out, const mpz_t p, const mpz_t q, long bits)
     mpz_clears(term, square, part, NULL);
 }
 
+/* 2 * artanh(1 / 3). Dividing each term by 9 is far cheaper than log_series()'s multiplication. */
 static void log_of_2(mpz_t out, long bits)
 {
-    mpz_t one, three;
+    mpz_t term, part;
 
-    mpz_init_set_ui(one, 1);
-    mpz_init_set_ui(three, 3);
-    log_series(out, one, three, bits);
-    mpz_clear(one);
-    mpz_clear(three);
+    mpz_inits(term, part, NULL);
+    mpz_setbit(term, (mp_bitcnt_t)bits + 1);
+    mpz_tdiv_q_ui(term, term, 3);
+    mpz_set(out, term);
+    for (unsigned long k = 3; mpz_sgn(term) != 0; k += 2) {
+        mpz_tdiv_q_ui(term, term, 9);
+        mpz_tdiv_q_ui(part, term, k);
+        mpz_add(out, out, part);
+    }
+    mpz_clears(term, part, NULL);
 }
 
 /* out = ln(n), n > 0. n = m * 2^k with m near 1; eight square roots bring m nearer still. */

@@ -81,14 +81,14 @@ static void append_field(slice s, struct buf *out)
 {
     bool quotes = s.size == 0;
 
-    for (size_t i = 0; i < s.size; i++)
-        quotes = quotes || (s.data[i] != '\0' && strchr("\"\\(), \t\n\r\v\f", s.data[i]) != NULL);
+    for (size_t i = 0; i < s.size && !quotes; i++)
+        quotes = (s.data[i] != '\0' && strchr("\"\\(), \t\n\r\v\f", s.data[i]) != NULL);
     if (!quotes) {
         buf_append_slice(out, s);
         return;
     }
     buf_put_u8(out, '"');
-    for (size_t i = 0; i < s.size; i++) {
+    for (size_t i = 0; i < s.size && !out->is_lossy; i++) {
         if (s.data[i] == '"' || s.data[i] == '\\')
             buf_put_u8(out, (uint8_t)s.data[i]);
         buf_put_u8(out, (uint8_t)s.data[i]);
