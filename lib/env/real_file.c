@@ -197,6 +197,8 @@ static ptrdiff_t do_lock(struct env_io *io)
     int  fd = open_file(io, shared ? O_RDONLY : O_RDWR | O_CREAT);
     int  error;
 
+    if (fd == -EISDIR)
+        fd = open_file(io, O_RDONLY);
     if (fd < 0)
         return fd;
     if (flock(fd, (shared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0) {

@@ -633,6 +633,18 @@ static status open_identity(struct durable *d, const struct engine_options *o)
     return st;
 }
 
+/* The file "lock" may be deleted while a process uses the store. Not every file system can lock a
+ * directory, so only a conflict is an error. */
+static status lock_directory(struct durable *d)
+{
+    status st = env_lock_file(d->env, d->path, &d->directory_lock);
+
+    if (status_code(st) == ST_STORE_LOCKED)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static status open_directory(struct durable *d, const struct engine_options *o)
 {
     char  *path;
@@ -646,7 +658,7 @@ static status open_directory(struct durable *d, const struct engine_options *o)
     path = named_path(d, "lock");
     st = env_lock_file(d->env, path, &d->lock);
     heap_free(path);
-    return st;
+    return st_ok(st) ? lock_directory(d) : st;
 }
 
 static struct durable *durable_new(struct engine *e, const struct log_owner *owner,
@@ -682,6 +694,7 @@ static void durable_free(struct durable *d)
     log_close(d);
     raft_log_deinit(&d->raft);
     keyring_free(d->keyring);
+    env_file_close(d->directory_lock);
     env_file_close(d->lock);
     env_cond_deinit(&d->done);
     env_cond_deinit(&d->idle);

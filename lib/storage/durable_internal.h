@@ -51,7 +51,7 @@ struct durable {
     const struct log_owner *owner;
     struct env             *env;
     char                   *path;
-    struct env_file        *lock;
+    struct env_file        *lock, *directory_lock; /* the second may be NULL */
     uint64_t                segment_size;
     uint64_t                checkpoint_bytes;
     struct keyring         *keyring; /* NULL: the store is not encrypted */
@@ -153,6 +153,9 @@ void             log_keep_reserve(struct durable *d);
 /* Have one ready that a full disk may have room for, or in the space that is held, for what must be
  * written all the same. */
 status MAY_YIELD log_make_small_ready(struct durable *d) MUST_CHECK;
+/* The last resort of a start on a full disk: make a segment of the space that the recovered segment
+ * `number` has behind its `used` bytes. It is no error if that is too little. */
+status MAY_YIELD log_reuse_tail(struct durable *d, uint64_t number, uint64_t used) MUST_CHECK;
 
 /* recover.c */
 /* Read checkpoint and log into the engine, and set d->sequence and its like. */

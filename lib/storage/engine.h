@@ -279,10 +279,11 @@ enum engine_state engine_state(const struct engine *e);
 struct engine_stats {
     uint64_t entries; /* versions, tombstones included */
     uint64_t meta_entries;
-    uint64_t memory_size; /* bytes held for data */
-    uint64_t log_size;    /* bytes of log that a recovery would read */
-    uint64_t disk_size;   /* bytes of all files */
-    uint64_t damage;      /* blocks of tables that were found damaged since the opening */
+    uint64_t memory_size;  /* bytes held for data */
+    uint64_t log_size;     /* bytes of log that a recovery would read */
+    uint64_t disk_size;    /* bytes of all files */
+    uint64_t damage;       /* blocks of tables that were found damaged since the opening */
+    bool     cannot_flush; /* the last attempt to write a table has failed */
 };
 
 void engine_stats(struct engine *e, struct engine_stats *out);

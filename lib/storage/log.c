@@ -21,6 +21,7 @@ enum {
     TAIL_FRACTION = 16,        /* of a segment, kept for frugal batches */
     SMALL_FRACTION = 64,       /* of a segment's size, when the disk has no room for a whole one */
     FOLIO_SIZE = 32 << 10,     /* of the page cache, as ZERO_SIZE makes them */
+    BLOCK_SIZE = 4 << 10,      /* in which file systems give space */
     WRITE_BACK_SIZE = 1 << 20, /* or the end of a segment waits for 16 MiB at once */
     RESERVE_FRACTION = 4,      /* of a segment's size, kept for a full disk */
     RETRY_US = 1000 * 1000,    /* after a failure to prepare a segment in the background */
@@ -212,6 +213,36 @@ status log_make_small_ready(struct durable *d)
         return st;
     st_clear(st);
     return use_reserve(d);
+}
+
+status log_reuse_tail(struct durable *d, uint64_t number, uint64_t used)
+{
+    char            *path = durable_path(d, ".log", number);
+    uint64_t         kept = ((used + RECORD_SIZE_LEAST) / BLOCK_SIZE + 1) * BLOCK_SIZE, size;
+    struct env_file *file = NULL;
+    status           st;
+
+    TRY(st, env_file_open(d->env, path, ENV_WRITE, &file), out);
+    TRY(st, env_file_size(file, &size), out);
+    if (size < kept + SEGMENT_SIZE_LEAST)
+        goto out;
+    /* Erase a torn record first: in a shorter file it would look like a log that was cut. */
+    TRY(st,
+        env_file_write_at(file, (char[RECORD_HEADER_SIZE]){0}, RECORD_HEADER_SIZE, used,
+                          ENV_LANE_LOG_SYNC),
+        out);
+    TRY(st, env_file_sync(file, ENV_LANE_LOG_SYNC), out);
+    TRY(st, env_file_truncate(file, kept), out);
+    TRY(st, env_file_sync(file, ENV_LANE_LOG_SYNC), out);
+    st = add_segment(
+        d, &(struct making){.size = MIN(size - kept, d->segment_size), .lane = ENV_LANE_LOG_SYNC});
+out:
+    env_file_close(file);
+    heap_free(path);
+    if (status_code(st) != ST_DISK_FULL)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
 }
 
 static void prepare_fiber(struct env *env, void *arg)
@@ -728,6 +759,8 @@ void log_trim(struct durable *d)
 {
     size_t keep = d->old_count > 0 ? 0 : 1;
 
+    if (d->e->state == ENGINE_READ_ONLY) /* another program would take what the next start needs */
+        return;
     while (d->ready_count > keep) {
         struct open_segment *s = &d->ready[--d->ready_count];
 

@@ -101,6 +101,19 @@ uint64_t log_record_size_of(const char *header)
     return log_record_size(get_u32le(header + 4));
 }
 
+bool log_record_is_cut(slice rest, uint64_t offset, uint64_t sequence, uint32_t previous)
+{
+    enum { SECTOR_SIZE = 512 };
+
+    if (rest.size < 12 || get_u32le(rest.data + 8) != (uint32_t)sequence)
+        return false;
+    if (rest.size < RECORD_HEADER_SIZE)
+        return true;
+    /* A torn write may leave an old size before a new sequence, if a sector ends between them. */
+    return (offset + 8) % SECTOR_SIZE != 0 && get_u32le(rest.data + 12) == previous &&
+           log_record_size_of(rest.data) > rest.size;
+}
+
 /* What a tag answers for beside the content: all of the header but the checksum, which is made
  * last. */
 static slice bound_of(const char *header)

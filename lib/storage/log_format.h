@@ -94,6 +94,9 @@ size_t   log_record_size(size_t payload_size);
 /* The same of the record that begins here, as far as its header, RECORD_HEADER_SIZE bytes that
  * nothing has checked yet, can tell. */
 uint64_t log_record_size_of(const char *header);
+/* Whether `rest`, a segment from `offset` to its end, has the beginning of the expected record but
+ * not its end. No crash leaves that: a segment has its size before it gets records. */
+bool     log_record_is_cut(slice rest, uint64_t offset, uint64_t sequence, uint32_t previous);
 /* Append; sets r->crc and r->size. */
 void     log_record_put(struct buf *b, struct log_record *r, const struct log_generation *g,
                         struct log_sealer *sealer);

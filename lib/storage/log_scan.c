@@ -30,7 +30,9 @@ void log_scan_deinit(struct log_scan *s)
 
 status log_scan_corrupt(const struct log_scan *s, uint64_t segment, const char *what)
 {
-    return status_hint(status_new(ST_CORRUPT, "log segment %012" PRIu64 ": %s", segment, what),
+    return status_hint(status_new(ST_CORRUPT,
+                                  "log segment %012" PRIu64 ": %s (file \"%s/%012" PRIu64 ".log\")",
+                                  segment, what, s->dir, segment),
                        "Acknowledged changes from record %" PRIu64
                        " on are damaged. Restore the store from a backup.",
                        s->end);
@@ -343,6 +345,8 @@ status log_scan_read(struct log_scan *s, const struct log_visitor *v)
         if (s->proved > s->end)
             return log_scan_corrupt(
                 s, last, s->rest.size > 0 ? "a record is damaged" : "its end is missing");
+        if (log_record_is_cut(s->rest, s->bytes.size - s->rest.size, s->sequence, s->crc))
+            return log_scan_corrupt(s, last, "its end is missing");
     }
     for (size_t i = 0; i < s->count; i++) {
         if (!s->segments[i].is_begun && s->segments[i].number > last)

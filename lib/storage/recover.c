@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/sort.h"
 #include "storage/durable_internal.h"
+#include "storage/log_end.h"
 #include "storage/log_scan.h"
 #include "storage/store_files.h"
 
@@ -241,6 +242,31 @@ static void take_over(struct recovery *r)
     d->number_next = r->scan.count > 0 ? r->scan.segments[r->scan.count - 1].number + 1 : 1;
 }
 
+/* A cut between two records leaves no trace but the size of the file. A copy of a store looks the
+ * same, so this is no error. */
+static void warn_of_unproved_end(const struct recovery *r)
+{
+    const struct log_scan *s = &r->scan;
+
+    if (s->rest.size < RECORD_HEADER_SIZE && s->bytes.size < r->d->segment_size &&
+        log_end_read(s->env, s->dir, s->incarnation) < s->end)
+        log_warn(env_log(s->env),
+                 "the last log segment is short, and the file \"end\" does not confirm its end; if "
+                 "it was cut, commits are missing",
+                 kv_str("store", s->dir), kv_u64("segment", s->chain[s->chain_count - 1]->number));
+}
+
+/* Earlier starts on a full disk may have used up the reserve. */
+static status make_ready(struct recovery *r)
+{
+    const struct log_scan *s = &r->scan;
+
+    TRY_RETURN(durable_make_ready(r->d));
+    if (r->d->ready_count > 0 || s->chain_count == 0)
+        return STATUS_OK;
+    return log_reuse_tail(r->d, s->chain[s->chain_count - 1]->number, s->bytes.size - s->rest.size);
+}
+
 static status recover(struct recovery *r)
 {
     const struct log_visitor visitor = {.ctx = r, .batch = apply_batch};
@@ -254,8 +280,10 @@ static status recover(struct recovery *r)
     TRY_RETURN(log_scan_chain(&r->scan, start));
     TRY_RETURN(log_scan_read(&r->scan, &visitor));
     r->d->log_bytes += r->scan.size;
-    if (r->scan.chain_count > 0)
+    if (r->scan.chain_count > 0) {
         TRY_RETURN(check_begin(r));
+        warn_of_unproved_end(r);
+    }
     /* Nothing was changed so far, so a damaged store can still be repaired. */
     if (r->d->owner->recover_end != NULL)
         TRY_RETURN(r->d->owner->recover_end(r->d->e));
@@ -267,7 +295,7 @@ static status recover(struct recovery *r)
         if (!r->scan.segments[i].counts && !r->scan.segments[i].is_begun)
             r->d->spare_segment = r->scan.segments[i].number;
     }
-    TRY_RETURN(durable_make_ready(r->d));
+    TRY_RETURN(make_ready(r));
     r->d->spare_segment = 0; /* it is deleted below */
     if (!may_delete(r))
         return STATUS_OK;

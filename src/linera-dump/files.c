@@ -56,9 +56,14 @@ status dump_lock_store(struct dump *d)
     struct env_file *lock; /* the process holds it to its end */
     status           st = env_lock_file_shared(d->env, dump_join(d, "lock"), &lock);
 
-    if (status_code(st) == ST_UNDEFINED_FILE) { /* a copy: no node can be at it */
+    if (st_ok(st) || status_code(st) == ST_UNDEFINED_FILE) {
+        /* The file may have been deleted under a node, which locks the directory as well. */
         st_clear(st);
-        return STATUS_OK;
+        st = env_lock_file_shared(d->env, store_of(d), &lock);
+        if (status_code(st) != ST_STORE_LOCKED) {
+            st_clear(st);
+            return STATUS_OK;
+        }
     }
     if (status_code(st) != ST_STORE_LOCKED)
         return st;

@@ -148,3 +148,15 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     start_node "$STORE"
     [ "$(q 'select count(*) from t')" = 300 ]
 }
+
+@test "a log that was cut inside a record is damage after a crash, too" {
+    start_node "$STORE"
+    q 'create table t (b text)'
+    q "insert into t select 'cut here' || string_agg(md5(i::text), '') from generate_series(1, 20) i"
+    stop_node KILL
+    log=$STORE/000000000001.log
+    truncate -s "$(grep -abo -m1 'cut here' "$log" | head -1 | cut -d : -f 1)" "$log"
+    refused "$STORE"
+    [[ "$stderr" == *"its end is missing"*"$log"* ]]
+    run -5 linera-dump store "$STORE" --verify
+}

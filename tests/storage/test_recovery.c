@@ -421,6 +421,41 @@ static void copy_from_memory(void **state)
     sim_free(s.sim);
 }
 
+static void take_all_room(struct scene *s)
+{
+    sim_disk_set_faults(s->node, &(struct sim_disk_faults){.space_max = sim_disk_used(s->node)});
+}
+
+static void start_on_full_disk(struct env *env, void *arg)
+{
+    struct engine_options o = options_of(arg);
+
+    o.log_segment_size = 1 << 20;
+    for (int start = 0; start < 8; start++) {
+        struct engine      *e;
+        struct engine_batch b;
+
+        assert_st_ok(engine_open(env, &o, &e));
+        take_all_room(arg);
+        engine_batch_init(&b, NULL);
+        assert_st_ok(engine_batch_delete(&b, SLICE_LIT("key"), 1 + start));
+        assert_st_ok(engine_commit(e, &b, true));
+        engine_batch_deinit(&b);
+        engine_close(e);
+        take_all_room(arg);
+    }
+}
+
+static void disk_stays_full(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_init(&s);
+    sim_do(s.sim, s.node, start_on_full_disk, &s);
+    sim_free(s.sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -431,6 +466,8 @@ int main(void)
         T("a log that begins behind the tables is damage", no_segment),
         T("a log that ends before the tables do may have lost Raft entries", lost_raft_entry),
         T("a store that has lost its identity is damaged, and keeps its files", no_identity),
+        T("a store starts repeatedly while another writer takes all room that gets free",
+          disk_stays_full),
         T("a killed making of a store costs its successor nothing", killed_making),
         T("tables take over from the memory engine, whose checkpoint goes then", from_memory),
         T("a copy of a store that the memory engine has written is whole", copy_from_memory),

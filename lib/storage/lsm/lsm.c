@@ -538,6 +538,7 @@ static void lsm_stats(struct engine *e, struct engine_stats *out)
             out->entries += v->levels[level].tables[i]->meta.entries;
     }
     out->disk_size += version_size(v) + manifest_size(l->manifest);
+    out->cannot_flush = !st_ok(l->flush_error);
     out->damage = metric_get(&l->metrics.corrupt_reads) + metric_get(&l->metrics.scrub_faults);
 }
 
