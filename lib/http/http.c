@@ -14,6 +14,7 @@
 #include "http/http_internal.h"
 
 enum { REPLY_GRACE_US = 1000 * 1000, REPLY_POLL_US = 1000 };
+enum { CONNECTIONS_MAX = 64, SILENT_MAX = CONNECTIONS_MAX / 2 };
 
 /* One request between the two threads. The HTTP thread makes it and suspends the connection; the
  * worker fills `reply` and resumes. MHD's own lock orders the two: what was written before the
@@ -242,6 +243,59 @@ static enum MHD_Result hand_over(struct http_server *s, struct request *r)
     return MHD_YES;
 }
 
+/* A connection that has not sent its first request. */
+struct newcomer {
+    struct list link;
+    int         fd;
+    bool        is_listed;
+};
+
+static void newcomer_unlist(struct http_server *s, struct newcomer *n)
+{
+    if (n == NULL || !n->is_listed)
+        return;
+    list_remove(&n->link);
+    n->is_listed = false;
+    s->silent_count--;
+}
+
+/* Silent connections must not take all places, or /ready would not answer. */
+static void end_oldest_silent(struct http_server *s)
+{
+    LIST_FOR_EACH (it, &s->silent) {
+        struct newcomer *n = CONTAINER_OF(it, struct newcomer, link);
+        char             byte;
+
+        if (s->silent_count <= SILENT_MAX)
+            return;
+        if (recv(n->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
+            (void)shutdown(n->fd, SHUT_RDWR);
+        newcomer_unlist(s, n);
+    }
+}
+
+static void on_connection(void *ctx, struct MHD_Connection *connection, void **state,
+                          enum MHD_ConnectionNotificationCode what)
+{
+    struct http_server *s = ctx;
+    struct newcomer    *n = *state;
+
+    if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
+        newcomer_unlist(s, n);
+        free(n);
+        return;
+    }
+    *state = n = calloc(1, sizeof *n);
+    if (n == NULL)
+        return;
+    n->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    (void)setsockopt(n->fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+    n->is_listed = true;
+    list_push_back(&s->silent, &n->link);
+    s->silent_count++;
+    end_oldest_silent(s);
+}
+
 static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, const char *path,
                                   const char *method, const char *version, const char *upload,
                                   size_t *upload_size, void **state)
@@ -251,6 +305,8 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, 
 
     (void)version;
     if (r == NULL) { /* headers have arrived; a body, if any, comes with the next calls */
+        newcomer_unlist(s, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
+                               ->socket_context);
         *state = r = request_new(s, connection, path, method);
         return r != NULL && r->asked.path != NULL ? MHD_YES : MHD_NO;
     }
@@ -341,6 +397,7 @@ status http_server_start(struct env *env, struct metrics *metrics,
     s = heap_must_alloc(env_heap(env), 1, sizeof *s);
     *s = (struct http_server){.env = env, .metrics = metrics, .options = *options};
     list_init(&s->running);
+    list_init(&s->silent);
     s->done = idempotency_new(env_heap(env));
     s->alone = http_cluster_alone(s);
     s->cluster = options->cluster != NULL ? options->cluster : &s->alone;
@@ -352,7 +409,8 @@ status http_server_start(struct env *env, struct metrics *metrics,
         MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME |
             (v6 ? MHD_USE_IPv6 : 0),
         options->port, NULL, NULL, on_request, s, MHD_OPTION_SOCK_ADDR, (struct sockaddr *)&address,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_CONNECTION_LIMIT, 64u,
+        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
+        on_connection, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)LIBRARY_MEMORY, MHD_OPTION_CONNECTION_TIMEOUT,
         30u, MHD_OPTION_THREAD_STACK_SIZE, (size_t)(128 * 1024), MHD_OPTION_END);
     failed = errno;

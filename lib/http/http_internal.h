@@ -59,6 +59,8 @@ struct http_server {
     struct list                running;  /* requests that fibers of the worker answer */
     _Atomic bool               stopping; /* http.c says what orders these three */
     _Atomic unsigned           suspended, open;
+    struct list silent; /* the HTTP thread's: connections without a request, oldest first */
+    size_t      silent_count;
 };
 
 /* Call a function of the cluster's table, whose fields may be NULL. */

@@ -72,6 +72,10 @@ static void connection_main(struct env *env, void *arg)
     if (c->stopping == STOP_NOW)
         fiber_cancel(c->fiber);
     st = connection_start(c, env_mono_us(env) + timeout_us, refuse);
+    if (refuse && status_code(st) == ST_CANCELLED && c->stopping == STOP_NOT) {
+        st_clear(st); /* by refuse_silent() */
+        st = status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+    }
     if (st_ok(st))
         st = connection_serve(c);
     if (!st_ok(st) && status_code(st) != ST_NO_DATA)
@@ -79,6 +83,18 @@ static void connection_main(struct env *env, void *arg)
     else
         st_clear(st);
     connection_free(s, c);
+}
+
+/* Connections that will be refused hold the last descriptors. Refuse them before they ask, or the
+ * clients behind them would get no answer. */
+static void refuse_silent(struct pgwire_server *s)
+{
+    LIST_FOR_EACH (it, &s->connections) {
+        struct connection *c = CONTAINER_OF(it, struct connection, link);
+
+        if (c->fiber != NULL && conn_is_one_too_many(c->conn))
+            fiber_cancel(c->fiber);
+    }
 }
 
 static void acceptor_main(struct env *env, void *arg)
@@ -97,6 +113,8 @@ static void acceptor_main(struct env *env, void *arg)
         if (!st_ok(st)) { /* no descriptor left, most likely: let some connections end first */
             st_clear(st);
             st_clear(env_sleep_us(env, 100 * 1000));
+            refuse_silent(s);
+            env_yield(env);
             continue;
         }
         args = heap_must_alloc(env_heap(env), 1, sizeof *args);

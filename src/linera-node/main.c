@@ -1,6 +1,7 @@
 /* linera-node: the server. Flags, output and exit codes: man/linera-node.1. */
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -30,7 +31,7 @@
 
 #define PORTS_VARIABLE "LINERA_PORTS"
 
-enum { STOP_GRACE_US = 10 * 1000 * 1000 };
+enum { STOP_GRACE_US = 10 * 1000 * 1000, PRINT_RETRY_US = 100 * 1000 };
 
 struct arguments {
     const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
@@ -173,6 +174,19 @@ static status write_pid_file(const struct server *s)
     return env_file_replace(s->env, s->args.pid_file, slice_cstr(text));
 }
 
+/* False: stdout is a full pipe, and a write would stop the worker. */
+static bool print_if_taken(const char *line)
+{
+    if (poll(&(struct pollfd){.fd = STDOUT_FILENO, .events = POLLOUT}, 1, 0) == 0)
+        return false;
+    printf("%s\n", line);
+    if (fflush(stdout) != 0 && errno == EPIPE) { /* the parent does not wait for the line */
+        __fpurge(stdout);
+        clearerr(stdout);
+    }
+    return true;
+}
+
 static status announce(struct server *s)
 {
     char  *line = ready_line(s);
@@ -181,18 +195,18 @@ static status announce(struct server *s)
     if (st_ok(st))
         st = write_pid_file(s);
     if (st_ok(st)) {
-        printf("%s\n", line);
-        if (fflush(stdout) != 0 &&
-            errno == EPIPE) { /* whoever started it does not wait for the line */
-            __fpurge(stdout);
-            clearerr(stdout);
-        }
+        bool is_printed = print_if_taken(line);
+
         if (s->args.ready_fd != UINT64_MAX) {
             (void)!write((int)s->args.ready_fd, "\n", 1);
             close((int)s->args.ready_fd);
             s->args.ready_fd = UINT64_MAX; /* the number may soon be another file's */
         }
         notify_service_manager("READY=1");
+        while (!is_printed && !s->stopping) { /* the node serves meanwhile */
+            st_clear(env_sleep_us(s->env, PRINT_RETRY_US));
+            is_printed = print_if_taken(line);
+        }
     }
     free(line);
     return st;
@@ -211,6 +225,13 @@ static void on_stop(struct env *env, void *arg)
     if (s->args.pid_file != NULL)
         st_clear(env_unlink(env, s->args.pid_file));
     env_stop(env);
+}
+
+/* Tools that rotate logs or reload services send these signals. */
+static void on_unused_signal(struct env *env, void *arg)
+{
+    (void)arg;
+    log_warn(env_log(env), "SIGHUP, SIGUSR1 and SIGUSR2 are ignored; SIGTERM stops the node");
 }
 
 /* Into *o what was given; the keys lie in the server. */
@@ -330,6 +351,9 @@ static status start(struct server *s)
     TRY_RETURN(take_address("rpc", a->rpc != NULL ? a->rpc : RPC_DEFAULT, &o.rpc, s->hosts.rpc));
     TRY_RETURN(env_on_signal(s->env, SIGTERM, on_stop, s));
     TRY_RETURN(env_on_signal(s->env, SIGINT, on_stop, s));
+    TRY_RETURN(env_on_signal(s->env, SIGHUP, on_unused_signal, NULL));
+    TRY_RETURN(env_on_signal(s->env, SIGUSR1, on_unused_signal, NULL));
+    TRY_RETURN(env_on_signal(s->env, SIGUSR2, on_unused_signal, NULL));
     keep_ports(s, &o);
     TRY_RETURN(node_start(s->env, &o, &s->node));
     note_ports(s);

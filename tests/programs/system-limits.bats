@@ -2,6 +2,7 @@
 # Limits of the operating system cost a statement or a client, never the node.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 setup_file() {
     ${CC:-cc} -shared -fPIC -o "$BATS_FILE_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
@@ -114,4 +115,43 @@ readable_copy() {
     grep -q 'the store stopped.*No space left on device' "$BATS_TEST_TMPDIR/node.err"
     start_node "$STORE"
     [ "$(q 'select count(*) from t where a = 1')" = 1 ]
+}
+
+@test "SIGHUP, SIGUSR1 and SIGUSR2 are logged and ignored" {
+    start_node
+    for signal in HUP USR1 USR2; do kill -"$signal" "$NODE_PID"; done
+    until_true 60 grep -q 'are ignored' "$BATS_TEST_TMPDIR/node.err"
+    [ "$(q 'select 1')" = 1 ]
+}
+
+@test "a node serves, and stops in order, while its ready line waits for a full pipe" {
+    mkfifo "$BATS_TEST_TMPDIR/out"
+    exec {out}<>"$BATS_TEST_TMPDIR/out"
+    dd if=/dev/zero of="$BATS_TEST_TMPDIR/out" oflag=nonblock bs=4096 count=300 2>/dev/null || true # until it is full
+    linera-node --store "$STORE" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --user postgres &>"$BATS_TEST_TMPDIR/out" 3>&- &
+    NODE_PID=$!
+    until_true 60 test -s "$STORE/addresses.json"
+    use_ready_line "$(cat "$STORE/addresses.json")"
+    [ "$(q 'select 1')" = 1 ]
+    end_node
+    exec {out}>&-
+}
+
+# open_silent PORT: 200 connections that say nothing, in SILENT.
+open_silent() {
+    local fd
+    SILENT=()
+    for _ in {1..200}; do exec {fd}<>"/dev/tcp/127.0.0.1/$1"; SILENT+=("$fd"); done
+}
+close_silent() { for fd in "${SILENT[@]}"; do exec {fd}>&-; done; }
+
+@test "silent connections keep no client from its answer" {
+    start_limited -n 120 -- "$STORE"
+    open_silent "$HTTP_PORT"
+    curl -sf -m 25 "http://127.0.0.1:$HTTP_PORT/ready"
+    close_silent
+    open_silent "$SQL_PORT"
+    PGSSLMODE=disable PGCONNECT_TIMEOUT=15 run q 'select 1'
+    close_silent
+    [[ "$output" == *'too many clients'* || "$output" == 1 ]] # an HTTP connection may end late, and leave a place
 }
