@@ -44,9 +44,10 @@ struct cluster {
     uint64_t        lives;
     struct rpc_life past[RPC_LIVES_MAX]; /* the newest of them, in order */
     size_t          past_count;
-    char           *former_host; /* where the last life listened; NULL: not known */
+    char           *former_host; /* where the last admitted life listened; NULL: not known */
     uint16_t        former_port;
     char           *refused; /* why the cluster will never take this store again; NULL: it will */
+    bool            is_given_up; /* that is the reason */
     uint64_t view;    /* a hash over the new stores that it sees; 0: it does not see all (join.c) */
     bool     is_node; /* rpc has the identity */
     char    *own_sql_address, *own_http_address; /* NULL, or what cluster_set_addresses() said */
@@ -62,7 +63,8 @@ struct cluster {
     size_t           setting_count;
     bool             recalling; /* what is merged is no news, but what was known before */
     bool             unsaved;
-    bool             has_met; /* a life that is not written down yet */
+    bool             has_met;      /* a life that is not written down yet */
+    hlc_ts           saved_clocks; /* the sum of the other nodes' clocks, as last saved */
     bool             has_news;
     struct env_cond  news;
     struct fiber    *talker;
@@ -77,6 +79,8 @@ struct cluster {
 status MAY_YIELD identity_load(struct cluster *c) MUST_CHECK;
 /* Durable when it returns. */
 status MAY_YIELD identity_save(struct cluster *c) MUST_CHECK;
+/* The newest `count` lives of this node, in order, in `a`. */
+Cluster__Life  **identity_pack_past(const struct cluster *c, size_t count, struct arena *a);
 /* Which lives of others this node has met. Durable when it returns, if it is to `sync`. */
 status MAY_YIELD witness_load(struct cluster *c) MUST_CHECK;
 status MAY_YIELD witness_save(struct cluster *c, bool sync) MUST_CHECK;

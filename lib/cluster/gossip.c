@@ -11,8 +11,10 @@ enum {
     LOST_SILENCE_US = 10 * 1000 * 1000,
     NEWS_RETRY_US = 100 * 1000, /* while connections are being made */
     NEWS_TRIES = 10,
-    LOOK_US = 1000 * 1000, /* for an answer of whoever may be there */
-    MEMBERS_MAX = 4096,    /* former ones included; what is said of others is not kept */
+    CLOCKS_US = 100 * 1000, /* between two saves of the other nodes' clocks */
+    LIVES_TOLD = 4,         /* in a node's record */
+    LOOK_US = 1000 * 1000,  /* for an answer of whoever may be there */
+    MEMBERS_MAX = 4096,     /* former ones included; what is said of others is not kept */
     SETTINGS_MAX = 16384,
     SETTING_SIZE_MAX = 16 << 10, /* of name and value */
 };
@@ -179,7 +181,8 @@ static void apply_node(struct cluster *c, const struct member *m)
 {
     if (m->id == c->node_id)
         return;
-    if (state_of(c, m) == NODE_LOST) {
+    /* Also after it was decommissioned: its store may have commits that the cluster lacks. */
+    if (setting_of_node(c, m->id, "lost") != NULL) {
         rpc_give_up(c->options.rpc, m->id);
         return;
     }
@@ -252,10 +255,33 @@ static bool has_room_for(const struct cluster *c, const Cluster__Setting *s)
                      strlen(s->name) + strlen(s->value) < SETTING_SIZE_MAX;
 }
 
+/* A record arrives only if some node has accepted that life. If it is the life of an old copy, the
+ * two may have formed a quorum that lacks commits. */
+static void check_for_copy(struct cluster *c, const Cluster__Node *n)
+{
+    struct rpc_life lives[LIVES_TOLD];
+    size_t          count = MIN(n->n_past, ARRAY_LEN(lives));
+    char            name[40];
+
+    for (size_t i = 0; i < count; i++)
+        lives[i] = (struct rpc_life){.incarnation = n->past[n->n_past - count + i]->incarnation,
+                                     .found = n->past[n->n_past - count + i]->clock};
+    if (!rpc_is_life_of_copy(c->options.rpc, n->id, lives, count, n->clock))
+        return;
+    snprintf(name, sizeof name, "node.%llu.copy", (unsigned long long)n->id);
+    cluster_put_setting(c, name, "accepted", 1);
+}
+
+bool cluster_has_accepted_copy(const struct cluster *c, uint64_t id)
+{
+    return setting_of_node(c, id, "copy") != NULL;
+}
+
 static void merge_node(struct cluster *c, const Cluster__Node *n)
 {
     const struct member *m = member_get(c, n->id);
 
+    check_for_copy(c, n);
     /* What others say of this node is an echo, or of another process that rpc will find out. */
     if (is_sound(n) && n->id != c->node_id &&
         (m == NULL ? c->member_count < MEMBERS_MAX : is_newer(n, m->record)))
@@ -368,6 +394,7 @@ static char *text(const char *s)
 
 void gossip_put_self(struct cluster *c)
 {
+    SCOPED(arena) struct arena   *a = arena_new(env_heap(c->env), NULL);
     const struct cluster_options *o = &c->options;
     struct cluster_load           load = {0};
     const struct member          *m = member_get(c, c->node_id);
@@ -393,6 +420,9 @@ void gossip_put_self(struct cluster *c)
     n.available = load.available;
     n.ranges = load.ranges;
     n.leases = load.leases;
+    n.cannot_flush = load.cannot_flush;
+    n.n_past = MIN(c->past_count, (size_t)LIVES_TOLD);
+    n.past = identity_pack_past(c, n.n_past, a);
     n.clock = hlc_last(rpc_clock(o->rpc));
     member_update(c, &n);
 }
@@ -499,8 +529,16 @@ static void save_if_changed(struct cluster *c)
  * is left of its log for more. */
 static void save_clocks(struct cluster *c)
 {
-    if (engine_state(c->options.engine) == ENGINE_RUNNING)
-        st_clear(witness_save(c, false));
+    struct rpc_witness w;
+    size_t             position = 0;
+    hlc_ts             sum = 0;
+
+    while (rpc_next_witness(c->options.rpc, &position, &w))
+        sum += w.clock + w.met_clock;
+    if (sum == c->saved_clocks || engine_state(c->options.engine) != ENGINE_RUNNING)
+        return;
+    c->saved_clocks = sum;
+    st_clear(witness_save(c, false));
 }
 
 /* An idle node, too, shows with its clock that it lives. */
@@ -528,10 +566,12 @@ static status talk_until(struct cluster *c, uint64_t due_us)
     unsigned tries = 0;
 
     while (env_mono_us(c->env) < due_us) {
-        uint64_t until_us = due_us;
-        status   st;
+        uint64_t until_us =
+            c->member_count > 1 ? MIN(due_us, env_deadline(c->env, CLOCKS_US)) : due_us;
+        status st;
 
         save_if_changed(c);
+        save_clocks(c);
         if (c->has_news) {
             if (tell(c, true) || ++tries == NEWS_TRIES) {
                 forget_news(c);
@@ -558,7 +598,6 @@ void gossip_main(struct env *env, void *arg)
 
         move_clock(c);
         gossip_put_self(c);
-        save_clocks(c);
         (void)tell(c, false);
         if (c->options.join != NULL && is_alone(c))
             join_ask_again(c);
@@ -597,21 +636,21 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
     const Cluster__Node *r = m->record;
     uint64_t silence_us = m->heard_us != 0 ? env_mono_us(c->env) - m->heard_us : UINT64_MAX;
 
-    *out =
-        (struct cluster_node){.id = r->id,
-                              .incarnation = r->incarnation,
-                              .host = r->host,
-                              .sql_address = r->sql_address,
-                              .http_address = r->http_address,
-                              .locality = r->locality,
-                              .version = r->version,
-                              .port = (uint16_t)r->port,
-                              .state = state_of(c, m),
-                              .started_us = r->started_us,
-                              .silence_us = silence_us,
-                              .live = m->id == c->node_id || silence_us < LIVE_SILENCE_US ||
-                                      rpc_is_connected(c->options.rpc, m->id),
-                              .load = {r->capacity, r->used, r->available, r->ranges, r->leases}};
+    *out = (struct cluster_node){
+        .id = r->id,
+        .incarnation = r->incarnation,
+        .host = r->host,
+        .sql_address = r->sql_address,
+        .http_address = r->http_address,
+        .locality = r->locality,
+        .version = r->version,
+        .port = (uint16_t)r->port,
+        .state = state_of(c, m),
+        .started_us = r->started_us,
+        .silence_us = silence_us,
+        .live = m->id == c->node_id || silence_us < LIVE_SILENCE_US ||
+                rpc_is_connected(c->options.rpc, m->id),
+        .load = {r->capacity, r->used, r->available, r->ranges, r->leases, r->cannot_flush}};
 }
 
 bool cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out)

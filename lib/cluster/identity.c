@@ -61,21 +61,23 @@ status identity_load(struct cluster *c)
         c->past[k] = (struct rpc_life){.incarnation = life->incarnation, .found = life->clock};
     }
     c->former_host = i->host[0] != '\0' ? heap_strdup(env_heap(c->env), i->host) : NULL;
+    c->is_given_up = i->given_up;
     c->former_port = (uint16_t)i->port;
     c->refused = i->refused[0] != '\0' ? heap_strdup(env_heap(c->env), i->refused) : NULL;
     protobuf_c_message_free_unpacked(m, &c->allocator);
     return STATUS_OK;
 }
 
-static Cluster__Life **pack_past(const struct cluster *c, struct arena *a)
+Cluster__Life **identity_pack_past(const struct cluster *c, size_t count, struct arena *a)
 {
-    Cluster__Life **out = ARENA_ARRAY(a, Cluster__Life *, c->past_count + 1);
+    const struct rpc_life *past = c->past + c->past_count - count;
+    Cluster__Life        **out = ARENA_ARRAY(a, Cluster__Life *, count + 1);
 
-    for (size_t i = 0; i < c->past_count; i++) {
+    for (size_t i = 0; i < count; i++) {
         out[i] = ARENA_NEW(a, Cluster__Life);
         cluster__life__init(out[i]);
-        out[i]->incarnation = c->past[i].incarnation;
-        out[i]->clock = c->past[i].found;
+        out[i]->incarnation = past[i].incarnation;
+        out[i]->clock = past[i].found;
     }
     return out;
 }
@@ -90,9 +92,10 @@ status identity_save(struct cluster *c)
     i.node_id = c->node_id;
     i.lives = c->lives;
     i.n_past = c->past_count;
-    i.past = pack_past(c, a);
-    i.host = arena_strdup(a, c->options.host);
-    i.port = rpc_port(c->options.rpc);
+    i.past = identity_pack_past(c, c->past_count, a);
+    i.host = arena_strdup(a, c->former_host != NULL ? c->former_host : c->options.host);
+    i.port = c->former_host != NULL ? c->former_port : rpc_port(c->options.rpc);
+    i.given_up = c->is_given_up;
     if (c->refused != NULL)
         i.refused = c->refused;
     return save(c, IDENTITY_KEY, &i.base, true);
@@ -113,7 +116,9 @@ status witness_load(struct cluster *c)
         rpc_restore_witness(c->options.rpc,
                             &(struct rpc_witness){.node_id = all->lives[i]->node_id,
                                                   .incarnation = all->lives[i]->incarnation,
-                                                  .clock = all->lives[i]->clock});
+                                                  .clock = all->lives[i]->clock,
+                                                  .met_clock = all->lives[i]->met_clock,
+                                                  .reported = all->lives[i]->reported});
     protobuf_c_message_free_unpacked(m, &c->allocator);
     return STATUS_OK;
 }
@@ -125,7 +130,7 @@ status witness_save(struct cluster *c, bool sync)
     struct rpc_witness          w;
     size_t                      position = 0, capacity = 0;
 
-    c->has_met = false;
+    c->has_met &= !sync;
     while (rpc_next_witness(c->options.rpc, &position, &w)) {
         Cluster__Life *life = ARENA_NEW(a, Cluster__Life);
 
@@ -133,6 +138,8 @@ status witness_save(struct cluster *c, bool sync)
         life->node_id = w.node_id;
         life->incarnation = w.incarnation;
         life->clock = w.clock;
+        life->reported = w.reported;
+        life->met_clock = w.met_clock;
         ARENA_GROW(a, all.lives, all.n_lives, capacity);
         all.lives[all.n_lives++] = life;
     }

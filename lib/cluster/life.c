@@ -34,13 +34,17 @@ static void ask_main(struct env *env, void *arg)
                                   w->c->node_id, w->deadline_us);
 }
 
+static bool is_own_address(const struct cluster *c, const char *host, uint16_t port)
+{
+    return port == rpc_port(c->options.rpc) && strcmp(host, c->options.host) == 0;
+}
+
 static void add(struct cluster *c, struct witnesses *all, const char *host, uint16_t port,
                 bool is_of_join)
 {
     struct witness *w = &all->list[all->count];
 
-    if (all->count == ASKED_MAX ||
-        (port == rpc_port(c->options.rpc) && strcmp(host, c->options.host) == 0))
+    if (all->count == ASKED_MAX || is_own_address(c, host, port))
         return;
     for (size_t i = 0; i < all->count; i++) {
         if (all->list[i].port == port && strcmp(all->list[i].host, host) == 0) {
@@ -126,8 +130,7 @@ static status refuse(struct cluster *c, status reason)
 {
     status st;
 
-    if (rpc_was_given_up(reason)) /* the node begins anew, when others are there to join */
-        return reason;
+    c->is_given_up |= rpc_was_given_up(reason);
     if (c->refused == NULL)
         c->refused = heap_strdup(env_heap(c->env), status_message(reason));
     st = identity_save(c);
@@ -135,6 +138,17 @@ static status refuse(struct cluster *c, status reason)
         log_warn(env_log(c->env), "could not write down that the store was refused", kv_status(st));
     st_clear(st);
     return reason;
+}
+
+static bool knows_others(const struct cluster *c)
+{
+    struct cluster_node n;
+
+    for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
+        if (n.id != c->node_id && n.state < NODE_LOST)
+            return true;
+    }
+    return false;
 }
 
 static status ask_for_admission(struct cluster *c)
@@ -148,7 +162,27 @@ static status ask_for_admission(struct cluster *c)
     st = judge(&all);
     for (size_t i = 0; i < all.count; i++)
         st_clear(all.list[i].answer);
+    /* The copy of a single node is its backup: it may start when the original is gone. */
+    if (!knows_others(c) && c->options.join == NULL)
+        return st;
     return status_code(st) == ST_OBJECT_IN_USE ? refuse(c, st) : st;
+}
+
+/* A store that starts at another address may be a copy, and its original frozen. The store keeps
+ * the former address until it is admitted, so that each start asks there. */
+static status move_in(struct cluster *c)
+{
+    if (rpc_look_for(c->options.rpc, c->former_host, c->former_port, c->node_id,
+                     env_deadline(c->env, ADMISSION_US)) == RPC_PRESENT)
+        return status_hint(
+            status_new(ST_WRONG_STATE,
+                       "node %llu may still run: a process listens at %s:%u and does not answer",
+                       (unsigned long long)c->node_id, c->former_host, (unsigned)c->former_port),
+            "If this store is a copy, join with an empty one. Otherwise end that process first.");
+    TRY_RETURN(ask_for_admission(c));
+    heap_free(c->former_host);
+    c->former_host = NULL;
+    return identity_save(c);
 }
 
 static void add_life(struct cluster *c)
@@ -165,6 +199,8 @@ status life_begin(struct cluster *c)
 {
     bool is_first = c->lives == 0;
 
+    if (c->is_given_up)
+        return rpc_given_up(c->node_id);
     if (c->refused != NULL)
         return status_hint(
             status_new(ST_OBJECT_IN_USE, "%s", c->refused),
@@ -174,6 +210,8 @@ status life_begin(struct cluster *c)
     TRY_RETURN(identity_save(c));
     rpc_set_lives(c->options.rpc, c->past, c->past_count);
     rpc_answer_admissions(c->options.rpc);
+    if (c->former_host != NULL && !is_own_address(c, c->former_host, c->former_port))
+        return move_in(c);
     return is_first ? STATUS_OK : ask_for_admission(c);
 }
 
@@ -185,7 +223,7 @@ static void refuse_main(struct env *env, void *arg)
     status          reason = refuse(c, status_new(ST_OBJECT_IN_USE, "%s", c->refused));
 
     (void)env;
-    if (c->options.expelled != NULL)
+    if (c->options.expelled != NULL && !c->is_given_up)
         c->options.expelled(c->options.ctx, reason);
     st_clear(reason);
 }
@@ -199,13 +237,10 @@ void life_refused(void *ctx, status reason)
         return;
     events_add(c->events, EVENT_PROBLEM, c->node_id, 0, "%s", status_message(reason));
     c->refused = heap_strdup(env_heap(c->env), status_message(reason));
-    if (rpc_was_given_up(reason)) {
-        if (c->options.expelled != NULL)
-            c->options.expelled(c->options.ctx, reason);
-        return;
-    }
+    c->is_given_up = rpc_was_given_up(reason);
     st = env_spawn(c->env, "refused", refuse_main, c, &c->refuser);
-    if (!st_ok(st) && c->options.expelled != NULL)
+    /* A node that was given up stops in order, and so waits for that fiber. */
+    if ((!st_ok(st) || c->is_given_up) && c->options.expelled != NULL)
         c->options.expelled(c->options.ctx, reason);
     st_clear(st);
 }

@@ -16,6 +16,7 @@ struct cluster;
 struct cluster_load {
     uint64_t capacity, used, available; /* bytes */
     uint64_t ranges, leases;
+    bool     cannot_flush; /* the last attempt to write a table has failed */
 };
 typedef void cluster_load_fn(void *ctx, struct cluster_load *out);
 /* This process must not be the node any more: another one has its identity, or its store is an
@@ -95,6 +96,8 @@ bool   cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *o
 /* Whether that node was decommissioned, also if nothing else is known of it: it may have died
  * before anybody wrote down that it had joined. */
 bool   cluster_has_left(const struct cluster *c, uint64_t id);
+/* Whether some node has accepted an old copy of that node's store, so that commits may be missing. */
+bool   cluster_has_accepted_copy(const struct cluster *c, uint64_t id);
 /* The first with an id above `after`, this node and decommissioned ones included. */
 bool   cluster_next_node(const struct cluster *c, uint64_t after, struct cluster_node *out);
 size_t cluster_node_count(const struct cluster *c);

@@ -193,6 +193,17 @@ static void note_peers(struct node *n)
     st_clear(st);
 }
 
+static void keep_state(struct node *n)
+{
+    status st = n->cluster != NULL
+                    ? rebuild_keep_state(n->env, n->options.store, n->cluster, n->engine)
+                    : STATUS_OK;
+
+    if (!st_ok(st))
+        log_error(env_log(n->env), "could not keep the state of the store", kv_status(st));
+    st_clear(st);
+}
+
 static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
 {
     struct node *n = ctx;
@@ -348,6 +359,7 @@ static void upkeep(struct env *env, void *arg)
         crashes_note_memory(env, n->sql);
         if (turn % DISK_LOOK_TURNS == 0 || n->peers_are_stale) {
             n->peers_are_stale = false;
+            keep_state(n);
             note_peers(n);
             crashes_note_nodes(n->cluster);
         }
@@ -400,7 +412,8 @@ static void tell_load(void *ctx, struct cluster_load *out)
     engine_stats(n->engine, &stats);
     *out = (struct cluster_load){.capacity = stats.disk_size + n->disk_free,
                                  .used = stats.disk_size,
-                                 .available = n->disk_free};
+                                 .available = n->disk_free,
+                                 .cannot_flush = stats.cannot_flush};
     if (engine_state(n->engine) == ENGINE_READ_ONLY)
         out->available = 0; /* what the file system keeps for others is none of its */
     if (n->store != NULL) {
@@ -730,8 +743,8 @@ static void take_place_of(struct node *n, const struct former *former)
     n->options.expect = 0;
 }
 
-/* The same node with an empty store in place of a damaged one; false: there is nobody to fill it.
- */
+/* The same node with an empty store in place of one that is damaged or was given up; false: there
+ * is nobody to fill it. */
 static bool begin_anew(struct node **n, status reason)
 {
     struct env         *env = (*n)->env;
@@ -742,37 +755,20 @@ static bool begin_anew(struct node **n, status reason)
 
     node_stop(*n, 0);
     *n = next;
-    st = rebuild_begin(env, o.store, next->texts, &former);
+    st = rebuild_begin(env, o.store, rpc_was_given_up(reason) ? "lost" : "damaged", next->texts,
+                       &former);
     if (st_ok(st)) {
         take_place_of(next, &former);
         log_error(env_log(env), "the store was set aside; beginning with a new one",
-                  kv_u64("former_node", next->former.node_id), kv_status(reason));
+                  kv_u64("former_node", next->former.node_id), kv_str("directory", former.aside),
+                  kv_status(reason));
     } else if (status_code(st) != ST_UNDEFINED_FILE) {
-        log_error(env_log(env), "the damaged store could not be set aside", kv_status(st));
+        log_error(env_log(env),
+                  "could not set the store aside; move its files elsewhere, and start with --join",
+                  kv_status(st));
     }
     st_clear(st);
     return next->former.node_id != 0;
-}
-
-/* The cluster has given the node up, and goes on without it. It joins again, as a new node; what it
- * has acknowledged meanwhile stays as PATH.lost-ID, for linera-dump. */
-static bool begin_after_loss(struct node **n, status reason)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap((*n)->env), NULL);
-    struct env                 *env = (*n)->env;
-    const char                 *path = (*n)->options.store;
-    unsigned long long          id;
-    status                      st;
-
-    if (!begin_anew(n, reason))
-        return false;
-    id = (*n)->former.node_id;
-    st = env_rename(env, arena_printf(a, "%s.damaged-%llu", path, id),
-                    arena_printf(a, "%s.lost-%llu", path, id));
-    if (!st_ok(st)) /* it has the other name then */
-        log_warn(env_log(env), "could not rename the store that was set aside", kv_status(st));
-    st_clear(st);
-    return true;
 }
 
 static status open_store(struct node *n)
@@ -794,9 +790,8 @@ status node_start(struct env *env, const struct node_options *options, struct no
     struct node *n = node_new(env, options);
     status       st = open_store(n);
 
-    if (!st_ok(st) && !is_in_memory(n) &&
-        ((is_own_damage(n, st) && begin_anew(&n, st)) ||
-         (rpc_was_given_up(st) && begin_after_loss(&n, st)))) {
+    if (!st_ok(st) && !is_in_memory(n) && (is_own_damage(n, st) || rpc_was_given_up(st)) &&
+        begin_anew(&n, st)) {
         st_clear(st);
         st = start_layers(n);
     }

@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "cluster/membership.h"
 #include "cluster/settings.h"
 #include "env/file.h"
 #include "kv/store.h"
+#include "storage/store_files.h"
 
 enum { PEERS_MAX = 16, FILE_MAX = 64 << 10, NODES_MIN = 3, RETRY_US = 500 * 1000 };
 
@@ -18,6 +20,9 @@ enum { PEERS_MAX = 16, FILE_MAX = 64 << 10, NODES_MIN = 3, RETRY_US = 500 * 1000
  * and would found another cluster when its first start with the new store is cut short. */
 #define FORMER_FILE "former"
 #define NEXT_SUFFIX ".next" /* of the new store until the old one is out of its way */
+
+/* Names the subdirectory that the files of the store are being moved to. */
+#define MOVING_FILE "moving"
 
 /* "ID HOST:PORT,HOST:PORT"; empty when the others could not do without this node. */
 static void describe_peers(const struct cluster *c, struct buf *out)
@@ -119,18 +124,76 @@ static status take_place(struct env *env, const char *path, struct arena *a)
     return sync_beside(env, path, a);
 }
 
-status rebuild_begin(struct env *env, const char *path, struct arena *a, struct former *out)
+/* Prepare the new directory, and rename the old one to PATH.NAME. On error it keeps its name. */
+static status move_beside(struct env *env, const char *path, const char *name, slice peers,
+                          struct arena *a)
 {
     const char *next = arena_printf(a, "%s" NEXT_SUFFIX, path);
-    slice       text;
+    const char *former = arena_printf(a, "%s/" FORMER_FILE, next);
+    status      st;
 
-    TRY_RETURN(read_former(env, arena_printf(a, "%s/" PEERS_FILE, path), a, &text, out));
-    TRY_RETURN(env_mkdir_all(env, next));
-    TRY_RETURN(env_file_replace(env, arena_printf(a, "%s/" FORMER_FILE, next), text));
-    TRY_RETURN(sync_beside(env, path, a));
-    TRY_RETURN(env_rename(
-        env, path, arena_printf(a, "%s.damaged-%llu", path, (unsigned long long)out->node_id)));
-    return take_place(env, path, a);
+    TRY(st, env_mkdir_all(env, next), fail);
+    TRY(st, env_file_replace(env, former, peers), fail);
+    TRY(st, sync_beside(env, path, a), fail);
+    TRY(st, env_rename(env, path, arena_printf(a, "%s.%s", path, name)), fail);
+    return STATUS_OK;
+
+fail:
+    st_clear(env_unlink(env, former));
+    st_clear(env_rmdir(env, next));
+    return st;
+}
+
+static bool is_of_store(const char *name)
+{
+    uint64_t number;
+
+    return store_file_kind(name, &number) != STORE_FILE_OTHER || strcmp(name, PEERS_FILE) == 0 ||
+           strcmp(name, MARK_FILE) == 0;
+}
+
+/* Move the files of the store to the subdirectory that MOVING_FILE names. Each step can be repeated
+ * after a crash. */
+static status move_inside(struct env *env, const char *path, struct arena *a)
+{
+    const char *moving = arena_printf(a, "%s/" MOVING_FILE, path), *to, **names;
+    slice       name, peers;
+    size_t      count;
+
+    TRY_RETURN(env_file_read_all(env, moving, FILE_MAX, a, &name));
+    to = arena_printf(a, "%s/%s", path, name.data);
+    TRY_RETURN(env_mkdir_all(env, to));
+    TRY_RETURN(env_sync_dir(env, path, ENV_INLINE));
+    TRY_RETURN(env_list_dir(env, path, a, &names, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (is_of_store(names[i]))
+            TRY_RETURN(env_rename(env, arena_printf(a, "%s/%s", path, names[i]),
+                                  arena_printf(a, "%s/%s", to, names[i])));
+    }
+    TRY_RETURN(env_sync_dir(env, to, ENV_INLINE));
+    TRY_RETURN(env_sync_dir(env, path, ENV_INLINE));
+    TRY_RETURN(env_file_read_all(env, arena_printf(a, "%s/" PEERS_FILE, to), FILE_MAX, a, &peers));
+    TRY_RETURN(env_file_replace(env, arena_printf(a, "%s/" FORMER_FILE, path), peers));
+    TRY_RETURN(env_unlink(env, moving));
+    return env_sync_dir(env, path, ENV_INLINE);
+}
+
+status rebuild_begin(struct env *env, const char *path, const char *why, struct arena *a,
+                     struct former *out)
+{
+    const char *name;
+    slice       peers;
+    status      st;
+
+    TRY_RETURN(read_former(env, arena_printf(a, "%s/" PEERS_FILE, path), a, &peers, out));
+    name = arena_printf(a, "%s-%llu", why, (unsigned long long)out->node_id);
+    st = move_beside(env, path, name, peers, a);
+    out->aside = arena_printf(a, "%s%c%s", path, st_ok(st) ? '.' : '/', name);
+    if (st_ok(st))
+        return take_place(env, path, a);
+    st_clear(st); /* a mount point, or the directory above is not writable */
+    TRY_RETURN(env_file_replace(env, arena_printf(a, "%s/" MOVING_FILE, path), slice_cstr(name)));
+    return move_inside(env, path, a);
 }
 
 status rebuild_go_on(struct env *env, const char *path, struct arena *a, struct former *out)
@@ -138,6 +201,8 @@ status rebuild_go_on(struct env *env, const char *path, struct arena *a, struct 
     const char *file = arena_printf(a, "%s/" FORMER_FILE, path);
     slice       text;
 
+    if (env_file_exists(env, arena_printf(a, "%s/" MOVING_FILE, path)))
+        TRY_RETURN(move_inside(env, path, a));
     if (!env_file_exists(env, path) &&
         env_file_exists(env, arena_printf(a, "%s" NEXT_SUFFIX "/" FORMER_FILE, path)))
         TRY_RETURN(take_place(env, path, a));
@@ -159,4 +224,43 @@ void rebuild_succeed(struct env *env, const char *path, struct cluster *c, struc
     if (st_ok(st)) /* else it is told again after the next start */
         st = env_unlink(env, arena_printf(a, "%s/" FORMER_FILE, path));
     st_clear(st);
+}
+
+/* ---- after an old copy was accepted ---- */
+
+static status remove_unfinished(struct env *env, const char *dir, struct arena *a)
+{
+    const char **names;
+    size_t       count;
+
+    if (!env_file_exists(env, dir))
+        return STATUS_OK;
+    TRY_RETURN(env_list_dir(env, dir, a, &names, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(env_unlink(env, arena_printf(a, "%s/%s", dir, names[i])));
+    return env_rmdir(env, dir);
+}
+
+status rebuild_keep_state(struct env *env, const char *path, const struct cluster *c,
+                          struct engine *e)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct cluster_node         n;
+
+    for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
+        const char *dir;
+
+        if (n.state >= NODE_LOST || !cluster_has_accepted_copy(c, n.id))
+            continue;
+        dir = arena_printf(a, "%s/kept-%llu", path, (unsigned long long)n.id);
+        if (env_file_exists(env, arena_printf(a, "%s/identity", dir)))
+            continue;
+        log_error(env_log(env),
+                  "an old copy of a node was accepted, so commits may be missing; keeping the "
+                  "state of this store",
+                  kv_u64("node", n.id), kv_str("directory", dir));
+        TRY_RETURN(remove_unfinished(env, dir, a));
+        return engine_copy(e, dir); /* it yields, and `c` may be closed meanwhile */
+    }
+    return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 #include "base/status.h"
 
 struct cluster;
+struct engine;
 struct env;
 struct store;
 struct txn_system;
@@ -31,12 +32,14 @@ bool   rebuild_is_marked(struct env *env, const char *path);
 struct former {
     uint64_t    node_id; /* 0: it is no rebuilt one */
     const char *join;
+    const char *aside; /* where rebuild_begin() has put the old store */
 };
 
-/* Set the store aside, as PATH.damaged-ID, and begin a new one in its place. UNDEFINED_FILE: the
+/* Set the store aside, as PATH.WHY-ID, and begin a new one in its place. If the directory cannot
+ * be renamed, the files move to PATH/WHY-ID. `why` is "damaged" or "lost". UNDEFINED_FILE: the
  * node was alone, or one of two, so that nobody could replace it; nothing was done. */
-status rebuild_begin(struct env *env, const char *path, struct arena *a, struct former *out)
-    MUST_CHECK;
+status rebuild_begin(struct env *env, const char *path, const char *why, struct arena *a,
+                     struct former *out) MUST_CHECK;
 /* At each start, before the store is opened: whether a rebuild was cut short. It goes on then, with
  * *out as it was; else *out stays as it is. */
 status rebuild_go_on(struct env *env, const char *path, struct arena *a, struct former *out)
@@ -45,5 +48,10 @@ status rebuild_go_on(struct env *env, const char *path, struct arena *a, struct 
  * once. Returns when that is known, or the fiber is cancelled. MAY_YIELD. */
 void rebuild_succeed(struct env *env, const char *path, struct cluster *c, struct txn_system *txns,
                      const struct former *former);
+
+/* If an old copy of a node was accepted, this store may have commits that the leaders lack. Keep
+ * its present state as PATH/kept-ID, unless that exists; for one such node a call. MAY_YIELD. */
+status rebuild_keep_state(struct env *env, const char *path, const struct cluster *c,
+                          struct engine *e) MUST_CHECK;
 
 #endif

@@ -306,8 +306,10 @@ status channel_check_clock(struct channel *ch, const struct frame *f)
 status channel_adopt_clock(struct channel *ch, const struct frame *f)
 {
     TRY_RETURN(channel_check_clock(ch, f));
-    if (ch->node != NULL)
+    if (ch->node != NULL) {
         ch->node->clock_seen = MAX(ch->node->clock_seen, f->clock);
+        ch->node->met_clock = MAX(ch->node->met_clock, f->clock);
+    }
     return STATUS_OK;
 }
 

@@ -2,7 +2,7 @@
  * peer that does not fit, with a reason that both sides log. */
 #include "rpc/rpc_internal.h"
 
-enum { CLUSTER_ID_SIZE = 16 };
+enum { CLUSTER_ID_SIZE = 16, FOREIGN_CALL_US = 5 * 1000 * 1000 };
 
 static void put(struct channel *ch, Rpc__Hello *h)
 {
@@ -70,7 +70,7 @@ static status take_hello(struct channel *ch, const struct frame *f, const Rpc__H
     /* What its former life has sent is compared before this one's clock counts. */
     TRY_RETURN(channel_check_clock(ch, f));
     TRY_RETURN(lives_check(ch->rpc, h));
-    lives_note(ch->rpc, h);
+    lives_note(ch->rpc, h, f->clock);
     TRY_RETURN(channel_adopt_clock(ch, f));
     ch->peer = (struct rpc_peer){.node_id = h->node_id, .incarnation = h->incarnation};
     if (h->node_id != 0)
@@ -189,6 +189,22 @@ static status answer_question(struct channel *ch, const Rpc__Hello *h, uint64_t 
     return lives_check(r, h);
 }
 
+static void note_foreign_call(struct rpc *r, const Rpc__Hello *h)
+{
+    status st = check_cluster(r, h);
+
+    if (!st_ok(st) && h->to_node != 0) {
+        r->foreign_caller = h->node_id;
+        r->foreign_call_us = env_mono_us(r->env);
+    }
+    st_clear(st);
+}
+
+uint64_t rpc_foreign_caller(const struct rpc *r)
+{
+    return env_mono_us(r->env) - r->foreign_call_us < FOREIGN_CALL_US ? r->foreign_caller : 0;
+}
+
 static status check_hello(struct channel *ch, const struct frame *f, const Rpc__Hello *h,
                           uint64_t deadline_us)
 {
@@ -196,6 +212,7 @@ static status check_hello(struct channel *ch, const struct frame *f, const Rpc__
         return status_new(ST_PROTOCOL_VIOLATION, "class %u is not known", h->traffic);
     if (h->is_question)
         return answer_question(ch, h, deadline_us);
+    note_foreign_call(ch->rpc, h);
     TRY_RETURN(check_addressee(ch->rpc, h));
     return take_hello(ch, f, h);
 }

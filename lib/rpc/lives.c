@@ -102,17 +102,33 @@ status lives_check(struct rpc *r, const Rpc__Hello *h)
     if (n == NULL)
         return STATUS_OK;
     if (n->is_given_up)
-        return status_detail(status_new(ST_OBJECT_IN_USE, "node %llu was given up as lost",
-                                        (unsigned long long)n->id),
-                             GIVEN_UP);
+        return rpc_given_up(n->id);
     if (n->incarnation == UINT64_MAX)
         return status_new(ST_OBJECT_IN_USE, "node %llu was decommissioned",
                           (unsigned long long)n->id);
     TRY_RETURN(check_past(h, n->incarnation, n->clock_seen));
-    return check_past(h, n->met, 0);
+    /* A node that knows less may have accepted this life, and told of it. That proves nothing. */
+    return check_past(h, n->met, n->met_clock);
 }
 
-void lives_note(struct rpc *r, const Rpc__Hello *h)
+bool rpc_is_life_of_copy(const struct rpc *r, uint64_t node_id, const struct rpc_life *lives,
+                         size_t count, hlc_ts clock)
+{
+    const struct node *n = umap_get(&r->nodes, node_id);
+
+    if (n == NULL || n->met_clock == 0 || count == 0)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        if (number_of(lives[i].incarnation) > number_of(n->met))
+            return lives[i].found != 0 && lives[i].found < n->met_clock;
+        if (number_of(lives[i].incarnation) == number_of(n->met) && lives[i].incarnation != n->met)
+            return true;
+    }
+    /* An earlier life of the original has only earlier timestamps. */
+    return lives[count - 1].incarnation != n->met && clock > n->met_clock;
+}
+
+void lives_note(struct rpc *r, const Rpc__Hello *h, hlc_ts clock)
 {
     struct node *n;
 
@@ -120,6 +136,7 @@ void lives_note(struct rpc *r, const Rpc__Hello *h)
         return;
     n = node_get_or_add(r, h->node_id);
     n->met = h->incarnation;
+    n->met_clock = MAX(n->met_clock, clock);
     node_note_life(n, h->incarnation);
 }
 
@@ -169,6 +186,13 @@ void rpc_give_up(struct rpc *r, uint64_t node_id)
     rpc_expel(r, node_id);
 }
 
+status rpc_given_up(uint64_t node_id)
+{
+    return status_detail(
+        status_new(ST_OBJECT_IN_USE, "node %llu was given up as lost", (unsigned long long)node_id),
+        GIVEN_UP);
+}
+
 bool rpc_was_given_up(status reason)
 {
     const char *detail = st_ok(reason) ? NULL : status_fields(reason)->detail;
@@ -184,7 +208,15 @@ bool rpc_next_witness(const struct rpc *r, size_t *position, struct rpc_witness 
     while (umap_next(&r->nodes, position, &id, &value)) {
         const struct node *n = value;
 
-        *out = (struct rpc_witness){.node_id = id, .incarnation = n->met, .clock = n->clock_seen};
+        *out = (struct rpc_witness){.node_id = id,
+                                    .incarnation = n->met,
+                                    .clock = n->clock_seen,
+                                    .met_clock = n->met_clock};
+        /* A clock without its life would be held against an earlier life of a sound store. */
+        if (n->incarnation != UINT64_MAX)
+            out->reported = n->incarnation;
+        else
+            out->clock = n->met_clock;
         if (n->met != 0 || n->clock_seen != 0)
             return true;
     }
@@ -196,5 +228,6 @@ void rpc_restore_witness(struct rpc *r, const struct rpc_witness *w)
     struct node *n = node_get_or_add(r, w->node_id);
 
     n->met = w->incarnation;
-    rpc_note_life(r, w->node_id, w->incarnation, w->clock);
+    n->met_clock = w->met_clock;
+    rpc_note_life(r, w->node_id, MAX(w->incarnation, w->reported), w->clock);
 }

@@ -100,17 +100,28 @@ void rpc_note_life(struct rpc *r, uint64_t node_id, uint64_t incarnation, hlc_ts
  * restart. */
 struct rpc_witness {
     uint64_t node_id, incarnation;
-    hlc_ts   clock;
+    uint64_t reported;  /* the newest incarnation, also from reports of other nodes */
+    hlc_ts   clock;     /* the newest timestamp up to that life */
+    hlc_ts   met_clock; /* the newest in its own frames, up to `incarnation`; 0: unknown */
 };
 /* The next node after *position, which is 0 at the start; false: there is none. */
-bool rpc_next_witness(const struct rpc *r, size_t *position, struct rpc_witness *out);
-void rpc_restore_witness(struct rpc *r, const struct rpc_witness *w);
+bool     rpc_next_witness(const struct rpc *r, size_t *position, struct rpc_witness *out);
+void     rpc_restore_witness(struct rpc *r, const struct rpc_witness *w);
+/* Whether a life that another node reports contradicts what this node has seen itself. `lives`
+ * are the newest that its store remembers, in order; the last one has given the timestamp `clock`. */
+bool     rpc_is_life_of_copy(const struct rpc *r, uint64_t node_id, const struct rpc_life *lives,
+                             size_t count, hlc_ts clock);
+/* The id of a node of another cluster that has expected one of its peers at this node's address in
+ * the last 5 seconds; 0: none has. */
+uint64_t rpc_foreign_caller(const struct rpc *r);
 /* Refuse the node in all its lives. */
-void rpc_expel(struct rpc *r, uint64_t node_id);
+void     rpc_expel(struct rpc *r, uint64_t node_id);
 /* The same, and tell it that it was given up while it was away: rpc_was_given_up(). */
-void rpc_give_up(struct rpc *r, uint64_t node_id);
+void     rpc_give_up(struct rpc *r, uint64_t node_id);
+/* The refusal that such a node gets. */
+status   rpc_given_up(uint64_t node_id) MUST_CHECK;
 /* Whether a node was refused for that reason. */
-bool rpc_was_given_up(status reason);
+bool     rpc_was_given_up(status reason);
 
 /* Where a node is reached, this one included if that is easier. An address that has changed ends
  * its connections. */

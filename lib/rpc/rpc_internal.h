@@ -89,7 +89,8 @@ struct rpc {
     const struct rpc_life *lives; /* that the store remembers, in order; borrowed */
     size_t                 life_count;
     bool                   answers_admissions;
-    rpc_fault_fn          *faults; /* NULL but in trials */
+    uint64_t               foreign_caller, foreign_call_us; /* see rpc_foreign_caller() */
+    rpc_fault_fn          *faults;                          /* NULL but in trials */
     void                  *faults_ctx;
     rpc_refused_fn        *on_refused;
     void                  *on_refused_ctx;
@@ -234,7 +235,7 @@ status MAY_YIELD hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t de
 /* Whether the sender has a right to the id that it names. OBJECT_IN_USE: it has none, for good. */
 status lives_check(struct rpc *r, const Rpc__Hello *h) MUST_CHECK;
 /* The sender was let in: earlier lives are refused from now on. */
-void   lives_note(struct rpc *r, const Rpc__Hello *h);
+void   lives_note(struct rpc *r, const Rpc__Hello *h, hlc_ts clock);
 
 /* ---- nodes and links ---- */
 
@@ -263,6 +264,7 @@ struct node {
     uint16_t    port;
     uint64_t    incarnation; /* the newest that is known; 0: none, UINT64_MAX: it was expelled */
     uint64_t    met;         /* the newest that has talked to this node itself */
+    hlc_ts      met_clock;   /* the newest timestamp in its own frames, up to the life `met` */
     hlc_ts      clock_seen;  /* the newest timestamp that it has given */
     bool        forgotten;
     bool        is_given_up; /* which is why it was expelled */

@@ -30,7 +30,8 @@ struct node {
     unsigned         expelled, changes;
     hlc_ts           bound, bound_asked; /* of the clock: durable, and being written */
     unsigned         starts;
-    enum status_code refused; /* by cluster_open() */
+    enum status_code refused;      /* by cluster_open() */
+    bool             was_given_up; /* the reason of its last refusal */
 };
 
 struct world {
@@ -68,7 +69,7 @@ static inline status allocate(void *ctx, uint64_t *node_id)
 
 static inline void on_expelled(void *ctx, status reason)
 {
-    (void)reason;
+    ((struct node *)ctx)->was_given_up = rpc_was_given_up(reason);
     ((struct node *)ctx)->expelled++;
 }
 
@@ -149,7 +150,7 @@ static inline void note_node(struct node *n)
 static inline void node_main(struct env *env, void *arg)
 {
     struct node           *n = arg;
-    struct engine_options  engine = {.path = "store"};
+    struct engine_options  engine = {.path = "store", .log_segment_size = 256 << 10};
     struct rpc_options     rpc = {.host = sim_node_name(n->machine), .port = n->port};
     struct cluster_options o = {.join = n->join,
                                 .expect = n->expect,
@@ -173,6 +174,7 @@ static inline void node_main(struct env *env, void *arg)
     o.engine = n->engine;
     st = cluster_open(env, &o, &c);
     n->refused = status_code(st);
+    n->was_given_up = rpc_was_given_up(st);
     n->starts++;
     if (st_ok(st)) {
         n->cluster = c;

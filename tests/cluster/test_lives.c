@@ -136,6 +136,51 @@ static void copies_stay_refused(void **state)
     world_free(&w);
 }
 
+/* Node 1 knows too little, and accepts the copy while node 3 is down. `how` varies how many lives
+ * of the original node 3 has seen, and whether it restarts before it meets the copy. */
+static void accept_copy(unsigned how)
+{
+    struct world     w;
+    struct sim_node *shelf;
+    struct node     *n = &w.nodes[1];
+
+    open_three(&w, 1 + how, NULL);
+    shelf = add_shelf(&w);
+    sim_run_us(w.s, SECOND_US);
+    crash(&w.nodes[0], SIM_KILL);
+    sim_disk_copy(shelf, n->machine);
+    sim_run_us(w.s, 3 * SECOND_US);
+    for (unsigned lives = how / 2; lives > 0; lives--) {
+        restart(n);
+        sim_run_us(w.s, 3 * SECOND_US);
+    }
+    crash(&w.nodes[2], SIM_KILL);
+    put_back(n, shelf);
+    restart(n);
+    restart(&w.nodes[0]);
+    sim_run_us(w.s, 3 * SECOND_US);
+    assert_false(is_out(n));
+    sim_isolate(n->machine, true);
+    restart(&w.nodes[2]);
+    sim_run_us(w.s, 5 * SECOND_US);
+    assert_true(cluster_has_accepted_copy(w.nodes[0].cluster, n->id));
+    assert_true(cluster_has_accepted_copy(w.nodes[2].cluster, n->id));
+    if (how % 2 == 1)
+        restart(&w.nodes[2]);
+    sim_heal(w.s);
+    sim_run_us(w.s, 10 * SECOND_US);
+    assert_true(is_out(n));
+    check_others(&w, n);
+    world_free(&w);
+}
+
+static void accepted_copies_are_found(void **state)
+{
+    (void)state;
+    for (unsigned how = 0; how < 6; how++)
+        accept_copy(how);
+}
+
 static void stores_of_others(void **state)
 {
     struct world w;
@@ -231,6 +276,8 @@ static void run_copy(uint64_t seed)
     /* Both others hear of what the copy does not know, and have written it down. */
     sim_run_us(w->s, 4 * SECOND_US);
     check_others(w, NULL);
+    for (size_t i = 0; i < 9; i++)
+        assert_false(cluster_has_accepted_copy(w->nodes[i / 3].cluster, w->nodes[i % 3].id));
     put_back(n, shelf);
     for (int i = 0; i < STARTS; i++) {
         if (prng_below(&rng, 3) == 0)
@@ -261,6 +308,8 @@ int main(void)
           copies_of_running_nodes),
         T("an old copy is refused at each start, by one node that has heard of the original",
           copies_stay_refused),
+        T("a copy that one node has accepted is reported and refused by a node that knows better",
+          accepted_copies_are_found),
         T("a store of another cluster does not wait for its own", stores_of_others),
         T("old copies are refused under any faults, and nobody else is", copies_under_faults),
     };

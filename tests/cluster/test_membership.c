@@ -275,6 +275,31 @@ static void lost_nodes_are_out(void **state)
     world_free(&w);
 }
 
+static void lost_nodes_stay_lost(void **state)
+{
+    struct world w;
+    struct node *n = &w.nodes[4];
+    char         name[40];
+
+    (void)state;
+    open_five(&w);
+    crash(n, SIM_KILL);
+    sim_run_us(w.s, 15 * SECOND_US);
+    assert_int_equal(give_up(&w, 0, n->id), ST_SUCCESS);
+    snprintf(name, sizeof name, "node.%llu.state", (unsigned long long)n->id);
+    put(&w, 0, name, "decommissioned", 1);
+    sim_run_us(w.s, 2 * SECOND_US);
+    for (size_t i = 0; i < w.count; i++)
+        restart(&w.nodes[i]);
+    sim_run_us(w.s, 5 * SECOND_US);
+    assert_true(n->was_given_up);
+    sim_isolate(n->machine, true);
+    restart(n);
+    sim_run_us(w.s, 5 * SECOND_US);
+    assert_true(n->was_given_up);
+    world_free(&w);
+}
+
 static void events_tell_what_happened(void **state)
 {
     struct world w;
@@ -453,6 +478,8 @@ int main(void)
         T("so is the state of a node", states_spread),
         T("a decommissioned node is kept out, also after restarts", decommissioned_nodes_are_out),
         T("a node can be given up when it is silent, and is kept out then", lost_nodes_are_out),
+        T("a node that was given up is told so after all restarts, and remembers it",
+          lost_nodes_stay_lost),
         T("events tell what happened", events_tell_what_happened),
         T("the ring keeps the last 1,000 events", rings_forget_the_oldest),
         T("three stores found one cluster under any faults, and a fourth joins it",
