@@ -5,6 +5,7 @@ info:
   description: >
     Health, metrics and state of a node and its cluster, and what can be done to them. Any node can be asked for anything.
     Errors are RFC 9457 problem documents, with the SQLSTATE and, where one helps, a hint beside their detail.
+    A request that is not valid HTTP, such as one with a malformed Content-Length, gets an error in HTML from the HTTP library.
     Every document has a version; fields may be added to it. What a node does not know is null.
 paths:
   /health:
@@ -45,6 +46,7 @@ paths:
         "200": {$ref: "#/components/responses/Cluster"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
         "503": {$ref: "#/components/responses/Busy"}
   /api/v1/findings:
     get:
@@ -161,6 +163,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
         "501": {$ref: "#/components/responses/NotSupported"}
         "503": {$ref: "#/components/responses/Busy"}
   /api/v1/stores:
@@ -395,6 +398,7 @@ paths:
         "200": {$ref: "#/components/responses/Setting"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
+        "413": {$ref: "#/components/responses/TooLarge"}
         "503": {$ref: "#/components/responses/Busy"}
   /api/v1/sessions:
     get:
@@ -478,6 +482,7 @@ paths:
         "200": {$ref: "#/components/responses/Refusals"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
+        "413": {$ref: "#/components/responses/TooLarge"}
         "503": {$ref: "#/components/responses/Busy"}
   /api/v1/faults:
     description: "What the node is told to suffer, so that others can see how the cluster bears it. Only with --chaos; without it there is no such page (404)."
@@ -513,6 +518,7 @@ paths:
         "204": {description: There are none any more.}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NoChaos"}
+        "413": {$ref: "#/components/responses/TooLarge"}
         "503": {$ref: "#/components/responses/Busy"}
 components:
   parameters:

@@ -21,6 +21,7 @@ struct http_cluster_info {
     uint64_t    node_id;             /* of the node that answers; 0 while it waits */
     uint64_t    replicas_wanted;     /* of each range */
     uint64_t    max_clock_offset_us; /* what the nodes' clocks may differ by */
+    uint64_t    foreign_caller; /* a node of another cluster that expects a peer here; 0: none */
 };
 
 enum http_store_state { HTTP_STORE_RUNNING, HTTP_STORE_READ_ONLY, HTTP_STORE_STOPPED };
@@ -30,6 +31,7 @@ struct http_store {
     const char           *path; /* NULL: not known */
     enum http_store_state state;
     uint64_t              used, available; /* bytes; available: for this store, on its disk */
+    bool                  cannot_flush;    /* its last attempt to write a table has failed */
 };
 
 enum http_node_state {
@@ -55,6 +57,7 @@ struct http_node {
     uint64_t                 started_wall_us;
     const struct http_store *stores;
     size_t                   store_count;
+    bool                     copy_was_accepted; /* an old copy of its store has taken part */
 };
 
 struct http_range {

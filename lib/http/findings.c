@@ -29,6 +29,8 @@ struct scene {
     size_t                   node_count;
     struct http_refusal     *refusals;
     size_t                   refusal_count;
+    bool                     has_gap;      /* between the ranges that were found */
+    bool                     lacks_quorum; /* one of them does */
 };
 
 struct finding {
@@ -72,19 +74,62 @@ static const char *list_found(const struct scene *s, enum http_presence what)
     return text;
 }
 
-/* The store of the node that is asked was copied from another cluster's, or that one has taken the
- * place of its own. */
-static bool is_elsewhere(const struct scene *s, struct finding *out)
+/* Most often the directory of a node was emptied, and the node started without --join. No node can
+ * tell which cluster the operator wants, so the advice deletes nothing. */
+static bool is_displaced(const struct scene *s, const struct http_node *n, struct finding *out)
 {
-    const char *nodes = list_found(s, HTTP_FOREIGN);
+    if (!is_silent(n) || s->found[n - s->nodes] != HTTP_FOREIGN)
+        return false;
+    out->what = arena_printf(
+        s->a, "a node of another cluster answers at %s, where node %" PRIu64 " of this cluster was",
+        n->rpc, n->id);
+    out->advice = arena_printf(s->a,
+                               "if this cluster has your data, stop the process at %s and start it "
+                               "with the store of node %" PRIu64
+                               ", or with a new directory and --join; keep all directories",
+                               n->rpc, n->id);
+    return true;
+}
 
+/* The same, seen from the other side. */
+static bool is_expected_elsewhere(const struct scene *s, struct finding *out)
+{
     out->what =
         arena_printf(s->a,
-                     "another cluster answers where nodes %s of this one were: the store of "
-                     "node %" PRIu64 " belongs to a cluster that is not there",
-                     nodes, s->info.node_id);
-    out->advice = "to join the other cluster, start this node with an empty directory and --join";
-    return nodes[0] != '\0';
+                     "node %" PRIu64
+                     " of another cluster expects one of its nodes at the address of node %" PRIu64,
+                     s->info.foreign_caller, s->info.node_id);
+    out->advice = "if this node has founded a cluster by mistake, start it with a new directory "
+                  "and --join; otherwise stop the other cluster's node; keep all directories";
+    return s->info.foreign_caller != 0;
+}
+
+static bool has_gap(const struct scene *s, struct finding *out)
+{
+    out->what = "some keys have no replica on any node that answers";
+    out->advice = "start the nodes that are down again, with their stores: they have the only "
+                  "copies; linera-admin recover --dry-run lists the keys";
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i])) /* otherwise a gap is a split that is under way */
+            return s->has_gap;
+    }
+    return false;
+}
+
+static bool was_copied(const struct scene *s, const struct http_node *n, struct finding *out)
+{
+    if (!n->copy_was_accepted || n->state >= HTTP_NODE_LOST)
+        return false;
+    out->what = arena_printf(s->a,
+                             "an old copy of the store of node %" PRIu64
+                             " has taken part: commits may be missing, and replicas may differ",
+                             n->id);
+    out->advice =
+        arena_printf(s->a,
+                     "stop the clients; each node keeps its state in the directory kept-%" PRIu64
+                     " of its store; see \"An old copy was accepted\" in the runbook",
+                     n->id);
+    return true;
 }
 
 static bool is_cut_off(const struct scene *s, const struct http_node *n, struct finding *out)
@@ -107,10 +152,13 @@ static bool is_down(const struct scene *s, const struct http_node *n, struct fin
                     ? arena_printf(s->a, "node %" PRIu64 " has been silent for %" PRIu64 " s",
                                    n->id, n->silence_us / 1000000)
                     : arena_printf(s->a, "node %" PRIu64 " has not been heard", n->id);
-    out->advice = arena_printf(s->a,
-                               "start it again; if it is lost for good: linera-admin node "
-                               "decommission %" PRIu64,
-                               n->id);
+    if (s->has_gap || s->lacks_quorum)
+        out->advice = "start it again, with its store: it may have commits that no other node has";
+    else
+        out->advice = arena_printf(s->a,
+                                   "start it again; if it is lost for good: linera-admin node "
+                                   "decommission %" PRIu64,
+                                   n->id);
     return true;
 }
 
@@ -173,6 +221,17 @@ static bool is_read_only(const struct scene *s, const struct http_node *n,
         n->id);
     out->advice = "make room on the disk, or delete rows; writes resume by themselves";
     return x->state == HTTP_STORE_READ_ONLY;
+}
+
+static bool cannot_flush(const struct scene *s, const struct http_node *n,
+                         const struct http_store *x, struct finding *out)
+{
+    out->what = arena_printf(s->a,
+                             "store %" PRIu64 " of node %" PRIu64
+                             " could not write a table: its log and its memory grow",
+                             x->id, n->id);
+    out->advice = "see the node's log; make room on the disk, or raise the limit of file sizes";
+    return x->cannot_flush && x->state == HTTP_STORE_RUNNING;
 }
 
 static bool is_nearly_full(const struct scene *s, const struct http_node *n,
@@ -353,12 +412,15 @@ static const struct rule {
     statement_rule *of_statement;
 } rules[] = {
     {"cluster-waiting", "error", .of_cluster = is_waiting},
-    {"other-cluster", "error", .of_cluster = is_elsewhere},
+    {"old-copy", "error", .of_node = was_copied},
+    {"other-cluster", "error", .of_cluster = is_expected_elsewhere, .of_node = is_displaced},
+    {"no-replica", "error", .of_cluster = has_gap},
     {"quorum-lost", "error", .of_range = has_lost_quorum},
     {"cut-off", "error", .of_node = is_cut_off},
     {"node-down", "error", .of_node = is_down},
     {"store-stopped", "error", .of_store = has_stopped},
     {"store-read-only", "error", .of_store = is_read_only},
+    {"flush-failed", "error", .of_store = cannot_flush},
     {"no-leader", "error", .of_range = has_no_leader},
     {"clock-skew", "error", .of_node = is_off_the_clock},
     {"statement-refused", "error", .of_statement = has_crashed},
@@ -419,13 +481,16 @@ static status examine_ranges(struct findings *f, struct http_server *s)
         arena_reset(step);
         TRY_RETURN(HTTP_CLUSTER(s, ranges, step, buf_slice(&from), SLICE_EMPTY, RANGES_A_STEP,
                                 &ranges, &count));
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < count; i++) {
             examine_range(f, &ranges[i]);
-        buf_reset(&from);
-        if (count == RANGES_A_STEP)
-            buf_append_slice(&from, ranges[count - 1].desc.end);
+            f->scene.lacks_quorum |= !http_has_quorum(&ranges[i]);
+            f->scene.has_gap |= slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0;
+            buf_reset(&from);
+            buf_append_slice(&from, ranges[i].desc.end);
+        }
         env_yield(s->env);
-    } while (from.size > 0);
+    } while (count == RANGES_A_STEP && from.size > 0);
+    f->scene.has_gap |= count == 0 || from.size > 0;
     return STATUS_OK;
 }
 
@@ -508,6 +573,8 @@ static status examine(struct findings *f, struct http_server *s)
 
     TRY_RETURN(look_around(scene, s));
     look_for_silent(scene, s);
+    if (scene->info.id != NULL) /* first: the advice on nodes depends on the ranges */
+        TRY_RETURN(examine_ranges(f, s));
     if (refusals != NULL)
         refusals->list(refusals->ctx, scene->a, &scene->refusals, &scene->refusal_count);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
@@ -519,8 +586,6 @@ static status examine(struct findings *f, struct http_server *s)
             examine_node(f, i, &scene->nodes[k]);
         examine_statements(f, i);
     }
-    if (scene->info.id != NULL)
-        TRY_RETURN(examine_ranges(f, s));
     count_the_rest(f);
     sort_stable(arena_heap(scene->a), f->list, f->count, sizeof *f->list, compare_findings, NULL);
     return STATUS_OK;

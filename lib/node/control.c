@@ -19,6 +19,7 @@ static status info(void *ctx, struct arena *a, struct http_cluster_info *out)
         snprintf(text + 2 * i, 3, "%02x", id[i]);
     *out = (struct http_cluster_info){.id = text,
                                       .node_id = cluster_self(c->cluster),
+                                      .foreign_caller = rpc_foreign_caller(c->rpc),
                                       .replicas_wanted =
                                           cluster_setting_number(c->cluster, "range.replicas"),
                                       .max_clock_offset_us = hlc_max_offset_us(c->clock)};
@@ -56,7 +57,10 @@ static const struct http_store *describe_store(const struct control *c, struct a
     };
     struct http_store *s = ARENA_NEW(a, struct http_store);
 
-    *s = (struct http_store){.id = n->id, .used = n->load.used, .available = n->load.available};
+    *s = (struct http_store){.id = n->id,
+                             .used = n->load.used,
+                             .available = n->load.available,
+                             .cannot_flush = n->load.cannot_flush};
     if (s->used > 0 && s->available == 0)
         s->state = HTTP_STORE_READ_ONLY;
     if (n->id == cluster_self(c->cluster)) {
@@ -82,6 +86,7 @@ static void describe_node(const struct control *c, struct arena *a, const struct
         .version = copy_text(a, n->version),
         .state = http_state(n->state),
         .live = n->live,
+        .copy_was_accepted = cluster_has_accepted_copy(c->cluster, n->id),
         .ranges = self ? store_range_count(c->store) : n->load.ranges,
         .leases = self ? store_lease_count(c->store) : n->load.leases,
         .started_wall_us = n->started_us,
@@ -117,6 +122,39 @@ static enum http_presence look_for(void *ctx, uint64_t node_id)
     return found[cluster_look_for(c->cluster, node_id)];
 }
 
+static bool has_live_majority(const struct control *c, const struct range_desc *d)
+{
+    size_t voters = 0, live = 0;
+
+    for (size_t i = 0; i < d->replica_count; i++) {
+        struct cluster_node n;
+
+        if (d->replicas[i].type == REPLICA_LEARNER)
+            continue;
+        voters++;
+        live += cluster_node(c->cluster, d->replicas[i].node_id, &n) && n.live;
+    }
+    return live > voters / 2;
+}
+
+/* The states of nodes are kept in the first range. Without its quorum the order would wait, and
+ * take effect when the missing node is back and needed. */
+static status check_quorum(const struct control *c, uint64_t node_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    struct range_state         *first;
+    size_t                      count;
+
+    TRY_RETURN(ranges_list(c->ranges, a, SLICE_EMPTY, SLICE_EMPTY, 1, &first, &count));
+    if (count > 0 && first->desc.id == RANGE_FIRST &&
+        (first->leaseholder != 0 || has_live_majority(c, &first->desc)))
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "could not decommission node %llu: the cluster has no quorum",
+                                  (unsigned long long)node_id),
+                       "Restore the quorum first; see linera-admin doctor.");
+}
+
 /* What follows from the state is done by the leaseholders' repair; it has begun when the state is
  * known. */
 static status change_node(void *ctx, uint64_t node_id, enum http_node_action action,
@@ -145,6 +183,8 @@ static status change_node(void *ctx, uint64_t node_id, enum http_node_action act
                        (unsigned long long)node_id, left,
                        (unsigned long long)cluster_setting_number(c->cluster, "range.replicas")),
             "Add a node first, or allow ranges to be underreplicated.");
+    if (action == HTTP_NODE_DECOMMISSION)
+        TRY_RETURN(check_quorum(c, node_id));
     return cluster_change_node_state(c->cluster, c->txns, node_id, states[action]);
 }
 

@@ -42,7 +42,11 @@ verb_fn verb_range_list, verb_range_show, verb_range_split, verb_range_move, ver
     verb_range_scatter;                            /* range.c */
 verb_fn verb_statement_list, verb_statement_allow; /* statement.c */
 verb_fn verb_recover;                              /* recover.c */
-verb_fn verb_top;                                  /* top.c */
+
+/* This machine may reach nodes that the asked node cannot reach. Turn their findings "node-down"
+ * into "cut-off", and withdraw the advice to recover (recover.c). */
+status  correct_findings(struct admin *a, const cJSON *findings) MUST_CHECK;
+verb_fn verb_top; /* top.c */
 
 /* ---- ask.c ---- */
 

@@ -97,6 +97,7 @@ status verb_doctor(struct admin *a, int *exit)
 
     TRY_RETURN(ask(a, &findings, "/api/v1/findings"));
     list = cJSON_GetObjectItem(findings, "findings");
+    st_clear(correct_findings(a, list)); /* after an error the node's own view is shown */
     if (a->options.format == TABLE_FORMAT_TABLE)
         print_findings(list);
     else

@@ -149,6 +149,57 @@ static status refuse_node(const cJSON *node)
         "mend the connection between the nodes; what it has acknowledged would be lost");
 }
 
+static void replace_text(cJSON *o, const char *name, const char *text)
+{
+    cJSON_ReplaceItemInObject(o, name, cJSON_CreateString(text));
+}
+
+static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *node)
+{
+    cJSON *f;
+
+    cJSON_ArrayForEach(f, findings)
+    {
+        if (is_same(text_of(f, "rule"), "quorum-lost"))
+            replace_text(f, "advice", "nodes are cut off, not lost; mend the connection to them");
+        if (!is_same(text_of(f, "rule"), "node-down") ||
+            number_of(f, "node") != number_of(node, "id"))
+            continue;
+        replace_text(f, "rule", "cut-off");
+        replace_text(
+            f, "what",
+            arena_printf(
+                a->arena,
+                "node %.0f is cut off from the node that was asked: this machine reaches it at %s",
+                number_of(node, "id"), text_of(node, "http")));
+        replace_text(f, "advice", "mend the connection between the nodes; it is not lost");
+    }
+}
+
+status correct_findings(struct admin *a, const cJSON *findings)
+{
+    const cJSON *f;
+
+    cJSON_ArrayForEach(f, findings)
+    {
+        cJSON       *document;
+        const cJSON *node;
+        bool         is_there = false;
+        status       st;
+
+        if (!is_same(text_of(f, "rule"), "node-down"))
+            continue;
+        TRY_RETURN(ask(a, &document, "/api/v1/nodes/%.0f", number_of(f, "node")));
+        node = cJSON_GetObjectItem(document, "node");
+        st = text_of(node, "http") != NULL ? ask_at(node, &is_there) : STATUS_OK;
+        if (is_there)
+            note_cut_off(a, findings, node);
+        cJSON_Delete(document);
+        TRY_RETURN(st);
+    }
+    return STATUS_OK;
+}
+
 /* What the node that is asked has found at the addresses of others. */
 static status check_findings(struct admin *a)
 {

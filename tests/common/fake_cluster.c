@@ -182,6 +182,8 @@ static status set_scene(struct fake *f, const char *scene)
         f->nodes[1].clock_offset_us = -210 * 1000;
     else if (strcmp(scene, "disk-full") == 0)
         f->stores[1].state = HTTP_STORE_READ_ONLY;
+    else if (strcmp(scene, "flush-failed") == 0)
+        f->stores[1].cannot_flush = true;
     else if (strcmp(scene, "disk-low") == 0)
         f->stores[1].available = GIB + 1;
     else if (strcmp(scene, "store-stopped") == 0)

@@ -6,7 +6,7 @@
  *     healthy, waiting, new-node, node-down, quorum-lost, no-leader, clock-skew, disk-full,
  *     disk-low, store-stopped, version-mismatch, replace (a node is down, a new one there),
  *     many-ranges (3,000, one node down), stuck (a move of a range does not end, a drained node
- *     keeps its leases) */
+ *     keeps its leases), flush-failed */
 #ifndef LINERA_TESTS_COMMON_FAKE_CLUSTER_H
 #define LINERA_TESTS_COMMON_FAKE_CLUSTER_H
 

@@ -320,6 +320,7 @@ SCENE(finds_what_is_wrong)
         {"no-leader", "no-leader", "range 2 has no leader"},
         {"clock-skew", "clock-skew", "the clock of node 2 is 210 ms behind that of node 1"},
         {"disk-full", "store-read-only", "store 1 of node 2 takes no writes"},
+        {"flush-failed", "flush-failed", "store 1 of node 2 could not write a table"},
         {"disk-low", "disk-nearly-full", "store 1 of node 2 has 1024 MiB left"},
         {"store-stopped", "store-stopped", "store 1 of node 3 has stopped"},
         {"version-mismatch", "version-mismatch", "node 3 runs 0.0.9, node 1 runs"},

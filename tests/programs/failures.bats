@@ -33,9 +33,40 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     linera-chaos inject kill 2
     until_true 15 finds quorum-lost
     [[ "$(says quorum-lost)" == 'range 1 serves nothing: 1 of its 3 voters live: start these nodes again, with their stores: '*'2'* ]]
+    [[ "$(says node-down)" != *decommission* ]]
+    run -1 linera-admin node decommission 2 --yes --allow-underreplicated
+    [[ "$output" == *'the cluster has no quorum'* ]]
     linera-chaos heal 3>&-
     until_true 15 finds_nothing
     [ "$(on 3 'select count(*) from t')" = 100 ]
+}
+
+@test "doctor names an emptied first node that has founded another cluster, on both sides" {
+    three_nodes
+    linera-cluster kill 1
+    mv "$LINERA_CLUSTER/n1" "$BATS_TEST_TMPDIR/away"
+    linera-cluster restart 1 3>&-
+    ask_node 2
+    until_true 60 finds other-cluster
+    [[ "$(says other-cluster)" == *"stop the process at $(cluster_file | jq -r .nodes[0].rpc) "* ]]
+    ask_node 1
+    until_true 60 finds other-cluster
+}
+
+@test "doctor names keys whose only replica is down, and does not advise to decommission its node" {
+    three_nodes
+    ask_node 1
+    local holder
+    linera-admin settings set range.replicas 1
+    has_one() { curl -s "$LINERA_HTTP/api/v1/nodes" | jq -e '[.nodes[].ranges] | add == 1' >/dev/null; }
+    holder() { curl -s "$LINERA_HTTP/api/v1/ranges" | jq -e '.ranges[0].replicas | select(length == 1)[0].node'; }
+    until_true 120 holder
+    until_true 120 has_one
+    holder=$(holder)
+    ask_node $((holder % 3 + 1))
+    linera-chaos inject kill "$holder"
+    until_true 60 finds no-replica
+    [[ "$(linera-admin doctor)" != *decommission* ]]
 }
 
 @test "doctor names a clock that is off; its node serves again by itself when the clock is right" {
