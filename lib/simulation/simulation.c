@@ -127,11 +127,22 @@ static bool survive_disaster(struct simulation *s)
            read_and_verify(s);
 }
 
+static bool old_copy_was_refused(void *simulation)
+{
+    struct simulation *s = simulation;
+
+    verify_moment(s);
+    return s->result->old_copies > 0;
+}
+
 static bool run(struct simulation *s)
 {
     if (!await(s, tables_are_made, FOUND_US, "there is no cluster"))
         return false;
     simulation_pass(s, s->o.load_us);
+    if (s->o.awaits_old_copy && !await(s, old_copy_was_refused, 10 * (uint64_t)HEAL_US,
+                                       "no old copy was refused ten times"))
+        return false;
     simulation_say(s, "everything is mended");
     nemesis_stop(s);
     s->load_over = true;

@@ -59,6 +59,8 @@ struct simulation_options {
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);
     void *trace_ctx;
+    /* Faults continue beyond load_us until an old copy of a disk has been refused ten times. */
+    bool  awaits_old_copy;
 };
 
 struct simulation_result {
@@ -69,6 +71,7 @@ struct simulation_result {
     uint64_t    ok, refused, unknown; /* operations of clients, by their end */
     uint64_t    faults;               /* injected */
     uint64_t    starts;               /* of nodes */
+    uint64_t    old_copies;           /* that were refused ten times */
 };
 
 /* Run it from begin to end. `report` gets what is wrong, and a line that says what was run;

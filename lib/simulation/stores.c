@@ -184,9 +184,10 @@ void store_lose(struct simulation *s)
 
 bool store_note_refusal(struct member *m)
 {
-    enum { STARTS = 4 };
+    enum { STARTS = 10 };
 
     m->old_starts += m->is_old;
+    m->s->result->old_copies += m->old_starts == STARTS;
     return m->is_flawed || m->is_leaving || m->old_starts == STARTS;
 }
 
@@ -209,13 +210,18 @@ static void put_back(struct sim *sim, void *simulation)
     struct member     *m = s->copied;
     bool               is_known = true;
 
-    (void)sim;
+    if (s->mischief_over || m->id != s->copied_id) {
+        s->copied = NULL;
+        return;
+    }
     for (size_t i = 0; i < s->member_count; i++)
         is_known &= &s->members[i] == m ||
                     has_heard(&s->members[i], s->copied_id, hlc_make(s->copied_us + AHEAD_US, 0));
-    s->copied = NULL;
-    if (s->mischief_over || m->id != s->copied_id || !is_known || !may_lose_one(s))
+    if (!is_known || !may_lose_one(s)) {
+        sim_after_us(sim, ROUND_US, put_back, s);
         return;
+    }
+    s->copied = NULL;
     simulation_say(s, "%s gets the copy of its disk", member_name(m));
     member_crash(m, SIM_KILL);
     sim_disk_copy(m->machine, s->shelf);
@@ -227,7 +233,7 @@ void store_copy(struct simulation *s)
     enum { LATER_US = 5 * SECOND_US };
     struct member *m = &s->members[sim_rand_below(s->sim, s->member_count)];
 
-    if (s->copied != NULL || !may_lose_one(s) || !member_serves(m))
+    if (s->copied != NULL || !members_are_whole(s, NULL) || !member_serves(m))
         return;
     sim_disk_copy(s->shelf, m->machine);
     s->copied = m;

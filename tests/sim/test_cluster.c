@@ -63,7 +63,8 @@ static void old_disks(void **state)
         const struct simulation_options o = {
             .seed = seed,
             .nodes = 3,
-            .load_us = 12000000,
+            .load_us = 5000000,
+            .awaits_old_copy = true,
             .faults = 1u << SIMULATION_OLD | 1u << SIMULATION_KILL | 1u << SIMULATION_PARTITION,
             .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
         struct simulation_result out;
