@@ -251,6 +251,8 @@ trials: all     ## clusters under load: the leader killed KILLS (100) times, nod
 	@tests/crash/kill-leader $(KILLS)
 	@tests/crash/grow-and-shrink
 	@tests/crash/away-node $(MINUTES)
+	@tests/crash/start-and-kill
+	@tests/crash/partition
 .PHONY: trials
 
 install: all    ## install programs, man pages, completions and the systemd unit
