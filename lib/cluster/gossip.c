@@ -219,8 +219,12 @@ static void member_update(struct cluster *c, const Cluster__Node *now)
     struct member *m = member_get(c, now->id);
     bool           is_news = !c->recalling && describe_change(c, m != NULL ? m->record : NULL, now);
 
-    if (m == NULL)
+    if (m == NULL) {
+        /* The new node has missed the news since it got its id, such as another new node. */
+        for (size_t i = 0; i < c->member_count; i++)
+            c->members[i]->is_news |= is_news;
         m = member_add(c, now->id);
+    }
     record_replace(c, m, now);
     if (c->recalling) {
         apply_node(c, m);

@@ -36,6 +36,23 @@ static void stores_join(void **state)
     world_free(&w);
 }
 
+/* Otherwise they could not elect a leader if the first node died. */
+static void newcomers_meet_at_once(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        struct world w;
+
+        world_init(&w, seed, NULL);
+        add(&w, NULL, 0);
+        await_one_cluster(&w, SECOND_US);
+        add(&w, "n1", 0);
+        add(&w, "n1", 0);
+        await_one_cluster(&w, 450000); /* before the first regular round */
+        world_free(&w);
+    }
+}
+
 static void moved_nodes_are_found(void **state)
 {
     struct world w;
@@ -470,6 +487,7 @@ int main(void)
         T("a new store on its own is a cluster at once, and the same one after a restart",
           a_store_alone),
         T("a new store joins the first cluster that answers", stores_join),
+        T("stores that join together know each other at once", newcomers_meet_at_once),
         T("nodes that have moved are found again", moved_nodes_are_found),
         T("a wiped store comes back as a new node", wiped_stores_are_new),
         T("addresses and numbers that cannot work are refused", wrong_options_are_refused),
