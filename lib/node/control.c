@@ -146,11 +146,10 @@ static status check_quorum(const struct control *c, uint64_t node_id)
     size_t                      count;
 
     TRY_RETURN(ranges_list(c->ranges, a, SLICE_EMPTY, SLICE_EMPTY, 1, &first, &count));
-    if (count > 0 && first->desc.id == RANGE_FIRST &&
-        (first->leaseholder != 0 || has_live_majority(c, &first->desc)))
+    if (count > 0 && first->desc.id == RANGE_FIRST && has_live_majority(c, &first->desc))
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE,
-                                  "could not decommission node %llu: the cluster has no quorum",
+                                  "the cluster has no quorum, and may need node %llu for one",
                                   (unsigned long long)node_id),
                        "Restore the quorum first; see linera-admin doctor.");
 }
