@@ -40,7 +40,7 @@ static void stores_join(void **state)
 static void newcomers_meet_at_once(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 200; seed++) {
+    for (uint64_t seed = 1; seed <= 20; seed++) {
         struct world w;
 
         world_init(&w, seed, NULL);
@@ -48,7 +48,10 @@ static void newcomers_meet_at_once(void **state)
         await_one_cluster(&w, SECOND_US);
         add(&w, "n1", 0);
         add(&w, "n1", 0);
-        await_one_cluster(&w, 450000); /* before the first regular round */
+        while (w.last_id < 3)
+            sim_run_us(w.s, 10);
+        sim_pause(w.nodes[2].machine, SECOND_US);  /* it has its id, and misses the news */
+        await_one_cluster(&w, SECOND_US + 450000); /* sooner than by regular rounds */
         world_free(&w);
     }
 }

@@ -161,7 +161,7 @@ static void planted(void **state)
         {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
         {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 19},
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 30},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 100},
+        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 3},
         {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 285},
     };
     const char *wanted = getenv("LINERA_PLANTED");
