@@ -157,12 +157,12 @@ static void planted(void **state)
         uint32_t    bug;
         uint64_t    seed; /* 0: hardly any; tests/raft notices it */
     } bugs[] = {
-        {"a skipped sync", STORE_BUG_NO_SYNC, 7},
+        {"a skipped sync", STORE_BUG_NO_SYNC, 10},
         {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
-        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 19},
-        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 30},
+        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 21},
+        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 31},
         {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 3},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 285},
+        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 214},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 
