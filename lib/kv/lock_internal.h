@@ -48,6 +48,7 @@ struct lock_table {
     size_t        count, waiter_count;
     struct list   waiters; /* in order of their beginning */
     struct list   spans;   /* lock_span.c */
+    struct list   owners;  /* that have holds */
     uint64_t      wait_last;
     uint64_t      mark; /* of the latest search for a cycle */
 };
@@ -57,21 +58,11 @@ static inline slice lock_key(const struct lock *l)
     return slice_make(l->key, l->key_size);
 }
 
-/* For a walk over all buckets that is at bucket `i`: each lock would be a cache miss. */
-static inline void lock_prefetch(struct lock *const *buckets, size_t count, size_t i)
-{
-    const struct lock *l = buckets[(i + 64) & (count - 1)];
-
-    if (l != NULL) {
-        __builtin_prefetch(l);
-        __builtin_prefetch(&l->first.lock_next);
-    }
-}
-
 bool lock_conflicts_with_holders(const struct lock *l, const struct lock_owner *o,
                                  enum lock_strength strength);
 
-/* `o` holds `strength` on the key since `stage`, whoever else does; OUT_OF_MEMORY. */
+/* `o` holds `strength` on the key since `stage`, or the most that its other holders allow;
+ * OUT_OF_MEMORY. */
 status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
                 enum lock_strength strength, uint32_t stage) MUST_CHECK;
 /* Free a hold that its owner has off its list, and the lock, if nobody is left. */

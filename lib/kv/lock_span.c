@@ -3,7 +3,7 @@
  * A span stands for locks on all keys in it. It is never waited for: a request that it conflicts
  * with puts the row lock that the span stands for into the table, and then goes on as ever. So
  * queues and the search for deadlocks know of row locks alone. No key on which somebody else held a
- * lock when the span was made is in it. */
+ * lock when the span was made is in it, and spans never overlap. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/lock_internal.h"
@@ -97,8 +97,8 @@ void lock_spans_drop(struct lock_table *t, slice start, slice end)
 /* ---- from locks to spans ---- */
 
 enum {
-    FOREIGN_MAX = 1000,   /* more keys of others than that would make too many spans */
-    RELEASE_BATCH = 4096, /* locks dropped between two yields */
+    FOREIGN_MAX = 1000, /* more keys of others than that would make too many spans */
+    ROUND_LOCKS = 8192, /* condensed between two yields */
 };
 
 /* What is to be one span, but for the keys of others in it: [start, last], both included. */
@@ -108,15 +108,21 @@ struct cover {
     uint32_t           stage;
 };
 
+/* A span of [start, end); `more` says that each bound is just behind the key that is given. */
+struct bounds {
+    slice start, end;
+    bool  start_more, end_more;
+};
+
 struct condensing {
     struct lock_table *table;
     struct lock_owner *owner;
     slice              start, end;
     slice (*group)(slice key);
-    struct cover *covers;
-    size_t        count, capacity, found; /* found: the cover of the last key */
-    slice        *foreign;                /* keys on which others have locks */
-    size_t        foreign_count, foreign_capacity;
+    struct cover  *covers;
+    size_t         count, capacity, found; /* found: the cover of the last key */
+    struct bounds *foreign;                /* locks and spans of others */
+    size_t         foreign_count, foreign_capacity;
 };
 
 /* A lock that nobody else holds or waits for. */
@@ -164,40 +170,48 @@ static bool is_in_old_span(const struct condensing *c, slice key)
     return lock_spans_hold(c->table, c->owner, key, LOCK_KEY_SHARE);
 }
 
-/* Keys on which others hold locks stay out, unless a span of before has let them in. False: there
- * are too many. */
+static void add_foreign(struct condensing *c, struct bounds b)
+{
+    HEAP_GROW(env_heap(c->table->env), c->foreign, c->foreign_count, c->foreign_capacity);
+    c->foreign[c->foreign_count++] = b;
+}
+
+static bool is_covered(const struct condensing *c, slice key)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        if (slice_cmp(key, c->covers[i].start) >= 0 && slice_cmp(key, c->covers[i].last) <= 0)
+            return true;
+    }
+    return false;
+}
+
+/* What others hold stays out, unless a span of before has let it in. False: it is too much. */
 static bool find_foreign(struct condensing *c)
 {
-    struct lock_table *t = c->table;
+    LIST_FOR_EACH (it, &c->table->owners) {
+        struct lock_walk walk = {.owner = CONTAINER_OF(it, struct lock_owner, link)};
+        slice            key;
 
-    for (size_t i = 0; i < t->bucket_count; i++) {
-        lock_prefetch(t->buckets, t->bucket_count, i);
-        for (const struct lock *l = t->buckets[i]; l != NULL; l = l->bucket_next) {
-            slice key = lock_key(l);
-
-            if (is_alone(l, c->owner) || slice_cmp(key, c->start) < 0 ||
-                slice_cmp(key, c->end) >= 0 || is_in_old_span(c, key))
+        while (walk.owner != c->owner && lock_walk_next(&walk, &key)) {
+            if (!is_covered(c, key) || is_in_old_span(c, key))
                 continue;
             if (c->foreign_count == FOREIGN_MAX)
                 return false;
-            HEAP_GROW(env_heap(t->env), c->foreign, c->foreign_count, c->foreign_capacity);
-            c->foreign[c->foreign_count++] = key;
+            add_foreign(c, (struct bounds){.start = key, .end = key, .end_more = true});
         }
+    }
+    LIST_FOR_EACH (it, &c->table->spans) {
+        if (span_of(it)->owner != c->owner)
+            add_foreign(c, (struct bounds){.start = span_of(it)->start, .end = span_of(it)->end});
     }
     return true;
 }
 
-static int compare_keys(const void *a, const void *b, void *ctx)
+static int compare_starts(const void *a, const void *b, void *ctx)
 {
     (void)ctx;
-    return slice_cmp(*(const slice *)a, *(const slice *)b);
+    return slice_cmp(((const struct bounds *)a)->start, ((const struct bounds *)b)->start);
 }
-
-/* A span of [start, end); `more` says that each bound is just behind the key that is given. */
-struct bounds {
-    slice start, end;
-    bool  start_more, end_more;
-};
 
 static void make_span(struct condensing *c, const struct bounds *b, const struct cover *v)
 {
@@ -221,18 +235,21 @@ static void make_spans(struct condensing *c, const struct cover *v)
 {
     struct bounds b = {.start = v->start};
 
-    for (size_t i = 0; i < c->foreign_count; i++) {
-        if (slice_cmp(c->foreign[i], v->start) < 0 || slice_cmp(c->foreign[i], v->last) > 0)
+    for (size_t i = 0; i < c->foreign_count && slice_cmp(c->foreign[i].start, v->last) <= 0; i++) {
+        const struct bounds *f = &c->foreign[i];
+        int                  order = slice_cmp(f->end, b.start);
+
+        if (order < 0 || (order == 0 && !f->end_more))
             continue;
-        b.end = c->foreign[i];
+        b.end = f->start;
         if (slice_cmp(b.start, b.end) < 0)
             make_span(c, &b, v);
-        b.start = c->foreign[i];
-        b.start_more = true;
+        b.start = f->end;
+        b.start_more = f->end_more;
     }
     b.end = v->last;
     b.end_more = true;
-    if (!b.start_more || slice_cmp(b.start, b.end) < 0)
+    if (slice_cmp(b.start, b.end) < (b.start_more ? 0 : 1))
         make_span(c, &b, v);
 }
 
@@ -243,13 +260,14 @@ static bool span_replaces(const struct lock_table *t, const struct lock_hold *h)
     return s != NULL && s->stage <= h->stages[0];
 }
 
-/* Drop some of the row locks that the spans stand for now; true when there may be more. Those that
+/* Drop the row locks before `rest` that the spans stand for now; returns how many. Those that
  * others know of stay. */
-static bool release_condensed(struct condensing *c)
+static size_t release_condensed(struct condensing *c, const struct lock_hold *rest)
 {
     struct lock_hold **at = &c->owner->holds;
+    size_t             before = c->owner->hold_count;
 
-    for (size_t left = RELEASE_BATCH; *at != NULL && left > 0;) {
+    while (*at != rest) {
         struct lock_hold *h = *at;
 
         if (!is_condensed(c, h->lock) || !span_replaces(c->table, h)) {
@@ -259,9 +277,8 @@ static bool release_condensed(struct condensing *c)
         *at = h->owner_next;
         c->owner->hold_count--;
         lock_forget_hold(c->table, h);
-        left--;
     }
-    return *at != NULL;
+    return before - c->owner->hold_count;
 }
 
 /* An end is just behind a key, or a key of somebody else, which is then looked at again. */
@@ -277,11 +294,8 @@ static void replace_spans(struct condensing *c)
 
     list_init(&old);
     LIST_FOR_EACH (it, &c->table->spans) {
-        struct lock_span *s = span_of(it);
-
-        if (s->owner != c->owner)
+        if (span_of(it)->owner != c->owner)
             continue;
-        cover(c, s->start, last_key(s->end), s->strength, s->stage);
         list_remove(it);
         list_push_back(&old, it);
     }
@@ -291,22 +305,39 @@ static void replace_spans(struct condensing *c)
         span_free(span_of(it));
 }
 
+/* Add the newest row locks to the spans. True: another round is worth it. */
+static bool condense_some(struct condensing *c)
+{
+    const struct lock_hold *h = c->owner->holds;
+
+    c->count = c->foreign_count = 0;
+    for (size_t taken = 0; h != NULL && taken < ROUND_LOCKS; h = h->owner_next) {
+        if (!is_condensed(c, h->lock))
+            continue;
+        cover(c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
+        taken++;
+    }
+    LIST_FOR_EACH (it, &c->table->spans) {
+        const struct lock_span *s = span_of(it);
+
+        if (s->owner == c->owner)
+            cover(c, s->start, last_key(s->end), s->strength, s->stage);
+    }
+    if (!find_foreign(c))
+        return false;
+    sort_stable(env_heap(c->table->env), c->foreign, c->foreign_count, sizeof *c->foreign,
+                compare_starts, NULL);
+    replace_spans(c);
+    return release_condensed(c, h) > 0 && h != NULL;
+}
+
 void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start, slice end,
                          slice (*group)(slice key))
 {
     struct condensing c = {.table = t, .owner = o, .start = start, .end = end, .group = group};
 
-    if (find_foreign(&c)) {
-        sort_stable(env_heap(t->env), c.foreign, c.foreign_count, sizeof *c.foreign, compare_keys,
-                    NULL);
-        for (const struct lock_hold *h = o->holds; h != NULL; h = h->owner_next) {
-            if (is_condensed(&c, h->lock))
-                cover(&c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
-        }
-        replace_spans(&c);
-        while (release_condensed(&c))
-            env_yield(t->env);
-    }
+    while (condense_some(&c))
+        env_yield(t->env);
     heap_free(c.covers);
     heap_free(c.foreign);
 }

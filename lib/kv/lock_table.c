@@ -15,6 +15,7 @@ struct lock_table *lock_table_new(struct env *env)
     t->env = env;
     list_init(&t->waiters);
     list_init(&t->spans);
+    list_init(&t->owners);
     t->bucket_count = BUCKETS_MIN;
     t->buckets = heap_must_alloc(env_heap(env), t->bucket_count, sizeof *t->buckets);
     return t;
@@ -123,7 +124,7 @@ static void grow(struct lock_table *t)
     t->buckets = buckets;
     t->bucket_count = 2 * old_count;
     for (size_t i = 0; i < old_count; i++) {
-        lock_prefetch(old, old_count, i);
+        __builtin_prefetch(old[(i + 64) & (old_count - 1)]);
         for (struct lock *l = old[i], *next; l != NULL; l = next) {
             struct lock **bucket = bucket_of(t, l->hash);
 
@@ -217,7 +218,8 @@ static struct lock_hold *grant(struct lock_table *t, struct lock *l, struct lock
             .lock = l, .owner = o, .lock_next = l->holders, .owner_next = o->holds};
         l->holders = h;
         o->holds = h;
-        o->hold_count++;
+        if (o->hold_count++ == 0)
+            list_push_back(&t->owners, &o->link);
     }
     for (; h->strength < strength; h->strength++)
         h->stages[h->strength] = stage;
@@ -231,6 +233,8 @@ status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t 
 
     if (l == NULL)
         l = lock_add(t, key, hash);
+    while (l != NULL && strength > LOCK_KEY_SHARE && lock_conflicts_with_holders(l, o, strength))
+        strength--;
     return l != NULL && grant(t, l, o, strength, stage) != NULL ? STATUS_OK : STATUS_OOM;
 }
 
@@ -404,7 +408,9 @@ status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint6
     ASSERT(strength != LOCK_NONE);
     ASSERT(o->waiting == NULL);
     if (UNLIKELY(!list_empty(&t->spans))) {
-        *out = (struct lock_result){.granted = lock_spans_hold(t, o, key, strength)};
+        /* A span may have become stronger after it had let in a weak lock of another owner. */
+        *out = (struct lock_result){.granted = lock_spans_hold(t, o, key, strength) &&
+                                               !lock_is_held_against(t, o, key, hash, strength)};
         if (out->granted)
             return STATUS_OK;
         TRY_RETURN(lock_spans_meet(t, o, key, hash, strength));
@@ -522,6 +528,8 @@ static void hold_unlink(struct lock_hold *h)
     while (*at != h)
         at = &(*at)->lock_next;
     *at = h->lock_next;
+    if (h->owner->hold_count == 0)
+        list_remove(&h->owner->link);
     if (h == &l->first)
         h->owner = NULL; /* the inline place is free again */
     else

@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/list.h"
 #include "base/slice.h"
 #include "base/status.h"
 #include "env/env.h"
@@ -45,6 +46,7 @@ struct lock_owner {
     uint32_t            process_id; /* shown in reports; 0: the id is */
     struct lock_hold   *holds;      /* newest first */
     size_t              hold_count;
+    struct list         link;    /* of the table, while it has holds */
     struct lock_waiter *waiting; /* NULL when it does not */
     struct lost_lock   *lost;
     /* Locks remember the `stage` in which they were granted, for lock_undo_some(). The transaction
@@ -78,7 +80,8 @@ void lock_note_seen(struct lock_table *t, struct lock_owner *o, slice key, uint6
                     hlc_ts seen_ts);
 
 /* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
- * keys between the first and the last of a group, but for those on which others hold locks. */
+ * keys between the first and the last of a group, but for those on which others hold locks
+ * or spans. */
 void MAY_YIELD lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start,
                                    slice end, slice (*group)(slice key));
 
