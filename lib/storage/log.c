@@ -14,6 +14,7 @@ enum {
     PIECE_SIZE = 4 << 20,        /* of a large group, per write */
     INLINE_SIZE_MAX = 256 << 10, /* a larger write never blocks the worker */
     INLINE_SYNC_US = 200,        /* nor do writes of a disk that takes longer for one */
+    SYNC_RECENT_US = 5000,       /* an older sync says nothing about how busy the disk is now */
     RECORD_SIZE_LEAST = 128,     /* less room than this at the end of a segment stays unused */
     /* A larger write makes larger folios of the page cache, and each commit in one of them then
      * walks all its buffers: 2.9 us for an unsynced commit where 1.9 us do. */
@@ -478,9 +479,11 @@ static enum env_lane lane_for(const struct durable *d, size_t size, bool sync)
     /* If no other fiber is ready and syncs are quick, write in this thread: handing over to another
      * one and back costs half as much as a sync. Slow syncs would delay heartbeats and the next
      * commits. */
-    return env_idle(d->env) && size <= INLINE_SIZE_MAX && (!sync || d->sync_us < INLINE_SYNC_US)
-               ? ENV_INLINE
-               : ENV_LANE_LOG_SYNC;
+    bool is_quick =
+        d->sync_us < INLINE_SYNC_US && env_mono_us(d->env) - d->synced_at_us < SYNC_RECENT_US;
+
+    return env_idle(d->env) && size <= INLINE_SIZE_MAX && (!sync || is_quick) ? ENV_INLINE
+                                                                              : ENV_LANE_LOG_SYNC;
 }
 
 /* What a failed write of what is encoded means. DISK_FULL: there was no room, the group can be
@@ -733,6 +736,7 @@ status log_write_group(struct durable *d, struct log_batch *batches, size_t coun
 
         metric_observe(&d->e->metrics.sync_us, took_us);
         d->sync_us = (7 * d->sync_us + took_us) / 8;
+        d->synced_at_us = start_us + took_us;
     }
     return STATUS_OK;
 }
