@@ -311,7 +311,7 @@ static status run_passes(const struct ddl *d)
                 TRY_RETURN(add_constraint(d, t, step.constraint, step.column));
             txn_step_within_statement(d->c->txn);
         }
-        if (pass == PASS_TYPE && memchr(al->retyped, true, COLUMNS_MAX) != NULL) {
+        if (pass == PASS_TYPE && memchr(al->retyped, 1, COLUMNS_MAX) != NULL) {
             TRY_RETURN(alter_retype_texts(d));
             TRY_RETURN(alter_check_keys(d));
         }
