@@ -187,12 +187,18 @@ three_nodes_with_tables() {
     linera-cluster start --nodes 1 --dir "$LINERA_CLUSTER" -- "${flags[@]}" >/dev/null 3>&-
     on 1 "create table papers (id int primary key, text text); insert into papers
         select i, (select string_agg(md5((i * 10 + j)::text), '') from generate_series(0, 9) j) from generate_series(1, 20000) i" 20s
+    # A catalog of many blocks: a start reads the first block of a table for the store's own keys, and keeps it in the cache.
+    on 1 "$(for i in {1..8}; do printf "create view v$i as select '%010000d';" 0; done)"
     linera-cluster add --dir "$LINERA_CLUSTER" -- "${flags[@]}" >/dev/null 3>&-
     linera-cluster add --dir "$LINERA_CLUSTER" -- "${flags[@]}" >/dev/null 3>&-
     await_replicas
 }
 
 papers() { on "$1" 'select count(*), sum(id), min(text), max(text) from papers' 15s; }
+
+# The new store is a new node. It need not be node 4: a request for an id that times out uses one up.
+newest() { cluster_file | jq '[.nodes[].id] | max'; }
+began_anew() { [ "$(newest)" -gt 3 ]; }
 
 @test "damage that a running node meets costs clients nothing, and the others fill its store anew, with nobody's help" {
     three_nodes_with_tables
@@ -207,12 +213,11 @@ papers() { on "$1" 'select count(*), sum(id), min(text), max(text) from papers' 
         -print | grep sst
     linera-admin range lease 1 --to 2 # now it is the one that reads
     [ "$(papers 1)" = "$whole" ]
-    began_anew() { [ "$(cluster_file | jq '[.nodes[].id] | max')" = 4 ]; }
     until_true 20 began_anew
     await_replicas
     until_true 15 finds_nothing
-    [ "$(linera-admin range lease 1 --to 4 | cut -f 7)" -gt 5000000 ] # bytes, all of which came in a snapshot
-    [ "$(papers 4)" = "$whole" ]
+    [ "$(linera-admin range lease 1 --to "$(newest)" | cut -f 7)" -gt 5000000 ] # bytes, all of which came in a snapshot
+    [ "$(papers "$(newest)")" = "$whole" ]
     wait $clients
     linera-chaos check "$BATS_TEST_TMPDIR/history"
     jq -se 'map(select(.error != null and (.error | startswith("XX")))) | length == 0' "$BATS_TEST_TMPDIR/history"
@@ -222,20 +227,21 @@ papers() { on "$1" 'select count(*), sum(id), min(text), max(text) from papers' 
     three_nodes_with_tables
     ask_node 1
     local whole
+    linera-admin range lease 1 --to 1
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
         -print | grep sst
-    on 1 "update papers set text = text || '!'" 15s
+    # The tables of the snapshot may have been merged already. More than a memtable of new versions makes another compaction necessary.
+    for _ in 1 2 3 4 5; do on 1 "update papers set text = text || '!'" 15s; done
     compaction_fails() { grep -q 'a compaction failed' "$LINERA_CLUSTER/n2.log"; }
     until_true 20 compaction_fails
     whole=$(papers 1)
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&-
-    began_anew() { [ "$(cluster_file | jq '[.nodes[].id] | max')" = 4 ]; }
     until_true 20 began_anew
     await_replicas
     until_true 15 finds_nothing
-    linera-admin range lease 1 --to 4
-    [ "$(papers 4)" = "$whole" ]
+    linera-admin range lease 1 --to "$(newest)"
+    [ "$(papers "$(newest)")" = "$whole" ]
 }
 
 @test "a node waits, rather than fail, when the one that it asks has a damaged store that nobody can replace yet" {
@@ -243,23 +249,24 @@ papers() { on "$1" 'select count(*), sum(id), min(text), max(text) from papers' 
     ask_node 2
     local whole
     whole=$(papers 1)
-    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # it has read nothing of its tables yet
+    linera-admin range lease 1 --to 1
+    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # it has not read the catalog from its own tables
+    linera-cluster kill 3 --dir "$LINERA_CLUSTER"
+    on 1 'create table later (k int)' 15s # node 3 lacks this entry, so that it cannot win against node 2
     for table in "$LINERA_CLUSTER"/n2/*.sst; do
         head -c $(($(stat -c %s "$table") * 9 / 10)) /dev/urandom | dd of="$table" bs=1M conv=notrunc status=none
     done
     linera-admin range lease 1 --to 2
     linera-cluster kill 1 --dir "$LINERA_CLUSTER"
-    linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&- &
     waits() { grep -q 'waiting for the other nodes.*checksum mismatch' "$LINERA_CLUSTER/n3.log"; }
     until_true 20 waits
     linera-cluster restart 1 --dir "$LINERA_CLUSTER" 3>&-
     wait $!
-    began_anew() { [ "$(cluster_file | jq '[.nodes[].id] | max')" = 4 ]; }
     until_true 20 began_anew
     await_replicas
     until_true 15 finds_nothing
-    [ "$(papers 4)" = "$whole" ]
+    [ "$(papers "$(newest)")" = "$whole" ]
 }
 
 @test "a session ends when its database has been dropped on another node" {

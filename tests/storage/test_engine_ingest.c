@@ -248,6 +248,14 @@ static unsigned count_files(struct engine_world *w)
     return found;
 }
 
+/* Tables are compacted and deleted in the background. */
+static void await_one_file(struct engine_world *w)
+{
+    for (unsigned i = 0; i < 1000 && count_files(w) > 1; i++)
+        assert_st_ok(env_sleep_us(w->env, 10 * 1000));
+    assert_int_equal(count_files(w), 1);
+}
+
 static void tables_go_deep(struct engine_world *w)
 {
     struct engine_builder *b;
@@ -277,14 +285,12 @@ static void tables_go_deep(struct engine_world *w)
     sum_levels(w, 0, ENGINE_LEVELS, &all);
     assert_int_equal(all.tables, 1);
     assert_int_equal(all.entries, 10);
-    for (unsigned i = 0; i < 1000 && count_files(w) > 1; i++)
-        assert_st_ok(env_sleep_us(w->env, 10 * 1000)); /* in the background */
-    assert_int_equal(count_files(w), 1);
+    await_one_file(w);
     /* One that is given up leaves nothing. */
     b = builder(w, NULL, NULL);
     build_keys(b, 0, 1000, 5, value);
     engine_builder_close(b);
-    assert_int_equal(count_files(w), 1);
+    await_one_file(w);
     assert_int_equal(count(w, NULL, NULL), 10);
 }
 
