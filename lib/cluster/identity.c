@@ -5,39 +5,65 @@
 #define KNOWLEDGE_KEY SLICE_LIT("cluster-knowledge")
 #define WITNESS_KEY   SLICE_LIT("cluster-witness")
 
-static status save(struct cluster *c, slice key, const ProtobufCMessage *m, bool sync)
+static status put(struct heap *heap, struct engine_batch *b, slice key, const ProtobufCMessage *m)
 {
-    struct engine_batch b;
-    struct buf          packed;
-    size_t              size = protobuf_c_message_get_packed_size(m);
-    status              st;
+    struct buf packed;
+    size_t     size = protobuf_c_message_get_packed_size(m);
+    status     st;
 
-    buf_init(&packed, env_heap(c->env));
+    buf_init(&packed, heap);
     buf_advance(&packed, protobuf_c_message_pack(m, buf_reserve(&packed, size + 1)));
-    engine_batch_init(&b, env_heap(c->env));
-    st = engine_batch_put_meta(&b, key, buf_slice(&packed));
-    if (st_ok(st))
-        st = engine_commit(c->options.engine, &b, sync);
-    engine_batch_deinit(&b);
+    st = engine_batch_put_meta(b, key, buf_slice(&packed));
     buf_deinit(&packed);
     return st;
 }
 
+static status save(struct cluster *c, slice key, const ProtobufCMessage *m, bool sync)
+{
+    struct engine_batch b;
+    status              st;
+
+    engine_batch_init(&b, env_heap(c->env));
+    st = put(env_heap(c->env), &b, key, m);
+    if (st_ok(st))
+        st = engine_commit(c->options.engine, &b, sync);
+    engine_batch_deinit(&b);
+    return st;
+}
+
 /* NULL: the store has nothing of the kind. */
-static status load(struct cluster *c, slice key, const ProtobufCMessageDescriptor *type,
-                   ProtobufCMessage **out)
+static status load(struct engine *e, ProtobufCAllocator *allocator, slice key,
+                   const ProtobufCMessageDescriptor *type, ProtobufCMessage **out)
 {
     struct engine_value v;
 
     *out = NULL;
-    TRY_RETURN(engine_get_meta(c->options.engine, NULL, key, &v));
+    TRY_RETURN(engine_get_meta(e, NULL, key, &v));
     if (!v.found)
         return STATUS_OK;
-    *out = protobuf_c_message_unpack(type, &c->allocator, v.value.size,
+    *out = protobuf_c_message_unpack(type, allocator, v.value.size,
                                      (const uint8_t *)(v.value.size > 0 ? v.value.data : ""));
     if (*out != NULL)
         return STATUS_OK;
     return status_new(ST_CORRUPT, "what the store says of its cluster cannot be read");
+}
+
+status cluster_keep_bound(struct env *env, struct engine *e, hlc_ts *bound, struct engine_batch *b)
+{
+    ProtobufCMessage  *m;
+    Cluster__Identity *i;
+    status             st;
+
+    TRY_RETURN(load(e, NULL, IDENTITY_KEY, &cluster__identity__descriptor, &m));
+    if (m == NULL)
+        return STATUS_OK;
+    i = (Cluster__Identity *)m;
+    if (i->found == 0) /* identity_save() clears it with the new life */
+        i->found = *bound;
+    *bound = i->found;
+    st = put(env_heap(env), b, IDENTITY_KEY, m);
+    protobuf_c_message_free_unpacked(m, NULL);
+    return st;
 }
 
 status identity_load(struct cluster *c)
@@ -45,7 +71,8 @@ status identity_load(struct cluster *c)
     ProtobufCMessage        *m;
     const Cluster__Identity *i;
 
-    TRY_RETURN(load(c, IDENTITY_KEY, &cluster__identity__descriptor, &m));
+    TRY_RETURN(
+        load(c->options.engine, &c->allocator, IDENTITY_KEY, &cluster__identity__descriptor, &m));
     if (m == NULL)
         return STATUS_OK;
     i = (const Cluster__Identity *)m;
@@ -108,7 +135,8 @@ status witness_load(struct cluster *c)
     ProtobufCMessage     *m;
     const Cluster__Lives *all;
 
-    TRY_RETURN(load(c, WITNESS_KEY, &cluster__lives__descriptor, &m));
+    TRY_RETURN(
+        load(c->options.engine, &c->allocator, WITNESS_KEY, &cluster__lives__descriptor, &m));
     if (m == NULL)
         return STATUS_OK;
     all = (const Cluster__Lives *)m;
@@ -152,7 +180,8 @@ status knowledge_load(struct cluster *c)
 {
     ProtobufCMessage *m;
 
-    TRY_RETURN(load(c, KNOWLEDGE_KEY, &cluster__gossip__descriptor, &m));
+    TRY_RETURN(
+        load(c->options.engine, &c->allocator, KNOWLEDGE_KEY, &cluster__gossip__descriptor, &m));
     if (m == NULL)
         return STATUS_OK;
     c->recalling = true;

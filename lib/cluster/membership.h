@@ -34,7 +34,7 @@ struct cluster_options {
     const char    *host; /* where others reach this node, at the port of `rpc` */
     const char    *sql_address, *http_address, *locality,
         *version; /* for others to know; may be NULL */
-    /* What the store remembered of its clock when it was opened, as hlc_new() was told: it shows
+    /* What the store remembered of its clock, as cluster_keep_bound() gives it: it shows
      * others that the store is no old copy. 0: a store that does not last. */
     hlc_ts               clock_bound;
     cluster_load_fn     *load;     /* must not yield; may be NULL */
@@ -42,6 +42,12 @@ struct cluster_options {
     void                *ctx;
     uint64_t             gossip_us; /* how often nodes talk; 0: 1 s */
 };
+
+/* A start raises the clock's bound before it records its life. If it ended between the two, an old
+ * copy would look new. So add to `b`, which raises the bound first, the bound that the last life has
+ * left. *bound is the stored bound before the call, and that of the last life afterwards. */
+status MAY_YIELD cluster_keep_bound(struct env *env, struct engine *e, hlc_ts *bound,
+                                    struct engine_batch *b) MUST_CHECK;
 
 /* Make the store a node: at once when it is one already or starts a cluster, else when others have
  * taken it in, which may take for ever: cancel the fiber to give up. On return rpc has the identity

@@ -130,6 +130,8 @@ static status persist_bound(void *ctx, hlc_ts bound)
     put_u64le(value, bound);
     engine_batch_init(&b, env_heap(n->env));
     st = engine_batch_put_meta(&b, CLOCK_BOUND_KEY, slice_make(value, sizeof value));
+    if (st_ok(st) && n->clock == NULL) /* the first of this start, from hlc_new() */
+        st = cluster_keep_bound(n->env, n->engine, &n->clock_bound_found, &b);
     if (st_ok(st))
         st = engine_commit(n->engine, &b, true);
     engine_batch_deinit(&b);

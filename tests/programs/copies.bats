@@ -117,3 +117,19 @@ is_refused() {
     start_node "$BATS_TEST_TMPDIR/store"
     [ "$(q 'select a from t')" = 1 ]
 }
+
+@test "a start that fails early does not make an old copy look new" {
+    three_nodes
+    local later taken
+    linera-cluster pause 2
+    cp -a "$LINERA_CLUSTER/n2" "$BATS_TEST_TMPDIR/copy"
+    linera-cluster resume 2
+    later=$((EPOCHSECONDS + 3))
+    has_written_later() { [ "$EPOCHSECONDS" -ge "$later" ] && on "$(id_of 2)" 'update t set k = k'; }
+    until_true 30 has_written_later
+    linera-cluster kill 2
+    taken=$(sed -n '/^--rpc$/{n;p}' "$LINERA_CLUSTER/n1.command")
+    run timeout 60 linera-node --store "$BATS_TEST_TMPDIR/copy" --rpc "$taken" --sql 127.0.0.1:0 --http 127.0.0.1:0 3>&-
+    [[ $output == *'in use'* ]]
+    is_refused "$BATS_TEST_TMPDIR/copy" 2
+}
