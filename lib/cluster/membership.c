@@ -126,6 +126,8 @@ uint64_t cluster_self(const struct cluster *c)
 
 void cluster_take_in(struct cluster *c, cluster_allocate_fn *fn, void *ctx)
 {
+    if (fn == NULL)
+        rpc_off(c->options.rpc, RPC_JOIN);
     c->allocate = fn;
     c->allocate_ctx = ctx;
 }

@@ -64,8 +64,9 @@ uint64_t       cluster_self(const struct cluster *c);
 
 /* Give out a number that no node has or had, from a counter that the cluster agrees on. */
 typedef status MAY_YIELD cluster_allocate_fn(void *ctx, uint64_t *node_id);
-/* From now on this node takes in stores that want to join. */
-void                     cluster_take_in(struct cluster *c, cluster_allocate_fn *fn, void *ctx);
+/* From now on this node takes in stores that want to join. NULL ends that for good, and returns
+ * when no call of the former `fn` runs. */
+void MAY_YIELD           cluster_take_in(struct cluster *c, cluster_allocate_fn *fn, void *ctx);
 
 /* ---- nodes ---- */
 

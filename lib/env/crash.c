@@ -190,6 +190,11 @@ static void on_crash(int signum, siginfo_t *info, void *context)
         signum); /* which comes when the handler returns, where the core shows what happened */
 }
 
+void crash_stay_down(void)
+{
+    crash.options.again = false;
+}
+
 void crash_start_again(void)
 {
     const struct crash_record *r = crash.record;

@@ -90,6 +90,8 @@ void                 crash_unwatch(void);
  * that grows from time to time. Returns when that is not wanted (crash_options.again), or not
  * possible. */
 void     crash_start_again(void);
+/* The process has been told to stop: a crash on its way out does not start it again. */
+void     crash_stay_down(void);
 /* In such a new process: wait for that while. How many times it was started in a row, 0: by
  * somebody. */
 unsigned crash_await_turn(void);

@@ -219,6 +219,7 @@ static void on_stop(struct env *env, void *arg)
     if (s->stopping) /* a second signal: at once */
         _exit(CLI_FAILED);
     s->stopping = true;
+    crash_stay_down();
     notify_service_manager("STOPPING=1");
     node_stop(s->node, STOP_GRACE_US);
     s->node = NULL;

@@ -229,7 +229,8 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     local whole
     linera-admin range lease 1 --to 1
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
-    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
+    # In the middle, where only rows lie: the store reads its own keys, at the beginning, while it applies entries.
+    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M seek=2 count=1 conv=notrunc status=none ';' \
         -print | grep sst
     # The tables of the snapshot may have been merged already. More than a memtable of new versions makes another compaction necessary.
     for _ in 1 2 3 4 5; do on 1 "update papers set text = text || '!'" 15s; done
@@ -285,4 +286,18 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     wait "$client" || true
     cat "$BATS_TEST_TMPDIR/out"
     grep 'Database "gone" has been dropped' "$BATS_TEST_TMPDIR/out"
+}
+
+@test "a node stops in order while another one waits there for an id" {
+    three_nodes
+    linera-cluster kill 2
+    linera-cluster kill 3
+    linera-node --store "$BATS_TEST_TMPDIR/new" --join "$(sed -n '/^--rpc$/{n;p}' "$LINERA_CLUSTER/n1.command")" \
+        --sql 127.0.0.1:0 --rpc 127.0.0.1:0 --http 127.0.0.1:0 >/dev/null 2>&1 3>&- &
+    local joiner=$!
+    run ! on 1 'insert into t values (0)' 1s # there is no quorum, for this row or for the id
+    run timeout 60 linera-cluster stop
+    kill -KILL $joiner
+    [ "$status" -eq 0 ]
+    run ! grep crashed "$LINERA_CLUSTER/n1.log"
 }
