@@ -9,6 +9,12 @@ rss_kib() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$NODE_PID/status"; }
 # Time on a processor so far, in clock ticks: user and system, counted behind the command's closing parenthesis.
 cpu_ticks() { sed 's/.*) //' "/proc/$NODE_PID/stat" | awk '{ print $12 + $13 }'; }
 
+# Microseconds that a process was ready to run while others had the processors; 0 on an idle machine. The result is in QUEUED.
+queued_us() {
+    read -r _ QUEUED _ <"/proc/$1/schedstat" || QUEUED=0
+    QUEUED=$((QUEUED / 1000))
+}
+
 # hold_connections COUNT: opens them and returns when all are there. release_connections: all of them must still answer.
 hold_connections() {
     mkfifo "$BATS_TEST_TMPDIR/hold" "$BATS_TEST_TMPDIR/holder"
@@ -31,7 +37,8 @@ release_connections() {
         NODE_PID=$!
         read -r -t 20 READY <"$BATS_TEST_TMPDIR/line"
         end=${EPOCHREALTIME/./}
-        us=$((end - begin))
+        queued_us "$NODE_PID"
+        us=$((end - begin - QUEUED))
         [ "$us" -ge "$best" ] || best=$us
         stop_node KILL
         rm "$BATS_TEST_TMPDIR/line"
