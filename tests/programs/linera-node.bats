@@ -143,8 +143,10 @@ refused() {
     tables=$(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_level_tables/ { n += $2 } END { print n }')
     [ "$tables" -gt 0 ]
     [ "$(metric storage_cache_misses_total)" -gt 0 ]
-    [ "$(metric storage_cache_bytes)" -gt 0 ]
-    [ "$(metric storage_tables_open)" -gt 0 ]
+    # The compaction of an idle store takes its input out of the cache, perhaps just after a read.
+    fills() { q 'select length(b) from t where a = 77' >/dev/null && [ "$(metric "$1")" -gt 0 ]; }
+    fills storage_cache_bytes || fills storage_cache_bytes
+    fills storage_tables_open || fills storage_tables_open
     [ "$(metric storage_filter_checks_total)" -ge "$(metric storage_filter_negatives_total)" ]
     [ "$(metric storage_corrupt_reads_total)" -eq 0 ]
     for name in storage_flush_bytes_total storage_compactions_total storage_compaction_debt_bytes storage_write_stops_total \

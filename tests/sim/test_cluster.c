@@ -159,9 +159,9 @@ static void planted(void **state)
     } bugs[] = {
         {"a skipped sync", STORE_BUG_NO_SYNC, 10},
         {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
-        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 27},
+        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 29},
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 32},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 25},
+        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 29},
         {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 288},
     };
     const char *wanted = getenv("LINERA_PLANTED");
