@@ -136,6 +136,19 @@ struct evaluator *kv_evaluator(const struct kv *kv)
     return kv->evaluator;
 }
 
+struct rpc *kv_rpc(const struct kv *kv)
+{
+    return kv->options.rpc;
+}
+
+size_t kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max)
+{
+    size_t count =
+        kv->options.nodes != NULL ? kv->options.nodes(kv->options.nodes_ctx, nodes, max) : 0;
+
+    return MIN(count, max);
+}
+
 uint64_t kv_node_id(const struct kv *kv)
 {
     return kv->options.node_id;

@@ -59,6 +59,11 @@ void     kv_work(const struct kv *kv, struct kv_work *out);
 uint64_t kv_node_id(const struct kv *kv);
 bool     kv_is_alone(const struct kv *kv);
 
+/* For higher layers that speak to their peers; NULL: this node is alone. */
+struct rpc *kv_rpc(const struct kv *kv);
+/* The nodes of the cluster as far as this one knows, `max` at most. Returns their number. */
+size_t      kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max);
+
 /* Called for each key of KEY_SPACE_SYSTEM that was written, as far as this store has replicas of
  * it, by transactions that this node did not commit itself; `value` is empty for a deletion. With
  * an empty key anything may have changed: when its lease begins here, and for whole spans. May be

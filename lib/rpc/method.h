@@ -27,7 +27,10 @@ enum rpc_class {
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \
     X(GOSSIP, 41, KV, SEND, ANY, "addresses, capacities, versions, settings")                      \
-    X(NODE_ADMIN, 42, KV, CALL, NODE, "drains and decommissions")
+    X(NODE_ADMIN, 42, KV, CALL, NODE, "drains and decommissions")                                  \
+    X(CATALOG, 50, KV, CALL, NODE, "takes back the lease on the catalog's version")                \
+    X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
+    X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

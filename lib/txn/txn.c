@@ -96,6 +96,11 @@ void txn_system_free(struct txn_system *s)
     heap_free(s);
 }
 
+struct kv *txn_system_kv(const struct txn_system *s)
+{
+    return s->kv;
+}
+
 void txn_system_stats(const struct txn_system *s, struct txn_stats *out)
 {
     *out = s->stats;
@@ -525,6 +530,13 @@ status txn_add_hook(struct txn *t, txn_hook_fn *fn, void *arg)
     return STATUS_OK;
 }
 
+void txn_set_last_step(struct txn *t, txn_last_step_fn *fn, void *arg)
+{
+    ASSERT(t->last_step == NULL);
+    t->last_step = fn;
+    t->last_step_arg = arg;
+}
+
 /* ---- end ---- */
 
 static void txn_end(struct txn *t, enum txn_event event)
@@ -601,6 +613,10 @@ status txn_commit(struct txn *t)
     status st = txn_check(t);
 
     ASSERT(t->state != TXN_ENDED && t->state != TXN_COMMITTING);
+    if (st_ok(st) && t->last_step != NULL) {
+        t->read_only = t->as_of; /* SET TRANSACTION READ ONLY may have followed the writes */
+        st = t->last_step(t->last_step_arg);
+    }
     DCHECK(txn_check_invariants(t));
     if (st_ok(st) && txn_has_writes(t)) {
         t->state = TXN_COMMITTING;

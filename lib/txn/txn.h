@@ -43,7 +43,8 @@ enum { TXN_KEY_SIZE_MAX = 8192, TXN_VALUE_SIZE_MAX = 64 << 20 };
 status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct txn_system **out)
     MUST_CHECK;
 /* No transaction may be left. Accepts NULL. */
-void txn_system_free(struct txn_system *s);
+void       txn_system_free(struct txn_system *s);
+struct kv *txn_system_kv(const struct txn_system *s);
 
 /* Whether other nodes with clocks of their own write here: reads then honour their uncertainty
  * interval. At first it is on unless this node is alone. */
@@ -222,6 +223,10 @@ void             txn_use_view(struct txn *t, struct txn_cursor *view);
 /* Set `key`, there or not. */
 status MAY_YIELD txn_put(struct txn *t, slice key, slice value) MUST_CHECK;
 
+/* Set `key`, or remove it when `value` is empty, even if it has changed since the snapshot: for a
+ * value that follows from what txn_lock_read() has given. Takes the lock FOR NO KEY UPDATE. */
+status MAY_YIELD txn_overwrite(struct txn *t, slice key, slice value) MUST_CHECK;
+
 struct txn_existing {
     bool  exists;       /* the key has a value already: nothing was written */
     slice value;        /* that value, a copy in the caller's arena */
@@ -284,5 +289,10 @@ enum txn_event {
  * transaction. */
 typedef void txn_hook_fn(void *arg, enum txn_event event, txn_savepoint_id savepoint);
 status       txn_add_hook(struct txn *t, txn_hook_fn *fn, void *arg) MUST_CHECK;
+
+/* Have txn_commit() call `fn` first, which may read, lock and write. Its error rolls the
+ * transaction back. A transaction has one such function. */
+typedef status MAY_YIELD txn_last_step_fn(void *arg);
+void                     txn_set_last_step(struct txn *t, txn_last_step_fn *fn, void *arg);
 
 #endif

@@ -157,6 +157,18 @@ status txn_put(struct txn *t, slice key, slice value)
     return write_blindly(t, key, LOCK_NO_KEY_UPDATE, false, value);
 }
 
+status txn_overwrite(struct txn *t, slice key, slice value)
+{
+    struct keymap_node *n;
+    struct kv_lock      l;
+    bool                fresh;
+
+    TRY_RETURN(txn_check_write(t, key, value));
+    TRY_RETURN(txn_make_room(t));
+    TRY_RETURN(lock_node(t, key, LOCK_NO_KEY_UPDATE, NULL, false, &n, &l, &fresh));
+    return write(t, n, value.size == 0, value);
+}
+
 status txn_delete(struct txn *t, slice key)
 {
     return write_blindly(t, key, LOCK_UPDATE, true, SLICE_EMPTY);

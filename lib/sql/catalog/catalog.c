@@ -275,7 +275,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     hmap_init(&c->names, c->heap);
     umap_init(&c->indexes, c->heap);
     umap_init(&c->changes, c->heap);
-    umap_init(&c->sequences, c->heap);
+    sequences_open(c);
     umap_init(&c->installed_meanwhile, c->heap);
     env_mutex_init(&c->oid_mutex);
     env_mutex_init(&c->refresh_mutex);
@@ -302,6 +302,7 @@ void catalog_close(struct catalog *c)
 
     if (c == NULL)
         return;
+    sequences_close(c);
     LIST_FOR_EACH (it, &c->views_free) {
         struct catalog_view *v = CONTAINER_OF(it, struct catalog_view, link);
 
@@ -313,12 +314,10 @@ void catalog_close(struct catalog *c)
     }
     while (umap_next(&c->objects, &pos, &key, &o))
         object_unref(o);
-    sequence_states_free(c);
     changes_free(c);
     umap_deinit(&c->objects);
     hmap_deinit(&c->names);
     umap_deinit(&c->indexes);
-    umap_deinit(&c->sequences);
     umap_deinit(&c->installed_meanwhile);
     env_mutex_deinit(&c->oid_mutex);
     env_mutex_deinit(&c->refresh_mutex);

@@ -45,6 +45,8 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
  * Never yields, so it serves when the ranges that hold the catalog do not. */
 status catalog_view_open_cached(struct catalog *c, struct catalog_view **out) MUST_CHECK;
 void   catalog_view_close(struct catalog_view *v);
+/* The next statement begins: its look-ups see every change that has been committed so far. */
+void   catalog_view_step(struct catalog_view *v);
 
 /* The names unqualified relations are looked up in, in order (search_path; pg_catalog is searched
  * first unless it is named). The session sets it for each new view and when the setting

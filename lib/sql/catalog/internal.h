@@ -13,6 +13,7 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/sequence_internal.h"
 #include "sql/catalog/virtual.h"
 #include "txn/txn.h"
 
@@ -27,9 +28,9 @@ struct catalog {
     uint64_t           version_last; /* the newest number any view or commit has taken */
     uint32_t           oid_next, oid_end; /* reserved and not given out yet */
     struct env_mutex   oid_mutex;
-    struct umap        changes;    /* OID of a table -> struct changes *, see statistics.c */
-    size_t             due_count;  /* of those, that want new statistics; at least */
-    struct umap        sequences;  /* storage id -> struct sequence_state *, see sequence.c */
+    struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
+    size_t             due_count; /* of those, that want new statistics; at least */
+    struct sequences   sequences;
     struct list        views_free; /* closed views, kept for reuse */
     size_t             views_free_count;
     /* Changes of other nodes: refresh.c. */
@@ -67,6 +68,7 @@ struct catalog_view {
     struct object    **pins; /* references to give back when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
+    bool               proved;  /* the cache was current at some moment of this statement */
     uint64_t           version; /* 0: it sees what the catalog has */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
 };
@@ -138,13 +140,6 @@ void catalog_key_sequence(struct buf *b, uint64_t storage_id);
 
 /* virtual_tables.c: objects of the system schemas and tables, put into an empty cache. */
 void virtual_install(struct catalog *c);
-
-/* sequence.c: forget what is known of a sequence's values when it is gone or has new storage. */
-void sequence_state_forget(struct catalog *c, const struct object *before,
-                           const struct object *after);
-void sequence_states_free(struct catalog *c);
-/* Another node has stored this state. */
-void sequence_see_write(struct catalog *c, uint64_t storage_id, slice value);
 
 /* statistics.c: statistics have come or gone, and with them the count of changes since. */
 void changes_forget(struct catalog *c, const struct object *before, const struct object *after);

@@ -36,14 +36,20 @@ static void state_free(struct sequence_state *s)
     heap_free(s);
 }
 
-void sequence_states_free(struct catalog *c)
+void sequences_open(struct catalog *c)
+{
+    umap_init(&c->sequences.states, c->heap);
+}
+
+void sequences_close(struct catalog *c)
 {
     size_t   pos = 0;
     uint64_t key;
     void    *s;
 
-    while (umap_next(&c->sequences, &pos, &key, &s))
+    while (umap_next(&c->sequences.states, &pos, &key, &s))
         state_free(s);
+    umap_deinit(&c->sequences.states);
 }
 
 void sequence_state_forget(struct catalog *c, const struct object *before,
@@ -52,18 +58,18 @@ void sequence_state_forget(struct catalog *c, const struct object *before,
     if (before->kind != OBJECT_TABLE || before->table->kind != RELATION_SEQUENCE)
         return;
     if (after == NULL || after->table->storage_id != before->table->storage_id)
-        state_free(umap_remove(&c->sequences, before->table->storage_id));
+        state_free(umap_remove(&c->sequences.states, before->table->storage_id));
 }
 
 static struct sequence_state *state_of(struct catalog *c, uint64_t storage_id)
 {
-    struct sequence_state *s = umap_get(&c->sequences, storage_id);
+    struct sequence_state *s = umap_get(&c->sequences.states, storage_id);
 
     if (s != NULL)
         return s;
     s = heap_must_alloc(c->heap, 1, sizeof *s);
     env_mutex_init(&s->mutex);
-    umap_put(&c->sequences, storage_id, s);
+    umap_put(&c->sequences.states, storage_id, s);
     return s;
 }
 
@@ -172,7 +178,7 @@ static status state_load(struct catalog *c, const struct table_desc *d, struct s
 
 void sequence_see_write(struct catalog *c, uint64_t storage_id, slice value)
 {
-    struct sequence_state *s = umap_get(&c->sequences, storage_id);
+    struct sequence_state *s = umap_get(&c->sequences.states, storage_id);
     struct stored_state    stored = {0};
     status                 st = state_decode(value, &stored);
 

@@ -91,6 +91,11 @@ void catalog_view_close(struct catalog_view *v)
     c->views_free_count++;
 }
 
+void catalog_view_step(struct catalog_view *v)
+{
+    v->proved = false;
+}
+
 void view_pin(struct catalog_view *v, struct object *o)
 {
     HEAP_GROW(v->catalog->heap, v->pins, v->pin_count, v->pin_capacity);

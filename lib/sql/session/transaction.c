@@ -136,6 +136,7 @@ status transaction_begin_statement(struct sql_session *s)
         return begin(s);
     }
     txn_step(s->txn);
+    catalog_view_step(s->view);
     if (s->search_path_changed)
         session_apply_search_path(s);
     return STATUS_OK;
