@@ -151,6 +151,28 @@ status message_unpack(struct message_types *t, const ProtobufCMessageDescriptor 
     return STATUS_OK;
 }
 
+status message_from_row(const ProtobufCMessageDescriptor *type, slice value, const char *what,
+                        struct arena *arena, ProtobufCMessage **out)
+{
+    struct message_types types;
+    status               st;
+
+    message_types_init(&types, arena_heap(arena));
+    st = message_unpack(&types, type, value, arena, out);
+    message_types_deinit(&types);
+    if (status_code(st) != ST_PROTOCOL_VIOLATION)
+        return st;
+    st_clear(st);
+    return status_new(ST_CORRUPT, "%s is damaged", what);
+}
+
+slice message_pack(const ProtobufCMessage *m, struct arena *arena)
+{
+    uint8_t *bytes = arena_alloc(arena, protobuf_c_message_get_packed_size(m) + 1);
+
+    return slice_make((const char *)bytes, protobuf_c_message_pack(m, bytes));
+}
+
 /* ---- errors ---- */
 
 /* The library wants texts that it could change; it does not. */
@@ -159,13 +181,12 @@ static char *text(const char *s)
     return (char *)(uintptr_t)(s != NULL ? s : "");
 }
 
-void error_put(struct buf *out, const struct frame *f, status st)
+static Rpc__Error error_message(status st)
 {
     const struct status_fields *x = status_fields(st);
     Rpc__Error                  e;
 
     ASSERT(!st_ok(st));
-    ASSERT(f->kind == FRAME_ERROR);
     rpc__error__init(&e);
     e.code = text(status_code_name(status_code(st)));
     e.sqlstate = text(status_sqlstate(st));
@@ -180,7 +201,22 @@ void error_put(struct buf *out, const struct frame *f, status st)
     e.constraint_name = text(x->constraint);
     e.routine = text(x->routine);
     e.position = x->position;
+    return e;
+}
+
+void error_put(struct buf *out, const struct frame *f, status st)
+{
+    Rpc__Error e = error_message(st);
+
+    ASSERT(f->kind == FRAME_ERROR);
     frame_put(out, f, &e.base);
+}
+
+slice error_pack(status st, struct arena *arena)
+{
+    Rpc__Error e = error_message(st);
+
+    return message_pack(&e.base, arena);
 }
 
 static enum status_code code_of(const Rpc__Error *e)

@@ -25,8 +25,16 @@ void message_types_deinit(struct message_types *t);
 status message_unpack(struct message_types *t, const ProtobufCMessageDescriptor *type, slice packed,
                       struct arena *arena, ProtobufCMessage **out) MUST_CHECK;
 
+/* The same for the value of a row. CORRUPT: "<what> is damaged". */
+status message_from_row(const ProtobufCMessageDescriptor *type, slice value, const char *what,
+                        struct arena *arena, ProtobufCMessage **out) MUST_CHECK;
+/* The packed form, in `arena`. */
+slice  message_pack(const ProtobufCMessage *m, struct arena *arena);
+
 /* Append an ERROR frame that says `st`. */
 void   error_put(struct buf *out, const struct frame *f, status st);
+/* The payload of such a frame, in `arena`. */
+slice  error_pack(status st, struct arena *arena);
 /* The status that error_put() was given; PROTOCOL_VIOLATION when the payload is none. Never OK. */
 status error_get(struct heap *heap, slice payload) MUST_CHECK;
 

@@ -606,6 +606,18 @@ static status check_variadic_array(struct binder *b, const struct call *c, const
                      status_new(ST_DATATYPE_MISMATCH, "VARIADIC argument must be an array"));
 }
 
+/* Functions over the catalog take the OID or the name of an object, and read it without a hold. */
+static bool may_read_catalog(const struct function *f)
+{
+    for (size_t i = 0; f->volatility != VOLATILITY_IMMUTABLE && i < f->arg_count; i++) {
+        uint32_t type = f->arg_types[i];
+
+        if (type == OID_OID || type == OID_REGCLASS || type == OID_NAME || type == OID_TEXT)
+            return true;
+    }
+    return false;
+}
+
 static status make_call(struct scope *s, const struct call *c, const struct match *m,
                         struct expr **out)
 {
@@ -626,6 +638,8 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
             status_new(ST_WINDOWING_ERROR, "window function %s requires an OVER clause", c->shown));
     }
     TRY_RETURN(check_plain_call(s->b, c));
+    if (may_read_catalog(f) && s->b->c->catalog != NULL)
+        TRY_RETURN(catalog_view_prove(s->b->c->catalog));
     if (f->returns_set)
         TRY_RETURN(check_set_allowed(s, c));
     e = expr_new(s->b->a, f->returns_set ? EXPR_SET_CALL : EXPR_CALL, result, -1, c->n->location);

@@ -5,9 +5,10 @@
 /* Subspaces of /system that belong to the catalog. Formats: docs/formats.md. */
 enum {
     SYSTEM_DESCRIPTOR = 0x10, /* <kind> <oid>: a descriptor */
-    SYSTEM_NAME = 0x11,       /* <kind> <parent> <name>: lock only */
+    SYSTEM_NAME = 0x11,       /* <kind> <parent> <name>: the OID that has the name */
     SYSTEM_OIDS = 0x12,       /* counter: the last OID reserved, less OID_FIRST_USER - 1 */
     SYSTEM_SEQUENCE = 0x13,   /* <storage id>: state of a sequence */
+    SYSTEM_HEAD = 0x14,       /* the version of the whole catalog */
 };
 
 enum { OIDS_PER_RESERVATION = 64 };
@@ -72,6 +73,13 @@ void catalog_key_name(struct buf *b, enum object_kind kind, uint32_t parent, con
     buf_put_u8(b, (uint8_t)kind);
     buf_put_ordered_u64(b, parent);
     buf_append_cstr(b, name);
+}
+
+slice catalog_key_head(void)
+{
+    static const char key[] = {KEY_SPACE_SYSTEM, SYSTEM_HEAD};
+
+    return slice_make(key, sizeof key);
 }
 
 void catalog_key_oids(struct buf *b)
@@ -165,44 +173,6 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
 
 /* ---- opening ---- */
 
-status catalog_scan_open(struct catalog *c, struct txn *t, struct txn_cursor **out)
-{
-    SCOPED(buf) struct buf start = {0}, end = {0};
-    struct txn_scan        scan = {0};
-
-    buf_init(&start, c->heap);
-    buf_init(&end, c->heap);
-    catalog_key_all_descriptors(&start);
-    key_append_prefix_end(&end, buf_slice(&start));
-    scan.start = buf_slice(&start);
-    scan.end = buf_slice(&end);
-    return txn_scan_open(t, &scan, out);
-}
-
-status catalog_scan_next(struct catalog *c, struct txn_cursor *cursor, struct object **out)
-{
-    slice key, value;
-
-    TRY_RETURN(txn_cursor_next(cursor, &key, &value));
-    return object_decode(c->heap, value, out);
-}
-
-static status load_all(struct catalog *c, struct txn *t, size_t *count)
-{
-    struct txn_cursor *cursor = NULL;
-    struct object     *o;
-    status             st;
-
-    TRY_RETURN(catalog_scan_open(c, t, &cursor));
-    for (*count = 0;; ++*count) {
-        TRY(st, catalog_scan_next(c, cursor, &o), done);
-        catalog_install(c, o->kind, o->oid, o);
-    }
-done:
-    txn_cursor_close(cursor);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
-}
-
 /* What a new store begins with: PostgreSQL's OIDs where it has them. */
 static status put_first_descriptors(struct catalog_view *v, const char *superuser)
 {
@@ -238,17 +208,28 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
     return STATUS_OK;
 }
 
+static bool is_new_store(const struct catalog *c)
+{
+    return c->head_version == 0 && c->version == 1; /* no descriptor has been installed */
+}
+
 static status open_contents(struct catalog *c, const char *superuser)
 {
     struct txn          *t = NULL;
     struct catalog_view *v = NULL;
-    size_t               count;
     status               st;
 
+    c->noted++;
+    TRY_RETURN(catalog_refresh(c));
+    if (!is_new_store(c))
+        return STATUS_OK;
     TRY_RETURN(txn_begin(c->txns, NULL, &t));
-    TRY(st, load_all(c, t, &count), done);
-    if (count == 0) {
+    /* Two new nodes may both have found nothing. */
+    TRY(st, txn_lock(t, catalog_key_head(), LOCK_UPDATE, LOCK_WAIT, NULL), done);
+    TRY(st, catalog_refresh(c), done);
+    if (is_new_store(c)) {
         TRY(st, catalog_view_open(c, t, 0, &v), done);
+        v->is_first = true;
         TRY(st, put_first_descriptors(v, superuser), done);
     }
     st = txn_commit(t);
@@ -276,12 +257,10 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     umap_init(&c->indexes, c->heap);
     umap_init(&c->changes, c->heap);
     sequences_open(c);
-    umap_init(&c->installed_meanwhile, c->heap);
     env_mutex_init(&c->oid_mutex);
     env_mutex_init(&c->refresh_mutex);
     list_init(&c->views_free);
     virtual_install(c);
-    /* Two new nodes may both find nothing: then one of them finds what the other has put there. */
     while (status_code(st = open_contents(c, superuser)) == ST_SERIALIZATION)
         st_clear(st);
     if (!st_ok(st))
@@ -302,12 +281,14 @@ void catalog_close(struct catalog *c)
 
     if (c == NULL)
         return;
+    lease_close(c);
     sequences_close(c);
     LIST_FOR_EACH (it, &c->views_free) {
         struct catalog_view *v = CONTAINER_OF(it, struct catalog_view, link);
 
         arena_free(v->arena);
         umap_deinit(&v->held);
+        umap_deinit(&v->pinned);
         umap_deinit(&v->overlay);
         heap_free(v->pins);
         heap_free(v);
@@ -318,7 +299,6 @@ void catalog_close(struct catalog *c)
     umap_deinit(&c->objects);
     hmap_deinit(&c->names);
     umap_deinit(&c->indexes);
-    umap_deinit(&c->installed_meanwhile);
     env_mutex_deinit(&c->oid_mutex);
     env_mutex_deinit(&c->refresh_mutex);
     heap_free(c);

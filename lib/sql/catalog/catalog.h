@@ -28,25 +28,31 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
                     struct catalog **out) MUST_CHECK;
 void   catalog_close(struct catalog *c);
 
-/* Other nodes change descriptors too: names that are not found are asked for again, holds look at
- * the newest version, and the cache follows what the calls below say. */
+/* Other nodes change descriptors too: from now on each statement proves the cache before its first
+ * look-up, and after each hold. So every look-up may yield. */
 void catalog_share(struct catalog *c);
+/* For the simulator: the node keeps using a version after it has given its lease back. */
+void catalog_plant_stale_lease(struct catalog *c);
 /* Another node has written `value` to the key under /system; an empty key: to any. Never yields. */
 void catalog_see_write(struct catalog *c, slice key, slice value);
-/* Descriptors may have been changed by others: look before the next transaction. Never yields. */
+/* A node of an older version may have changed descriptors. Never yields. */
 void catalog_note_change(struct catalog *c);
 
 /* What one transaction sees. `database` is the session's. Cheap: nothing is read before it is asked
- * for, unless other nodes have changed something. The view hooks into the transaction's commit and
- * rollback; it is valid until the transaction has ended. MAY_YIELD. */
-status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
-                         struct catalog_view **out) MUST_CHECK;
+ * for. The view hooks into the transaction's commit and rollback; it is valid until the transaction
+ * has ended. */
+status           catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
+                                   struct catalog_view **out) MUST_CHECK;
 /* The same without a transaction, of all databases, as the cache has it: for the lists below alone.
  * Never yields, so it serves when the ranges that hold the catalog do not. */
-status catalog_view_open_cached(struct catalog *c, struct catalog_view **out) MUST_CHECK;
-void   catalog_view_close(struct catalog_view *v);
+status           catalog_view_open_cached(struct catalog *c, struct catalog_view **out) MUST_CHECK;
+void             catalog_view_close(struct catalog_view *v);
 /* The next statement begins: its look-ups see every change that has been committed so far. */
-void   catalog_view_step(struct catalog_view *v);
+void             catalog_view_step(struct catalog_view *v);
+/* What each look-up does first; for the user of a cached plan, which rests on earlier look-ups. */
+status MAY_YIELD catalog_view_prove(struct catalog_view *v) MUST_CHECK;
+/* Whether the running statement has looked anything up. */
+bool             catalog_view_is_proved(const struct catalog_view *v);
 
 /* The names unqualified relations are looked up in, in order (search_path; pg_catalog is searched
  * first unless it is named). The session sets it for each new view and when the setting

@@ -2,28 +2,40 @@
  * to it when the transaction ends or goes back to a savepoint. */
 #include "sql/catalog/change.h"
 
-#include "sql/catalog/internal.h"
+#include "sql/catalog/head.h"
 #include "sql/catalog/statistics.h"
 
 /* ---- the transaction's events ---- */
 
-/* Whether the rows of a table lie elsewhere, or are found by other indexes, than before. */
-static bool storage_differs(const struct object *before, const struct object *after)
+/* The time from which `before` has that index complete; false: it has not. */
+static bool find_index_ts(const struct object *before, uint32_t key_id, hlc_ts *ts)
 {
-    if (before == NULL || before->kind != OBJECT_TABLE)
-        return false;
-    if (before->table->storage_id != after->table->storage_id)
-        return true;
-    for (size_t i = 0; i < after->table->index_count; i++)
-        if (after->table->indexes[i].key_id >= before->table->next_key_id)
+    for (size_t i = 0; i < before->table->index_count; i++) {
+        const struct index_desc *x = &before->table->indexes[i];
+
+        if (x->key_id == key_id && x->state == INDEX_PUBLIC) {
+            *ts = before->index_ts != NULL ? before->index_ts[i] : 0;
             return true;
+        }
+    }
     return false;
 }
 
 void object_date_storage(struct object *o, const struct object *before, hlc_ts ts)
 {
-    if (before != NULL)
-        o->storage_ts = storage_differs(before, o) ? ts : before->storage_ts;
+    if (o->kind != OBJECT_TABLE || o->version == 1)
+        return;
+    const struct table_desc *t = o->table;
+    bool is_moved = before == NULL || before->table->storage_id != t->storage_id;
+
+    o->index_ts = ARENA_ARRAY(o->arena, hlc_ts, t->index_count + 1);
+    for (size_t i = 0; i < t->index_count; i++) {
+        if (t->indexes[i].state != INDEX_PUBLIC)
+            continue;
+        if (is_moved || !find_index_ts(before, t->indexes[i].key_id, &o->index_ts[i]))
+            o->index_ts[i] = ts;
+        o->storage_ts = MAX(o->storage_ts, o->index_ts[i]);
+    }
 }
 
 static void publish(struct catalog_view *v)
@@ -33,15 +45,16 @@ static void publish(struct catalog_view *v)
     uint64_t        key;
     void           *value;
 
-    if (umap_count(&v->overlay) == 0)
-        return;
+    if (umap_count(&v->overlay) == 0 || c->head_version >= v->head_version)
+        return; /* a refresh may have read the commit already */
+    c->head_version = v->head_version;
+    c->head_is_complete = v->head_is_complete;
     while (umap_next(&v->overlay, &pos, &key, &value)) {
         const struct change *change = value;
         struct object       *before = umap_get(&c->objects, key);
 
-        if (change->object != NULL)
+        if (change->object != NULL && before != NULL)
             object_date_storage(change->object, before, txn_commit_ts(v->txn));
-        refresh_note_install(c, key);
         catalog_install(c, change->kind, change->oid,
                         change->object != NULL ? object_ref(change->object) : NULL);
     }
@@ -88,10 +101,19 @@ static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint
     }
 }
 
+static status before_commit(void *arg)
+{
+    struct catalog_view *v = arg;
+
+    return umap_count(&v->overlay) > 0 ? head_advance(v) : STATUS_OK;
+}
+
 status view_hook(struct catalog_view *v)
 {
-    if (!v->hooked)
-        TRY_RETURN(txn_add_hook(v->txn, on_event, v));
+    if (v->hooked)
+        return STATUS_OK;
+    TRY_RETURN(txn_add_hook(v->txn, on_event, v));
+    txn_set_last_step(v->txn, before_commit, v);
     v->hooked = true;
     return STATUS_OK;
 }
@@ -193,18 +215,6 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
     catalog_key_descriptor(&key, kind, oid);
     TRY_RETURN(txn_delete(v->txn, buf_slice(&key)));
     return note_change(v, kind, oid, NULL);
-}
-
-status catalog_claim_name(struct catalog_view *v, enum object_kind kind, uint32_t parent,
-                          const char *name, uint32_t *oid)
-{
-    SCOPED(buf) struct buf key = {0};
-
-    buf_init(&key, v->catalog->heap);
-    catalog_key_name(&key, kind, parent, name);
-    TRY_RETURN(txn_lock(v->txn, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, NULL));
-    *oid = view_find_name(v, kind, parent, name);
-    return STATUS_OK;
 }
 
 bool catalog_relation_exists(struct catalog_view *v, uint32_t schema_oid, const char *name)

@@ -21,8 +21,7 @@ struct held {
 
 /* ---- locks ---- */
 
-/* With other nodes the lock alone does not say that the cache has the newest version: what is
- * stored does, and comes along with the lock. */
+/* A node of an older version changes descriptors without notice, so read this one with its lock. */
 static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
                               slice key, enum lock_strength strength)
 {
@@ -37,7 +36,7 @@ static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uin
     o = umap_get(&v->catalog->objects, object_key(kind, oid));
     if (o != NULL ? o->version == version : !stored.found)
         return STATUS_OK;
-    return catalog_refresh(v->catalog);
+    return catalog_follow_older_nodes(v->catalog);
 }
 
 static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uint32_t oid,
@@ -47,9 +46,11 @@ static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uin
 
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
-    if (v->catalog->shared)
-        return lock_and_follow(v, kind, oid, buf_slice(&key), strength);
-    return txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL);
+    if (catalog_may_have_older_nodes(v->catalog))
+        TRY_RETURN(lock_and_follow(v, kind, oid, buf_slice(&key), strength));
+    else
+        TRY_RETURN(txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL));
+    return catalog_prove(v->catalog); /* the last holder may have committed a change */
 }
 
 status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
@@ -79,8 +80,34 @@ static status catch_up(struct catalog_view *v, const struct object *o)
                        : STATUS_OK;
 }
 
-/* Whether all that a reader of `before` needs is still stored. Its lock alone does not prove that:
- * locks are lost when their lease moves. */
+/* If only plain indexes are younger than the snapshot, the transaction needs no new one: it gets a
+ * version of its own, in which it writes these indexes and does not read them. */
+static struct object *without_young_indexes(struct catalog_view *v, struct object *o)
+{
+    const struct table_desc *t = o->table;
+    struct table_desc       *copy;
+    struct object           *own;
+    struct arena            *a;
+
+    if (!txn_reads_before(v->txn, o->storage_ts))
+        return o;
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].unique && txn_reads_before(v->txn, o->index_ts[i]))
+            return o;
+    a = arena_new(v->catalog->heap, NULL);
+    copy = table_desc_copy(a, t, 0);
+    for (size_t i = 0; i < t->index_count; i++)
+        if (txn_reads_before(v->txn, o->index_ts[i]))
+            copy->indexes[i].state = INDEX_WRITE_ONLY;
+    own = object_wrap(a, OBJECT_TABLE, o->oid, copy);
+    view_pin(v, o); /* the copy shares its texts */
+    view_pin(v, own);
+    object_unref(own);
+    view_new_version(v);
+    return own;
+}
+
+/* Whether all that a reader of `before` needs is still stored. */
 static bool only_extends(const struct table_desc *before, const struct table_desc *after)
 {
     bool same = before->kind == RELATION_TABLE && before->storage_id == after->storage_id &&
@@ -143,12 +170,13 @@ static status note_hold(struct catalog_view *v, uint64_t key, struct object *o,
 
 status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, struct object **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     uint64_t           key = object_key(OBJECT_TABLE, oid);
     const struct held *h = umap_get(&v->held, key);
     struct object     *o = view_peek(v, OBJECT_TABLE, oid);
 
-    if (o == NULL && v->catalog->shared) {
-        TRY_RETURN(catalog_refresh(v->catalog));
+    if (o == NULL) {
+        TRY_RETURN(catalog_follow_older_nodes(v->catalog));
         o = view_peek(v, OBJECT_TABLE, oid);
     }
     *out = o;
@@ -158,7 +186,7 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
         return hold == HOLD_CHANGE ? lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold])
                                    : STATUS_OK;
     if (h != NULL && h->object != NULL && h->hold >= hold &&
-        (h->object == o || (h->hold == HOLD_READ && only_extends(h->object->table, o->table)))) {
+        (h->object == o || (h->hold <= HOLD_WRITE && only_extends(h->object->table, o->table)))) {
         *out = h->object;
         return STATUS_OK;
     }
@@ -166,6 +194,8 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
     *out = o = view_peek(v, OBJECT_TABLE, oid); /* another version may have come during the wait */
     if (o == NULL)
         return STATUS_OK;
+    if (hold <= HOLD_WRITE)
+        *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));
     status st = catch_up(v, o);
 

@@ -1,8 +1,7 @@
 /* lib/sql/catalog/internal.h: the cache and the views, for lib/sql/catalog only.
  *
- * The cache holds the committed version of every descriptor: it is loaded when the store opens and
- * kept current by the commit hooks of the transactions that change it, which run before their locks
- * are released. So whoever holds a descriptor finds its newest version in the cache, without I/O.
+ * The cache holds the committed version of every descriptor. Commits of this node enter it by their
+ * hooks, before their locks are released; those of other nodes by catalog_prove() (head.h).
  *
  * Holds are locks on the descriptors' keys, in the same lock table as rows: waiting, time-outs and
  * deadlock detection between rows and descriptors need nothing of their own. */
@@ -17,29 +16,41 @@
 #include "sql/catalog/virtual.h"
 #include "txn/txn.h"
 
+/* See lease.c. */
+struct catalog_lease {
+    uint64_t        end_us; /* the cache is current until then */
+    uint64_t        revocations;
+    uint64_t        wanted, begun, ended; /* numbers of looks at the head */
+    status          result;               /* of the look that ended last */
+    struct env_cond wake, done;
+    struct fiber   *keeper, *enroller;   /* NULL until needed */
+    uint64_t        enrol_from_us;       /* the next attempt; UINT64_MAX while one runs */
+    bool            ignores_revocations; /* a planted bug */
+};
+
 struct catalog {
-    struct env        *env;
-    struct heap       *heap;
-    struct txn_system *txns;
-    struct umap        objects;      /* object_key() -> struct object *, committed */
-    struct hmap        names;        /* name key -> OID of the relation (or index), schema ... */
-    struct umap        indexes;      /* OID of an index -> OID of its table */
-    uint64_t           version;      /* of what is committed */
-    uint64_t           version_last; /* the newest number any view or commit has taken */
-    uint32_t           oid_next, oid_end; /* reserved and not given out yet */
-    struct env_mutex   oid_mutex;
-    struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
-    size_t             due_count; /* of those, that want new statistics; at least */
-    struct sequences   sequences;
-    struct list        views_free; /* closed views, kept for reuse */
-    size_t             views_free_count;
-    /* Changes of other nodes: refresh.c. */
-    bool               shared;
-    uint64_t           noted, refreshed; /* the cache is behind when they differ */
-    struct env_mutex   refresh_mutex;
-    uint64_t           refresh_count;
-    bool               refreshing, refresh_found;
-    struct umap        installed_meanwhile; /* object_key() of this node's commits since it began */
+    struct env          *env;
+    struct heap         *heap;
+    struct txn_system   *txns;
+    struct umap          objects;      /* object_key() -> struct object *, committed */
+    struct hmap          names;        /* name key -> OID of the relation (or index), schema ... */
+    struct umap          indexes;      /* OID of an index -> OID of its table */
+    uint64_t             version;      /* of what is committed */
+    uint64_t             version_last; /* the newest number any view or commit has taken */
+    uint32_t             oid_next, oid_end; /* reserved and not given out yet */
+    struct env_mutex     oid_mutex;
+    struct umap          changes;   /* OID of a table -> struct changes *, see statistics.c */
+    size_t               due_count; /* of those, that want new statistics; at least */
+    struct sequences     sequences;
+    struct list          views_free; /* closed views, kept for reuse */
+    size_t               views_free_count;
+    /* Changes of other nodes: head.h. */
+    bool                 shared;
+    uint64_t             head_version; /* that the cache holds */
+    bool                 head_is_complete;
+    struct catalog_lease lease;
+    uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
+    struct env_mutex     refresh_mutex;
 };
 
 /* One put or removal. */
@@ -68,7 +79,10 @@ struct catalog_view {
     struct object    **pins; /* references to give back when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
-    bool               proved;  /* the cache was current at some moment of this statement */
+    bool               proved;       /* the cache was current at some moment of this statement */
+    bool               is_first;     /* it makes the descriptors of a new store */
+    uint64_t           head_version; /* what its commit makes of the catalog's */
+    bool               head_is_complete;
     uint64_t           version; /* 0: it sees what the catalog has */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
 };
@@ -78,6 +92,8 @@ static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
     return (uint64_t)kind << 32 | oid;
 }
 
+/* The OID that `o` gives the name to: its own or that of one of its indexes; 0: none. */
+uint32_t        object_find_name(const struct object *o, uint32_t parent, const char *name);
 /* The OID behind a name in the view, 0 when there is none. For relations it may be an index's. */
 uint32_t        view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
                                const char *name);
@@ -108,35 +124,40 @@ void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepo
 
 /* change.c: have the view hear of its transaction's end, and of rollbacks to savepoints. */
 status view_hook(struct catalog_view *v) MUST_CHECK;
-/* Set storage_ts of a version that was committed at or before `ts`. `before` may be NULL. */
+/* Date the indexes of a version that was committed at or before `ts`. `before` is the last version
+ * that this node knew; NULL: none. */
 void   object_date_storage(struct object *o, const struct object *before, hlc_ts ts);
 
-/* All stored descriptors, in order of kind and OID; STATUS_NO_DATA behind the last. */
-status MAY_YIELD catalog_scan_open(struct catalog *c, struct txn *t, struct txn_cursor **out)
-    MUST_CHECK;
-status MAY_YIELD catalog_scan_next(struct catalog *c, struct txn_cursor *cursor,
-                                   struct object **out) MUST_CHECK;
-
-/* refresh.c: read what other nodes have committed; returns with all that was committed before the
- * call. Does nothing when there are none. */
-status MAY_YIELD     catalog_refresh(struct catalog *c) MUST_CHECK;
-void                 refresh_note_install(struct catalog *c, uint64_t key);
-/* The same if something is known to have changed. */
-static inline status catalog_catch_up(struct catalog *c)
+/* lease.c: have the cache hold all that was committed before the call. Under a lease this only
+ * reads the clock. TIMED_OUT: the deadline (0: none) has passed. */
+status MAY_YIELD catalog_prove_until(struct catalog *c, uint64_t deadline_us) MUST_CHECK;
+static inline status MAY_YIELD catalog_prove(struct catalog *c)
 {
-    return c->noted == c->refreshed ? STATUS_OK : catalog_refresh(c);
+    return catalog_prove_until(c, 0);
 }
+void MAY_YIELD lease_close(struct catalog *c);
+
+/* refresh.c: the same by reading the head. */
+status MAY_YIELD   catalog_refresh(struct catalog *c) MUST_CHECK;
+/* Whether nodes that do not write the head may change descriptors: an upgrade is under way. */
+static inline bool catalog_may_have_older_nodes(const struct catalog *c)
+{
+    return c->shared && !c->head_is_complete;
+}
+/* If so, read all descriptors. */
+status MAY_YIELD catalog_follow_older_nodes(struct catalog *c) MUST_CHECK;
 
 /* Install a committed version, or remove it when `o` is NULL. Takes over the reference. */
-void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, struct object *o);
+void  catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, struct object *o);
 /* The keys of keys under /system, appended. */
-void catalog_key_descriptor(struct buf *b, enum object_kind kind, uint32_t oid);
+void  catalog_key_descriptor(struct buf *b, enum object_kind kind, uint32_t oid);
 /* The reverse: false when it is another key. */
-bool catalog_key_is_descriptor(slice key, enum object_kind *kind, uint32_t *oid);
-void catalog_key_all_descriptors(struct buf *b);
-void catalog_key_name(struct buf *b, enum object_kind kind, uint32_t parent, const char *name);
-void catalog_key_oids(struct buf *b);
-void catalog_key_sequence(struct buf *b, uint64_t storage_id);
+bool  catalog_key_is_descriptor(slice key, enum object_kind *kind, uint32_t *oid);
+void  catalog_key_all_descriptors(struct buf *b);
+void  catalog_key_name(struct buf *b, enum object_kind kind, uint32_t parent, const char *name);
+slice catalog_key_head(void);
+void  catalog_key_oids(struct buf *b);
+void  catalog_key_sequence(struct buf *b, uint64_t storage_id);
 
 /* virtual_tables.c: objects of the system schemas and tables, put into an empty cache. */
 void virtual_install(struct catalog *c);

@@ -17,14 +17,15 @@ enum object_kind {
 };
 
 /* Counted: the cache, each view that looked it up, each overlay hold one reference. Immutable but
- * for the count and storage_ts. */
+ * for the count and the times. */
 struct object {
     uint32_t         refs;
     enum object_kind kind;
     uint32_t         oid;
     uint64_t         version;
-    /* Tables: the commit that gave them their storage or one of their indexes, 0 when it is as old
-     * as the table or the run of the node. Set once, when the version is published. */
+    /* Tables: from which snapshot on each index is complete, and the latest of these times. NULL
+     * and 0: all are as old as the table. Set once, when the version is published. */
+    uint64_t        *index_ts;
     uint64_t         storage_ts;
     struct arena    *arena; /* holds the object itself too */
     union {

@@ -1,120 +1,152 @@
 /* Bringing the cache up to what other nodes have committed.
  *
- * Commits of this node come into the cache by their hooks (change.c). Those of others are noticed:
- * by the store, which applies them (catalog_note_change()); by a hold, which brings the
- * descriptor's newest version along; or because a name leads nowhere, which is looked into before
- * anybody is told. Each of these reads all descriptors anew, in a transaction of its own: they are
- * few, and change seldom. */
-#include "sql/catalog/internal.h"
+ * A refresh reads the head and the descriptors that it lists at one snapshot, and then installs all
+ * of them without a yield. Commits of this node enter the cache by their hooks (change.c).
+ *
+ * Nodes of older versions do not write the head. While the cluster may have one, a refresh reads
+ * all descriptors whenever there is a sign of such a change: catalog_note_change(). */
+#include "kv/keys.h"
+#include "sql/catalog/head.h"
 
-void catalog_share(struct catalog *c)
+enum { RETRY_US = 1000 };
+
+struct reading {
+    struct umap objects; /* object_key() -> struct object *; NULL: it has been dropped */
+    bool        is_all;  /* what is not in `objects` has been dropped, too */
+};
+
+static status read_all(struct catalog *c, struct txn *t, struct arena *a, struct reading *r)
 {
-    c->shared = true;
-}
+    SCOPED(buf) struct buf start = {0};
+    struct txn_cursor     *cursor;
+    struct object         *o;
+    slice                  key, value;
+    status                 st;
 
-void catalog_note_change(struct catalog *c)
-{
-    c->noted++;
-}
-
-/* What this node commits while a refresh reads is newer than what the refresh has read. */
-void refresh_note_install(struct catalog *c, uint64_t key)
-{
-    if (c->refreshing)
-        umap_put(&c->installed_meanwhile, key, c);
-}
-
-/* A descriptor as it was read. One that is in the cache already stays the same object, since views
- * know what they hold by its address. */
-static void take_read(struct catalog *c, struct umap *seen, struct object *o, hlc_ts ts)
-{
-    uint64_t             key = object_key(o->kind, o->oid);
-    const struct object *before = umap_get(&c->objects, key);
-
-    umap_put(seen, key, c);
-    if (umap_has(&c->installed_meanwhile, key) ||
-        (before != NULL && before->version == o->version)) {
-        object_unref(o);
-        return;
-    }
-    object_date_storage(o, before, ts);
-    catalog_install(c, o->kind, o->oid, o);
-    c->refresh_found = true;
-}
-
-/* Remove what was not read: others have dropped it. */
-static void drop_unseen(struct catalog *c, const struct umap *seen)
-{
-    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
-    uint64_t                   *gone = ARENA_ARRAY(a, uint64_t, umap_count(&c->objects) + 1), key;
-    size_t                      pos = 0, count = 0;
-    void                       *value;
-
-    while (umap_next(&c->objects, &pos, &key, &value))
-        if (!object_is_builtin(value) && !umap_has(seen, key) &&
-            !umap_has(&c->installed_meanwhile, key))
-            gone[count++] = key;
-    for (size_t i = 0; i < count; i++)
-        catalog_install(c, (enum object_kind)(gone[i] >> 32), (uint32_t)gone[i], NULL);
-    c->refresh_found |= count > 0;
-}
-
-static status read_all(struct catalog *c, struct umap *seen)
-{
-    const struct txn_options options = {.read_only = true};
-    struct txn              *t = NULL;
-    struct txn_cursor       *cursor = NULL;
-    struct object           *o;
-    status                   st;
-
-    TRY_RETURN(txn_begin(c->txns, &options, &t));
-    TRY(st, catalog_scan_open(c, t, &cursor), done);
+    buf_init(&start, c->heap);
+    catalog_key_all_descriptors(&start);
+    key = buf_slice(&start);
+    TRY_RETURN(
+        txn_scan_open(t, &(struct txn_scan){.start = key, .end = key_prefix_end(a, key)}, &cursor));
     for (;;) {
-        TRY(st, catalog_scan_next(c, cursor, &o), done);
-        take_read(c, seen, o, txn_read_ts(t));
+        TRY(st, txn_cursor_next(cursor, &key, &value), done);
+        TRY(st, object_decode(c->heap, value, &o), done);
+        object_unref(umap_put(&r->objects, object_key(o->kind, o->oid), o));
+        if (env_yield_due(c->env))
+            env_yield(c->env);
     }
 done:
     txn_cursor_close(cursor);
-    txn_rollback(t);
-    txn_free(t);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status read_one(struct catalog *c, struct txn *t, struct arena *a, uint64_t which,
+                       struct reading *r)
+{
+    SCOPED(buf) struct buf key = {0};
+    struct object         *o = NULL;
+    slice                  value;
+    bool                   found;
+
+    if (umap_has(&r->objects, which))
+        return STATUS_OK;
+    buf_init(&key, c->heap);
+    catalog_key_descriptor(&key, (enum object_kind)(which >> 32), (uint32_t)which);
+    TRY_RETURN(txn_get(t, buf_slice(&key), a, &value, &found));
+    if (found)
+        TRY_RETURN(object_decode(c->heap, value, &o));
+    umap_put(&r->objects, which, o);
+    return STATUS_OK;
+}
+
+/* An unchanged descriptor stays the same object: views know what they hold by its address. */
+static void install(struct catalog *c, struct reading *r, hlc_ts ts)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t pos = 0; r->is_all && umap_next(&c->objects, &pos, &key, &value);)
+        if (!object_is_builtin(value) && !umap_has(&r->objects, key))
+            umap_put(&r->objects, key, NULL);
+    for (size_t pos = 0; umap_next(&r->objects, &pos, &key, &value);) {
+        struct object       *o = value;
+        const struct object *before = umap_get(&c->objects, key);
+
+        if (o == before || (o != NULL && before != NULL && before->version == o->version))
+            continue;
+        if (o != NULL)
+            object_date_storage(object_ref(o), before, ts);
+        catalog_install(c, (enum object_kind)(key >> 32), (uint32_t)key, o);
+        c->version = ++c->version_last;
+    }
+}
+
+static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    uint64_t                    noted = c->noted, from = c->head_version;
+    catalog_head               *h;
+
+    TRY_RETURN(head_read(t, a, &h));
+    /* The version falls when a range is recovered from a replica that was behind. */
+    r->is_all = noted != c->refreshed || h->version < from || h->version - from > h->n_changed;
+    if (r->is_all)
+        TRY_RETURN(read_all(c, t, a, r));
+    for (size_t i = 1; !r->is_all && i <= h->version - from; i++)
+        TRY_RETURN(read_one(c, t, a, h->changed[h->n_changed - i], r));
+    if (c->head_version != from)
+        return status_new(ST_SERIALIZATION, "this node has changed the catalog meanwhile");
+    install(c, r, txn_read_ts(t));
+    c->head_version = h->version;
+    c->head_is_complete = h->complete;
+    c->refreshed = noted;
+    return STATUS_OK;
 }
 
 static status refresh(struct catalog *c)
 {
-    uint64_t    noted = c->noted;
-    struct umap seen;
-    status      st;
+    struct reading r = {0};
+    struct txn    *t;
+    uint64_t       key;
+    void          *o;
+    status         st;
 
-    umap_init(&seen, c->heap);
-    c->refreshing = true;
-    c->refresh_found = false;
-    st = read_all(c, &seen);
-    if (st_ok(st))
-        drop_unseen(c, &seen);
-    c->refreshing = false;
-    umap_reset(&c->installed_meanwhile);
-    umap_deinit(&seen);
-    if (c->refresh_found)
-        c->version = ++c->version_last;
-    TRY_RETURN(st);
-    c->refreshed = noted;
-    c->refresh_count++;
-    return STATUS_OK;
+    TRY_RETURN(txn_begin(c->txns, &(struct txn_options){.read_only = true}, &t));
+    umap_init(&r.objects, c->heap);
+    st = refresh_in(c, t, &r);
+    txn_free(t);
+    for (size_t pos = 0; umap_next(&r.objects, &pos, &key, &o);)
+        object_unref(o);
+    umap_deinit(&r.objects);
+    return st;
 }
 
 status catalog_refresh(struct catalog *c)
 {
-    uint64_t asked = c->refresh_count;
-    status   st = STATUS_OK;
+    status st;
 
-    if (!c->shared)
-        return STATUS_OK;
     TRY_RETURN(env_mutex_lock(c->env, &c->refresh_mutex, 0));
-    /* Two refreshes have ended while this one waited: the later of them began after it was asked.
-     */
-    if (c->refresh_count < asked + 2)
-        st = refresh(c);
+    while (status_code(st = refresh(c)) == ST_SERIALIZATION) {
+        st_clear(st);
+        TRY(st, env_sleep_us(c->env, RETRY_US), done);
+    }
+done:
     env_mutex_unlock(c->env, &c->refresh_mutex);
     return st;
+}
+
+void catalog_note_change(struct catalog *c)
+{
+    if (c->head_is_complete)
+        return;
+    c->noted++;
+    c->lease.end_us = 0;
+}
+
+status catalog_follow_older_nodes(struct catalog *c)
+{
+    if (!catalog_may_have_older_nodes(c))
+        return STATUS_OK;
+    c->noted++;
+    return catalog_refresh(c);
 }

@@ -13,6 +13,7 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
     *oid = 0;
     if (c == NULL || c->catalog == NULL)
         return STATUS_OK;
+    TRY_RETURN(catalog_view_prove(c->catalog));
     switch (type) {
     case OID_REGCLASS:
         *oid = catalog_relation_oid(c->catalog, schema, name);

@@ -2,7 +2,7 @@
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
 
-enum { VIEWS_FREE_MAX = 64 };
+enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
 
 /* ---- opening and closing ---- */
 
@@ -35,8 +35,8 @@ static void view_destroy(struct catalog_view *v)
     heap_free(v);
 }
 
-static status view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
-                        struct catalog_view **out)
+status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
+                         struct catalog_view **out)
 {
     struct catalog_view *v = view_make(c);
 
@@ -49,16 +49,11 @@ static status view_open(struct catalog *c, struct txn *txn, uint32_t database_oi
     return STATUS_OK;
 }
 
-status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
-                         struct catalog_view **out)
-{
-    TRY_RETURN(catalog_catch_up(c));
-    return view_open(c, txn, database_oid, out);
-}
-
 status catalog_view_open_cached(struct catalog *c, struct catalog_view **out)
 {
-    return view_open(c, NULL, 0, out);
+    TRY_RETURN(catalog_view_open(c, NULL, 0, out));
+    (*out)->proved = true;
+    return STATUS_OK;
 }
 
 void catalog_view_close(struct catalog_view *v)
@@ -84,7 +79,7 @@ void catalog_view_close(struct catalog_view *v)
     v->path_names_pg_catalog = false;
     v->changes = NULL;
     v->change_count = v->change_capacity = 0;
-    v->hooked = false;
+    v->hooked = v->proved = v->is_first = false;
     v->version = v->version_seen = 0;
     v->txn = NULL;
     list_push_front(&c->views_free, &v->link);
@@ -94,6 +89,19 @@ void catalog_view_close(struct catalog_view *v)
 void catalog_view_step(struct catalog_view *v)
 {
     v->proved = false;
+}
+
+status catalog_view_prove(struct catalog_view *v)
+{
+    if (!v->proved)
+        TRY_RETURN(catalog_prove(v->catalog));
+    v->proved = true;
+    return STATUS_OK;
+}
+
+bool catalog_view_is_proved(const struct catalog_view *v)
+{
+    return v->proved;
 }
 
 void view_pin(struct catalog_view *v, struct object *o)
@@ -149,8 +157,7 @@ struct object *view_peek(const struct catalog_view *v, enum object_kind kind, ui
     return umap_get(&v->catalog->objects, object_key(kind, oid));
 }
 
-/* The OID that `o` gives the name to: its own or that of one of its indexes. */
-static uint32_t object_find_name(const struct object *o, uint32_t parent, const char *name)
+uint32_t object_find_name(const struct object *o, uint32_t parent, const char *name)
 {
     if (object_parent(o) != parent)
         return 0;
@@ -342,25 +349,42 @@ static status find_relation(struct catalog_view *v, const char *schema, const ch
     return STATUS_OK;
 }
 
-/* A name that leads nowhere may have been made on another node a moment ago. */
 static status hold_relation(struct catalog_view *v, const char *schema, const char *name,
                             enum table_hold hold, struct object **out, uint32_t *found)
 {
+    TRY_RETURN(catalog_view_prove(v));
     TRY_RETURN(find_relation(v, schema, name, hold, out, found));
-    if (*out != NULL || !v->catalog->shared)
+    if (*out != NULL || !catalog_may_have_older_nodes(v->catalog))
         return STATUS_OK;
-    TRY_RETURN(catalog_refresh(v->catalog));
+    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
     return find_relation(v, schema, name, hold, out, found);
 }
 
-/* The same for what has no schema. */
+/* A node that is cut off still lets in the users that it knows, so that they can look at it. Their
+ * statements prove the catalog before they reach any table. */
+static status prove_for_login(struct catalog_view *v)
+{
+    status st = catalog_prove_until(v->catalog, env_deadline(v->catalog->env, LOGIN_PATIENCE_US));
+
+    if (status_code(st) == ST_CANCELLED)
+        return st;
+    st_clear(st);
+    v->proved = true;
+    return STATUS_OK;
+}
+
+/* Find what has no schema. */
 static status find_name(struct catalog_view *v, enum object_kind kind, uint32_t parent,
                         const char *name, uint32_t *oid)
 {
+    if (!v->proved)
+        TRY_RETURN(v->database_oid == 0 ? prove_for_login(v) : catalog_view_prove(v));
     *oid = view_find_name(v, kind, parent, name);
-    if (*oid != 0 || !v->catalog->shared)
+    if (*oid != 0)
         return STATUS_OK;
-    TRY_RETURN(catalog_refresh(v->catalog));
+    if (v->database_oid == 0)
+        TRY_RETURN(catalog_prove(v->catalog));
+    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
     *oid = view_find_name(v, kind, parent, name);
     return STATUS_OK;
 }
@@ -368,6 +392,7 @@ static status find_name(struct catalog_view *v, enum object_kind kind, uint32_t 
 status catalog_search_path(struct catalog_view *v, struct arena *a, bool implicit,
                            const struct schema_desc ***out, size_t *count)
 {
+    TRY_RETURN(catalog_view_prove(v));
     uint32_t *oids = ARENA_ARRAY(a, uint32_t, v->path_count + 2);
     size_t    n = path_oids(v, oids);
 
@@ -475,6 +500,7 @@ status catalog_index_by_name_for_change(struct catalog_view *v, const char *sche
 status catalog_index_by_oid(struct catalog_view *v, uint32_t oid, const struct table_desc **table,
                             size_t *position)
 {
+    TRY_RETURN(catalog_view_prove(v));
     uint32_t       owner = view_table_of_index(v, oid);
     struct object *o;
 
@@ -502,6 +528,7 @@ static struct object *pinned(struct catalog_view *v, enum object_kind kind, uint
 
 status catalog_schema_by_oid(struct catalog_view *v, uint32_t oid, const struct schema_desc **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     const struct object *o = pinned(v, OBJECT_SCHEMA, oid);
 
     *out = o != NULL ? o->schema : NULL;
@@ -511,6 +538,7 @@ status catalog_schema_by_oid(struct catalog_view *v, uint32_t oid, const struct 
 status catalog_schema_by_name(struct catalog_view *v, const char *name,
                               const struct schema_desc **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     uint32_t oid = schema_oid_by_name(v, name);
 
     if (oid == 0)
@@ -521,6 +549,7 @@ status catalog_schema_by_name(struct catalog_view *v, const char *name,
 status catalog_database_by_oid(struct catalog_view *v, uint32_t oid,
                                const struct database_desc **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     const struct object *o = pinned(v, OBJECT_DATABASE, oid);
 
     *out = o != NULL ? o->database : NULL;
@@ -545,6 +574,7 @@ const struct database_desc *catalog_own_database(const struct catalog_view *v)
 
 status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct role_desc **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     const struct object *o = pinned(v, OBJECT_ROLE, oid);
 
     *out = o != NULL ? o->role : NULL;
@@ -561,6 +591,7 @@ status catalog_role_by_name(struct catalog_view *v, const char *name, const stru
 
 status catalog_creation_schema(struct catalog_view *v, const struct schema_desc **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     for (size_t i = 0; i < v->path_count; i++) {
         uint32_t oid = schema_oid_by_name(v, v->path[i]);
 
@@ -577,6 +608,7 @@ bool catalog_table_is_visible(struct catalog_view *v, const struct table_desc *t
 
 bool catalog_relation_is_visible(struct catalog_view *v, uint32_t schema_oid, const char *name)
 {
+    st_clear(catalog_view_prove(v));
     uint32_t oids[PATH_MAX_ON_STACK];
     size_t   count;
 
@@ -612,12 +644,12 @@ static uint32_t relation_oid(struct catalog_view *v, const char *schema, const c
 
 uint32_t catalog_relation_oid(struct catalog_view *v, const char *schema, const char *name)
 {
+    st_clear(catalog_view_prove(v));
     uint32_t oid = relation_oid(v, schema, name);
 
-    if (oid != 0 || !v->catalog->shared)
+    if (oid != 0 || !catalog_may_have_older_nodes(v->catalog))
         return oid;
-    /* Made on another node, perhaps. When that cannot be asked the name is as good as not there. */
-    st_clear(catalog_refresh(v->catalog));
+    st_clear(catalog_follow_older_nodes(v->catalog));
     return relation_oid(v, schema, name);
 }
 
@@ -638,6 +670,7 @@ status catalog_relation_missing(struct catalog_view *v, const char *schema, cons
 bool catalog_relation_name(struct catalog_view *v, uint32_t oid, uint32_t *schema_oid,
                            const char **name)
 {
+    st_clear(catalog_view_prove(v));
     uint32_t             owner = view_table_of_index(v, oid);
     const struct object *o = view_peek(v, OBJECT_TABLE, owner != 0 ? owner : oid);
 
@@ -656,6 +689,7 @@ bool catalog_relation_name(struct catalog_view *v, uint32_t oid, uint32_t *schem
 #define LIST_FUNCTION(fn, kind_, type, member, database)                                           \
     status fn(struct catalog_view *v, struct arena *a, const struct type ***out, size_t *count)    \
     {                                                                                              \
+        TRY_RETURN(catalog_view_prove(v));                                                         \
         struct object **list = view_list(v, a, (kind_), (database), count);                        \
                                                                                                    \
         *out = ARENA_ARRAY(a, const struct type *, *count + 1);                                    \

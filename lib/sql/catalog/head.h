@@ -1,0 +1,45 @@
+/* lib/sql/catalog/head.h: how the caches of all nodes stay one catalog. For lib/sql/catalog only.
+ *
+ * Invariants:
+ * 1. A cache holds exactly the descriptors of one version of the head.
+ * 2. A lease begins under a shared lock on the head, for a node that the head lists.
+ * 3. A commit of descriptors holds the head's exclusive lock, and all leases end before it commits.
+ * So a node with a lease knows every descriptor that has been committed. */
+#ifndef LINERA_SQL_CATALOG_HEAD_H
+#define LINERA_SQL_CATALOG_HEAD_H
+
+#include "sql/catalog/head.pb-c.h"
+#include "sql/catalog/internal.h"
+
+typedef Linera__Catalog__Head catalog_head;
+
+/* ---- head.c; a store without a head has an empty one ---- */
+
+/* The head in the transaction's snapshot, in `a`. */
+status MAY_YIELD head_read(struct txn *t, struct arena *a, catalog_head **out) MUST_CHECK;
+/* Lock the head and read its newest version; *out is NULL when the lock was skipped. */
+status MAY_YIELD head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait,
+                           struct arena *a, catalog_head **out) MUST_CHECK;
+status MAY_YIELD head_write(struct txn *t, struct arena *a, const catalog_head *h) MUST_CHECK;
+/* Finish an upgrade, if no node of an older version is left: store all names and mark `h`. The
+ * caller holds the head exclusively, and writes it. */
+status MAY_YIELD head_complete(struct catalog *c, struct txn *t, catalog_head *h) MUST_CHECK;
+/* The last step of a transaction that has changed descriptors. */
+status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
+
+/* ---- lease.c ---- */
+
+/* End all leases, under the head's exclusive lock. Nodes that do not answer leave h->lessees. */
+status MAY_YIELD lease_revoke_all(struct catalog *c, catalog_head *h) MUST_CHECK;
+/* Whether every node of the cluster answers a call that older versions do not know. */
+bool MAY_YIELD   lease_all_nodes_answer(struct catalog *c);
+
+/* ---- names.c ---- */
+
+/* Write the rows of the names that the view has taken, and remove those that it has given up.
+ * SERIALIZATION: another transaction has taken one of the names. */
+status MAY_YIELD names_store_changes(struct catalog_view *v) MUST_CHECK;
+/* Write the rows of all names in the cache. */
+status MAY_YIELD names_store_all(struct catalog *c, struct txn *t) MUST_CHECK;
+
+#endif

@@ -1,0 +1,285 @@
+/* The node's lease on the head, which proves its cache without a message: head.h.
+ *
+ * One fiber looks at the head for all sessions, so a cancelled statement leaves the others alone.
+ * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
+#include "kv/kv.h"
+#include "sql/catalog/head.h"
+
+enum {
+    /* Part of the protocol between nodes. A dead node delays one schema change by so much. */
+    LEASE_US = 300 * 1000,
+    LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
+    ENROL_PAUSE_US = 1000 * 1000,
+    FAILURE_SHARED_US = 5 * 1000 * 1000,
+    NODES_MAX = 4096,
+};
+
+static struct kv *kv_of(const struct catalog *c)
+{
+    return txn_system_kv(c->txns);
+}
+
+static bool lists_this_node(const struct catalog *c, const catalog_head *h)
+{
+    for (size_t i = 0; i < h->n_lessees; i++)
+        if (h->lessees[i] == kv_node_id(kv_of(c)))
+            return true;
+    return false;
+}
+
+/* ---- taking leases back ---- */
+
+static void give_up(struct catalog *c)
+{
+    c->lease.end_us = 0;
+    c->lease.revocations++;
+}
+
+static status serve_revoke(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                           struct arena *arena, ProtobufCMessage **answer)
+{
+    struct catalog *c = ctx;
+
+    (void)from, (void)request, (void)arena;
+    if (!c->lease.ignores_revocations)
+        give_up(c);
+    *answer = NULL;
+    return STATUS_OK;
+}
+
+struct revocation {
+    struct rpc   *rpc;
+    uint64_t      node, deadline_us;
+    struct fiber *fiber;
+    bool          answered;
+};
+
+static void revoke_main(struct env *env, void *arg)
+{
+    struct revocation      *r = arg;
+    Linera__Catalog__Revoke m = LINERA__CATALOG__REVOKE__INIT;
+    status st = rpc_call(r->rpc, r->node, RPC_CATALOG, &m.base, r->deadline_us, NULL, NULL, NULL);
+
+    (void)env;
+    r->answered = st_ok(st);
+    st_clear(st);
+}
+
+/* Call all nodes at once. Leaves those that have answered in `nodes`, and returns their number. */
+static size_t revoke_at(struct catalog *c, uint64_t *nodes, size_t count, uint64_t deadline_us)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    struct revocation          *all = ARENA_ARRAY(a, struct revocation, count + 1);
+    size_t                      answered = 0;
+
+    give_up(c);
+    for (size_t i = 0; i < count; i++) {
+        struct revocation *r = &all[i];
+
+        *r = (struct revocation){.rpc = kv_rpc(kv_of(c)),
+                                 .node = nodes[i],
+                                 .deadline_us = deadline_us,
+                                 .answered = nodes[i] == kv_node_id(kv_of(c))};
+        if (!r->answered && r->rpc != NULL)
+            st_clear(env_spawn(c->env, "catalog-revoke", revoke_main, r, &r->fiber));
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].fiber != NULL)
+            fiber_join(all[i].fiber);
+        if (all[i].answered)
+            nodes[answered++] = all[i].node;
+    }
+    return answered;
+}
+
+status lease_revoke_all(struct catalog *c, catalog_head *h)
+{
+    uint64_t deadline_us = env_deadline(c->env, LEASE_WAIT_US), now;
+    size_t   count = h->n_lessees;
+
+    h->n_lessees = revoke_at(c, h->lessees, count, deadline_us);
+    now = env_mono_us(c->env);
+    return h->n_lessees < count && now < deadline_us ? env_sleep_us(c->env, deadline_us - now)
+                                                     : STATUS_OK;
+}
+
+bool lease_all_nodes_answer(struct catalog *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    uint64_t                   *nodes = ARENA_ARRAY(a, uint64_t, NODES_MAX);
+    size_t                      count = kv_nodes(kv_of(c), nodes, NODES_MAX);
+
+    return revoke_at(c, nodes, count, env_deadline(c->env, LEASE_US)) == count;
+}
+
+/* ---- joining the lessees ---- */
+
+static status enrol(struct catalog *c, struct txn *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    catalog_head               *h;
+    uint64_t                   *lessees;
+
+    TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
+    if (lists_this_node(c, h))
+        return STATUS_OK;
+    lessees = ARENA_ARRAY(a, uint64_t, h->n_lessees + 1);
+    for (size_t i = 0; i < h->n_lessees; i++)
+        lessees[i] = h->lessees[i];
+    lessees[h->n_lessees++] = kv_node_id(kv_of(c));
+    h->lessees = lessees;
+    TRY_RETURN(head_complete(c, t, h));
+    TRY_RETURN(head_write(t, a, h));
+    return txn_commit(t);
+}
+
+/* A write may wait or fail where reads work, so it has a fiber of its own. A failure costs only
+ * speed: without a lease each statement waits for a look. */
+static void enrol_main(struct env *env, void *arg)
+{
+    struct catalog *c = arg;
+    struct txn     *t = NULL;
+    status          st = txn_begin(c->txns, NULL, &t);
+
+    if (st_ok(st))
+        st = enrol(c, t);
+    txn_free(t);
+    c->lease.enrol_from_us = st_ok(st) ? 0 : env_deadline(env, ENROL_PAUSE_US);
+    st_clear(st);
+}
+
+static void start_enrolling(struct catalog *c)
+{
+    struct catalog_lease *l = &c->lease;
+
+    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->enrol_from_us)
+        return;
+    if (l->enroller != NULL)
+        fiber_join(l->enroller);
+    l->enroller = NULL;
+    st_clear(env_spawn(c->env, "catalog-enrol", enrol_main, c, &l->enroller));
+    if (l->enroller != NULL)
+        l->enrol_from_us = UINT64_MAX;
+}
+
+/* ---- looking at the head ---- */
+
+static status look(struct catalog *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    uint64_t                    began_us = env_mono_us(c->env), revocations = c->lease.revocations;
+    struct txn                 *t;
+    catalog_head               *h;
+    status                      st;
+
+    TRY_RETURN(txn_begin(c->txns, NULL, &t));
+    st = head_lock(t, LOCK_SHARE, LOCK_SKIP, a, &h); /* skipped: a change is about to commit */
+    txn_free(t);
+    if (status_code(st) != ST_SERIALIZATION)
+        TRY_RETURN(st);
+    st_clear(st);
+    if (h == NULL || h->version != c->head_version || c->noted != c->refreshed)
+        TRY_RETURN(catalog_refresh(c));
+    if (h == NULL)
+        return STATUS_OK;
+    if (!lists_this_node(c, h))
+        start_enrolling(c);
+    else if (revocations == c->lease.revocations && c->noted == c->refreshed)
+        c->lease.end_us = began_us + LEASE_US;
+    return STATUS_OK;
+}
+
+static void keeper_main(struct env *env, void *arg)
+{
+    struct catalog       *c = arg;
+    struct catalog_lease *l = &c->lease;
+
+    while (!env_cancelled(env)) {
+        if (l->begun >= l->wanted) {
+            st_clear(env_wait(env, &l->wake, 0));
+            continue;
+        }
+        l->begun++;
+        status st = look(c);
+
+        st_clear(l->result);
+        l->result = st;
+        l->ended = l->begun;
+        env_broadcast(env, &l->done);
+    }
+}
+
+static status want_look(struct catalog *c, uint64_t number)
+{
+    struct catalog_lease *l = &c->lease;
+
+    if (l->keeper == NULL) {
+        TRY_RETURN(env_spawn(c->env, "catalog-lease", keeper_main, c, &l->keeper));
+        fiber_set_priority(l->keeper, ENV_PRIORITY_IO);
+    }
+    l->wanted = MAX(l->wanted, number);
+    env_signal(c->env, &l->wake);
+    return STATUS_OK;
+}
+
+status catalog_prove_until(struct catalog *c, uint64_t deadline_us)
+{
+    struct catalog_lease *l = &c->lease;
+    uint64_t              now, mine = l->begun + 1;
+
+    if (!c->shared)
+        return STATUS_OK;
+    now = env_mono_us(c->env);
+    if (LIKELY(now + LEASE_US / 2 < l->end_us))
+        return STATUS_OK;
+    if (now < l->end_us)
+        return want_look(c, l->ended + 1);
+    do {
+        TRY_RETURN(want_look(c, l->ended + 1));
+        TRY_RETURN(env_wait(c->env, &l->done, deadline_us));
+        /* An earlier look's failure counts after a wait, or a statement would wait for two. */
+        if (!st_ok(l->result) &&
+            (l->ended >= mine || env_mono_us(c->env) > now + FAILURE_SHARED_US))
+            return status_copy(l->result);
+    } while (l->ended < mine && now >= l->end_us);
+    return STATUS_OK;
+}
+
+/* ---- start and end ---- */
+
+void catalog_share(struct catalog *c)
+{
+    struct rpc *rpc = kv_rpc(kv_of(c));
+
+    c->shared = true;
+    env_cond_init(&c->lease.wake);
+    env_cond_init(&c->lease.done);
+    if (rpc != NULL)
+        rpc_on_call(rpc, RPC_CATALOG, &linera__catalog__revoke__descriptor, serve_revoke, c);
+}
+
+void catalog_plant_stale_lease(struct catalog *c)
+{
+    c->lease.ignores_revocations = true;
+}
+
+static void stop(struct fiber *f)
+{
+    if (f == NULL)
+        return;
+    fiber_cancel(f);
+    fiber_join(f);
+}
+
+void lease_close(struct catalog *c)
+{
+    if (!c->shared)
+        return;
+    stop(c->lease.keeper);
+    stop(c->lease.enroller);
+    if (kv_rpc(kv_of(c)) != NULL)
+        rpc_off(kv_rpc(kv_of(c)), RPC_CATALOG);
+    st_clear(c->lease.result);
+    env_cond_deinit(&c->lease.wake);
+    env_cond_deinit(&c->lease.done);
+}
