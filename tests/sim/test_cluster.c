@@ -162,7 +162,7 @@ static void planted(void **state)
         {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 29},
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 32},
         {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 29},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 288},
+        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 264},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 

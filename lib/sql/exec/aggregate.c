@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/sort.h"
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/sort_runs.h"
 
@@ -284,13 +283,6 @@ static status add_row(struct agg_op *o, struct arena *state_arena, struct group 
     return STATUS_OK;
 }
 
-static int compare_held(const void *x, const void *y, void *ctx)
-{
-    const struct agg_call *g = ctx;
-
-    return row_compare(g->order, g->order_count, x, y);
-}
-
 static bool same_args(const struct agg_call *g, const struct kept_row *x, const struct kept_row *y)
 {
     for (size_t i = 0; i < g->arg_count; i++) {
@@ -301,9 +293,9 @@ static bool same_args(const struct agg_call *g, const struct kept_row *x, const 
     return true;
 }
 
-static void sort_held(struct agg_op *o, struct agg_call *g, struct held_rows *h)
+static status sort_held(struct agg_op *o, struct agg_call *g, struct held_rows *h)
 {
-    sort_stable(arena_heap(o->op.arena), h->rows, h->count, sizeof *h->rows, compare_held, g);
+    return rows_sort(&o->op, g->order, g->order_count, h->rows, h->count);
 }
 
 /* Write what the current group holds to a temporary file when it is too much for memory. */
@@ -319,7 +311,7 @@ static status spill_held(struct agg_op *o)
             continue;
         if (h->runs == NULL)
             TRY_RETURN(sort_runs_new(&o->op, &g->shape, g->order, g->order_count, &h->runs));
-        sort_held(o, g, h);
+        TRY_RETURN(sort_held(o, g, h));
         TRY_RETURN(sort_runs_add(h->runs, h->rows, h->count));
         h->rows = NULL;
         h->count = h->capacity = 0;
@@ -339,7 +331,7 @@ static status feed_runs(struct agg_op *o, struct agg_call *g, struct arena *a, v
     status                      st;
 
     if (h->count > 0) {
-        sort_held(o, g, h);
+        TRY_RETURN(sort_held(o, g, h));
         TRY_RETURN(sort_runs_add(h->runs, h->rows, h->count));
     }
     TRY_RETURN(sort_runs_start(h->runs));
@@ -351,6 +343,7 @@ static status feed_runs(struct agg_op *o, struct agg_call *g, struct arena *a, v
         if (st == STATUS_NO_DATA)
             return STATUS_OK;
         TRY_RETURN(st);
+        TRY_RETURN(sql_turn(o->op.x->c));
         if (distinct && last.values != NULL && same_args(g, &last, &row))
             continue;
         TRY_RETURN(update(g, a, state, row.values, row.nulls));
@@ -372,8 +365,9 @@ static status feed_held(struct agg_op *o, struct agg_call *g, struct arena *a, v
     }
     if (h->runs != NULL)
         return feed_runs(o, g, a, state, h);
-    sort_held(o, g, h);
+    TRY_RETURN(sort_held(o, g, h));
     for (size_t i = 0; i < h->count; i++) {
+        TRY_RETURN(sql_turn(o->op.x->c));
         if (distinct && i > 0 && same_args(g, &h->rows[i - 1], &h->rows[i]))
             continue;
         TRY_RETURN(update(g, a, state, h->rows[i].values, h->rows[i].nulls));

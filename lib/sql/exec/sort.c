@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/sort.h"
 #include "sql/exec/sort_runs.h"
 
 struct sort_op {
@@ -51,30 +50,9 @@ void sort_set_top(struct op *op, size_t rows)
     ((struct sort_op *)op)->top = rows;
 }
 
-enum { COMPARISONS_PER_CHECK = 1 << 14 };
-
-struct comparing {
-    struct op *op;
-    unsigned   count;
-    status     st; /* not OK: the sort runs out with all rows equal */
-};
-
-static int compare_rows(const void *x, const void *y, void *ctx)
-{
-    struct comparing       *c = ctx;
-    const struct plan_node *n = c->op->node;
-
-    if (++c->count % COMPARISONS_PER_CHECK == 0 && st_ok(c->st))
-        c->st = sql_check_interrupts(c->op->x->c);
-    return st_ok(c->st) ? row_compare(n->sort.keys, n->sort.key_count, x, y) : 0;
-}
-
 static status sort_rows(struct sort_op *o)
 {
-    struct comparing c = {.op = &o->op};
-
-    sort_stable(arena_heap(o->op.arena), o->rows, o->count, sizeof *o->rows, compare_rows, &c);
-    return c.st;
+    return rows_sort(&o->op, o->op.node->sort.keys, o->op.node->sort.key_count, o->rows, o->count);
 }
 
 /* With a top, sort what has gathered and forget the rest, so that memory stays with the top rows:

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/sort.h"
 
 /* Runs merged at a time: each has a block in memory. */
 enum { FAN_IN = 32 };
@@ -214,4 +215,34 @@ status sort_runs_next(struct sort_runs *r, struct arena *a, struct kept_row *out
             out->values[i].s = arena_copy(a, row->values[i].s);
     }
     return advance(r);
+}
+
+/* ---- sorting one run ---- */
+
+enum { COMPARISONS_PER_CHECK = 1 << 14 };
+
+struct comparing {
+    struct sql_context    *c;
+    const struct plan_key *keys;
+    size_t                 key_count;
+    unsigned               count;
+    status                 st; /* not OK: the sort runs out with all rows equal */
+};
+
+static int compare_in_turns(const void *x, const void *y, void *ctx)
+{
+    struct comparing *c = ctx;
+
+    if (++c->count % COMPARISONS_PER_CHECK == 0 && st_ok(c->st))
+        c->st = sql_check_interrupts(c->c);
+    return st_ok(c->st) ? row_compare(c->keys, c->key_count, x, y) : 0;
+}
+
+status rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
+                 struct kept_row *rows, size_t count)
+{
+    struct comparing c = {.c = op->x->c, .keys = keys, .key_count = key_count};
+
+    sort_stable(arena_heap(op->arena), rows, count, sizeof *rows, compare_in_turns, &c);
+    return c.st;
 }

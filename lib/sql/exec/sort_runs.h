@@ -20,4 +20,8 @@ status sort_runs_start(struct sort_runs *r) MUST_CHECK;
 /* The next row of all, in `a`; NO_DATA behind the last. */
 status sort_runs_next(struct sort_runs *r, struct arena *a, struct kept_row *out) MUST_CHECK;
 
+/* Sort rows in memory, stably, while others get their turns. */
+status MAY_YIELD rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
+                           struct kept_row *rows, size_t count) MUST_CHECK;
+
 #endif
