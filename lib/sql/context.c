@@ -2,12 +2,25 @@
 
 #include "env/env.h"
 
+/* PostgreSQL counts from 2000-01-01, Unix from 1970-01-01. */
+enum { PG_EPOCH_DAYS = 10957 };
+
+int64_t sql_now_us(struct env *env)
+{
+    return (int64_t)env_wall_us(env) - (int64_t)PG_EPOCH_DAYS * 86400 * 1000 * 1000;
+}
+
+status sql_check_interrupts(struct sql_context *c)
+{
+    return c->check_interrupts != NULL ? c->check_interrupts(c) : STATUS_OK;
+}
+
 status sql_turn(struct sql_context *c)
 {
     if (LIKELY(c->env == NULL || !env_yield_due(c->env)))
         return STATUS_OK;
     TRY_RETURN(mem_account_check(c->account));
-    if (c->session == NULL) { /* the node's own work */
+    if (c->check_interrupts == NULL) {
         env_yield(c->env);
         return STATUS_OK;
     }

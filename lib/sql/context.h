@@ -1,5 +1,6 @@
 /* lib/sql/context.h: what a statement knows of the world around it: settings, time, names, a place
- * for notices. The session owns it; types, functions, binder, planner and executor borrow it. */
+ * for notices. A session or background_run() owns it; types,
+ * functions, binder, planner and executor borrow it. */
 #ifndef LINERA_SQL_CONTEXT_H
 #define LINERA_SQL_CONTEXT_H
 
@@ -40,14 +41,15 @@ struct sql_settings {
     int                     extra_float_digits;
     bool                    bytea_output_escape; /* false: hex */
     bool                    standard_conforming_strings;
-    size_t work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
-    bool   no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
+    size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
+    bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
+    uint64_t generation; /* grows when a plan made before may mean something else */
 };
 
 struct sql_context {
     struct env         *env;
     struct mem_account *account; /* the session's; NULL in unit tests */
-    struct sql_session *session; /* NULL in unit tests */
+    struct sql_session *session; /* NULL: there is no client */
     struct catalog_view
         *catalog; /* names and descriptors as the transaction sees them; may be NULL in tests */
     struct txn             *txn; /* the running transaction; NULL outside of one */
@@ -70,7 +72,10 @@ struct sql_context {
     uint64_t    random_state[4]; /* random() and setseed() of this session */
     /* The statement has changed what no rollback undoes, for others to see. */
     bool        touched_outside;
+    bool        queried; /* the transaction has begun to read or write */
 
+    /* Behind sql_check_interrupts(). NULL: nothing interrupts the statement. */
+    status (*check_interrupts)(struct sql_context *c);
     /* Send a notice to the client; `st` is taken over. severity: "NOTICE", "WARNING", "INFO" ... */
     void (*notice)(struct sql_context *c, const char *severity, status st);
     /* What this session has taken from sequences: sql/catalog/sequence.h, whose functions stand
@@ -87,6 +92,9 @@ struct sql_context {
     status (*setting_get)(struct sql_context *c, slice name, struct arena *a, const char **out);
     status (*setting_set)(struct sql_context *c, slice name, slice value, bool local);
 };
+
+/* The wall clock, in us since 2000-01-01 UTC. */
+int64_t sql_now_us(struct env *env);
 
 /* CANCELLED when the statement was cancelled or timed out: long loops ask once per batch.
  * MAY_YIELD. */

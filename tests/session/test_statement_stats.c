@@ -1,4 +1,4 @@
-#include "sql/session/statement_stats.h"
+#include "sql/statement/statement_stats.h"
 
 #include "base/arena.h"
 #include "tests/common/test.h"

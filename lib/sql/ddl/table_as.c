@@ -1,8 +1,8 @@
 /* CREATE TABLE ... AS and SELECT ... INTO: a table made and filled from a query. */
 #include "sql/ddl/internal.h"
 
-#include "sql/exec/exec.h"
 #include "sql/exec/table.h"
+#include "sql/statement/runner.h"
 
 static status define_columns(const struct ddl *d, const PgQuery__IntoClause *into,
                              const struct query *q, struct table_desc *t)
@@ -40,8 +40,17 @@ static status define_columns(const struct ddl *d, const PgQuery__IntoClause *int
     return STATUS_OK;
 }
 
-static status insert_batch(const struct batch *b, struct table *table, struct table_row *row)
+struct destination {
+    struct sql_context *c;
+    struct table       *table;
+    struct table_row    row;
+};
+
+static status insert_batch(void *arg, const struct batch *b)
 {
+    struct destination *to = arg;
+    struct table_row   *row = &to->row;
+
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t at = batch_live_row(b, i);
 
@@ -50,54 +59,52 @@ static status insert_batch(const struct batch *b, struct table *table, struct ta
             row->values[k] = b->columns[k].values[at];
         }
         row->key = SLICE_EMPTY;
-        TRY_RETURN(table_insert(table, row));
+        TRY_RETURN(table_insert(to->table, row));
     }
-    return STATUS_OK;
+    return sql_check_interrupts(to->c);
 }
 
-static status run_into(const struct ddl *d, struct execution *x, struct table *table)
-{
-    struct table_row row;
-
-    table_row_init(table_layout_of(table), d->a, &row);
-    for (;;) {
-        const struct batch *b;
-        status              st = execution_next(x, 0, &b);
-
-        if (st == STATUS_NO_DATA)
-            return STATUS_OK;
-        TRY_RETURN(st);
-        TRY_RETURN(insert_batch(b, table, &row));
-        TRY_RETURN(sql_check_interrupts(d->c));
-    }
-}
-
-static status fill(const struct ddl *d, struct query *q, const struct table_desc *t)
+static status fill(const struct ddl *d, struct prepared *p, const struct table_desc *t)
 {
     const struct table_layout *layout;
-    struct table              *table = NULL;
-    struct execution          *x = NULL;
-    struct plan               *plan;
+    struct destination         to = {.c = d->c};
+    struct runner              r;
     status                     st;
 
-    TRY_RETURN(plan_query(d->c, d->a, q, &plan));
-    TRY_RETURN(table_layout_new(d->c, d->a, t, &layout));
-    TRY(st, execution_open(d->c, plan, NULL, NULL, 0, NULL, false, &x), out);
-    TRY(st, table_open(d->c, d->a, layout, &table), out);
-    TRY(st, run_into(d, x, table), out);
-    d->result->rows = execution_row_count(x);
+    runner_init(&r, d->c, p, NULL);
+    TRY(st, runner_open(&r), out);
+    TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
+    TRY(st, table_open(d->c, d->a, layout, &to.table), out);
+    table_row_init(layout, d->a, &to.row);
+    st = runner_run(&r, insert_batch, &to, &d->result->rows);
 out:
-    table_close(table);
-    execution_close(x);
+    table_close(to.table);
+    runner_deinit(&r);
     return st;
+}
+
+static status define_and_fill(const struct ddl *d, struct prepared *p,
+                              const PgQuery__IntoClause *into, struct table_desc *t)
+{
+    TRY_RETURN(prepared_bind(d->c, p));
+    TRY_RETURN(define_columns(d, into, p->bound->query, t));
+    index_add_row_id(d, t);
+    TRY_RETURN(storage_is_new(d, t));
+    TRY_RETURN(catalog_put_table(d->v, t));
+    if (into->skip_data)
+        return STATUS_OK;
+    d->result->tag = "SELECT";
+    d->result->has_rows = true;
+    return fill(d, p, t);
 }
 
 static status create_as(const struct ddl *d, const PgQuery__Node *query,
                         const PgQuery__IntoClause *into, bool if_not_exists)
 {
     struct table_desc *t;
-    struct query      *q;
+    struct prepared   *p;
     bool               taken;
+    status             st;
 
     d->result->tag = "CREATE TABLE AS";
     TRY_RETURN(options_check(d, into->options, into->n_options, OPTIONS_OF_TABLE));
@@ -106,16 +113,13 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
         return STATUS_OK;
     if (taken)
         return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name);
-    TRY_RETURN(bind_statement(d->c, d->a, query, d->text, NULL, &q));
-    TRY_RETURN(define_columns(d, into, q, t));
-    index_add_row_id(d, t);
-    TRY_RETURN(storage_is_new(d, t));
-    TRY_RETURN(catalog_put_table(d->v, t));
-    if (into->skip_data)
-        return STATUS_OK;
-    d->result->tag = "SELECT";
-    d->result->has_rows = true;
-    return fill(d, q, t);
+    p = prepared_new(d->c, "");
+    p->text.data = d->text; /* for the positions of errors */
+    p->node = query;
+    p->forbids_params = true;
+    st = define_and_fill(d, p, into, t);
+    prepared_unref(p);
+    return st;
 }
 
 status ddl_create_table_as(const struct ddl *d, const PgQuery__CreateTableAsStmt *s)

@@ -9,53 +9,19 @@
 #include "sql/session/session_internal.h"
 #include "txn/txn.h"
 
-static void drop_notice(struct sql_context *c, const char *severity, status st)
+static status analyze_table(struct sql_context *c, struct arena *a, void *oid)
 {
-    (void)c;
-    (void)severity;
-    st_clear(st);
-}
+    const struct table_desc *t;
 
-static status analyze_in(struct sql_server *server, struct txn *txn, struct catalog_view *v,
-                         uint32_t oid)
-{
-    SCOPED(arena) struct arena *a = arena_new(server->heap, &server->account);
-    struct sql_context          c = {.env = server->env,
-                                     .catalog = v,
-                                     .txn = txn,
-                                     .time_zones = server->zones,
-                                     .user = "",
-                                     .session_user = "",
-                                     .database = "",
-                                     .user_oid = OID_ROLE_BOOTSTRAP,
-                                     .notice = drop_notice};
-    const struct table_desc    *t;
-
-    c.settings.extra_float_digits = 1;
-    c.settings.standard_conforming_strings = true;
-    TRY_RETURN(catalog_hold_by_oid(v, oid, HOLD_READ, &t));
-    if (t == NULL)
-        return STATUS_OK;
-    TRY_RETURN(ddl_analyze(&c, a, t));
-    return txn_commit(txn);
+    TRY_RETURN(catalog_hold_by_oid(c->catalog, *(const uint32_t *)oid, HOLD_READ, &t));
+    return t != NULL ? ddl_analyze(c, a, t) : STATUS_OK;
 }
 
 static status analyze(struct sql_server *server, uint32_t oid)
 {
-    struct txn_options   o = {.isolation = TXN_READ_COMMITTED};
-    struct txn          *txn = NULL;
-    struct catalog_view *v = NULL;
-    status               st;
+    struct background_options o = {.isolation = TXN_READ_COMMITTED};
 
-    TRY_RETURN(txn_begin(server->txns, &o, &txn));
-    TRY(st, catalog_view_open(server->catalog, txn, 0, &v), out);
-    st = analyze_in(server, txn, v, oid);
-    if (!st_ok(st))
-        txn_rollback(txn);
-out:
-    catalog_view_close(v);
-    txn_free(txn);
-    return st;
+    return background_run(&server->background, &o, analyze_table, &oid);
 }
 
 static void analyze_main(struct env *env, void *arg)

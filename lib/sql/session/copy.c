@@ -62,22 +62,18 @@ static status resolve_columns(struct copy *c)
 /* Plan a statement written here, or, with `text` NULL, the query of COPY (query) TO. */
 status copy_plan(struct copy *c, const char *text, slice whole)
 {
-    struct prepared    *p = prepared_new(c->s, "");
-    struct parse_result parsed;
+    struct prepared *p = prepared_new(&c->s->context, "");
 
     c->plan = p;
     if (text == NULL) {
         p->text = whole;
         p->node = c->stmt->query;
     } else {
-        p->text = arena_copy(p->arena, slice_cstr(text));
-        TRY_RETURN(parse_statements(c->s->server->env, p->arena, p->text, &parsed));
-        p->node = parsed.statements[0].node;
+        TRY_RETURN(prepared_parse(&c->s->context, p, slice_cstr(text)));
     }
     if (!statement_is_plannable(p->node))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY of this statement is not supported");
-    p->has_rows = true;
-    return prepared_plan(c->s, p);
+    return prepared_plan(&c->s->context, p, NULL);
 }
 
 static status resolve_query(struct copy *c, slice whole)
@@ -85,7 +81,7 @@ static status resolve_query(struct copy *c, slice whole)
     const struct result_column *columns;
 
     TRY_RETURN(copy_plan(c, NULL, whole));
-    if (!statement_returns_rows(c->plan))
+    if (!c->plan->has_rows)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY query must have a RETURNING clause");
     columns = plan_result_columns(c->plan->planned->plan, &c->name_count);
     c->names = ARENA_ARRAY(c->arena, const char *, c->name_count);
@@ -188,23 +184,19 @@ static status put_header(struct copy *c, const struct result_column *columns, si
     return c->s->sink->copy_out_row(c->s->sink, buf_slice(line));
 }
 
-static status send_all(struct copy *c, struct portal *x, struct buf *line, struct buf *cell,
-                       uint64_t *rows)
-{
-    for (;;) {
-        const struct batch *b;
-        status              st = execution_next(x->execution, 0, &b);
+struct output {
+    struct copy *c;
+    struct buf  *line, *cell;
+};
 
-        if (status_code(st) == ST_NO_DATA)
-            return STATUS_OK;
-        if (!st_ok(st))
-            return st;
-        for (size_t i = 0; i < batch_live_count(b); i++)
-            TRY_RETURN(c->options.binary ? put_binary_row(c, b, batch_live_row(b, i), line)
-                                         : put_row(c, b, batch_live_row(b, i), line, cell));
-        *rows += batch_live_count(b);
-        TRY_RETURN(sql_check_interrupts(&c->s->context));
-    }
+static status put_rows(void *arg, const struct batch *b)
+{
+    const struct output *o = arg;
+
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        TRY_RETURN(o->c->options.binary ? put_binary_row(o->c, b, batch_live_row(b, i), o->line)
+                                        : put_row(o->c, b, batch_live_row(b, i), o->line, o->cell));
+    return sql_check_interrupts(&o->c->s->context);
 }
 
 enum copy_format copy_format_of(const struct copy *c)
@@ -226,24 +218,25 @@ static status plan_select(struct copy *c)
 static status copy_to(struct copy *c, uint64_t *rows)
 {
     const struct result_column *columns;
-    struct portal              *x;
+    struct runner               r;
     struct buf                  line, cell;
+    struct output               output = {c, &line, &cell};
     size_t                      count;
     status                      st;
 
     if (c->table != NULL)
         TRY_RETURN(plan_select(c));
     columns = plan_result_columns(c->plan->planned->plan, &count);
-    x = portal_new(c->s, "", c->plan);
+    runner_init(&r, &c->s->context, c->plan, &c->s->account);
     buf_init_in(&line, c->arena);
     buf_init_in(&cell, c->arena);
-    TRY(st, portal_open(c->s, x), out);
+    TRY(st, runner_open(&r), out);
     TRY(st, c->s->sink->copy_out_begin(c->s->sink, copy_format_of(c), count), out);
     if (c->options.binary)
         copy_binary_put_header(&line);
     if (c->options.header)
         TRY(st, put_header(c, columns, count, &line), out);
-    TRY(st, send_all(c, x, &line, &cell, rows), out);
+    TRY(st, runner_run(&r, put_rows, &output, rows), out);
     if (c->options.binary) {
         copy_binary_put_trailer(&line);
         TRY(st, c->s->sink->copy_out_row(c->s->sink, buf_slice(&line)), out);
@@ -253,7 +246,7 @@ static status copy_to(struct copy *c, uint64_t *rows)
 out:
     buf_deinit(&line);
     buf_deinit(&cell);
-    portal_free(c->s, x);
+    runner_deinit(&r);
     return st;
 }
 

@@ -237,23 +237,18 @@ static status plan_insert(struct copy *c)
 
 static status insert_all(struct source *f, uint64_t *rows)
 {
-    struct copy        *c = f->c;
-    struct mem_account  account;
-    struct execution   *x;
-    const struct batch *b;
-    status              st;
+    struct copy  *c = f->c;
+    struct runner r;
+    status        st;
 
-    mem_account_init(&account, &c->s->account, "query", 0);
-    TRY_RETURN(execution_open_fed(&c->s->context, c->plan->planned->plan, f->values, f->nulls,
-                                  c->column_count, &account, &f->feed, &x));
-    do {
-        st = execution_next(x, 0, &b);
-    } while (st_ok(st));
-    *rows = execution_row_count(x);
-    execution_close(x);
-    if (status_code(st) == ST_NO_DATA)
-        return STATUS_OK;
-    if (!f->given)
+    runner_init(&r, &c->s->context, c->plan, &c->s->account);
+    r.params = f->values;
+    r.param_nulls = f->nulls;
+    r.param_count = c->column_count;
+    r.feed = &f->feed;
+    st = runner_run(&r, NULL, NULL, rows);
+    runner_deinit(&r);
+    if (st_ok(st) || !f->given)
         return st;
     /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. */
     if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION)

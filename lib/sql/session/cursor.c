@@ -19,7 +19,7 @@ static void make_binary(struct portal *x)
     int16_t *formats;
 
     portal_columns(x, &count);
-    formats = ARENA_ARRAY(x->arena, int16_t, count);
+    formats = ARENA_ARRAY(x->run.arena, int16_t, count);
     for (size_t i = 0; i < count; i++)
         formats[i] = 1;
     x->formats = formats;
@@ -28,10 +28,9 @@ static void make_binary(struct portal *x)
 
 status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *stmt, slice text)
 {
-    struct prepared    *p;
-    struct portal      *x;
-    struct parse_result parsed;
-    status              st;
+    struct prepared *p;
+    struct portal   *x;
+    status           st;
 
     if (stmt->query->node_case == PG_QUERY__NODE__NODE_SELECT_STMT &&
         stmt->query->select_stmt->into_clause != NULL)
@@ -48,18 +47,16 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
                           "DECLARE CURSOR can only be used in transaction blocks");
     if (portal_find(s, stmt->portalname) != NULL)
         return status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already exists", stmt->portalname);
-    p = prepared_new(s, "");
-    p->text = arena_copy(p->arena, text);
-    TRY(st, parse_statements(s->server->env, p->arena, p->text, &parsed), out);
-    p->node = parsed.statements[0].node->declare_cursor_stmt->query;
+    p = prepared_new(&s->context, "");
+    TRY(st, prepared_parse(&s->context, p, text), out);
+    p->node = p->node->declare_cursor_stmt->query;
     prepared_inherit_params(s, p);
-    TRY(st, prepared_plan(s, p), out);
-    p->has_rows = true;
+    TRY(st, prepared_plan(&s->context, p, NULL), out);
     x = portal_new(s, stmt->portalname, p);
-    portal_inherit_params(s, x);
-    st = portal_open(s, x);
+    session_inherit_params(s, &x->run);
+    st = runner_open(&x->run);
     if (st_ok(st))
-        st = execution_keep_view(x->execution);
+        st = execution_keep_view(x->run.execution);
     if (st_ok(st) && (stmt->options & CURSOR_BINARY))
         make_binary(x);
     if (!st_ok(st))
@@ -77,15 +74,15 @@ static status cursor_missing(const char *name)
     return status_new(ST_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
 }
 
-static status fetch_rows(struct sql_session *s, struct portal *x, uint64_t wanted, bool silent,
-                         const int16_t *formats, bool *suspended)
+static status fetch_rows(struct portal *x, uint64_t wanted, bool silent, const int16_t *formats,
+                         bool *suspended)
 {
     const int16_t *own = x->formats;
     status         st;
 
     x->silent = silent;
     x->formats = formats;
-    st = portal_send_rows(s, x, wanted, suspended);
+    st = portal_send_rows(x, wanted, suspended);
     x->silent = false;
     x->formats = own;
     if (!st_ok(st)) {
@@ -110,27 +107,28 @@ status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool 
     if (stmt->direction != PG_QUERY__FETCH_DIRECTION__FETCH_FORWARD || stmt->how_many < 0)
         return status_hint(status_new(ST_WRONG_STATE, "cursor can only scan forward"),
                            "Declare it with SCROLL option to enable backward scan.");
-    if (x->failed || x->statement->node == NULL || !statement_is_plannable(x->statement->node))
+    if (x->failed || x->run.statement->node == NULL ||
+        !statement_is_plannable(x->run.statement->node))
         return portal_cannot_run(x);
-    TRY_RETURN(statement_admit(s, x->statement->text));
-    TRY_RETURN(portal_open(s, x)); /* one of the protocol may not have run yet */
+    TRY_RETURN(statement_admit(s, x->run.statement->text));
+    TRY_RETURN(runner_open(&x->run)); /* one of the protocol may not have run yet */
     columns = portal_columns(x, &count);
     formats = x->binary && describe ? x->formats : utility_formats(s, count);
     if (describe && !stmt->ismove)
         TRY_RETURN(s->sink->describe(s->sink, columns, count, formats));
     silent = stmt->ismove || (s->utility != NULL && !s->utility->has_rows);
-    x->sent = 0;
+    x->run.drained = 0;
     if (!x->done && stmt->how_many > 0) {
         uint64_t wanted = stmt->how_many >= INT32_MAX
                               ? 0
                               : (uint64_t)stmt->how_many; /* FETCH ALL is the largest number */
 
-        TRY_RETURN(fetch_rows(s, x, wanted, silent, formats, &suspended));
-        x->row_count = execution_row_count(x->execution);
+        TRY_RETURN(fetch_rows(x, wanted, silent, formats, &suspended));
+        x->row_count = execution_row_count(x->run.execution);
         x->done = !suspended;
     }
     *tag = arena_printf(s->scratch, "%s %llu", stmt->ismove ? "MOVE" : "FETCH",
-                        (unsigned long long)x->sent);
+                        (unsigned long long)x->run.drained);
     return STATUS_OK;
 }
 

@@ -129,29 +129,13 @@ static status send_plan(struct sql_session *s, struct buf *text, bool json, bool
     return send_text_rows(s, explain_names, 1, lines, count, false);
 }
 
-static status drain(struct execution *x)
+static status run_instrumented(struct sql_session *s, struct runner *r, struct explain_options *o)
 {
-    for (;;) {
-        const struct batch *b;
-        status              st = execution_next(x, 0, &b);
+    uint64_t start = env_mono_us(s->context.env), rows;
 
-        if (status_code(st) == ST_NO_DATA)
-            return STATUS_OK;
-        if (!st_ok(st))
-            return st;
-    }
-}
-
-static status run_instrumented(struct sql_session *s, const struct plan *p,
-                               struct explain_options *o, struct execution **x)
-{
-    const struct portal *outer = s->utility; /* its parameters are the query's */
-    uint64_t             start = env_mono_us(s->context.env);
-
-    TRY_RETURN(execution_open(&s->context, p, outer != NULL ? outer->params : NULL,
-                              outer != NULL ? outer->param_nulls : NULL,
-                              outer != NULL ? outer->param_count : 0, &s->account, true, x));
-    TRY_RETURN(drain(*x));
+    session_inherit_params(s, r);
+    r->instrument = true;
+    TRY_RETURN(runner_run(r, NULL, NULL, &rows));
     o->execution_us = env_mono_us(s->context.env) - start;
     return STATUS_OK;
 }
@@ -161,7 +145,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
 {
     struct explain_options options;
     struct prepared       *p;
-    struct execution      *x = NULL;
+    struct runner          r;
     struct buf             out;
     uint64_t               start = env_mono_us(s->context.env);
     status                 st;
@@ -171,22 +155,23 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
     buf_init(&out, s->heap);
-    p = prepared_new(s, "");
+    p = prepared_new(&s->context, "");
     p->text = text;
     p->node = stmt->query;
     prepared_inherit_params(s, p);
-    TRY(st, prepared_plan(s, p), out);
+    runner_init(&r, &s->context, p, &s->account);
+    TRY(st, prepared_plan(&s->context, p, NULL), out);
     options.planning_us = env_mono_us(s->context.env) - start;
     if (options.analyze)
-        TRY(st, run_instrumented(s, p->planned->plan, &options, &x), out);
-    TRY(st, plan_explain(&s->context, p->planned->plan, x, &options, &out), out);
+        TRY(st, run_instrumented(s, &r, &options), out);
+    TRY(st, plan_explain(&s->context, p->planned->plan, r.execution, &options, &out), out);
     TRY(st,
         send_plan(s, &out, options.format == EXPLAIN_JSON, describe,
                   explain_columns(s->scratch, stmt)),
         out);
 
 out:
-    execution_close(x);
+    runner_deinit(&r);
     prepared_unref(p);
     buf_deinit(&out);
     return st;

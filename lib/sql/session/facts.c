@@ -100,7 +100,7 @@ static struct cursor_info *facts_cursors(struct sql_context *c, struct arena *a,
         const struct portal *x = value;
 
         infos[(*count)++] = (struct cursor_info){.name = arena_cstr(a, name),
-                                                 .statement = arena_cstr(a, x->statement->text),
+                                                 .statement = arena_cstr(a, x->run.statement->text),
                                                  .created_us = x->created_us,
                                                  .binary = x->binary};
     }
@@ -118,10 +118,10 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     while (hmap_next(m, &pos, &name, &value)) {
         const struct portal *x = value;
 
-        if (x->execution == NULL || x->planned == NULL)
+        if (x->run.execution == NULL || x->run.planned == NULL)
             continue;
-        for (size_t i = 0; i < x->planned->table_count; i++)
-            if (x->planned->table_oids[i] == table_oid)
+        for (size_t i = 0; i < x->run.planned->table_count; i++)
+            if (x->run.planned->table_oids[i] == table_oid)
                 return true;
     }
     return false;

@@ -133,12 +133,10 @@ status interruptible_end(struct sql_session *s, status st)
     return st;
 }
 
-status sql_check_interrupts(struct sql_context *c)
+status session_check_interrupts(struct sql_context *c)
 {
     struct sql_session *s = c->session;
 
-    if (s == NULL)
-        return STATUS_OK;
     env_yield(s->server->env);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&
         env_mono_us(s->server->env) > s->deadline_us)

@@ -18,13 +18,10 @@ struct portal *portal_new(struct sql_session *s, const char *name, struct prepar
 
     x->references = 1;
     x->name = heap_strdup(s->heap, name);
-    x->arena = arena_new(s->heap, &s->account);
     x->created_us = s->context.statement_start_us;
     x->savepoint = s->savepoints != NULL ? s->savepoints->txn_savepoint : 0;
-    x->statement = p;
     x->has_rows = p->has_rows;
-    p->references++;
-    mem_account_init(&x->account, &s->account, "query", 0);
+    runner_init(&x->run, &s->context, p, &s->account);
     return x;
 }
 
@@ -40,8 +37,7 @@ status portal_missing(const char *name)
 
 void portal_stop(struct portal *x)
 {
-    execution_close(x->execution);
-    x->execution = NULL;
+    runner_stop(&x->run);
     held_rows_free(x->held);
     x->held = NULL;
 }
@@ -54,9 +50,7 @@ void portal_free(struct sql_session *s, struct portal *x)
     portal_stop(x);
     if (--x->references > 0)
         return;
-    planned_unref(x->planned);
-    prepared_unref(x->statement);
-    arena_free(x->arena);
+    runner_deinit(&x->run);
     heap_free(x->name);
     heap_free(x);
 }
@@ -140,8 +134,8 @@ void session_close_portal(struct sql_session *s, const char *name)
 
 const struct result_column *portal_columns(const struct portal *x, size_t *count)
 {
-    if (x->planned != NULL)
-        return plan_result_columns(x->planned->plan, count);
+    if (x->run.planned != NULL)
+        return plan_result_columns(x->run.planned->plan, count);
     *count = x->column_count;
     return x->columns;
 }
@@ -167,7 +161,7 @@ static status unsupported_format(int format)
 static status decode_param(struct sql_session *s, struct portal *x, const struct bind_values *v,
                            size_t i)
 {
-    const struct type *t = type_by_oid(x->statement->param_types[i]);
+    const struct type *t = type_by_oid(x->run.statement->param_types[i]);
     int16_t            format = v->format_count == 0   ? 0
                                 : v->format_count == 1 ? v->formats[0]
                                                        : v->formats[i];
@@ -178,16 +172,16 @@ static status decode_param(struct sql_session *s, struct portal *x, const struct
         return parameter_context(unsupported_format(format), x->name, i, format);
     if (t == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
-                          x->statement->param_types[i]);
-    x->param_nulls[i] = v->nulls[i];
+                          x->run.statement->param_types[i]);
+    x->run.param_nulls[i] = v->nulls[i];
     if (v->nulls[i])
         return STATUS_OK;
     /* Values may point into the message, which is gone before the portal is: copy first. */
-    TRY_RETURN(arena_try_copy(x->arena, v->values[i], &value));
+    TRY_RETURN(arena_try_copy(x->run.arena, v->values[i], &value));
     if (format == 1)
-        st = t->receive(&s->context, x->arena, t, value, -1, &x->params[i]);
+        st = t->receive(&s->context, x->run.arena, t, value, -1, &x->run.params[i]);
     else if (st_ok(st = string_check_aside(s->server->env, value)))
-        st = t->input(&s->context, x->arena, t, value, -1, &x->params[i]);
+        st = t->input(&s->context, x->run.arena, t, value, -1, &x->run.params[i]);
     if (format == 1 && status_code(st) == ST_INVALID_BINARY &&
         strcmp(status_message(st), "incorrect binary data format") == 0) {
         st_clear(st); /* PostgreSQL names the parameter where bytes are left over */
@@ -213,30 +207,26 @@ static status check_counts(const struct prepared *p, const struct bind_values *v
 
 status portal_decode_params(struct sql_session *s, struct portal *x, const struct bind_values *v)
 {
-    TRY_RETURN(check_counts(x->statement, v));
-    x->param_count = v->count;
-    x->params = ARENA_ARRAY(x->arena, datum, v->count);
-    x->param_nulls = ARENA_ARRAY(x->arena, bool, v->count);
+    TRY_RETURN(check_counts(x->run.statement, v));
+    runner_alloc_params(&x->run, v->count);
     for (size_t i = 0; i < v->count; i++) {
         TRY_RETURN(decode_param(s, x, v, i));
         TRY_RETURN(sql_turn(&s->context));
     }
-    return arena_check(x->arena);
+    return arena_check(x->run.arena);
 }
 
-void portal_inherit_params(struct sql_session *s, struct portal *x)
+void session_inherit_params(struct sql_session *s, struct runner *r)
 {
     const struct portal *outer = s->utility;
-    size_t               count = outer != NULL ? outer->param_count : 0;
+    size_t               count = outer != NULL ? outer->run.param_count : 0;
 
-    x->params = ARENA_ARRAY(x->arena, datum, count);
-    x->param_nulls = ARENA_ARRAY(x->arena, bool, count);
-    x->param_count = count;
+    runner_alloc_params(r, count);
     for (size_t i = 0; i < count; i++) {
-        x->param_nulls[i] = outer->param_nulls[i];
-        if (!x->param_nulls[i])
-            x->params[i] = datum_copy(x->arena, type_by_oid(outer->statement->param_types[i]),
-                                      outer->params[i]);
+        r->param_nulls[i] = outer->run.param_nulls[i];
+        if (!r->param_nulls[i])
+            r->params[i] = datum_copy(r->arena, type_by_oid(outer->run.statement->param_types[i]),
+                                      outer->run.params[i]);
     }
 }
 
@@ -252,7 +242,7 @@ static status decode_formats(struct portal *x, const struct bind_values *v)
         return status_new(ST_PROTOCOL_VIOLATION,
                           "bind message has %zu result formats but query has %zu columns",
                           v->result_format_count, count);
-    formats = ARENA_ARRAY(x->arena, int16_t, count);
+    formats = ARENA_ARRAY(x->run.arena, int16_t, count);
     for (size_t i = 0; i < count && v->result_format_count > 0; i++)
         formats[i] = v->result_formats[v->result_format_count == 1 ? 0 : i];
     x->formats = formats;
@@ -263,22 +253,21 @@ static status decode_formats(struct portal *x, const struct bind_values *v)
  * EXECUTE name may be another thing than at Parse, or gone. */
 static status find_columns(struct sql_session *s, struct portal *x)
 {
-    struct prepared *p = x->statement;
+    struct prepared *p = x->run.statement;
 
     if (p->node == NULL || statement_ends_transaction(p->node))
         return STATUS_OK;
     if (!statement_is_plannable(p->node))
-        return utility_columns(s, x->arena, p->node, &x->columns, &x->column_count, &x->has_rows);
-    TRY_RETURN(prepared_revalidate(s, p));
-    x->planned = p->planned;
-    x->planned->references++;
+        return utility_columns(s, x->run.arena, p->node, &x->columns, &x->column_count,
+                               &x->has_rows);
+    TRY_RETURN(runner_keep_plan(&x->run));
     x->has_rows = p->has_rows;
     return STATUS_OK;
 }
 
 static status fill_portal(struct sql_session *s, struct portal *x, const struct bind_values *v)
 {
-    const PgQuery__Node *node = x->statement->node;
+    const PgQuery__Node *node = x->run.statement->node;
 
     if (node != NULL && !statement_ends_transaction(node))
         TRY_RETURN(transaction_begin_statement(s));

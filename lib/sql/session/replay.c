@@ -7,13 +7,11 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/session/session_internal.h"
+#include "sql/statement/retry.h"
 
 enum {
     STEPS_MAX = 256,
     BYTES_MAX = 256 << 10, /* of texts and parameters */
-    ATTEMPTS_MAX = 10,     /* of a transaction */
-    PAUSE_US = 200,        /* times two for each attempt, at random below that */
-    PAUSE_MAX_US = 20000,
 };
 
 struct step {
@@ -28,7 +26,7 @@ struct replay {
     struct arena *arena; /* texts */
     struct step  *steps;
     size_t        count, capacity, bytes, mark;
-    int           attempts;
+    struct retry  retry;
     bool          off; /* this transaction is not run again */
     bool          running;
     bool          retrying; /* the statement that had failed runs again */
@@ -70,7 +68,7 @@ void replay_reset(struct sql_session *s)
 
     ASSERT(!r->running);
     drop_steps(s);
-    r->attempts = 0;
+    r->retry = (struct retry){0};
     r->off = r->retrying = false;
 }
 
@@ -172,7 +170,7 @@ void replay_note(struct sql_session *s, const PgQuery__Node *node, slice text, s
         return;
     if (s->block == BLOCK_FAILED || txn_isolation(s->txn) == TXN_READ_COMMITTED ||
         s->context.touched_outside || (node != NULL && !is_repeatable(node)) ||
-        !has_room(r, x != NULL ? arena_size(x->arena) : text.size))
+        !has_room(r, x != NULL ? arena_size(x->run.arena) : text.size))
         replay_off(s);
     else
         keep(s, text, x);
@@ -205,7 +203,7 @@ static status run_step(struct sql_session *s, const struct step *e)
 
     if (e->portal == NULL)
         return statement_run_text(s, e->text);
-    node = e->portal->statement->node;
+    node = e->portal->run.statement->node;
     if (node != NULL && !statement_ends_transaction(node))
         TRY_RETURN(transaction_begin_statement(s));
     return portal_run(s, e->portal, 0, &suspended);
@@ -265,41 +263,26 @@ static status run_again(struct sql_session *s)
     return st;
 }
 
-bool status_is_conflict(status st)
+static status attempt(void *arg)
 {
-    return status_code(st) == ST_SERIALIZATION || status_code(st) == ST_DEADLOCK;
-}
-
-/* Back off: the winner is probably still running, and an immediate retry would lose again. */
-static status pause(struct sql_session *s)
-{
-    int      attempt = s->replay->attempts++;
-    uint64_t us = MIN((uint64_t)PAUSE_US << attempt, (uint64_t)PAUSE_MAX_US);
+    struct sql_session *s = arg;
 
     s->server->replays_attempted++;
-    return attempt == 0 ? STATUS_OK
-                        : env_sleep_us(s->server->env, env_rand_below(s->server->env, us));
+    return run_again(s);
 }
 
-/* A conflict lost, and again in the replay: until it goes through, or another thing happens. */
+/* The steps may lose a conflict, too. */
 static status run_until_done(struct sql_session *s)
 {
-    for (;;) {
-        status st = pause(s);
-
-        if (st_ok(st))
-            st = run_again(s);
-        if (!status_is_conflict(st) || s->replay->attempts == ATTEMPTS_MAX)
-            return st;
-        st_clear(st);
-    }
+    TRY_RETURN(retry_pause(&s->replay->retry, s->server->env));
+    return retry_run(&s->replay->retry, s->server->env, attempt, s);
 }
 
 static bool may_replay(const struct sql_session *s, status st)
 {
     const struct replay *r = s->replay;
 
-    if (!status_is_conflict(st) || r->off || r->running || r->attempts == ATTEMPTS_MAX)
+    if (!retry_allows(&r->retry, st) || r->off || r->running)
         return false;
     return r->count > 0 || (s->txn != NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED);
 }

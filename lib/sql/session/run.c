@@ -5,11 +5,11 @@
 #include "env/env.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
+#include "sql/statement/retry.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
 
 enum {
-    REPLAYS_MAX = 20,
     SHAPE_TEXT_MAX = 256 << 10, /* a longer one is planned anew faster than it comes in */
     STATS_TEXT_MAX = 1 << 20,   /* enough to tell statements apart */
 };
@@ -22,7 +22,7 @@ static void statement_started(struct sql_session *s, slice text)
 
     memcpy(s->query_text, text.data, n);
     s->query_text[n] = '\0';
-    s->query_start_us = s->state_change_us = session_now_us(s);
+    s->query_start_us = s->state_change_us = sql_now_us(s->server->env);
     s->statement_mono_us = env_mono_us(s->server->env);
     s->statement_rows = 0;
     interruptible_begin(s);
@@ -59,11 +59,68 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
 static status statement_ended(struct sql_session *s, status st)
 {
     st = interruptible_end(s, st);
-    s->state_change_us = session_now_us(s);
+    s->state_change_us = sql_now_us(s->server->env);
     s->server->statements_total++;
     if (!st_ok(st))
         s->server->errors_total++;
     return st;
+}
+
+/* `st` is the commit's behind the last statement. Clients take CommandComplete for the promise that
+ * it has committed, so the client does not get to see it when it has not. */
+static status committed(struct sql_session *s, status st)
+{
+    if (!st_ok(st))
+        s->sink->retract_complete(s->sink);
+    return st;
+}
+
+/* ---- attempts ---- */
+
+/* What a client has asked for: a statement in one of its forms, or the commit that follows. */
+struct request {
+    status (*attempt)(struct sql_session *s, struct request *q);
+    const PgQuery__Node *node; /* NULL: known by its shape, empty, or the commit */
+    slice                text;
+    struct portal       *portal; /* of Execute, as the next two */
+    uint32_t             rows_max;
+    bool                 suspended;
+    struct prepared     *shape;       /* an owned reference: a replay may evict it from the cache */
+    bool                 shape_unfit; /* nothing has run: the text must be planned as it is */
+    bool                 is_alone;    /* the attempt is a whole transaction, commit included */
+    bool                 is_retry;
+};
+
+/* As replay_retry(), for a request that is alone: it has no earlier statements to replay, and may
+ * run again at any isolation level unless output after `mark` has left for the client. */
+static status restart(struct sql_session *s, status st, struct retry *retry, size_t mark)
+{
+    st_clear(transaction_end_statement(s, true));
+    if (!retry_allows(retry, st) || !s->sink->rewind(s->sink, mark))
+        return st;
+    st_clear(st);
+    return retry_pause(retry, s->server->env);
+}
+
+/* Attempt the request until it succeeds or its client must see the error. */
+static inline status run_request(struct sql_session *s, struct request *q)
+{
+    struct retry retry = {0};
+
+    for (;; q->is_retry = true) {
+        size_t mark = 0;
+        status st;
+
+        if (q->is_alone)
+            mark = s->sink->mark(s->sink);
+        else
+            replay_begin(s);
+        st = q->attempt(s, q);
+        if (st_ok(st))
+            return st;
+        TRY_RETURN(q->is_alone ? restart(s, st, &retry, mark)
+                               : replay_retry(s, st, q->node, q->portal));
+    }
 }
 
 /* ---- tags ---- */
@@ -111,70 +168,43 @@ status portal_cannot_run(const struct portal *x)
     return status_new(ST_WRONG_STATE, "portal \"%s\" cannot be run", x->name);
 }
 
-status portal_send_rows(struct sql_session *s, struct portal *x, uint64_t rows_max, bool *suspended)
+static status send_batch(void *arg, const struct batch *b)
 {
-    uint64_t sent = 0;
+    const struct portal *x = arg;
 
-    *suspended = false;
-    x->sent = 0;
-    if (rows_max > 0)
-        TRY_RETURN(execution_keep_view(x->execution));
-    for (;;) {
-        const struct batch *b;
-        status              st;
-
-        if (rows_max > 0 && sent == rows_max) {
-            *suspended = true; /* even when nothing is left: the client asks once more */
-            return STATUS_OK;
-        }
-        st = execution_next(x->execution, rows_max > 0 ? rows_max - sent : 0, &b);
-        if (status_code(st) == ST_NO_DATA)
-            return STATUS_OK;
-        if (!st_ok(st))
-            return st;
-        x->sent = sent += batch_live_count(b);
-        if (x->statement->has_rows && !x->silent)
-            TRY_RETURN(session_send_rows(s, b, x->formats));
-    }
+    return session_send_rows(x->run.context->session, b, x->formats);
 }
 
-status portal_open(struct sql_session *s, struct portal *x)
+status portal_send_rows(struct portal *x, uint64_t rows_max, bool *suspended)
 {
-    struct prepared *p = x->statement;
+    bool   wanted = x->run.statement->has_rows && !x->silent;
+    status st = runner_drain(&x->run, rows_max, wanted ? send_batch : NULL, x);
 
-    if (x->execution != NULL)
-        return STATUS_OK;
-    if (x->planned != NULL) /* bound before: the schema may have changed since */
-        TRY_RETURN(prepared_revalidate(s, p));
-    if (x->param_count > 0)
-        TRY_RETURN(prepared_suit(s, p, x));
-    planned_unref(x->planned);
-    x->planned = p->planned;
-    x->planned->references++;
-    return execution_open(&s->context, x->planned->plan, x->params, x->param_nulls, x->param_count,
-                          &x->account, false, &x->execution);
+    /* Suspended even when no row is left: the client asks once more. */
+    *suspended = st_ok(st) && rows_max > 0 && x->run.drained == rows_max;
+    return st;
 }
 
 /* The tag counts the rows of this run, not of those before it that were suspended. */
 static uint64_t tag_rows(const struct portal *x)
 {
-    return x->statement->has_rows ? x->sent : x->row_count;
+    return x->run.statement->has_rows ? x->run.drained : x->row_count;
 }
 
 static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows_max,
                           bool *suspended)
 {
-    TRY_RETURN(portal_open(s, x));
-    TRY_RETURN(portal_send_rows(s, x, rows_max, suspended));
+    TRY_RETURN(runner_open(&x->run));
+    TRY_RETURN(portal_send_rows(x, rows_max, suspended));
     if (*suspended)
         return STATUS_OK;
-    x->row_count = execution_row_count(x->execution);
+    x->row_count = execution_row_count(x->run.execution);
     s->server->rows_total += x->row_count;
     s->statement_rows = x->row_count;
-    execution_close(x->execution);
-    x->execution = NULL;
+    runner_stop(&x->run);
     x->done = true;
-    return s->sink->complete(s->sink, command_tag(x->arena, x->statement->node, tag_rows(x)));
+    return s->sink->complete(s->sink,
+                             command_tag(x->run.arena, x->run.statement->node, tag_rows(x)));
 }
 
 /* The tag for the rows that one Execute has given: "FETCH 3" becomes "FETCH 0", "SHOW" stays. */
@@ -215,20 +245,20 @@ static status run_utility(struct sql_session *s, struct portal *x, uint32_t rows
     if (has_rows && rows_max > 0)
         s->held = x->held = held_rows_new(s->heap, &s->account);
     s->utility = x;
-    st = utility_run(s, x->statement->node, x->statement->text, false, &tag);
+    st = utility_run(s, x->run.statement->node, x->run.statement->text, false, &tag);
     s->utility = NULL;
     s->held = NULL;
     if (!st_ok(st))
         return st;
     if (!has_rows)
         return s->sink->complete(s->sink, tag);
-    x->tag = arena_strdup(x->arena, tag);
+    x->tag = arena_strdup(x->run.arena, tag);
     return x->held != NULL ? send_held(s, x, rows_max, suspended) : s->sink->complete(s->sink, tag);
 }
 
 status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *suspended)
 {
-    const PgQuery__Node *node = x->statement->node;
+    const PgQuery__Node *node = x->run.statement->node;
 
     *suspended = false;
     if (node == NULL)
@@ -241,43 +271,35 @@ status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bo
         return x->done ? portal_cannot_run(x) : run_utility(s, x, rows_max, suspended);
     }
     if (x->done) { /* drained: no rows, and a tag that says so */
-        if (!x->statement->has_rows)
+        if (!x->run.statement->has_rows)
             return portal_cannot_run(x);
-        return s->sink->complete(s->sink, command_tag(x->arena, node, 0));
+        return s->sink->complete(s->sink, command_tag(x->run.arena, node, 0));
     }
     return run_planned(s, x, rows_max, suspended);
 }
 
-/* Run a portal, and again, behind all that has run before it, when it has lost a conflict. */
+static status attempt_portal(struct sql_session *s, struct request *q)
+{
+    if (q->is_retry && !statement_ends_transaction(q->node)) /* Bind began the first attempt */
+        TRY_RETURN(transaction_begin_statement(s));
+    return portal_run(s, q->portal, q->rows_max, &q->suspended);
+}
+
 static status run_in_transaction(struct sql_session *s, struct portal *x, uint32_t rows_max,
                                  bool *suspended)
 {
-    const PgQuery__Node *node = x->statement->node;
-    status               st;
+    struct request q = {.attempt = attempt_portal,
+                        .node = x->run.statement->node,
+                        .portal = x,
+                        .rows_max = rows_max};
 
-    for (;;) {
-        replay_begin(s);
-        st = portal_run(s, x, rows_max, suspended);
-        if (st_ok(st))
-            break;
-        TRY_RETURN(replay_retry(s, st, node, x));
-        if (!statement_ends_transaction(node))
-            TRY_RETURN(transaction_begin_statement(s));
-    }
-    if (*suspended)
+    TRY_RETURN(run_request(s, &q));
+    *suspended = q.suspended;
+    if (q.suspended)
         replay_off(s);
     else
-        replay_note(s, node, SLICE_EMPTY, x);
+        replay_note(s, q.node, SLICE_EMPTY, x);
     return STATUS_OK;
-}
-
-/* `st` is the commit's behind the last statement. Clients take CommandComplete for the promise that
- * it has committed, so the client does not get to see it when it has not. */
-static status committed(struct sql_session *s, status st)
-{
-    if (!st_ok(st))
-        s->sink->retract_complete(s->sink);
-    return st;
 }
 
 status session_execute(struct sql_session *s, const char *portal, uint32_t rows_max,
@@ -292,7 +314,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         return portal_missing(portal);
     if (x->unbound)
         return s->sink->empty(s->sink);
-    p = x->statement;
+    p = x->run.statement;
     if (s->block == BLOCK_FAILED && p->node != NULL && !statement_ends_transaction(p->node))
         return in_failed_transaction();
     statement_started(s, p->text);
@@ -330,25 +352,23 @@ void session_note_error(struct sql_session *s)
         portals_close_all(s);
 }
 
+static status attempt_commit(struct sql_session *s, struct request *q)
+{
+    (void)q;
+    return transaction_end_statement(s, false);
+}
+
 /* Commit; what the client has seen of the transaction must be what it is when it commits. */
 static status commit_implicit(struct sql_session *s)
 {
-    for (;;) {
-        status st;
+    struct request q = {.attempt = attempt_commit};
+    status         st = run_request(s, &q);
 
-        replay_begin(s);
-        st = transaction_end_statement(s, false);
-        if (st_ok(st)) {
-            if (s->txn == NULL)
-                replay_reset(s);
-            return st;
-        }
-        st = replay_retry(s, st, NULL, NULL);
-        if (!st_ok(st)) {
-            st_clear(transaction_end_statement(s, true));
-            return st;
-        }
-    }
+    if (!st_ok(st))
+        st_clear(transaction_end_statement(s, true));
+    else if (s->txn == NULL)
+        replay_reset(s);
+    return st;
 }
 
 status session_sync(struct sql_session *s, bool failed)
@@ -378,7 +398,7 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
 
     if (st_ok(st) || (s->block != BLOCK_EXPLICIT && s->block != BLOCK_FAILED))
         return st;
-    p = prepared_new(s, "");
+    p = prepared_new(&s->context, "");
     p->node = node != NULL && statement_ends_transaction(node) ? &an_end : &another;
     p->has_rows = has_rows;
     x = portal_new(s, "", p);
@@ -389,98 +409,94 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
     return st;
 }
 
-static status run_plannable(struct sql_session *s, const struct parse_statement *stmt)
+/* Send the columns, rows and tag of a simple query's portal. */
+static status describe_and_run(struct sql_session *s, struct portal *x)
 {
-    struct prepared            *p = prepared_new(s, "");
-    struct portal              *x;
-    const struct result_column *columns;
-    size_t                      count;
-    size_t                      mark;
-    bool                        suspended;
-    status                      st;
+    const struct prepared *p = x->run.statement;
+    size_t                 mark = s->sink->mark(s->sink);
+    bool                   suspended;
+    status                 st = runner_open(&x->run); /* a refusal comes before the columns */
 
-    p->text = stmt->text;
-    p->node = stmt->node;
-    x = portal_new(s, "", p);
-    TRY(st, prepared_plan(s, p), out);
-    session_close_portal(s, ""); /* this one takes its place */
-    columns = plan_result_columns(p->planned->plan, &count);
-    p->has_rows = statement_returns_rows(p);
-    mark = s->sink->mark(s->sink);
-    st = portal_open(s, x); /* what it may not do shows before its columns do */
-    if (st_ok(st) && p->has_rows)
+    if (st_ok(st) && p->has_rows) {
+        size_t                      count;
+        const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
+
         st = s->sink->describe(s->sink, columns, count, NULL);
+    }
     if (st_ok(st))
         st = run_planned(s, x, 0, &suspended);
-    if (!st_ok(st) && p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
+    if (st_ok(st))
+        return st;
+    if (p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
         (void)s->sink->rewind(s->sink, mark); /* a write shows its rows when it has succeeded */
-    st = leave_portal(s, NULL, st, p->has_rows);
+    return leave_portal(s, NULL, st, p->has_rows);
+}
 
-out:
-    portal_free(s, x);
+static status run_plannable(struct sql_session *s, const PgQuery__Node *node, slice text)
+{
+    struct prepared *p = prepared_new(&s->context, "");
+    status           st;
+
+    p->text = text;
+    p->node = node;
+    st = prepared_plan(&s->context, p, NULL);
+    if (st_ok(st)) {
+        struct portal *x = portal_new(s, "", p);
+
+        session_close_portal(s, ""); /* this one takes its place */
+        st = describe_and_run(s, x);
+        portal_free(s, x);
+    }
     prepared_unref(p);
     return st;
 }
 
-static status run_one(struct sql_session *s, const struct parse_statement *stmt)
+static status run_one(struct sql_session *s, const PgQuery__Node *node, slice text)
 {
     const char *tag = NULL;
 
-    if (s->block == BLOCK_FAILED && !statement_ends_transaction(stmt->node))
+    if (s->block == BLOCK_FAILED && !statement_ends_transaction(node))
         return in_failed_transaction();
-    if (!statement_ends_transaction(stmt->node))
+    if (!statement_ends_transaction(node))
         TRY_RETURN(transaction_begin_statement(s));
-    if (statement_is_plannable(stmt->node))
-        return run_plannable(s, stmt);
+    if (statement_is_plannable(node))
+        return run_plannable(s, node, text);
     session_close_portal(s, "");
-    TRY_RETURN(
-        leave_portal(s, stmt->node, utility_run(s, stmt->node, stmt->text, true, &tag), false));
+    TRY_RETURN(leave_portal(s, node, utility_run(s, node, text, true, &tag), false));
     return s->sink->complete(s->sink, tag);
 }
 
-/* A statement that is a transaction of its own is run again when a concurrent one won the conflict,
- * as long as nothing of it has left for the client: its commit is part of what is run
- * again. */
-static status run_alone(struct sql_session *s, const struct parse_statement *stmt)
+/* The only statement of a query commits its implicit transaction as part of the attempt. */
+static status commit_if_single(struct sql_session *s)
 {
-    for (int attempt = 0;; attempt++) {
-        size_t mark = s->sink->mark(s->sink);
-        status st;
-
-        replay_begin(s);
-        st = run_one(s, stmt);
-        if (st_ok(st) && s->block == BLOCK_IMPLICIT)
-            st = committed(s, transaction_end_statement(s, false));
-        if (st_ok(st)) {
-            replay_note(s, stmt->node, stmt->text, NULL);
-            return st;
-        }
-        if (!s->replayable) {
-            st = replay_retry(s, st, stmt->node, NULL);
-            if (st_ok(st))
-                continue;
-        }
-        st_clear(transaction_end_statement(s, true));
-        if (!s->replayable || !status_is_conflict(st) || attempt == REPLAYS_MAX ||
-            !s->sink->rewind(s->sink, mark))
-            return st;
-        st_clear(st);
-    }
+    if (s->several || s->block != BLOCK_IMPLICIT)
+        return STATUS_OK;
+    return committed(s, transaction_end_statement(s, false));
 }
 
-static status run_one_of_several(struct sql_session *s, const struct parse_statement *stmt)
+static status attempt_parsed(struct sql_session *s, struct request *q)
 {
-    for (;;) {
-        status st;
+    TRY_RETURN(run_one(s, q->node, q->text));
+    return commit_if_single(s);
+}
 
-        replay_begin(s);
-        st = run_one(s, stmt);
-        if (st_ok(st)) {
-            replay_note(s, stmt->node, stmt->text, NULL);
-            return st;
-        }
-        TRY_RETURN(replay_retry(s, st, stmt->node, NULL));
-    }
+static inline status run_simple(struct sql_session *s, struct request *q)
+{
+    status st = run_request(s, q);
+
+    if (!st_ok(st))
+        st_clear(transaction_end_statement(s, true));
+    else if (!q->shape_unfit)
+        replay_note(s, q->node, q->text, NULL);
+    return st;
+}
+
+static status run_parsed(struct sql_session *s, const struct parse_statement *stmt)
+{
+    struct request q = {.attempt = attempt_parsed, .node = stmt->node, .text = stmt->text};
+
+    q.is_alone = !s->several && s->block == BLOCK_NONE && statement_is_plannable(stmt->node);
+    return run_simple(s, &q);
 }
 
 static status run_several(struct sql_session *s, const struct parse_result *parsed)
@@ -493,7 +509,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         if (st_ok(st))
             st = statement_admit(s, parsed->statements[i].text);
         if (st_ok(st))
-            st = run_one_of_several(s, &parsed->statements[i]);
+            st = run_parsed(s, &parsed->statements[i]);
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
         st = statement_ended(s, st);
         if (!st_ok(st)) {
@@ -508,16 +524,17 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
 
 /* ---- statements of a known shape ---- */
 
-status portal_bind_literals(struct sql_session *s, struct portal *x)
+/* The literals of the normalised text become the parameters, of the types that the binder chose. */
+static status portal_bind_literals(struct sql_session *s, struct portal *x)
 {
     const struct normalised *n = &s->normalised;
     struct bind_values       v = {.count = n->literal_count};
-    slice                   *values = ARENA_ARRAY(x->arena, slice, n->literal_count);
+    slice                   *values = ARENA_ARRAY(x->run.arena, slice, n->literal_count);
 
     for (size_t i = 0; i < n->literal_count; i++)
         values[i] = n->literals[i].text;
     v.values = values;
-    v.nulls = ARENA_ARRAY(x->arena, bool, n->literal_count);
+    v.nulls = ARENA_ARRAY(x->run.arena, bool, n->literal_count);
     return portal_decode_params(s, x, &v);
 }
 
@@ -543,24 +560,23 @@ static bool is_final(status st)
 static status plan_shape(struct sql_session *s, struct prepared **out, struct portal **portal)
 {
     const struct normalised *n = &s->normalised;
-    struct prepared         *p = prepared_new(s, "");
+    struct prepared         *p = prepared_new(&s->context, "");
     struct portal           *x = NULL;
-    struct parse_result      parsed;
     status                   st;
 
     *out = NULL;
-    p->text = arena_copy(p->arena, slice_make(n->key.data, n->sql_size));
     p->param_count = n->literal_count;
     p->param_types = ARENA_ARRAY(p->arena, uint32_t, n->literal_count + 1);
     for (size_t i = 0; i < n->literal_count; i++)
         p->param_types[i] = n->literals[i].type == OID_UNKNOWN ? 0 : n->literals[i].type;
-    TRY(st, parse_statements(s->server->env, p->arena, p->text, &parsed), fail);
-    if (parsed.count != 1 || !statement_is_plannable(parsed.statements[0].node))
+    TRY(st, prepared_parse(&s->context, p, slice_make(n->key.data, n->sql_size)), fail);
+    if (p->node == NULL || !statement_is_plannable(p->node))
         goto fail;
-    p->node = parsed.statements[0].node;
     x = portal_new(s, "", p);
-    TRY(st, prepared_plan_for(s, p, x), fail);
-    p->has_rows = statement_returns_rows(p);
+    TRY(st, prepared_bind(&s->context, p), fail);
+    if (p->param_count > 0)
+        TRY(st, portal_bind_literals(s, x), fail);
+    TRY(st, runner_plan(&x->run), fail);
     plan_cache_add(s->plans, buf_slice(&n->key), p);
     *out = p;
     *portal = x;
@@ -575,91 +591,53 @@ fail:
     return STATUS_OK;
 }
 
+/* *ran gets a reference to the statement, if one was found. *unknown: nothing has run. */
 static status run_shape_once(struct sql_session *s, struct prepared **ran, bool *unknown)
 {
-    struct prepared            *p;
-    struct portal              *x = NULL;
-    const struct result_column *columns;
-    size_t                      count;
-    size_t                      mark;
-    bool                        suspended, current = false;
-    status                      st;
+    struct prepared *p;
+    struct portal   *x = NULL;
+    bool             current = false;
+    status           st;
 
     TRY_RETURN(transaction_begin_statement(s));
     p = plan_cache_get(s->plans, buf_slice(&s->normalised.key));
     if (p != NULL)
-        TRY_RETURN(prepared_hold(s, p, &current));
+        TRY_RETURN(prepared_hold(&s->context, p, &current));
     if (!current) /* anew, too, when tables have changed: literals may have to be of other types */
         TRY_RETURN(plan_shape(s, &p, &x));
     *ran = p;
     *unknown = p == NULL;
     if (p == NULL)
         return STATUS_OK;
+    p->references++;
     session_close_portal(s, "");
     if (x == NULL)
         x = portal_new(s, "", p);
-    st = x->params == NULL ? portal_bind_literals(s, x) : STATUS_OK;
-    if (!st_ok(st)) { /* planned anew as text, where errors have their place in what the client
-                         wrote */
-        *unknown = !is_final(st);
-        if (*unknown) {
-            st_clear(st);
-            st = STATUS_OK;
-        }
-        goto out;
+    st = x->run.params == NULL ? portal_bind_literals(s, x) : STATUS_OK;
+    if (st_ok(st)) {
+        st = describe_and_run(s, x);
+    } else if (!is_final(st)) { /* plan the text itself, so that the error has the right position */
+        *unknown = true;
+        st_clear(st);
+        st = STATUS_OK;
     }
-    mark = s->sink->mark(s->sink);
-    st = portal_open(s, x);
-    columns = plan_result_columns(p->planned->plan, &count);
-    if (st_ok(st) && p->has_rows)
-        st = s->sink->describe(s->sink, columns, count, NULL);
-    if (st_ok(st))
-        st = run_planned(s, x, 0, &suspended);
-    if (!st_ok(st) && p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
-        (void)s->sink->rewind(s->sink, mark); /* a write shows its rows when it has succeeded */
-    st = leave_portal(s, NULL, st, p->has_rows);
-
-out:
     portal_free(s, x);
     return st;
 }
 
-/* As run_alone(), for a statement whose shape may be known; *ran is its plan's owner, the cache's
- * reference. *unknown: nothing was run. */
-static status run_shape(struct sql_session *s, slice text, struct prepared **ran, bool *unknown)
+static status attempt_shape(struct sql_session *s, struct request *q)
 {
-    s->replayable = s->block == BLOCK_NONE;
-    for (int attempt = 0;; attempt++) {
-        size_t mark = s->sink->mark(s->sink);
-        status st;
-
-        if (!s->replayable)
-            replay_begin(s);
-        st = run_shape_once(s, ran, unknown);
-        if (st_ok(st) && *unknown) {
-            if (s->block == BLOCK_IMPLICIT)
-                transaction_rollback(s);
-            return STATUS_OK;
-        }
-        if (st_ok(st) && s->block == BLOCK_IMPLICIT)
-            st = committed(s, transaction_end_statement(s, false));
-        if (st_ok(st)) {
-            replay_note(s, NULL, text, NULL);
-            return st;
-        }
-        if (!s->replayable) {
-            st = replay_retry(s, st, NULL, NULL);
-            if (st_ok(st)) { /* other statements have run: their shapes were the newest */
-                normalise(&s->normalised, text, true);
-                continue;
-            }
-        }
-        st_clear(transaction_end_statement(s, true));
-        if (!s->replayable || !status_is_conflict(st) || attempt == REPLAYS_MAX ||
-            !s->sink->rewind(s->sink, mark))
-            return st;
-        st_clear(st);
+    if (q->is_retry) {
+        normalise(&s->normalised, q->text, true); /* a replay normalises other texts */
+        prepared_unref(q->shape);
+        q->shape = NULL;
     }
+    TRY_RETURN(run_shape_once(s, &q->shape, &q->shape_unfit));
+    if (!q->shape_unfit)
+        return commit_if_single(s);
+    if (s->block == BLOCK_IMPLICIT)
+        transaction_rollback(s);
+    return STATUS_OK;
 }
 
 static bool has_shape(struct sql_session *s, slice text)
@@ -671,35 +649,40 @@ static bool has_shape(struct sql_session *s, slice text)
 status statement_run_text(struct sql_session *s, slice text)
 {
     struct parse_result parsed;
-    struct prepared    *ran;
-    bool                unknown = true;
 
-    if (has_shape(s, text))
-        TRY_RETURN(run_shape_once(s, &ran, &unknown));
-    if (!unknown)
-        return STATUS_OK;
+    if (has_shape(s, text)) {
+        struct prepared *ran = NULL;
+        bool             unknown = false;
+        status           st = run_shape_once(s, &ran, &unknown);
+
+        prepared_unref(ran);
+        if (!unknown)
+            return st;
+    }
     TRY_RETURN(parse_statements(s->server->env, s->scratch, text, &parsed));
     ASSERT(parsed.count == 1); /* it was one when it was kept */
-    return run_one(s, &parsed.statements[0]);
+    return run_one(s, parsed.statements[0].node, parsed.statements[0].text);
 }
 
 static status simple_query(struct sql_session *s, slice text)
 {
     struct parse_result parsed;
-    struct prepared    *ran = NULL;
-    bool                unknown = false;
     status              st = string_check_aside(s->server->env, text);
 
     if (st_ok(st))
         st = text_admit(s, text);
     if (st_ok(st) && has_shape(s, text)) {
+        struct request q = {
+            .attempt = attempt_shape, .text = text, .is_alone = s->block == BLOCK_NONE};
+
         s->several = false;
         statement_started(s, text);
-        st = run_shape(s, text, &ran, &unknown);
-        if (!unknown) {
-            note_statement(s, ran, text, !st_ok(st), 0);
+        st = run_simple(s, &q);
+        if (!q.shape_unfit)
+            note_statement(s, q.shape, text, !st_ok(st), 0);
+        prepared_unref(q.shape);
+        if (!q.shape_unfit)
             return statement_ended(s, st);
-        }
         st = interruptible_end(s, st);
         (void)env_set_task(s->server->env, text);
     }
@@ -717,8 +700,7 @@ static status simple_query(struct sql_session *s, slice text)
     if (s->several)
         return run_several(s, &parsed);
     statement_started(s, parsed.statements[0].text);
-    s->replayable = s->block == BLOCK_NONE && statement_is_plannable(parsed.statements[0].node);
-    st = run_alone(s, &parsed.statements[0]);
+    st = run_parsed(s, &parsed.statements[0]);
     note_statement(s, NULL, parsed.statements[0].text, !st_ok(st), 0);
     return statement_ended(s, st);
 }

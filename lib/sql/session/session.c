@@ -57,6 +57,13 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.pause = pause_if_due;
+    s->background = (struct background){.env = env,
+                                        .catalog = c,
+                                        .txns = txns,
+                                        .account = &s->account,
+                                        .time_zones = s->zones,
+                                        .temp_dir = s->temp_dir,
+                                        .temp_is_encrypted = s->temp_is_encrypted};
     heap_keep_ballast();
     list_init(&s->sessions);
     st = session_watch_start(s);
@@ -135,6 +142,11 @@ struct statement_info *sql_server_statements(struct sql_server *s, struct arena 
 struct catalog *sql_server_catalog(const struct sql_server *s)
 {
     return s->catalog;
+}
+
+const struct background *sql_server_background(const struct sql_server *s)
+{
+    return &s->background;
 }
 
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
@@ -413,7 +425,7 @@ static void apply_enable(struct sql_session *s, enum setting_id id, bool on)
         o->no_mergejoin = !on;
     else
         o->no_nestloop = !on;
-    s->settings_generation++;
+    s->context.settings.generation++;
 }
 
 /* `value` is about to become that of `id`. */
@@ -442,14 +454,14 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
 
     switch (id) {
     case SETTING_DATE_STYLE:
-        s->settings_generation++;
+        s->context.settings.generation++;
         return apply_date_style(s, value, canonical);
     case SETTING_INTERVAL_STYLE:
-        s->settings_generation++; /* it decides how literals are read, too */
+        s->context.settings.generation++; /* it decides how literals are read, too */
         s->context.settings.interval_style = interval_style_of(value);
         break;
     case SETTING_TIME_ZONE:
-        s->settings_generation++;
+        s->context.settings.generation++;
         return apply_time_zone(s, value, canonical);
     case SETTING_CLIENT_ENCODING:
         return apply_client_encoding(value, canonical);
@@ -490,7 +502,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         s->context.temp.size_max = value[0] == '-' ? 0 : MAX(1, strtoull(value, NULL, 10) * 1024);
         break;
     case SETTING_SEARCH_PATH:
-        s->settings_generation++;
+        s->context.settings.generation++;
         s->search_path_changed = true; /* also after a transaction, when its own value is undone */
         break;
     default:
@@ -654,6 +666,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .user = s->user,
                                       .session_user = s->user,
                                       .process_id = s->process_id,
+                                      .check_interrupts = session_check_interrupts,
                                       .notice = context_notice,
                                       .deferred = deferred_checks_new(s->heap),
                                       .sequence_next = sequence_next,

@@ -8,8 +8,9 @@
 #include "sql/catalog/facts.h"
 #include "sql/context.h"
 #include "sql/exec/exec.h"
-#include "sql/session/statement_stats.h"
+#include "sql/statement/statement_stats.h"
 
+struct background;
 struct env;
 struct sql_server;
 struct sql_session;
@@ -59,6 +60,10 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 
 /* The catalog it was made with. */
 struct catalog *sql_server_catalog(const struct sql_server *s);
+
+/* For work without a client (statement/background.h) that shares the sessions' memory and temporary
+ * files. Such work must end before sql_server_free(). */
+const struct background *sql_server_background(const struct sql_server *s);
 
 /* What sessions do now (catalog/facts.h), for pg_stat_activity and the control plane. Strings live
  * in `a`. */

@@ -8,10 +8,11 @@
 #include "sql/bind/bind.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
-#include "sql/session/plan_cache.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
-#include "sql/session/statement_stats.h"
+#include "sql/statement/background.h"
+#include "sql/statement/plan_cache.h"
+#include "sql/statement/runner.h"
 #include "txn/txn.h"
 
 struct fiber;
@@ -28,6 +29,7 @@ struct sql_server {
     struct mem_account        account;
     char                     *temp_dir; /* NULL: nothing spills */
     bool                      temp_is_encrypted;
+    struct background         background;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
@@ -63,57 +65,12 @@ enum txn_block {
     BLOCK_FAILED,   /* BEGIN, and an error since: only ROLLBACK, COMMIT and ROLLBACK TO are heard */
 };
 
-/* A plan and what it was made for. Running portals hold references: planning the statement anew
- * must not pull the plan from under them. */
-struct planned {
-    int           references;
-    struct arena *arena;
-    struct plan  *plan;
-    uint64_t      version;  /* catalog_version() that it is good for */
-    uint64_t      settings; /* settings generation likewise (search_path) */
-    size_t        table_count;
-    uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
-    uint32_t      target_oid; /* the one that it writes; 0: none */
-};
-
-enum { OTHER_PLANS_MAX = 3 };
-
-/* A statement that was parsed, and planned once its plan was needed. Portals hold references:
- * replacing the unnamed statement must not pull the plan from under an open portal. */
-struct prepared {
-    int                         references;
-    char                       *name;  /* "" for the unnamed one */
-    struct arena               *arena; /* text and parse tree */
-    slice                       text;
-    const PgQuery__Node        *node; /* NULL: an empty statement */
-    size_t                      param_count;
-    uint32_t                   *param_types;
-    struct bind_literals        literals;    /* without an arena: read anew each time */
-    struct planned             *planned;     /* NULL: not planned */
-    size_t                      other_count; /* made for other values, the last used first */
-    struct planned             *others[OTHER_PLANS_MAX];
-    size_t                      column_count; /* of utility statements with rows: in `arena` */
-    const struct result_column *columns;
-    bool                        has_rows;
-    bool                        plan_used; /* by an earlier run */
-    bool                        from_sql;  /* PREPARE, not the protocol */
-    int64_t                     prepared_us;
-    struct statement_entry     *entry; /* of its text, once it has run; owned reference */
-};
-
 struct portal {
     int                         references; /* of the session by name, of a replay */
     char                       *name;
-    struct prepared            *statement;
+    struct runner               run;       /* its arena holds the formats, too */
     txn_savepoint_id            savepoint; /* the innermost one when it was made; 0: none */
-    struct arena               *arena;     /* parameter values, formats */
-    struct mem_account          account;
-    datum                      *params;
-    bool                       *param_nulls;
-    size_t                      param_count;
     const int16_t              *formats;   /* one per result column; NULL: text */
-    struct execution           *execution; /* NULL before the first Execute and after the end */
-    struct planned             *planned;   /* what `execution` runs */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
     size_t                      column_count; /* of a utility statement's rows */
     const struct result_column *columns;
@@ -125,7 +82,6 @@ struct portal {
     bool              binary;    /* DECLARE BINARY: simple queries get binary rows, too */
     bool              silent;    /* rows are counted, not sent: MOVE */
     uint64_t          row_count; /* of all runs */
-    uint64_t          sent;      /* by the newest run */
     int64_t           created_us;
     uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
 };
@@ -147,7 +103,6 @@ struct sql_session {
     struct result_sink  *sink;
     struct mem_account   account;
     struct settings     *settings;
-    uint64_t             settings_generation; /* grows when a plan's meaning may have changed */
     uint32_t             process_id, secret;
     char                *user, *database, *client_address;
     struct fiber        *fiber;             /* the one that serves the session */
@@ -173,11 +128,9 @@ struct sql_session {
     bool                 pipelined;        /* Execute has run something that Sync will commit */
     bool                 commit_now;       /* the running statement is committed without Sync */
     bool                 setting;          /* a setting gets a new value, not an old one back */
-    bool                 queried;          /* the transaction has begun to read or write */
     bool                 isolation_named;  /* the client has set the level of this transaction */
-    struct held_rows    *held;       /* rows go there, not to the client; NULL: to the client */
-    bool                 replayable; /* the running statement may be run again unseen */
-    struct replay       *replay;     /* of the running transaction */
+    struct held_rows    *held;   /* rows go there, not to the client; NULL: to the client */
+    struct replay       *replay; /* of the running transaction */
     bool                 settings_changed;        /* a reported one; perhaps back to what it was */
     char                *reported[SETTING_COUNT]; /* what the client was told; NULL: nothing */
     bool                 search_path_changed;     /* since it was last split into names */
@@ -200,6 +153,8 @@ void   session_chosen_to_fail(struct mem_account *member);
  * takes `st` and returns it, or what stands behind it when the work was interrupted. */
 void   interruptible_begin(struct sql_session *s);
 status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
+/* sql_check_interrupts() of a session. */
+status session_check_interrupts(struct sql_context *c) MUST_CHECK;
 /* pg_cancel_backend(): as a cancel request whose key is known to be right. False: no such session.
  */
 bool   session_cancel(struct sql_server *server, uint32_t process_id);
@@ -216,78 +171,56 @@ status text_admit(struct sql_session *s, slice text) MUST_CHECK;
 
 /* ---- transaction.c ---- */
 
-/* The wall clock, since 2000. */
-int64_t session_now_us(struct sql_session *s);
 /* Make sure a transaction runs, and take a new statement step in it. */
-status  transaction_begin_statement(struct sql_session *s) MUST_CHECK;
+status transaction_begin_statement(struct sql_session *s) MUST_CHECK;
 /* End an implicit transaction; an explicit one stays. `failed`: roll back, or mark the block as
  * failed. */
-status  transaction_end_statement(struct sql_session *s, bool failed) MUST_CHECK;
-status  transaction_commit(struct sql_session *s) MUST_CHECK;
+status transaction_end_statement(struct sql_session *s, bool failed) MUST_CHECK;
+status transaction_commit(struct sql_session *s) MUST_CHECK;
 /* As PostgreSQL counts: after BEGIN, and within a query of several statements. */
-bool    transaction_is_block(const struct sql_session *s);
-void    transaction_rollback(struct sql_session *s);
+bool   transaction_is_block(const struct sql_session *s);
+void   transaction_rollback(struct sql_session *s);
 /* The same, leaving portals alone: they will go on in the transaction's next attempt. */
-void    transaction_abandon(struct sql_session *s);
+void   transaction_abandon(struct sql_session *s);
 /* BEGIN, COMMIT, SAVEPOINT ...; *tag is the command tag. */
 /* SET TRANSACTION, or with `characteristics` SET SESSION CHARACTERISTICS AS TRANSACTION. */
-status  transaction_set_options(struct sql_session *s, PgQuery__Node *const *options, size_t count,
-                                bool characteristics) MUST_CHECK;
+status transaction_set_options(struct sql_session *s, PgQuery__Node *const *options, size_t count,
+                               bool characteristics) MUST_CHECK;
 /* transaction_isolation and its kin: they hold for the running transaction alone. */
-bool    transaction_owns(int id);
+bool   transaction_owns(int id);
 /* Make one of them effective. 25001 when the transaction has gone too far for it. */
-status  transaction_apply(struct sql_session *s, enum setting_id id, const char *value) MUST_CHECK;
+status transaction_apply(struct sql_session *s, enum setting_id id, const char *value) MUST_CHECK;
 /* PostgreSQL's warning for what has no effect outside of a block. */
-void    transaction_warn_no_block(struct sql_session *s, const char *command);
+void   transaction_warn_no_block(struct sql_session *s, const char *command);
 /* session.c: hand the search path to the transaction's view of the catalog. */
-void    session_apply_search_path(struct sql_session *s);
+void   session_apply_search_path(struct sql_session *s);
 /* session.c: SET and the startup packet; names with a dot need not be known. */
-status  session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
+status session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
     MUST_CHECK;
 status session_start_options(struct sql_session *s, const char *options) MUST_CHECK;
 status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
                            const char **tag) MUST_CHECK;
 
-/* ---- prepared.c ---- */
+/* ---- statements.c ---- */
 
-struct prepared *prepared_new(struct sql_session *s, const char *name);
-void             prepared_unref(struct prepared *p);
-void             planned_unref(struct planned *p); /* Accepts NULL. */
-/* Bind and plan. Needs a transaction. MAY_YIELD. */
-status           prepared_plan(struct sql_session *s, struct prepared *p) MUST_CHECK;
-/* The same, for the parameter values of a portal of `p`. If they are not there yet, they are
- * the literals of the statement at hand: they get their types from the binder, and are put in. */
-status prepared_plan_for(struct sql_session *s, struct prepared *p, struct portal *x) MUST_CHECK;
-/* Make p->planned a plan that suits the portal's values: the one at hand, one made for like values
- * before, or a new one. MAY_YIELD. */
-status prepared_suit(struct sql_session *s, struct prepared *p, struct portal *x) MUST_CHECK;
-/* Take the tables of the plan into this transaction's holds. A plan points into descriptors:
- * holding its tables keeps them as they are, and only then can *current tell whether they still are
- * what the plan was made for. */
-status prepared_hold(struct sql_session *s, struct prepared *p, bool *current) MUST_CHECK;
-/* The same, and plan anew what is out of date. The client knows the columns: 0A000 when they would
- * change. */
-status prepared_revalidate(struct sql_session *s, struct prepared *p) MUST_CHECK;
-bool   statement_is_plannable(const PgQuery__Node *node);
 /* COMMIT, ROLLBACK, ROLLBACK TO: what a failed block still hears. */
-bool   statement_ends_transaction(const PgQuery__Node *node);
-status in_failed_transaction(void) MUST_CHECK;
-status portal_missing(const char *name) MUST_CHECK;
-status statement_missing(const char *name) MUST_CHECK;
+bool                        statement_ends_transaction(const PgQuery__Node *node);
+status                      in_failed_transaction(void) MUST_CHECK;
+status                      portal_missing(const char *name) MUST_CHECK;
+status                      statement_missing(const char *name) MUST_CHECK;
 struct prepared            *prepared_find(struct sql_session *s, const char *name);
 /* Add under its name; the unnamed one replaces its predecessor. */
 status                      prepared_add(struct sql_session *s, struct prepared *p) MUST_CHECK;
 /* Parse analysis of p->node: plans what can be planned, so that types and columns are known. */
 status                      prepared_analyse(struct sql_session *s, struct prepared *p) MUST_CHECK;
-bool                        statement_returns_rows(const struct prepared *p);
 const struct result_column *prepared_columns(const struct prepared *p, size_t *count);
 void                        session_close_all_statements(struct sql_session *s);
 /* DEALLOCATE ALL leaves the unnamed one. */
 void                        session_close_named_statements(struct sql_session *s);
 /* The statement that runs now runs `p` for its own query: DECLARE CURSOR and EXPLAIN. Gives `p` the
- * parameter types that the running one has been given; portal_inherit_params() the values. */
+ * parameter types that the running one has been given; session_inherit_params() the values. */
 void                        prepared_inherit_params(struct sql_session *s, struct prepared *p);
-void                        portal_inherit_params(struct sql_session *s, struct portal *x);
+void                        session_inherit_params(struct sql_session *s, struct runner *r);
 
 /* ---- portal.c ---- */
 
@@ -316,17 +249,11 @@ void portals_release(struct sql_session *s, txn_savepoint_id savepoint, txn_save
 
 /* ---- run.c ---- */
 
-/* The literals of the statement at hand as parameters of `x`, read by the types that the binder has
- * given them. */
-status portal_bind_literals(struct sql_session *s, struct portal *x) MUST_CHECK;
-
 /* Run a portal to its end or `rows_max`; sends rows and completion to the sink. */
 status portal_run(struct sql_session *s, struct portal *p, uint32_t rows_max, bool *suspended)
     MUST_CHECK;
 /* The planned part of it: EXECUTE and FETCH run portals of their own. */
-status portal_send_rows(struct sql_session *s, struct portal *p, uint64_t rows_max, bool *suspended)
-    MUST_CHECK;
-status portal_open(struct sql_session *s, struct portal *p) MUST_CHECK;
+status portal_send_rows(struct portal *p, uint64_t rows_max, bool *suspended) MUST_CHECK;
 status portal_cannot_run(const struct portal *x) MUST_CHECK;
 /* A statement's rows, to the client or to where they are held for it. */
 status session_send_rows(struct sql_session *s, const struct batch *b, const int16_t *formats)
@@ -357,8 +284,6 @@ void   replay_note(struct sql_session *s, const PgQuery__Node *node, slice text,
  * Otherwise the error for the client. MAY_YIELD. */
 status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
     MUST_CHECK;
-/* 40001 or 40P01: another try may succeed. */
-bool status_is_conflict(status st);
 
 /* ---- utility.c ---- */
 

@@ -10,14 +10,6 @@
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
 
-/* PostgreSQL counts from 2000-01-01, Unix from 1970-01-01. */
-enum { PG_EPOCH_DAYS = 10957 };
-
-int64_t session_now_us(struct sql_session *s)
-{
-    return (int64_t)env_wall_us(s->server->env) - (int64_t)PG_EPOCH_DAYS * 86400 * 1000 * 1000;
-}
-
 static enum txn_isolation isolation_of(const char *name)
 {
     if (strcmp(name, "serializable") == 0)
@@ -104,7 +96,7 @@ static void forget(struct sql_session *s)
     s->context.txn = NULL;
     s->context.catalog = NULL;
     s->block = BLOCK_NONE;
-    s->pipelined = s->commit_now = s->queried = false;
+    s->pipelined = s->commit_now = s->context.queried = false;
 }
 
 status transaction_begin_statement(struct sql_session *s)
@@ -112,7 +104,7 @@ status transaction_begin_statement(struct sql_session *s)
     bool replaying = replay_is_running(s); /* in the same time as before */
 
     if (!replaying)
-        s->context.statement_start_us = session_now_us(s);
+        s->context.statement_start_us = sql_now_us(s->server->env);
     if (s->block == BLOCK_FAILED)
         return status_new(
             ST_IN_FAILED_TRANSACTION,
@@ -261,7 +253,7 @@ static status apply_isolation(struct sql_session *s, const char *value)
 {
     if (keeps_isolation(s, value))
         return STATUS_OK;
-    if (s->queried)
+    if (s->context.queried)
         return too_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
     if (s->savepoints != NULL)
         return too_late("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
@@ -278,7 +270,7 @@ static status apply_read_only(struct sql_session *s, bool read_only)
         if (s->savepoints != NULL && s->savepoints->read_only)
             return too_late(
                 "cannot set transaction read-write mode inside a read-only transaction");
-        if (s->queried)
+        if (s->context.queried)
             return too_late("transaction read-write mode must be set before any query");
     }
     txn_restore_read_only(s->txn, read_only);
@@ -290,7 +282,7 @@ static status apply_deferrable(const struct sql_session *s)
     if (s->savepoints != NULL)
         return too_late(
             "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction");
-    if (s->queried)
+    if (s->context.queried)
         return too_late("SET TRANSACTION [NOT] DEFERRABLE must be called before any query");
     return STATUS_OK;
 }

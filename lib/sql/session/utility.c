@@ -204,13 +204,11 @@ static status show_variable(struct sql_session *s, const PgQuery__VariableShowSt
  * does. */
 static status prepare(struct sql_session *s, const PgQuery__PrepareStmt *stmt, slice text)
 {
-    struct prepared    *p = prepared_new(s, stmt->name);
-    struct parse_result parsed;
-    status              st = STATUS_OK;
+    struct prepared *p = prepared_new(&s->context, stmt->name);
+    status           st = STATUS_OK;
 
     p->from_sql = true;
     p->literals.arena = p->arena;
-    p->text = arena_copy(p->arena, text);
     p->param_count = stmt->n_argtypes;
     p->param_types = ARENA_ARRAY(p->arena, uint32_t, p->param_count + 1);
     for (size_t i = 0; i < stmt->n_argtypes && st_ok(st); i++) {
@@ -219,12 +217,11 @@ static status prepare(struct sql_session *s, const PgQuery__PrepareStmt *stmt, s
         st = bind_type_name(&s->context, stmt->argtypes[i], text.data, &p->param_types[i], &typmod);
     }
     if (st_ok(st))
-        st = parse_statements(s->server->env, p->arena, p->text, &parsed);
+        st = prepared_parse(&s->context, p, text);
     if (!st_ok(st))
         goto fail;
-    ASSERT(parsed.count == 1 &&
-           parsed.statements[0].node->node_case == PG_QUERY__NODE__NODE_PREPARE_STMT);
-    p->node = parsed.statements[0].node->prepare_stmt->query;
+    ASSERT(p->node->node_case == PG_QUERY__NODE__NODE_PREPARE_STMT);
+    p->node = p->node->prepare_stmt->query;
     if (!statement_is_plannable(p->node)) {
         st = status_new(ST_FEATURE_NOT_SUPPORTED,
                         "PREPARE supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
@@ -242,7 +239,7 @@ fail:
 static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
                              struct portal *x)
 {
-    const struct prepared *p = x->statement;
+    const struct prepared *p = x->run.statement;
 
     if (p->param_count == 0) /* then PostgreSQL does not look at what is given */
         return STATUS_OK;
@@ -251,15 +248,14 @@ static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *
             status_new(ST_SYNTAX_ERROR, "wrong number of parameters for prepared statement \"%s\"",
                        p->name),
             "Expected %zu parameters but got %zu.", p->param_count, stmt->n_params);
-    x->param_count = p->param_count;
-    x->params = ARENA_ARRAY(x->arena, datum, p->param_count);
-    x->param_nulls = ARENA_ARRAY(x->arena, bool, p->param_count);
+    runner_alloc_params(&x->run, p->param_count);
     for (size_t i = 0; i < p->param_count; i++) {
         struct expr *e;
 
-        TRY_RETURN(bind_expression_node(&s->context, x->arena, stmt->params[i], text.data, NULL,
+        TRY_RETURN(bind_expression_node(&s->context, x->run.arena, stmt->params[i], text.data, NULL,
                                         p->param_types[i], -1, "EXECUTE parameters", &e));
-        TRY_RETURN(eval_constant(&s->context, x->arena, e, &x->params[i], &x->param_nulls[i]));
+        TRY_RETURN(
+            eval_constant(&s->context, x->run.arena, e, &x->run.params[i], &x->run.param_nulls[i]));
     }
     return STATUS_OK;
 }
@@ -282,15 +278,15 @@ static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, s
     TRY_RETURN(statement_admit(s, p->text));
     x = portal_new(s, "", p);
     x->silent = s->utility != NULL && !s->utility->has_rows; /* it did not exist at Bind */
-    TRY(st, prepared_revalidate(s, p), out);
+    TRY(st, prepared_revalidate(&s->context, p), out);
     TRY(st, execute_params(s, stmt, text, x), out);
     columns = prepared_columns(p, &count);
     x->formats = utility_formats(s, count);
     if (describe && p->has_rows)
         TRY(st, s->sink->describe(s->sink, columns, count, NULL), out);
-    TRY(st, portal_open(s, x), out);
-    TRY(st, portal_send_rows(s, x, 0, &suspended), out);
-    *tag = command_tag(s->scratch, p->node, execution_row_count(x->execution));
+    TRY(st, runner_open(&x->run), out);
+    TRY(st, portal_send_rows(x, 0, &suspended), out);
+    *tag = command_tag(s->scratch, p->node, execution_row_count(x->run.execution));
 
 out:
     portal_free(s, x);
@@ -340,7 +336,7 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         return STATUS_OK;
     case PG_QUERY__DISCARD_MODE__DISCARD_PLANS:
         *tag = "DISCARD PLANS";
-        s->settings_generation++;
+        s->context.settings.generation++;
         return STATUS_OK;
     case PG_QUERY__DISCARD_MODE__DISCARD_SEQUENCES:
         *tag = "DISCARD SEQUENCES";
@@ -477,9 +473,10 @@ static bool is_in_use(const struct sql_session *s, uint32_t oid)
     while (hmap_next(&s->portals, &at, &name, &value)) {
         const struct portal *x = value;
 
-        for (size_t i = 0; x->planned != NULL && !x->failed && i < x->planned->table_count; i++) {
-            if (x->planned->table_oids[i] == oid &&
-                x->statement->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
+        for (size_t i = 0; x->run.planned != NULL && !x->failed && i < x->run.planned->table_count;
+             i++) {
+            if (x->run.planned->table_oids[i] == oid &&
+                x->run.statement->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
                 return true;
         }
     }
@@ -584,7 +581,7 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
 {
     uint64_t rows = 0;
 
-    s->queried |= needs_snapshot(node);
+    s->context.queried |= needs_snapshot(node);
     switch (node->node_case) {
     case PG_QUERY__NODE__NODE_TRANSACTION_STMT:
         return transaction_command(s, node->transaction_stmt, tag);

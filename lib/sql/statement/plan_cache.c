@@ -1,9 +1,9 @@
-#include "sql/session/plan_cache.h"
+#include "sql/statement/plan_cache.h"
 
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
-#include "sql/session/session_internal.h"
+#include "sql/statement/prepared.h"
 
 struct cached {
     struct list      link; /* the longest unused first */

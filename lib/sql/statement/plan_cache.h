@@ -1,9 +1,8 @@
-/* lib/sql/session/plan_cache.h: plans of simple-protocol statements by their shape, so that
- * statements that differ in literals alone are parsed and planned once. One cache a session: its
- * search path, role and settings are part of what a text means, and a plan belongs to
- * one fiber at a time. */
-#ifndef LINERA_SQL_SESSION_PLAN_CACHE_H
-#define LINERA_SQL_SESSION_PLAN_CACHE_H
+/* lib/sql/statement/plan_cache.h: prepared statements by their text or shape, so that each is
+ * parsed and planned once. A cache serves one sql_context: the search path, role and settings are
+ * part of what a text means, and a plan belongs to one fiber at a time. */
+#ifndef LINERA_SQL_STATEMENT_PLAN_CACHE_H
+#define LINERA_SQL_STATEMENT_PLAN_CACHE_H
 
 #include "base/slice.h"
 

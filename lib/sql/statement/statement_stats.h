@@ -1,8 +1,8 @@
-/* lib/sql/session/statement_stats.h: what statements cost, one entry for each kind: the statement's
+/* lib/sql/statement/statement_stats.h: what statements cost, one entry for each kind: the statement's
  * fingerprint (parse/fingerprint.h), its database and its user. Of a node's worker; bounded in
  * number: the kind that was not run for longest makes room. */
-#ifndef LINERA_SQL_SESSION_STATEMENT_STATS_H
-#define LINERA_SQL_SESSION_STATEMENT_STATS_H
+#ifndef LINERA_SQL_STATEMENT_STATEMENT_STATS_H
+#define LINERA_SQL_STATEMENT_STATEMENT_STATS_H
 
 #include <stdbool.h>
 #include <stdint.h>

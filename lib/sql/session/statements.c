@@ -1,0 +1,273 @@
+/* A session's prepared statements by name: Parse, Describe, Close (PostgreSQL 15, chapter 55.2.3). */
+#include "base/assert.h"
+#include "env/env.h"
+#include "sql/bind/bind.h"
+#include "sql/catalog/catalog.h"
+#include "sql/session/session_internal.h"
+#include "sql/types/string.h"
+#include "sql/types/type.h"
+
+/* ---- statements ---- */
+
+status statement_missing(const char *name)
+{
+    if (name[0] == '\0')
+        return status_new(ST_INVALID_STATEMENT_NAME, "unnamed prepared statement does not exist");
+    return status_new(ST_INVALID_STATEMENT_NAME, "prepared statement \"%s\" does not exist", name);
+}
+
+struct prepared *prepared_find(struct sql_session *s, const char *name)
+{
+    return hmap_get(&s->statements, slice_cstr(name));
+}
+
+status prepared_add(struct sql_session *s, struct prepared *p)
+{
+    struct prepared *old = prepared_find(s, p->name);
+
+    if (old != NULL && p->name[0] != '\0')
+        return status_new(ST_DUPLICATE_PSTATEMENT, "prepared statement \"%s\" already exists",
+                          p->name);
+    if (old != NULL)
+        session_close_statement(s, p->name);
+    hmap_put(&s->statements, slice_cstr(p->name), p);
+    return STATUS_OK;
+}
+
+/* The query that a utility statement is about; its parameters are the statement's. */
+static const PgQuery__Node *inner_query(const PgQuery__Node *node)
+{
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_DECLARE_CURSOR_STMT:
+        return node->declare_cursor_stmt->query;
+    case PG_QUERY__NODE__NODE_EXPLAIN_STMT:
+        return node->explain_stmt->query;
+    default:
+        return NULL;
+    }
+}
+
+static status find_param_types(struct sql_session *s, struct prepared *p)
+{
+    const PgQuery__Node *query = inner_query(p->node);
+    struct prepared     *inner;
+    status               st;
+
+    if (query == NULL || !statement_is_plannable(query))
+        return STATUS_OK;
+    TRY_RETURN(transaction_begin_statement(s));
+    inner = prepared_new(&s->context, "");
+    inner->text = p->text;
+    inner->node = query;
+    prepared_set_param_types(inner, p->param_types, p->param_count);
+    st = prepared_plan(&s->context, inner, NULL);
+    if (st_ok(st))
+        prepared_set_param_types(p, inner->param_types, inner->param_count);
+    prepared_unref(inner);
+    return st;
+}
+
+void prepared_inherit_params(struct sql_session *s, struct prepared *p)
+{
+    const struct portal *outer = s->utility;
+
+    if (outer != NULL)
+        prepared_set_param_types(p, outer->run.statement->param_types,
+                                 outer->run.statement->param_count);
+}
+
+/* Statements that return rows without being planned know their columns beforehand (SHOW, EXPLAIN
+ * ...). */
+status prepared_analyse(struct sql_session *s, struct prepared *p)
+{
+    if (p->node == NULL)
+        return STATUS_OK;
+    if (!statement_is_plannable(p->node)) {
+        TRY_RETURN(find_param_types(s, p));
+        return utility_columns(s, p->arena, p->node, &p->columns, &p->column_count, &p->has_rows);
+    }
+    TRY_RETURN(transaction_begin_statement(s));
+    return prepared_plan(&s->context, p, NULL);
+}
+
+const struct result_column *prepared_columns(const struct prepared *p, size_t *count)
+{
+    if (p->planned != NULL)
+        return plan_result_columns(p->planned->plan, count);
+    *count = p->column_count;
+    return p->columns;
+}
+
+bool statement_ends_transaction(const PgQuery__Node *node)
+{
+    const PgQuery__TransactionStmt *t;
+
+    if (node == NULL || node->node_case != PG_QUERY__NODE__NODE_TRANSACTION_STMT)
+        return false;
+    t = node->transaction_stmt;
+    return t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT ||
+           t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK ||
+           t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO;
+}
+
+status in_failed_transaction(void)
+{
+    return status_new(
+        ST_IN_FAILED_TRANSACTION,
+        "current transaction is aborted, commands ignored until end of transaction block");
+}
+
+/* ---- Parse: statements without a name, again and again the same ones, are kept by their text ---- */
+
+/* Told apart from the shapes of simple statements by its first byte, which no statement begins
+ * with. */
+static slice text_key(struct sql_session *s, slice text, const uint32_t *param_types,
+                      size_t param_count)
+{
+    size_t size = 1 + text.size + param_count * sizeof *param_types;
+    char  *key = arena_alloc(s->scratch, size);
+
+    key[0] = '\1';
+    memcpy(key + 1, text.data, text.size);
+    if (param_count > 0)
+        memcpy(key + 1 + text.size, param_types, param_count * sizeof *param_types);
+    return slice_make(key, size);
+}
+
+static bool is_worth_keeping(const struct prepared *p)
+{
+    return p->name[0] == '\0' && p->node != NULL &&
+           (statement_is_plannable(p->node) ||
+            p->node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT);
+}
+
+static status parse_anew(struct sql_session *s, struct prepared *p, slice text,
+                         const uint32_t *param_types, size_t param_count)
+{
+    for (size_t i = 0; i < param_count; i++) {
+        if (param_types[i] != 0 && type_by_oid(param_types[i]) == NULL)
+            return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
+                              param_types[i]);
+    }
+    prepared_set_param_types(p, param_types, param_count);
+    return prepared_parse(&s->context, p, text);
+}
+
+static status check_block(struct sql_session *s, const struct prepared *p)
+{
+    if (s->block == BLOCK_FAILED && p->node != NULL && !statement_ends_transaction(p->node))
+        return in_failed_transaction();
+    return STATUS_OK;
+}
+
+/* The statement kept for this text, unless its plan is out of date: then the types of parameters
+ * and columns may be others too. */
+static status reuse(struct sql_session *s, struct prepared *p, bool *current)
+{
+    *current = true;
+    TRY_RETURN(check_block(s, p));
+    if (statement_is_plannable(p->node)) {
+        TRY_RETURN(transaction_begin_statement(s));
+        TRY_RETURN(prepared_hold(&s->context, p, current));
+    }
+    return *current ? prepared_add(s, p) : STATUS_OK;
+}
+
+static status parse_and_keep(struct sql_session *s, struct prepared *p, slice text,
+                             const uint32_t *param_types, size_t param_count)
+{
+    slice key = text_key(s, text, param_types, param_count);
+
+    TRY_RETURN(parse_anew(s, p, text, param_types, param_count));
+    TRY_RETURN(check_block(s, p));
+    TRY_RETURN(prepared_analyse(s, p));
+    TRY_RETURN(prepared_add(s, p));
+    if (is_worth_keeping(p)) {
+        p->references++;
+        plan_cache_add(s->plans, key, p);
+    }
+    return STATUS_OK;
+}
+
+status session_parse(struct sql_session *s, const char *name, slice text,
+                     const uint32_t *param_types, size_t param_count)
+{
+    struct prepared *p = NULL;
+    bool             current = false;
+    status           st = STATUS_OK;
+
+    interruptible_begin(s);
+    if (name[0] == '\0')
+        session_close_statement(s, name); /* also when this one fails: Bind must not find the old */
+    st = text_admit(s, text);
+    if (st_ok(st) && name[0] == '\0')
+        p = plan_cache_get(s->plans, text_key(s, text, param_types, param_count));
+    if (p != NULL) {
+        p->references++;
+        st = reuse(s, p, &current);
+    }
+    if (st_ok(st) && !current) {
+        prepared_unref(p);
+        p = prepared_new(&s->context, name);
+        p->literals.arena = p->arena;
+        st = parse_and_keep(s, p, text, param_types, param_count);
+    }
+    arena_reset(s->scratch);
+    if (!st_ok(st))
+        prepared_unref(p);
+    return interruptible_end(s, st);
+}
+
+void session_close_statement(struct sql_session *s, const char *name)
+{
+    struct prepared *p = hmap_remove(&s->statements, slice_cstr(name));
+
+    prepared_unref(p);
+}
+
+void session_close_named_statements(struct sql_session *s)
+{
+    size_t at = 0;
+    slice  name;
+    void  *p;
+
+    while (hmap_next(&s->statements, &at, &name, &p)) {
+        if (name.size == 0)
+            continue;
+        hmap_remove(&s->statements, name);
+        prepared_unref(p);
+    }
+}
+
+void session_close_all_statements(struct sql_session *s)
+{
+    size_t at = 0;
+    slice  name;
+    void  *p;
+
+    while (hmap_next(&s->statements, &at, &name, &p))
+        prepared_unref(p);
+    hmap_reset(&s->statements);
+}
+
+status session_describe_statement(struct sql_session *s, const char *name,
+                                  struct statement_description *out)
+{
+    struct prepared *p = prepared_find(s, name);
+
+    if (p == NULL)
+        return statement_missing(name);
+    if (s->block == BLOCK_FAILED && p->has_rows)
+        return in_failed_transaction();
+    *out = (struct statement_description){
+        .param_types = p->param_types, .param_count = p->param_count, .has_rows = p->has_rows};
+    if (p->has_rows && p->planned != NULL) { /* its tables may have changed: 0A000 */
+        interruptible_begin(s);
+        out->columns_status = transaction_begin_statement(s);
+        if (st_ok(out->columns_status))
+            out->columns_status = prepared_revalidate(&s->context, p);
+        out->columns_status = interruptible_end(s, out->columns_status);
+    }
+    out->columns = prepared_columns(p, &out->column_count);
+    return STATUS_OK;
+}

@@ -1,0 +1,209 @@
+#include "sql/statement/background.h"
+
+#include "base/assert.h"
+#include "env/env.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/sequence.h"
+#include "sql/statement/plan_cache.h"
+#include "sql/statement/retry.h"
+#include "sql/types/string.h"
+#include "sql/types/type.h"
+
+enum { PLANS_MAX = 16, WORK_MEM_DEFAULT = 4 << 20 };
+
+struct work {
+    const struct background         *node;
+    const struct background_options *options;
+    background_fn                   *fn;
+    void                            *arg;
+    /* Of the running attempt. */
+    struct sql_context               context;
+    struct mem_account               account;
+    struct arena                    *arena;
+    struct plan_cache               *plans;
+};
+
+/* ---- transactions ---- */
+
+static void drop_notice(struct sql_context *c, const char *severity, status st)
+{
+    (void)c, (void)severity;
+    st_clear(st);
+}
+
+static status check_interrupts(struct sql_context *c)
+{
+    env_yield(c->env);
+    return env_cancelled(c->env) ? status_new(ST_CANCELLED, "the statement was cancelled")
+                                 : STATUS_OK;
+}
+
+static void attempt_init(struct work *w)
+{
+    const struct background *b = w->node;
+    struct sql_context      *c = &w->context;
+    struct heap             *heap = env_heap(b->env);
+
+    mem_account_init(&w->account, b->account, "background work", 0);
+    w->arena = arena_new(heap, &w->account);
+    w->plans = plan_cache_new(heap, PLANS_MAX);
+    *c = (struct sql_context){
+        .env = b->env,
+        .account = &w->account,
+        .time_zones = b->time_zones,
+        .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
+        .temp = {.dir = b->temp_dir, .is_encrypted = b->temp_is_encrypted},
+        .database = "",
+        .user = "",
+        .session_user = "",
+        .database_oid = w->options->database_oid,
+        .user_oid = OID_ROLE_BOOTSTRAP,
+        .check_interrupts = check_interrupts,
+        .notice = drop_notice,
+        .sequences = sequence_session_new(heap),
+        .sequence_next = sequence_next,
+        .sequence_current = sequence_current,
+        .sequence_last = sequence_last,
+        .sequence_set = sequence_set,
+    };
+    c->settings.work_mem = w->options->work_mem != 0 ? w->options->work_mem : WORK_MEM_DEFAULT;
+    c->txn_start_us = c->statement_start_us = sql_now_us(c->env);
+    for (size_t i = 0; i < ARRAY_LEN(c->random_state); i++)
+        c->random_state[i] = env_rand64(b->env);
+}
+
+static void attempt_deinit(struct work *w)
+{
+    struct sql_context *c = &w->context;
+
+    plan_cache_free(w->plans);
+    if (c->txn != NULL)
+        txn_rollback(c->txn); /* its hooks need the view */
+    catalog_view_close(c->catalog);
+    txn_free(c->txn);
+    sequence_session_free(c->sequences);
+    arena_free(w->arena);
+    ASSERT(w->account.used == 0);
+}
+
+static status begin(struct work *w)
+{
+    static const char *const    path[] = {"public"};
+    struct sql_context         *c = &w->context;
+    const struct database_desc *database;
+    struct txn_options          o = {.isolation = w->options->isolation,
+                                     .read_only = w->options->read_only,
+                                     .lock_timeout_us = w->options->lock_timeout_us,
+                                     .account = &w->account};
+
+    TRY_RETURN(txn_begin(w->node->txns, &o, &c->txn));
+    TRY_RETURN(catalog_view_open(w->node->catalog, c->txn, c->database_oid, &c->catalog));
+    catalog_view_set_search_path(c->catalog, path, ARRAY_LEN(path));
+    if (c->database_oid == 0)
+        return STATUS_OK;
+    database = catalog_own_database(c->catalog);
+    if (database == NULL) /* the cache may lag behind its creation */
+        TRY_RETURN(catalog_database_by_oid(c->catalog, c->database_oid, &database));
+    if (database == NULL)
+        return status_new(ST_UNDEFINED_DATABASE, "database with OID %u does not exist",
+                          c->database_oid);
+    c->database = arena_strdup(w->arena, database->name);
+    return STATUS_OK;
+}
+
+static status attempt(void *arg)
+{
+    struct work *w = arg;
+    status       st;
+
+    attempt_init(w);
+    TRY(st, begin(w), out);
+    TRY(st, w->fn(&w->context, w->arena, w->arg), out);
+    st = txn_commit(w->context.txn);
+out:
+    attempt_deinit(w);
+    return st;
+}
+
+status background_run(const struct background *b, const struct background_options *options,
+                      background_fn *fn, void *arg)
+{
+    struct work  w = {.node = b, .options = options, .fn = fn, .arg = arg};
+    struct retry retry = {0};
+
+    return retry_run(&retry, b->env, attempt, &w);
+}
+
+/* ---- statements ---- */
+
+void background_step(struct sql_context *c)
+{
+    ASSERT(c->check_interrupts == check_interrupts); /* the context is background_run()'s */
+    c->statement_start_us = sql_now_us(c->env);
+    txn_step(c->txn);
+    catalog_view_step(c->catalog);
+}
+
+static status parse_and_bind(struct sql_context *c, struct prepared *p, slice text)
+{
+    TRY_RETURN(string_check(text));
+    TRY_RETURN(prepared_parse(c, p, text));
+    if (p->node == NULL || !statement_is_plannable(p->node))
+        return status_new(
+            ST_FEATURE_NOT_SUPPORTED,
+            "background work supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
+    return prepared_bind(c, p);
+}
+
+/* *out is borrowed from the cache. It has a current plan, or has just been bound. */
+static status find_statement(struct work *w, slice text, struct prepared **out)
+{
+    bool current = false;
+
+    *out = plan_cache_get(w->plans, text);
+    if (*out != NULL)
+        TRY_RETURN(prepared_hold(&w->context, *out, &current));
+    if (current)
+        return STATUS_OK;
+    *out = prepared_new(&w->context, "");
+    plan_cache_add(w->plans, text, *out);
+    return parse_and_bind(&w->context, *out, text);
+}
+
+static status read_params(struct runner *r, const struct background_sql *sql)
+{
+    if (sql->param_count != r->statement->param_count)
+        return status_new(ST_SYNTAX_ERROR, "statement was given %zu parameters, expected %zu",
+                          sql->param_count, r->statement->param_count);
+    runner_alloc_params(r, sql->param_count);
+    for (size_t i = 0; i < sql->param_count; i++) {
+        const struct type *t = type_by_oid(r->statement->param_types[i]);
+
+        ASSERT(t != NULL); /* the binder has decided all types */
+        r->param_nulls[i] = sql->params[i] == NULL;
+        if (r->param_nulls[i])
+            continue;
+        TRY_RETURN(string_check(slice_cstr(sql->params[i])));
+        TRY_RETURN(
+            t->input(r->context, r->arena, t, slice_cstr(sql->params[i]), -1, &r->params[i]));
+    }
+    return STATUS_OK;
+}
+
+status background_execute(struct sql_context *c, const struct background_sql *sql,
+                          uint64_t *row_count)
+{
+    struct prepared *p;
+    struct runner    r;
+    uint64_t         ignored;
+    status           st;
+
+    background_step(c);
+    TRY_RETURN(find_statement(CONTAINER_OF(c, struct work, context), slice_cstr(sql->text), &p));
+    runner_init(&r, c, p, c->account);
+    st = read_params(&r, sql);
+    if (st_ok(st))
+        st = runner_run(&r, sql->sink, sql->sink_arg, row_count != NULL ? row_count : &ignored);
+    runner_deinit(&r);
+    return st;
+}

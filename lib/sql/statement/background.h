@@ -1,0 +1,59 @@
+/* lib/sql/statement/background.h: transactions and SQL without a client, for the node's own work.
+ * The work runs in the caller's fiber; fiber_cancel() ends it with CANCELLED. */
+#ifndef LINERA_SQL_STATEMENT_BACKGROUND_H
+#define LINERA_SQL_STATEMENT_BACKGROUND_H
+
+#include "sql/statement/runner.h"
+#include "txn/txn.h"
+
+/* What the work needs of its node, all borrowed. Any number of fibers may share one. */
+struct background {
+    struct env         *env;
+    struct catalog     *catalog;
+    struct txn_system  *txns;
+    struct mem_account *account;    /* NULL: nobody pays */
+    struct time_zones  *time_zones; /* NULL: only UTC and offsets are known */
+    const char         *temp_dir;   /* NULL: nothing spills */
+    bool                temp_is_encrypted;
+};
+
+/* Zeroes are the defaults. */
+struct background_options {
+    uint32_t           database_oid; /* 0: none; tables are then found by OID only */
+    enum txn_isolation isolation;
+    bool               read_only;
+    uint64_t           lock_timeout_us; /* 0: no limit */
+    size_t             work_mem;        /* bytes that an operator keeps before it spills (4 MiB) */
+};
+
+/* One attempt. The context has a transaction, a catalog view with the search path "public", the
+ * bootstrap role and default settings. It drops notices, and checks deferred foreign keys at the
+ * end of each statement. `c` and `a` live until the transaction has ended. */
+typedef status MAY_YIELD background_fn(struct sql_context *c, struct arena *a, void *arg);
+
+/* Call `fn` in a new transaction and commit; roll back if it fails. After a conflict `fn` is called
+ * again (retry.h), so it must reset what it leaves in `arg`. UNDEFINED_DATABASE: the database is
+ * gone. OUTCOME_UNKNOWN: the transaction may have committed. Other errors: it has not. */
+status MAY_YIELD background_run(const struct background         *b,
+                                const struct background_options *options, background_fn *fn,
+                                void *arg) MUST_CHECK;
+
+/* Begin the next statement of the transaction: it sees the writes made so far. */
+void background_step(struct sql_context *c);
+
+/* One SELECT, VALUES, INSERT, UPDATE or DELETE. */
+struct background_sql {
+    const char        *text;
+    const char *const *params; /* $1 ... in text form; NULL is SQL's null */
+    size_t             param_count;
+    row_sink_fn       *sink; /* NULL: rows are dropped. Must not run SQL in this context. */
+    void              *sink_arg;
+};
+
+/* Run SQL as the next statement in a context of background_run(); each text is planned once an
+ * attempt. *row_count (may be NULL): rows written, or returned by a SELECT. After an error the
+ * transaction must not commit: return the error from the callback. */
+status MAY_YIELD background_execute(struct sql_context *c, const struct background_sql *sql,
+                                    uint64_t *row_count) MUST_CHECK;
+
+#endif

@@ -1,0 +1,268 @@
+#include "sql/statement/prepared.h"
+
+#include "base/assert.h"
+#include "env/env.h"
+#include "sql/catalog/catalog.h"
+#include "sql/exec/exec.h"
+#include "sql/statement/relations.h"
+#include "sql/statement/statement_stats.h"
+
+struct prepared *prepared_new(struct sql_context *c, const char *name)
+{
+    struct heap     *heap = c->env != NULL ? env_heap(c->env) : NULL;
+    struct prepared *p = heap_must_alloc(heap, 1, sizeof *p);
+
+    p->references = 1;
+    p->prepared_us = c->statement_start_us;
+    p->name = heap_strdup(heap, name);
+    p->arena = arena_new(heap, c->account);
+    return p;
+}
+
+void planned_unref(struct planned *p)
+{
+    if (p != NULL && --p->references == 0)
+        arena_free(p->arena); /* which holds it, too */
+}
+
+static void forget_others(struct prepared *p)
+{
+    while (p->other_count > 0)
+        planned_unref(p->others[--p->other_count]);
+}
+
+void prepared_unref(struct prepared *p)
+{
+    if (p == NULL || --p->references > 0)
+        return;
+    planned_unref(p->planned);
+    planned_unref(p->bound);
+    forget_others(p);
+    statement_entry_unref(p->entry);
+    arena_free(p->arena);
+    heap_free(p->name);
+    heap_free(p);
+}
+
+bool statement_is_plannable(const PgQuery__Node *node)
+{
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_SELECT_STMT:
+        return node->select_stmt->into_clause == NULL;
+    case PG_QUERY__NODE__NODE_INSERT_STMT:
+    case PG_QUERY__NODE__NODE_UPDATE_STMT:
+    case PG_QUERY__NODE__NODE_DELETE_STMT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+status prepared_parse(struct sql_context *c, struct prepared *p, slice text)
+{
+    struct parse_result parsed;
+
+    p->text = arena_copy(p->arena, text);
+    TRY_RETURN(parse_statements(c->env, p->arena, p->text, &parsed));
+    if (parsed.count > 1)
+        return status_new(ST_SYNTAX_ERROR,
+                          "cannot insert multiple commands into a prepared statement");
+    p->node = parsed.count == 1 ? parsed.statements[0].node : NULL;
+    return STATUS_OK;
+}
+
+void prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t count)
+{
+    p->param_count = count;
+    p->param_types = ARENA_ARRAY(p->arena, uint32_t, count + 1);
+    if (count > 0)
+        memcpy(p->param_types, types, count * sizeof *types);
+}
+
+/* ---- planning ---- */
+
+static status bind_into(struct sql_context *c, struct prepared *p, struct planned *planned)
+{
+    struct arena      *a = planned->arena;
+    struct bind_params params = {.count = p->param_count};
+    struct query      *q;
+
+    if (p->literals.arena != NULL) {
+        p->literals.next = 0;
+        params.literals = &p->literals;
+    }
+    params.types = ARENA_ARRAY(a, uint32_t, p->param_count + 1);
+    if (p->param_count > 0)
+        memcpy(params.types, p->param_types, p->param_count * sizeof *params.types);
+    TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
+    if (q->param_count > 0)
+        prepared_set_param_types(p, q->param_types, q->param_count);
+    planned->query = q;
+    planned->table_oids = query_relations(a, q, &planned->table_count);
+    if (q->target_table >= 0)
+        planned->target_oid = q->tables[q->target_table]->table->oid;
+    return STATUS_OK;
+}
+
+status prepared_bind(struct sql_context *c, struct prepared *p)
+{
+    struct arena   *a = arena_new(arena_heap(p->arena), c->account);
+    struct planned *planned = ARENA_NEW(a, struct planned);
+    status          st;
+
+    ASSERT(p->bound == NULL);
+    *planned = (struct planned){.references = 1, .arena = a};
+    c->queried = true;
+    planned_unref(p->planned);
+    p->planned = NULL;
+    p->plan_used = false;
+    st = bind_into(c, p, planned);
+    if (st_ok(st))
+        p->bound = planned;
+    else
+        planned_unref(planned);
+    return st;
+}
+
+/* INSERT, UPDATE and DELETE return rows when they have RETURNING; a SELECT does, even of no
+ * columns. */
+static bool returns_rows(const struct prepared *p)
+{
+    size_t count;
+
+    plan_result_columns(p->planned->plan, &count);
+    return count > 0 || p->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT;
+}
+
+status prepared_plan(struct sql_context *c, struct prepared *p, const struct plan_values *values)
+{
+    struct planned *planned;
+    status          st;
+
+    if (p->bound == NULL)
+        TRY_RETURN(prepared_bind(c, p));
+    planned = p->bound;
+    p->bound = NULL;
+    /* Planning lets others run; what they change from here on makes the plan stale. */
+    planned->version = catalog_version(c->catalog);
+    planned->settings = c->settings.generation;
+    st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
+    if (!st_ok(st)) {
+        planned_unref(planned);
+        return st;
+    }
+    p->planned = planned;
+    p->has_rows = returns_rows(p);
+    return STATUS_OK;
+}
+
+/* The plan at hand steps back behind the one to come. */
+static void keep_other(struct prepared *p, struct planned *other)
+{
+    if (p->other_count == OTHER_PLANS_MAX)
+        planned_unref(p->others[--p->other_count]);
+    memmove(&p->others[1], &p->others[0], p->other_count * sizeof *p->others);
+    p->others[0] = other;
+    p->other_count++;
+}
+
+status prepared_suit(struct sql_context *c, struct prepared *p, const struct plan_values *values,
+                     struct arena *a)
+{
+    struct planned *before = p->planned;
+    status          st;
+
+    if (!plan_depends_on_values(before->plan) || plan_suits(c, before->plan, values, a))
+        return STATUS_OK;
+    for (size_t i = 0; i < p->other_count; i++) {
+        struct planned *other = p->others[i];
+
+        if (other->version != before->version || other->settings != before->settings ||
+            !plan_suits(c, other->plan, values, a))
+            continue;
+        memmove(&p->others[1], &p->others[0], i * sizeof *p->others);
+        p->others[0] = before;
+        p->planned = other;
+        return STATUS_OK;
+    }
+    before->references++;
+    st = prepared_plan(c, p, values);
+    if (st_ok(st)) {
+        keep_other(p, before);
+        return st;
+    }
+    p->planned = before;
+    return st;
+}
+
+/* ---- stale plans ---- */
+
+static bool plan_is_current(const struct sql_context *c, const struct prepared *p)
+{
+    return p->planned != NULL && p->planned->version == catalog_version(c->catalog) &&
+           p->planned->settings == c->settings.generation;
+}
+
+status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
+{
+    /* Each hold may wait for a change, which makes the plan stale. */
+    for (size_t i = 0; plan_is_current(c, p) && i < p->planned->table_count; i++) {
+        uint32_t                 oid = p->planned->table_oids[i];
+        const struct table_desc *t;
+
+        TRY_RETURN(catalog_hold_by_oid(c->catalog, oid,
+                                       oid == p->planned->target_oid ? HOLD_WRITE : HOLD_READ, &t));
+    }
+    *current = plan_is_current(c, p);
+    c->queried = true;
+    return STATUS_OK;
+}
+
+static status revalidate(struct sql_context *c, struct prepared *p)
+{
+    bool current;
+
+    TRY_RETURN(prepared_hold(c, p, &current));
+    if (current)
+        return STATUS_OK;
+    forget_others(p);
+    return prepared_plan(c, p, NULL);
+}
+
+static bool same_columns(const struct planned *a, const struct planned *b)
+{
+    size_t                      count, other_count;
+    const struct result_column *x = plan_result_columns(a->plan, &count);
+    const struct result_column *y = plan_result_columns(b->plan, &other_count);
+    bool                        same = count == other_count;
+
+    for (size_t i = 0; i < count && same; i++)
+        same = x[i].type == y[i].type && x[i].typmod == y[i].typmod &&
+               strcmp(x[i].name, y[i].name) == 0;
+    return same;
+}
+
+status prepared_revalidate(struct sql_context *c, struct prepared *p)
+{
+    struct planned *before = p->planned;
+    status          st;
+
+    if (before == NULL)
+        return revalidate(c, p);
+    before->references++;
+    st = revalidate(c, p);
+    if (!st_ok(st) && p->planned == NULL) {
+        p->planned = before; /* out of date: only the promise of its columns still counts */
+        return st;
+    }
+    if (st_ok(st) && p->planned != before && !same_columns(before, p->planned)) {
+        planned_unref(p->planned); /* the client was told the old ones: it must prepare anew */
+        p->planned = before;
+        /* pgjdbc prepares anew when it sees this routine. */
+        return status_routine(
+            status_new(ST_FEATURE_NOT_SUPPORTED, "cached plan must not change result type"),
+            "RevalidateCachedQuery");
+    }
+    planned_unref(before);
+    return st;
+}

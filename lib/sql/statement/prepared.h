@@ -1,0 +1,85 @@
+/* lib/sql/statement/prepared.h: a parsed statement and its plans. A statement belongs to one
+ * sql_context. Binding, planning and holding need a transaction in that context. */
+#ifndef LINERA_SQL_STATEMENT_PREPARED_H
+#define LINERA_SQL_STATEMENT_PREPARED_H
+
+#include "sql/bind/bind.h"
+#include "sql/plan/plan.h"
+
+struct statement_entry;
+
+/* A plan and what it was made for. Runners hold references: planning the statement again
+ * must not pull the plan from under them. */
+struct planned {
+    int           references;
+    struct arena *arena;
+    struct query *query;
+    struct plan  *plan;
+    uint64_t      version;  /* catalog_version() that it is good for */
+    uint64_t      settings; /* settings generation likewise (search_path) */
+    size_t        table_count;
+    uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
+    uint32_t      target_oid; /* the one that it writes; 0: none */
+};
+
+enum { OTHER_PLANS_MAX = 3 };
+
+/* A statement that was parsed, and planned once its plan was needed. Runners hold references:
+ * replacing the unnamed statement must not pull the plan from under an open portal. */
+struct prepared {
+    int                         references;
+    char                       *name;  /* "" for the unnamed one */
+    struct arena               *arena; /* text and parse tree */
+    slice                       text;
+    const PgQuery__Node        *node; /* NULL: an empty statement */
+    size_t                      param_count;
+    uint32_t                   *param_types;
+    struct bind_literals        literals;       /* without an arena: read anew each time */
+    bool                        forbids_params; /* $1 is an error */
+    struct planned             *bound;          /* between prepared_bind() and prepared_plan() */
+    struct planned             *planned;        /* NULL: not planned */
+    size_t                      other_count;    /* made for other values, the last used first */
+    struct planned             *others[OTHER_PLANS_MAX];
+    size_t                      column_count; /* of utility statements with rows: in `arena` */
+    const struct result_column *columns;
+    bool                        has_rows;
+    bool                        plan_used; /* by an earlier run */
+    bool                        from_sql;  /* PREPARE, not the protocol */
+    int64_t                     prepared_us;
+    struct statement_entry     *entry; /* of its text, once it has run; owned reference */
+};
+
+/* An empty statement with one reference, charged to the context's account. The caller sets `text`
+ * and `node`, or calls prepared_parse(). */
+struct prepared *prepared_new(struct sql_context *c, const char *name);
+/* Give a reference back; the last one frees. Both accept NULL. */
+void             prepared_unref(struct prepared *p);
+void             planned_unref(struct planned *p);
+
+/* Copy and parse `text`. SYNTAX_ERROR also when it holds several statements. */
+status MAY_YIELD prepared_parse(struct sql_context *c, struct prepared *p, slice text) MUST_CHECK;
+/* Copy the types of $1 ...; the binder decides those that are 0. */
+void             prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t count);
+/* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE or DELETE. */
+bool             statement_is_plannable(const PgQuery__Node *node);
+
+/* The first half of prepared_plan(), for a caller that needs the parameter types or
+ * p->bound->query before the statement is planned. */
+status MAY_YIELD prepared_bind(struct sql_context *c, struct prepared *p) MUST_CHECK;
+/* Bind, unless that has just been done, and plan with estimates for `values`, which may be NULL.
+ * After an error the statement has no plan. */
+status MAY_YIELD prepared_plan(struct sql_context *c, struct prepared *p,
+                               const struct plan_values *values) MUST_CHECK;
+/* Make p->planned a plan that suits `values`: the current one, one made for similar values, or a
+ * new one. Estimates are computed in `a`. */
+status MAY_YIELD prepared_suit(struct sql_context *c, struct prepared *p,
+                               const struct plan_values *values, struct arena *a) MUST_CHECK;
+
+/* Hold the plan's tables in this transaction, then tell whether the plan is current. The order
+ * matters: a plan points into descriptors, and only a hold keeps them from changing. */
+status MAY_YIELD prepared_hold(struct sql_context *c, struct prepared *p, bool *current) MUST_CHECK;
+/* The same, and replace a stale plan. FEATURE_NOT_SUPPORTED: the result columns, which the client
+ * already knows, would change. */
+status MAY_YIELD prepared_revalidate(struct sql_context *c, struct prepared *p) MUST_CHECK;
+
+#endif

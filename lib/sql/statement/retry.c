@@ -1,0 +1,41 @@
+#include "sql/statement/retry.h"
+
+#include "base/assert.h"
+#include "env/env.h"
+
+enum {
+    PAUSE_US = 200, /* doubles with each retry; the pause is random below that */
+    PAUSE_MAX_US = 20000,
+};
+
+bool status_is_conflict(status st)
+{
+    return status_code(st) == ST_SERIALIZATION || status_code(st) == ST_DEADLOCK;
+}
+
+bool retry_allows(const struct retry *r, status st)
+{
+    return status_is_conflict(st) && r->count < RETRIES_MAX;
+}
+
+/* The first retry usually follows a winner that has committed, so it begins at once. A second loss
+ * means contention: back off. */
+status retry_pause(struct retry *r, struct env *env)
+{
+    uint64_t us = MIN((uint64_t)PAUSE_US << r->count, (uint64_t)PAUSE_MAX_US);
+
+    ASSERT(r->count < RETRIES_MAX);
+    return r->count++ == 0 ? STATUS_OK : env_sleep_us(env, env_rand_below(env, us));
+}
+
+status retry_run(struct retry *r, struct env *env, status (*attempt)(void *arg), void *arg)
+{
+    for (;;) {
+        status st = attempt(arg);
+
+        if (!retry_allows(r, st))
+            return st;
+        st_clear(st);
+        TRY_RETURN(retry_pause(r, env));
+    }
+}

@@ -1,0 +1,29 @@
+/* lib/sql/statement/retry.h: the policy for running a transaction again: after which errors, how
+ * often, and after what pause. The caller decides whether its work can be undone unseen. */
+#ifndef LINERA_SQL_STATEMENT_RETRY_H
+#define LINERA_SQL_STATEMENT_RETRY_H
+
+#include "base/compiler.h"
+#include "base/status.h"
+
+struct env;
+
+enum { RETRIES_MAX = 20 };
+
+/* Zeroed before a transaction's first attempt. */
+struct retry {
+    int count;
+};
+
+/* 40001 or 40P01: the transaction has not committed, and another attempt may succeed. */
+bool             status_is_conflict(status st);
+/* Whether `st`, which is borrowed, is a conflict and a retry is left. */
+bool             retry_allows(const struct retry *r, status st);
+/* Count an allowed retry and wait until it may begin. CANCELLED. */
+status MAY_YIELD retry_pause(struct retry *r, struct env *env) MUST_CHECK;
+
+/* Call `attempt` until its result allows no retry, and return that result. */
+status MAY_YIELD retry_run(struct retry *r, struct env *env, status (*attempt)(void *arg),
+                           void *arg) MUST_CHECK;
+
+#endif

@@ -1,0 +1,111 @@
+#include "sql/statement/runner.h"
+
+#include "base/assert.h"
+
+void runner_init(struct runner *r, struct sql_context *c, struct prepared *p,
+                 struct mem_account *account)
+{
+    *r = (struct runner){
+        .context = c, .statement = p, .arena = arena_new(arena_heap(p->arena), account)};
+    p->references++;
+    mem_account_init(&r->account, account, "query", 0);
+}
+
+void runner_deinit(struct runner *r)
+{
+    runner_stop(r);
+    planned_unref(r->planned);
+    prepared_unref(r->statement);
+    arena_free(r->arena);
+}
+
+void runner_alloc_params(struct runner *r, size_t count)
+{
+    r->param_count = count;
+    r->params = ARENA_ARRAY(r->arena, datum, count);
+    r->param_nulls = ARENA_ARRAY(r->arena, bool, count);
+}
+
+status runner_plan(struct runner *r)
+{
+    struct plan_values values = {r->params, r->param_nulls, r->param_count};
+
+    return prepared_plan(r->context, r->statement, &values);
+}
+
+static void take_plan(struct runner *r)
+{
+    planned_unref(r->planned);
+    r->planned = r->statement->planned;
+    r->planned->references++;
+}
+
+status runner_keep_plan(struct runner *r)
+{
+    ASSERT(r->execution == NULL);
+    TRY_RETURN(prepared_revalidate(r->context, r->statement));
+    take_plan(r);
+    return STATUS_OK;
+}
+
+static status choose_plan(struct runner *r)
+{
+    struct plan_values values = {r->params, r->param_nulls, r->param_count};
+
+    if (r->statement->planned == NULL)
+        return runner_plan(r);
+    if (r->planned != NULL) /* the schema may have changed since the plan was kept */
+        TRY_RETURN(prepared_revalidate(r->context, r->statement));
+    /* A feed has no values yet, and EXPLAIN shows the same plan with and without ANALYZE. */
+    if (r->param_count == 0 || r->feed != NULL || r->instrument)
+        return STATUS_OK;
+    return prepared_suit(r->context, r->statement, &values, r->arena);
+}
+
+status runner_open(struct runner *r)
+{
+    if (r->execution != NULL)
+        return STATUS_OK;
+    TRY_RETURN(choose_plan(r));
+    take_plan(r);
+    if (r->feed != NULL)
+        return execution_open_fed(r->context, r->planned->plan, r->params, r->param_nulls,
+                                  r->param_count, &r->account, r->feed, &r->execution);
+    return execution_open(r->context, r->planned->plan, r->params, r->param_nulls, r->param_count,
+                          &r->account, r->instrument, &r->execution);
+}
+
+status runner_drain(struct runner *r, uint64_t rows_max, row_sink_fn *sink, void *arg)
+{
+    ASSERT(r->execution != NULL);
+    r->drained = 0;
+    if (rows_max > 0)
+        TRY_RETURN(execution_keep_view(r->execution));
+    while (rows_max == 0 || r->drained < rows_max) {
+        const struct batch *b;
+        status st = execution_next(r->execution, rows_max > 0 ? rows_max - r->drained : 0, &b);
+
+        if (!st_ok(st))
+            return status_code(st) == ST_NO_DATA ? STATUS_OK : st;
+        r->drained += batch_live_count(b);
+        if (sink != NULL)
+            TRY_RETURN(sink(arg, b));
+    }
+    return STATUS_OK;
+}
+
+status runner_run(struct runner *r, row_sink_fn *sink, void *arg, uint64_t *row_count)
+{
+    TRY_RETURN(runner_open(r));
+    TRY_RETURN(runner_drain(r, 0, sink, arg));
+    *row_count = execution_row_count(r->execution);
+    return STATUS_OK;
+}
+
+void runner_stop(struct runner *r)
+{
+    if (r->execution == NULL)
+        return;
+    execution_close(r->execution);
+    r->execution = NULL;
+}
