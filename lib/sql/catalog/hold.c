@@ -136,8 +136,10 @@ static bool holds_old_version(const struct catalog_view *v)
 
 uint64_t catalog_version(struct catalog_view *v)
 {
-    /* Plans for an old version must not outlive the view that pins it. */
-    if (v->version_seen != v->catalog->version && holds_old_version(v))
+    /* Plans for an old version must not outlive the view that pins it, and plans that mix two
+     * versions not their statement. */
+    if (v->version_seen != v->catalog->version &&
+        (v->version != 0 || view_is_mixed(v) || holds_old_version(v)))
         view_new_version(v);
     v->version_seen = v->catalog->version;
     return v->version != 0 ? v->version : v->catalog->version;

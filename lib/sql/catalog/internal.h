@@ -83,8 +83,9 @@ struct catalog_view {
     bool               is_first;     /* it makes the descriptors of a new store */
     uint64_t           head_version; /* what its commit makes of the catalog's */
     bool               head_is_complete;
-    uint64_t           version; /* 0: it sees what the catalog has */
-    uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
+    uint64_t           version;        /* 0: it sees what the catalog has */
+    uint64_t           version_proved; /* the catalog's, at the statement's first look-up */
+    uint64_t version_seen; /* the catalog's, when catalog_version() last looked at the holds */
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
@@ -114,6 +115,12 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
 static inline void view_new_version(struct catalog_view *v)
 {
     v->version = ++v->catalog->version_last;
+}
+
+/* Whether the look-ups of the running statement may have seen different versions of the catalog. */
+static inline bool view_is_mixed(const struct catalog_view *v)
+{
+    return v->proved && v->version_proved != v->catalog->version;
 }
 
 /* hold.c: hold a relation and find the version to use; *out is NULL when it is gone. */

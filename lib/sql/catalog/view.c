@@ -88,13 +88,17 @@ void catalog_view_close(struct catalog_view *v)
 
 void catalog_view_step(struct catalog_view *v)
 {
+    if (view_is_mixed(v) && v->version != 0)
+        view_new_version(v);
     v->proved = false;
 }
 
 status catalog_view_prove(struct catalog_view *v)
 {
-    if (!v->proved)
-        TRY_RETURN(catalog_prove(v->catalog));
+    if (v->proved)
+        return STATUS_OK;
+    TRY_RETURN(catalog_prove(v->catalog));
+    v->version_proved = v->catalog->version;
     v->proved = true;
     return STATUS_OK;
 }
