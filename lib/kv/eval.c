@@ -20,25 +20,31 @@ static void eval_free(struct evaluator *e)
 
 /* A lease begins: earlier leaseholders may have served reads up to the end of their leases, and
  * have written. The clock is already above all of that. */
-static void on_lease_begins(void *ctx, slice start, slice end)
+static void on_lease_begins(void *ctx, const struct lease_event *l)
 {
     struct evaluator *e = ctx;
     hlc_ts            now = hlc_last(e->clock);
 
-    tscache_add_span(e->tscache, start, end, now, 0);
+    tscache_add_span(e->tscache, l->start, l->end, now, 0);
     e->certain_from = MAX(e->certain_from, now);
-    eval_restore(e, start, end);
+    eval_restore(e, l->start, l->end);
     eval_gc_want_sweep(e); /* what followers apply is not queued */
-    if (e->options.lease_begins != NULL)
-        e->options.lease_begins(e->options.ctx, start, end);
+    e->options.lease_begins(e->options.ctx, l);
 }
 
-static void on_lease_ends(void *ctx, slice start, slice end)
+static void on_lease_continues(void *ctx, const struct lease_event *l)
 {
     struct evaluator *e = ctx;
 
-    lock_table_drop(e->locks, start, end);
-    eval_drop_prepared(e, start, end);
+    e->options.lease_continues(e->options.ctx, l);
+}
+
+static void on_lease_ends(void *ctx, const struct lease_event *l)
+{
+    struct evaluator *e = ctx;
+
+    e->options.lease_ends(e->options.ctx, l);
+    eval_drop_prepared(e, l->start, l->end);
 }
 
 static void on_applied(void *ctx, slice encoded_batch)
@@ -65,7 +71,8 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
         .clock = clock,
         .engine = engine,
         .replicator = replicator,
-        .events = {e, on_lease_begins, on_lease_ends, on_applied, eval_may_split},
+        .events = {e, on_lease_begins, on_lease_continues, on_lease_ends, on_applied,
+                   eval_may_split},
         .options = *options,
     };
     if (e->options.gc_retention_us == 0)

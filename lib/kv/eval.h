@@ -30,15 +30,15 @@ struct evaluator;
 typedef hlc_ts eval_oldest_read_fn(void *ctx);
 /* A batch was applied here that no commit of this evaluator has proposed. Must not yield. */
 typedef void   eval_applied_fn(void *ctx, slice encoded_batch);
-/* The lease of [start, end) begins here. Must not yield. */
-typedef void   eval_lease_fn(void *ctx, slice start, slice end);
+/* An event of struct replicator_events, passed on. The lock table is the listener's to update. */
+typedef void   eval_lease_fn(void *ctx, const struct lease_event *e);
 
 struct eval_options {
     uint64_t               gc_retention_us; /* old versions are kept this long; 0: 4,000,000 */
     uint64_t               gc_interval_us;  /* 0: 500,000 */
     struct tscache_options tscache;
-    eval_applied_fn       *applied; /* may be NULL, as the next */
-    eval_lease_fn         *lease_begins;
+    eval_applied_fn       *applied; /* may be NULL */
+    eval_lease_fn         *lease_begins, *lease_continues, *lease_ends;
     void                  *ctx;
 };
 
@@ -121,6 +121,8 @@ status MAY_YIELD eval_span_size(struct evaluator *e, slice start, slice end, uin
 typedef status eval_encode_fn(void *arg, hlc_ts ts, struct engine_batch *out);
 /* Whether what the transaction has read has changed in (from, to]. */
 typedef status eval_prove_fn(void *arg, hlc_ts from, hlc_ts to, bool *changed);
+/* An error unless the transaction still has all its locks. May yield. */
+typedef status eval_confirm_fn(void *arg);
 
 /* A commit that decides over parts of the transaction which other ranges have prepared. */
 struct eval_decision {
@@ -138,11 +140,10 @@ struct eval_commit {
     /* What was read at read_ts is proved up to `ts`; NULL: it need not be. */
     hlc_ts             read_ts;
     eval_prove_fn     *prove;
-    void              *prove_arg;
-    /* The owner of the transaction's locks under this store's leases; NULL: there are none. For a
-     * lost lock the commit checks that the key has not changed since, and that nobody holds a
-     * conflicting lock. */
-    const struct lock_owner *owner;
+    /* Asked when the latch is held and the timestamp is fixed. A transaction that gets one of the
+     * locks later waits for these writes, and sees them. NULL: there is nothing to confirm. */
+    eval_confirm_fn   *confirm;
+    void              *prove_arg;   /* of both */
     bool            check_versions; /* the newest versions are not known: read them and go above */
     eval_encode_fn *encode;
     void           *encode_arg;
@@ -151,6 +152,7 @@ struct eval_commit {
     bool                        prepares; /* this is such a part: it does not commit anything */
     struct engine_batch        *batch;    /* empty; scratch of the caller */
     bool                        pushed, refreshed; /* out, for counting */
+    bool refused; /* out: the lease did not take the proposal, which will never apply */
 };
 
 /* Commit a whole transaction in one batch. SERIALIZATION: what it has read has changed, or the

@@ -93,45 +93,6 @@ static status validate_reads(struct eval_commit *c)
     return changed ? read_write_conflict() : STATUS_OK;
 }
 
-static status concurrent_update(void)
-{
-    return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent update");
-}
-
-static status validate_lost_lock(struct evaluator *e, const struct eval_commit *c,
-                                 const struct lost_lock *l, slice key)
-{
-    struct kv_span     span = {key, slice_make(key.data, key.size + 1)};
-    struct range_lease lease;
-    uint64_t           leader;
-    bool               changed;
-
-    if (l->is_span)
-        return concurrent_update();
-    /* Only the leaseholder knows what has happened to the key meanwhile. */
-    if (replicator_find(e->replicator, key, &lease, &leader) != RANGE_HERE ||
-        lock_is_held_against(e->locks, c->owner, key, key_hash(key), l->strength))
-        return concurrent_update();
-    TRY_RETURN(eval_refresh(e, c->txn_id, &span, 1, l->seen_ts, c->ts, &changed));
-    return changed || !replicator_holds(e->replicator, &lease) ? concurrent_update() : STATUS_OK;
-}
-
-/* Check the keys of lost locks: other writers were no longer kept out. *upto becomes the newest
- * lost lock that was checked. */
-static status validate_lost_locks(struct evaluator *e, const struct eval_commit *c,
-                                  const struct lost_lock **upto)
-{
-    *upto = c->owner != NULL ? c->owner->lost : NULL;
-    for (const struct lost_lock *l = *upto; l != NULL; l = l->next) {
-        struct arena *a = arena_new(env_heap(e->env), NULL);
-        status st = validate_lost_lock(e, c, l, arena_copy(a, slice_make(l->key, l->key_size)));
-
-        arena_free(a);
-        TRY_RETURN(st);
-    }
-    return STATUS_OK;
-}
-
 void eval_note_garbage(struct evaluator *e, const struct eval_commit *c)
 {
     for (size_t i = 0; i < c->latch.point_count; i++) {
@@ -145,28 +106,21 @@ void eval_note_garbage(struct evaluator *e, const struct eval_commit *c)
 
 status eval_write_latched(struct evaluator *e, struct eval_commit *c)
 {
-    const struct lost_lock *lost;
-
-    if (c->owner != NULL && c->owner->lost != NULL) {
-        /* Check that the lost locks have excluded conflicting writers up to now. This is necessary
-         * at every isolation level: a transaction that has taken such a lock since relies on
-         * excluding this one. */
-        c->check_versions = true;
-        c->ts = 0;
-    }
     TRY_RETURN(fix_timestamp(e, c));
+    if (c->confirm != NULL)
+        TRY_RETURN(c->confirm(c->prove_arg));
     TRY_RETURN(validate_reads(c));
-    TRY_RETURN(validate_lost_locks(e, c, &lost));
     if (c->tables != NULL)
         return replicator_ingest(e->replicator, c->latch.spans, c->latch.span_count, c->tables,
                                  c->ts);
     TRY_RETURN(c->encode(c->encode_arg, c->ts, c->batch));
     if (c->decision != NULL)
         TRY_RETURN(eval_encode_decision(c));
-    if (c->owner != NULL && c->owner->lost != lost)
-        return concurrent_update();      /* more locks were lost meanwhile */
     ASSERT(c->ts <= hlc_last(e->clock)); /* rule 3 */
-    return replicator_propose(e->replicator, &c->lease, c->prepares ? 0 : c->txn_id, c->batch);
+    status st = replicator_propose(e->replicator, &c->lease, c->prepares ? 0 : c->txn_id, c->batch);
+
+    c->refused = status_code(st) == ST_SERIALIZATION;
+    return st;
 }
 
 status eval_commit(struct evaluator *e, struct eval_commit *c)

@@ -101,7 +101,7 @@ struct evaluator {
 };
 
 /* ---- eval_commit.c ---- */
-/* With the latch held: fix the timestamp, check reads and lost locks, encode, propose. */
+/* With the latch held: fix the timestamp, check locks and reads, encode, propose. */
 status MAY_YIELD eval_write_latched(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
 void             eval_note_garbage(struct evaluator *e, const struct eval_commit *c);
 

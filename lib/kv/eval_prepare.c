@@ -194,7 +194,6 @@ status eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, sl
     TRY_RETURN(part_new(e, c->txn_id, anchor, batch, &p));
     p->commit.lease = c->lease;
     p->commit.ts = c->ts;
-    p->commit.owner = c->owner;
     p->commit.encode = encode_record;
     p->commit.encode_arg = p;
     p->commit.prepares = true;
@@ -205,8 +204,8 @@ status eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, sl
     list_push_back(&e->prepared, &p->link);
     st = eval_write_latched(e, &p->commit);
     c->ts = p->commit.ts;
+    c->refused = p->commit.refused;
     p->busy = false;
-    p->commit.owner = NULL;
     p->commit.batch = NULL;
     if (!st_ok(st) || p->gone)
         part_free(e, p);

@@ -3,10 +3,11 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/keys.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_locks.h"
 
 enum {
     PATIENCE_US = 10 * 1000 * 1000,
+    PROMISE_US = 10 * 1000,
     LOCK_US = 2 * 1000 * 1000, /* for one attempt to get a lock; then it looks who leads now */
     RELEASE_BATCH = 4096,      /* locks released between two yields */
 };
@@ -39,20 +40,39 @@ static void on_applied(void *ctx, slice encoded_batch)
     kv_tell_system_writes(ctx, encoded_batch);
 }
 
-static void on_lease_begins(void *ctx, slice start, slice end)
+static void on_lease_begins(void *ctx, const struct lease_event *e)
 {
     static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
     struct kv        *kv = ctx;
 
-    if (kv->system_write != NULL && slice_cmp(start, slice_make(behind, 1)) < 0 &&
-        (end.size == 0 || slice_cmp(end, slice_make(first, 1)) > 0))
+    if (!kv_is_alone(kv))
+        announce_lease(kv, e, tenure_begin(kv, e));
+    if (kv->system_write != NULL && slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
+        (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
         kv->system_write(kv->system_write_ctx, SLICE_EMPTY, SLICE_EMPTY);
+}
+
+/* The locks stay where they are, but the next lease will accept only stamps of the new range. */
+static void on_lease_continues(void *ctx, const struct lease_event *e)
+{
+    tenure_rename(ctx, e);
+    announce_lease(ctx, e, 0);
+}
+
+static void on_lease_ends(void *ctx, const struct lease_event *e)
+{
+    claims_take_over(ctx, e);
+    tenure_end(ctx, e);
 }
 
 static void kv_free(struct kv *kv)
 {
     eval_close(kv->evaluator);
     routes_free(kv);
+    visitors_free(kv);
+    announce_free(kv);
+    tenures_free(kv);
+    grants_free(kv);
     heap_free(kv);
 }
 
@@ -65,16 +85,25 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     kv->options = *options;
     if (kv->options.patience_us == 0)
         kv->options.patience_us = PATIENCE_US;
+    if (kv->options.promise_us == 0)
+        kv->options.promise_us = PROMISE_US;
     kv->options.eval.applied = on_applied;
     kv->options.eval.lease_begins = on_lease_begins;
+    kv->options.eval.lease_continues = on_lease_continues;
+    kv->options.eval.lease_ends = on_lease_ends;
     kv->options.eval.ctx = kv;
     kv->replicator = options->replicator;
     list_init(&kv->travellers);
+    list_init(&kv->claimants);
+    umap_init(&kv->grantors, env_heap(env));
+    env_cond_init(&kv->grants_changed);
+    env_cond_init(&kv->tenures_changed);
     env_cond_init(&kv->background_ended);
     TRY(st,
         eval_open(env, options->clock, options->engine, options->replicator, &kv->options.eval,
                   &kv->evaluator),
         fail);
+    (void)next_era(kv);
     TRY(st, visitors_start(kv), fail);
     if (options->rpc != NULL)
         serve_start(kv);
@@ -399,23 +428,51 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
 
 /* ---- locks ---- */
 
+static const char lock_loss[] = "could not serialize access: the transaction has lost its locks";
+
 status locks_were_lost(void)
+{
+    return status_detail(status_new(ST_SERIALIZATION, "%s", lock_loss),
+                         "This node and the node that kept the locks were out of contact.");
+}
+
+bool kv_is_lock_loss(status st)
+{
+    return status_code(st) == ST_SERIALIZATION && strstr(status_message(st), lock_loss) != NULL;
+}
+
+status locks_have_moved(void)
 {
     return status_new(ST_SERIALIZATION,
                       "could not serialize access: locks were lost when their data moved");
 }
 
+/* Record a granted lock. False: ask again, since a new leaseholder has collected without it. */
+static bool claim_lock(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
+                       const struct ask *q, struct lease_id announced)
+{
+    const Kv__Locked *got = q->answer->locked;
+    struct stamp      stamp = stamp_take(got->stamp);
+    uint64_t served_us = MIN(on_any_clock(got->served_us), env_mono_us(kv->env) - q->sent_us);
+
+    if (announced.term != 0 && !is_same_term(announced, stamp.lease))
+        return false;
+    stamp.node = q->node;
+    grant_note(claim_add(kv, t, &stamp, l->key, l->strength, t->owner.stage),
+               q->sent_us + served_us, true);
+    return true;
+}
+
 static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l, bool *moved)
 {
     SCOPED(arena)
-    struct arena     *scratch = l->arena == NULL ? arena_new(env_heap(kv->env), NULL) : NULL;
-    struct ask        q;
-    Kv__Lock          m;
-    const Kv__Locked *got;
+    struct arena      *scratch = l->arena == NULL ? arena_new(env_heap(kv->env), NULL) : NULL;
+    struct ask         q;
+    Kv__Lock           m;
+    const Kv__Locked  *got;
+    struct lock_errand errand = {.key = l->key};
+    status             st;
 
-    /* Later than here it would fail at commit, since nobody can tell what happened to the keys. */
-    if (t->owner.lost != NULL)
-        return locks_were_lost();
     ask_init(&q, l->key, l->arena != NULL ? l->arena : scratch);
     q.waits = true;
     q.timeout_us = LOCK_US;
@@ -431,7 +488,10 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     m.stage = t->owner.stage;
     q.request.of_case = KV__REQUEST__OF_LOCK;
     q.request.lock = &m;
-    TRY_RETURN(ask(kv, t, &q));
+    t->errand = &errand;
+    st = ask(kv, t, &q);
+    t->errand = NULL;
+    TRY_RETURN(st);
     *moved = q.answer == NULL;
     if (*moved)
         return STATUS_OK;
@@ -444,6 +504,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     take_version(&l->newest, got->newest);
     if (l->granted && l->note && l->noted_ts < MAX(l->read_ts, l->newest.ts))
         return ask_malformed(&q);
+    *moved = l->granted && got->stamp != NULL && !claim_lock(kv, t, l, &q, errand.announced);
     return STATUS_OK;
 }
 
@@ -452,13 +513,30 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
     bool moved;
 
     l->waited = false;
-    l->noted_ts = 0;
     do {
+        if (UNLIKELY(t->owner.lost))
+            return locks_were_lost();
+        l->noted_ts = 0;
         TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
         if (UNLIKELY(moved))
             TRY_RETURN(lock_elsewhere(kv, t, l, &moved));
+        else if (l->granted && !kv_is_alone(kv))
+            own_lease_note(kv, t, lease_id_of(&l->lease));
     } while (UNLIKELY(moved));
     return STATUS_OK;
+}
+
+/* A refresh records the read wherever the lease has gone. */
+static status note_read_elsewhere(struct kv *kv, const struct kv_txn *t, const struct kv_lock *l,
+                                  hlc_ts ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       end = key_next(a, l->key);
+    struct kv_span              point = {slice_make(end.data, l->key.size), end};
+    bool                        changed;
+
+    TRY_RETURN(kv_refresh(kv, t->owner.id, &point, 1, l->newest.ts, ts, &changed));
+    return changed ? locks_have_moved() : STATUS_OK;
 }
 
 status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hlc_ts ts)
@@ -468,7 +546,8 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
     if (l->noted_ts != 0)
         return STATUS_OK;
     eval_note_read(kv->evaluator, l->hash, ts, t->owner.id);
-    return replicator_holds(kv->replicator, &l->lease) ? STATUS_OK : locks_were_lost();
+    return replicator_holds(kv->replicator, &l->lease) ? STATUS_OK
+                                                       : note_read_elsewhere(kv, t, l, ts);
 }
 
 void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash)
@@ -479,6 +558,7 @@ void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash)
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
     ASSERT(stage < t->owner.stage);
+    claims_undo(kv, t, stage);
     contacts_undo(kv, t, stage);
     while (lock_undo_some(eval_locks(kv->evaluator), &t->owner, stage, RELEASE_BATCH))
         env_yield(kv->env);
@@ -488,6 +568,10 @@ void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
 {
     struct lock_table *locks = eval_locks(kv->evaluator);
 
+    t->has_ended = true;
+    own_leases_forget(t);
+    if (UNLIKELY(t->claims != NULL))
+        claims_end(kv, t);
     if (UNLIKELY(t->contacts != NULL))
         contacts_end(kv, t);
     while (lock_release_some(locks, &t->owner, RELEASE_BATCH)) {

@@ -5,8 +5,8 @@
  * during an election, the request waits; after `patience_us` it fails with CONNECTION_FAILURE.
  * Cancelling the fiber ends the wait. A request that spans several ranges is split.
  *
- * A lock is valid only under the lease under which it was taken. A transaction that has lost locks
- * gets SERIALIZATION from the next request that notices, at the latest from kv_commit().
+ * Locks follow their lease when it moves. A transaction loses them when its node does not answer in
+ * time; then kv_confirm_locks() and kv_commit() give SERIALIZATION.
  *
  * Other nodes keep this node's locks as long as it reports regularly; kv_open() starts the fiber
  * that reports, and the handlers of RPC_KV, RPC_KV_END and RPC_RANGE_LOOKUP. */
@@ -22,6 +22,12 @@ struct kv;
  * Must not yield. */
 typedef size_t kv_nodes_fn(void *ctx, uint64_t *nodes, size_t max);
 
+/* Planted bugs, for simulations that must notice them; above those of store.h. Only where
+ * LINERA_DEBUG is. */
+enum kv_bug {
+    KV_BUG_SILENT_LOSS = 1 << 20, /* a transaction continues without a lock that it has lost */
+};
+
 /* Zeroes mean the default. Pointers are borrowed. */
 struct kv_options {
     struct hlc         *clock;
@@ -33,10 +39,14 @@ struct kv_options {
     void               *nodes_ctx;
     struct eval_options eval;
     uint64_t            patience_us; /* (10 s) */
+    /* A new lease grants no lock for so long, so a confirmed lock is safe for as long. The same on
+     * all nodes (10 ms). */
+    uint64_t            promise_us;
     /* Called when a read has found damage in this store. True: the store hands its leases to
      * others, which have the data undamaged, so repeat the read there. NULL: always false. */
     bool (*MAY_YIELD damaged)(void *ctx);
-    void *damaged_ctx;
+    void    *damaged_ctx;
+    uint32_t bugs; /* enum kv_bug */
 };
 
 /* On success *out belongs to the caller. */
@@ -73,13 +83,27 @@ void         kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx
 
 /* ---- transactions ---- */
 
+/* What replicator_holds() needs of a struct range_lease. */
+struct lease_id {
+    uint64_t range_id, term, version;
+};
+
+enum { KV_TXN_LEASES = 4 };
+
 /* What the stores know of one transaction. Zeroed and given owner.id by the transaction, which adds
  * one to `snapshot` whenever it begins to read at a time of now. */
 struct kv_txn {
-    struct lock_owner  owner;    /* its locks under this store's leases */
-    struct kv_contact *contacts; /* other stores that it has asked */
-    struct list        link;     /* those with contacts */
-    uint32_t           snapshot;
+    struct lock_owner   owner;    /* its locks under this store's leases */
+    struct kv_contact  *contacts; /* other stores that it has asked */
+    struct list         link;     /* those with contacts */
+    uint32_t            snapshot;
+    bool                has_ended;
+    struct claims      *claims; /* its other locks; NULL: there never were any */
+    struct lock_errand *errand; /* the lock that it is asking another store for */
+    /* The leases of the locks of `owner`. */
+    struct lease_id     leases[KV_TXN_LEASES], *more_leases;
+    size_t              lease_count, more_capacity;
+    uint64_t            leases_held_us;
 };
 
 /* The clocks of other stores as the current snapshot has observed them, which bound its
@@ -137,6 +161,25 @@ struct kv_lock {
 /* As lock_acquire(). */
 status MAY_YIELD kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUST_CHECK;
 
+enum kv_certainty {
+    KV_LOCKS_RECENT,    /* up to a tenth of a second ago: enough to begin a statement */
+    KV_LOCKS_CURRENT,   /* up to the call */
+    KV_LOCKS_FOR_WRITE, /* the same, even if a lease has gone to a node of the previous release */
+    KV_LOCKS_ASKED,     /* the same, and ask the stores whatever they have promised */
+};
+
+/* Prove that no other transaction can have got a lock that conflicts with one of `t`. Sends nothing
+ * if the stores have answered lately; waits while a lease moves. SERIALIZATION: a lock is lost, for
+ * good. CANCELLED. */
+status MAY_YIELD kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+    MUST_CHECK;
+
+/* Whether `st`, which is borrowed, is that SERIALIZATION. */
+bool kv_is_lock_loss(status st);
+
+/* The memory that this node needs to remember the transaction's locks at other stores. */
+size_t kv_claims_size(const struct kv_txn *t);
+
 /* Give back a lock that was just taken, where this store has granted it; another's stays until
  * kv_end(). */
 void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash);
@@ -146,8 +189,9 @@ void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash);
 void MAY_YIELD kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage);
 
 /* Record that the transaction relies on the version that kv_lock() has read being the newest at
- * `ts`. SERIALIZATION: the lease has ended meanwhile. */
-status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hlc_ts ts) MUST_CHECK;
+ * `ts`. SERIALIZATION: it is not, after a move of the lease. */
+status MAY_YIELD kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hlc_ts ts)
+    MUST_CHECK;
 
 /* ---- writes ---- */
 

@@ -161,8 +161,7 @@ static status nobody_answers(const struct kv *kv, slice key)
     return status_hint(st, "Too many nodes may be down, or this one cut off from the others.");
 }
 
-/* Wait before the next attempt, longer each time. */
-static status pause(struct kv *kv, struct attempts *t, slice key)
+status attempt_pause(struct kv *kv, struct attempts *t, slice key)
 {
     uint64_t now_us = env_mono_us(kv->env);
 
@@ -198,7 +197,7 @@ static uint64_t whom_to_ask(struct kv *kv, slice key, struct attempts *t)
 status attempt_next(struct kv *kv, slice key, struct attempts *t, uint64_t *node)
 {
     while ((*node = whom_to_ask(kv, key, t)) == 0 && !t->here)
-        TRY_RETURN(pause(kv, t, key));
+        TRY_RETURN(attempt_pause(kv, t, key));
     return STATUS_OK;
 }
 
@@ -224,13 +223,16 @@ status range_bounds(struct kv *kv, slice key, struct arena *a, struct kv_span *o
         if (node != 0)
             tries.hint = look_up_at(kv, key, node);
         if (node != 0 && (tries.hint == 0 || tries.hint == node) && route_at(kv, key) == NULL)
-            TRY_RETURN(pause(kv, &tries, key));
+            TRY_RETURN(attempt_pause(kv, &tries, key));
     }
 }
 
-/* Fill in what the other store must know about the transaction. */
-static void introduce(struct kv_txn *t, const struct kv_contact *c, struct ask *q)
+void ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node)
 {
+    struct kv_contact *c = contact_add(kv, t, node, q->key);
+
+    c->locks |= q->waits;
+    q->request.next_report = kv->reports + 1;
     q->request.txn_id = t->owner.id;
     q->request.process_id = t->owner.process_id;
     q->request.visit = c->visit;
@@ -238,12 +240,19 @@ static void introduce(struct kv_txn *t, const struct kv_contact *c, struct ask *
         q->at->observed = c->snapshot == t->snapshot ? c->observed : 0;
 }
 
-static void learn(const struct kv_txn *t, struct kv_contact *c, const struct ask *q)
+void ask_learn(struct kv *kv, const struct kv_txn *t, const struct ask *q)
 {
-    const Kv__Answer *a = q->answer;
+    struct kv_contact *c = contact_get(t, q->node);
+    const Kv__Answer  *a = q->answer;
 
-    if (a->visit != 0)
-        c->visit = a->visit;
+    if (a->visit != 0 && a->visit >= c->visit) {
+        /* Keep the visit of a store that was upgraded meanwhile: it proves that locks are lost. */
+        if (!c->is_old)
+            c->visit = a->visit;
+        c->is_old |= a->clock_us == 0;
+        c->clock_us = a->clock_us;
+        c->answered_us = env_mono_us(kv->env);
+    }
     if (q->at != NULL && q->at->observed == 0) {
         c->observed = a->observed;
         c->snapshot = t->snapshot;
@@ -295,25 +304,25 @@ static bool is_vain(void *ctx)
 
 status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, uint64_t timeout_us)
 {
-    struct kv_contact *c = t != NULL ? contact_add(kv, t, node, q->key) : NULL;
-    struct errand      e = {kv, q->key, node};
-    struct rpc_watch   watch = {is_vain, &e};
-    ProtobufCMessage  *answer = NULL;
+    struct errand           e = {kv, q->key, node};
+    struct rpc_watch        by_key = {is_vain, &e};
+    const struct rpc_watch *watch = q->watch == NULL && q->key.size > 0 ? &by_key : q->watch;
+    ProtobufCMessage       *answer = NULL;
 
     q->node = node;
     q->answer = NULL;
     if (q->until_us != 0)
         q->request.lock->timeout_us = left_until(kv, q->until_us);
-    if (c != NULL) {
-        c->locks |= q->waits;
-        introduce(t, c, q);
-    }
+    if (q->waits)
+        q->sent_us = env_mono_us(kv->env);
+    if (t != NULL)
+        ask_introduce(kv, t, q, node);
     TRY_RETURN(rpc_call_watched(kv->options.rpc, node, RPC_KV, &q->request.base,
-                                env_deadline(kv->env, timeout_us), q->key.size > 0 ? &watch : NULL,
-                                q->arena, &kv__answer__descriptor, &answer));
+                                env_deadline(kv->env, timeout_us), watch, q->arena,
+                                &kv__answer__descriptor, &answer));
     q->answer = (Kv__Answer *)answer;
-    if (c != NULL)
-        learn(t, c, q);
+    if (t != NULL)
+        ask_learn(kv, t, q);
     return STATUS_OK;
 }
 
@@ -341,7 +350,7 @@ status attempt_failed(struct kv *kv, struct attempts *t, const struct ask *q, st
         t->give_up_us = 0; /* it waits for a lock that somebody holds */
     st_clear(st);
     route_forget(kv, q->key);
-    return t->hint == 0 || ++t->count % HOPS_MAX == 0 ? pause(kv, t, q->key) : STATUS_OK;
+    return t->hint == 0 || ++t->count % HOPS_MAX == 0 ? attempt_pause(kv, t, q->key) : STATUS_OK;
 }
 
 status ask(struct kv *kv, struct kv_txn *t, struct ask *q)

@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/keys.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_locks.h"
 
 enum {
     MS = 1000,
@@ -19,6 +19,7 @@ enum {
     COMMIT_MIB_US = 100 * MS,
     CHECK_US = 500 * MS,    /* to ask whether locks are there still */
     CUTS_MAX = 10,          /* times that bounds may change under a commit */
+    PROOFS_MAX = 5,         /* times that the stamps of its locks may change */
     YIELD_EVERY = 4096,     /* operations */
     PIECE_SIZE = 512 << 10, /* of a write set that is sent in pieces */
 };
@@ -27,7 +28,7 @@ enum {
 
 struct proof {
     struct kv              *kv;
-    uint64_t                txn_id;
+    struct kv_txn          *txn;
     const struct kv_commit *commit;
 };
 
@@ -35,11 +36,11 @@ static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
 {
     const struct proof *p = arg;
 
-    return kv_refresh(p->kv, p->txn_id, p->commit->reads, p->commit->read_count, from, to, changed);
+    return kv_refresh(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count, from, to,
+                      changed);
 }
 
-/* Check that locks under other leases than that of the written range are still held. Then there was
- * a moment after the last lock was taken at which all were held, as two-phase locking requires. */
+/* A store of the previous release gives no stamps; it is asked about the transaction. */
 static status check_locks_at(struct kv *kv, struct kv_txn *t, const struct kv_contact *c)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
@@ -56,16 +57,24 @@ static status check_locks_at(struct kv *kv, struct kv_txn *t, const struct kv_co
         return STATUS_OK;
     /* A node that cannot be reached may have lost its leases. */
     st_clear(st);
-    return locks_were_lost();
+    return locks_have_moved();
 }
 
-static status check_locks_elsewhere(struct kv *kv, struct kv_txn *t, uint64_t but_node)
+static status check_old_stores(struct kv *kv, struct kv_txn *t, uint64_t but_node)
 {
     for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
-        if (c->locks && c->node != but_node)
+        if (c->locks && c->is_old && c->node != but_node)
             TRY_RETURN(check_locks_at(kv, t, c));
     }
     return STATUS_OK;
+}
+
+static status confirm(void *arg)
+{
+    const struct proof *p = arg;
+
+    TRY_RETURN(check_old_stores(p->kv, p->txn, 0));
+    return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_FOR_WRITE);
 }
 
 /* The result of an attempt at one store that did not fail. */
@@ -78,26 +87,21 @@ enum verdict {
 static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
                           const struct eval_decision *decision, enum verdict *verdict)
 {
-    struct proof        proof = {kv, t->owner.id, c};
+    struct proof        proof = {kv, t, c};
     struct local_commit l = {.commit = {.latch = c->latch,
                                         .txn_id = t->owner.id,
                                         .ts = c->ts,
                                         .read_ts = c->read_ts,
                                         .prove = c->read_count > 0 ? prove : NULL,
                                         .prove_arg = &proof,
-                                        .owner = &t->owner,
+                                        .confirm = confirm,
                                         .encode = c->encode,
                                         .encode_arg = c->encode_arg,
                                         .tables = c->tables,
                                         .decision = decision,
                                         .batch = c->batch}};
     bool                moved;
-
-    *verdict = DONE;
-    TRY_RETURN(check_locks_elsewhere(kv, t, 0));
-    if (t->owner.lost == NULL && !local_locks_hold(kv, &t->owner))
-        return locks_were_lost();
-    status st = local_commit(kv, &l, &moved);
+    status              st = local_commit(kv, &l, &moved);
 
     *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
     if (*verdict != DONE)
@@ -108,13 +112,32 @@ static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
     return st;
 }
 
+static bool has_visit(const struct kv_txn *t, uint64_t node)
+{
+    const struct kv_contact *c = contact_get(t, node);
+
+    return c != NULL && c->locks && c->visit != 0;
+}
+
 /* Take at least one lock on the store that is to write. A commit request that arrives late, after
  * the outcome was asked for, then finds no lock and does nothing. */
-static status lock_first_key(struct kv *kv, struct kv_txn *t, slice key)
+static status begin_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key)
 {
     struct kv_lock l = {.key = key, .hash = key_hash(key), .strength = LOCK_UPDATE};
 
-    return kv_lock(kv, t, &l);
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED)); /* locks may be on their way there */
+    return has_visit(t, node) ? STATUS_OK : kv_lock(kv, t, &l);
+}
+
+/* Add to a Commit what its store needs to confirm the locks. */
+static status put_locks(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node)
+{
+    const struct kv_contact *store = contact_get(t, node);
+
+    TRY_RETURN(check_old_stores(kv, t, node));
+    TRY_RETURN(kv_confirm_locks(kv, t, store->is_old ? KV_LOCKS_ASKED : KV_LOCKS_RECENT));
+    q->request.commit->locks = locks_put_proof(kv, t, store, q->arena);
+    return STATUS_OK;
 }
 
 static status send_piece(struct kv *kv, struct kv_txn *t, uint64_t node, slice batch, size_t offset)
@@ -171,28 +194,25 @@ static status send_writes(struct kv *kv, struct kv_txn *t, struct ask *q, slice 
 {
     uint64_t        timeout_us = COMMIT_US + (batch.size >> 20) * (uint64_t)COMMIT_MIB_US;
     struct attempts tries = {0};
+    int             proofs = 0;
 
     q->once = true;
     put_writes(q, batch);
     for (;;) {
-        const struct kv_contact *contact;
-        uint64_t                 node;
-        status                   st;
+        uint64_t node;
+        status   st;
 
         TRY_RETURN(attempt_next(kv, q->key, &tries, &node));
         *verdict = node == 0 ? MOVED : DONE;
         if (node == 0)
             return STATUS_OK;
-        contact = contact_get(t, node);
-        if (contact == NULL || !contact->locks) {
-            TRY_RETURN(lock_first_key(kv, t, q->key));
+        if (!has_visit(t, node)) {
+            TRY_RETURN(begin_visit(kv, t, node, q->key));
             continue;
         }
-        if (!local_locks_hold(kv, &t->owner))
-            return locks_were_lost();
-        if (q->request.of_case == KV__REQUEST__OF_COMMIT)
-            TRY_RETURN(check_locks_elsewhere(kv, t, node));
         st = send_pieces(kv, t, node, batch);
+        if (st_ok(st) && q->request.of_case == KV__REQUEST__OF_COMMIT)
+            TRY_RETURN(put_locks(kv, t, q, node));
         if (st_ok(st))
             st = ask_node(kv, t, q, node, timeout_us);
         if (!st_ok(st) || q->answer->moved) {
@@ -202,7 +222,11 @@ static status send_writes(struct kv *kv, struct kv_txn *t, struct ask *q, slice 
         if (q->answer->of_case != KV__ANSWER__OF_COMMITTED)
             return ask_malformed(q);
         *verdict = q->answer->committed->in_pieces ? IN_PIECES : DONE;
-        return STATUS_OK;
+        if (!q->answer->committed->unproved)
+            return STATUS_OK;
+        if (++proofs == PROOFS_MAX)
+            return locks_have_moved();
+        TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED));
     }
 }
 
@@ -457,7 +481,6 @@ static status prepare(struct kv *kv, struct kv_txn *t, const struct part *part, 
 {
     do {
         struct local_prepare l = {.txn_id = t->owner.id,
-                                  .owner = &t->owner,
                                   .latch = &part->latch,
                                   .anchor = anchor,
                                   .batch = engine_batch_encoded(&part->batch),
@@ -659,6 +682,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     status       st;
     bool         cancellable;
 
+    /* Wait for a lease that is moving now, before any latch is held. */
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
     if (UNLIKELY(c->tables != NULL))
         return commit_tables(kv, t, c);
     st = commit_at_leaseholder(kv, t, c, NULL, &verdict);

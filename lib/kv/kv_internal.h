@@ -7,6 +7,7 @@
  * kv_commit.c, kv_resolve.c: commits of one range and of several, and what comes after those
  * kv_deadlock.c deadlocks over several stores
  * kv_visit.c transactions of other nodes that hold locks here; what nodes tell each other of them
+ * kv_locks.h lists the files by which locks follow their leases
  */
 #ifndef LINERA_KV_KV_INTERNAL_H
 #define LINERA_KV_KV_INTERNAL_H
@@ -23,7 +24,7 @@ struct route {
     slice    start, end; /* behind it, in the same allocation */
 };
 
-enum { ROUTES_MAX = 4096 };
+enum { ROUTES_MAX = 4096, KV_NODES_MAX = 1024 };
 
 /* A transaction of another node that holds locks here, or has. */
 struct visitor {
@@ -36,6 +37,19 @@ struct visitor {
     size_t            users; /* fibers that use it across a yield */
     bool              ended;
     struct buf        writes; /* that came in pieces */
+    uint64_t first_report;    /* of its gateway that can know of it; 0: they have no numbers */
+};
+
+/* A gateway of the previous release keeps no claims: its locks end with their lease. */
+static inline bool visitor_has_claims(const struct visitor *v)
+{
+    return v->first_report != 0;
+}
+
+/* A request for a lock on its way to another store. */
+struct lock_errand {
+    slice           key;
+    struct lease_id announced; /* the lease that has begun for the key meanwhile; zeroes: none */
 };
 
 /* What another node has reported about its transactions. */
@@ -43,6 +57,10 @@ struct gateway {
     struct rpc_peer peer;
     uint64_t        heard_us;
     hlc_ts          oldest_read;
+    uint64_t        claimed_us;   /* when it last reclaimed locks */
+    uint64_t        kept_from;    /* its locks of earlier eras were released */
+    bool            is_dismissed; /* it has been silent since then */
+    bool            is_old;       /* of the previous release */
 };
 
 struct kv {
@@ -69,16 +87,43 @@ struct kv {
     bool            recovering, searching;
     struct env_cond stop;
     bool            stopping;
+    uint64_t        reports;       /* sent so far */
+    bool            has_old_peers; /* of the previous release, which do not wait for promise_us */
+
+    /* kv_locks.h, as a store. */
+    uint64_t        era;
+    struct tenure **tenures;
+    size_t          tenure_count, tenure_capacity;
+    size_t          collecting; /* leases that grant no locks yet */
+    struct env_cond tenures_changed;
+    struct round   *next_round; /* leases that are not announced yet */
+    size_t          rounds;     /* under way */
+    /* ... and as a gateway. */
+    struct list     claimants; /* struct claims.link */
+    struct umap     grantors;  /* by node */
+    struct env_cond grants_changed;
 };
+
+static inline bool kv_has_bug(const struct kv *kv, enum kv_bug bug)
+{
+#ifdef LINERA_DEBUG
+    return (kv->options.bugs & bug) != 0;
+#else
+    (void)kv, (void)bug;
+    return false;
+#endif
+}
 
 /* Another store that the transaction has used. */
 struct kv_contact {
     struct kv_contact *next;
     uint64_t           node, visit;
-    bool               locks;    /* it may hold locks there */
-    uint32_t           snapshot; /* for which `observed` is good */
-    hlc_ts             observed; /* that store's clock, soon after the snapshot was taken */
-    slice              key; /* the first it was asked for; behind this, in the same allocation */
+    bool               locks;       /* it may hold locks there */
+    bool               is_old;      /* of the previous release: it gives no stamps */
+    uint64_t clock_us, answered_us; /* its monotonic clock in an answer, and when that came */
+    uint32_t snapshot;              /* for which `observed` is good */
+    hlc_ts   observed;              /* that store's clock, soon after the snapshot was taken */
+    slice    key; /* the first it was asked for; behind this, in the same allocation */
 };
 
 /* ---- kv_local.c ---------------------------------------------------------------------------------
@@ -126,12 +171,11 @@ struct local_commit {
 };
 
 struct local_prepare {
-    uint64_t                 txn_id;
-    const struct lock_owner *owner;
-    const struct latch      *latch; /* of the batch */
-    slice                    anchor, batch;
-    hlc_ts                   ts;        /* in: the lowest that will do; out: that it may have */
-    bool                     in_pieces; /* as above */
+    uint64_t            txn_id;
+    const struct latch *latch; /* of the batch */
+    slice               anchor, batch;
+    hlc_ts              ts;        /* in: the lowest that will do; out: that it may have */
+    bool                in_pieces; /* as above */
 };
 
 status MAY_YIELD local_commit(struct kv *kv, struct local_commit *c, bool *moved) MUST_CHECK;
@@ -151,6 +195,7 @@ status MAY_YIELD local_span_size(struct kv *kv, slice start, slice end, struct a
                                  uint64_t *size, slice *resume, bool *moved) MUST_CHECK;
 /* Whether the leases of all that `o` has locked are held still, and it has lost nothing. */
 bool             local_locks_hold(struct kv *kv, const struct lock_owner *o);
+bool             lease_has(const struct range_lease *lease, slice key);
 
 /* A key of the range that has the keys right below `end`, most likely. */
 slice key_below(struct arena *a, slice end);
@@ -158,16 +203,18 @@ slice key_below(struct arena *a, slice end);
 /* ---- kv_ask.c ---- */
 
 struct ask {
-    slice         key; /* whose leaseholder is asked */
-    Kv__Request   request;
-    Kv__ReadAt   *at;         /* of the request, if it reads at a timestamp */
-    struct arena *arena;      /* for the answer */
-    uint64_t      timeout_us; /* of the first attempt; 0: as reads need */
-    bool          waits;      /* for locks: time that passes is no sign of trouble */
-    uint64_t      until_us;   /* ... until then; 0: without limit */
-    bool          once;       /* never sent again when it may have been served */
-    uint64_t      node;       /* out: who was asked last */
-    Kv__Answer   *answer;     /* out; NULL: the lease is here now */
+    slice                   key; /* whose leaseholder is asked */
+    Kv__Request             request;
+    Kv__ReadAt             *at;         /* of the request, if it reads at a timestamp */
+    struct arena           *arena;      /* for the answer */
+    uint64_t                timeout_us; /* of the first attempt; 0: as reads need */
+    bool                    waits;      /* for locks: time that passes is no sign of trouble */
+    uint64_t                until_us;   /* ... until then; 0: without limit */
+    bool                    once;       /* never sent again when it may have been served */
+    const struct rpc_watch *watch;      /* NULL: wait until another node leads `key` */
+    uint64_t                sent_us;    /* out, if it `waits`: when the last attempt began */
+    uint64_t                node;       /* out: who was asked last */
+    Kv__Answer             *answer;     /* out; NULL: the lease is here now */
 };
 
 void             ask_init(struct ask *q, slice key, struct arena *arena);
@@ -191,6 +238,11 @@ status MAY_YIELD attempt_next(struct kv *kv, slice key, struct attempts *a, uint
 /* Send the request to this node, once. */
 status MAY_YIELD ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node,
                           uint64_t timeout_us) MUST_CHECK;
+/* What ask_node() does for `t` before and after the call: for a transaction that may end between. */
+void             ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node);
+void             ask_learn(struct kv *kv, const struct kv_txn *t, const struct ask *q);
+/* Wait before the next attempt, longer each time. CONNECTION_FAILURE: it is time to give up. */
+status MAY_YIELD attempt_pause(struct kv *kv, struct attempts *a, slice key) MUST_CHECK;
 /* To be called after a failed attempt: it ended with `st`, or the lease has moved. Waits if
  * necessary; returns `st` when another attempt is useless. */
 status MAY_YIELD attempt_failed(struct kv *kv, struct attempts *a, const struct ask *q, status st)
@@ -207,7 +259,10 @@ void routes_free(struct kv *kv);
 bool       background_start(struct kv *kv, const char *name, env_fn *fn, void *arg);
 void       background_end(struct kv *kv);
 status     ask_malformed(const struct ask *q) MUST_CHECK;
+/* Another transaction may have had one of the locks. */
 status     locks_were_lost(void) MUST_CHECK;
+/* The locks are not where a request has expected them. */
+status     locks_have_moved(void) MUST_CHECK;
 Kv__Span **put_spans(struct arena *a, const struct kv_span *spans, size_t count);
 
 /* ---- kv_resolve.c ---- */
@@ -233,6 +288,11 @@ void search_deadlocks(struct kv *kv);
  * with visitor_leave(). */
 status MAY_YIELD visitor_enter(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q,
                                struct visitor **out) MUST_CHECK;
+/* Find or make the visitor for a request that does not yield, beside the one that may be running.
+ * NULL: it is being removed. */
+struct visitor  *visitor_meet(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q);
+/* The node was heard just now. */
+struct gateway  *gateway_heard(struct kv *kv, const struct rpc_peer *peer);
 /* With `forget` its locks are released, and it can no longer be found. */
 void MAY_YIELD   visitor_leave(struct kv *kv, struct visitor *v, bool forget);
 /* Wait for its running request, and forget it. */
@@ -241,11 +301,13 @@ status MAY_YIELD visitor_expel(struct kv *kv, uint64_t txn_id) MUST_CHECK;
 struct kv_contact *contact_get(const struct kv_txn *t, uint64_t node);
 struct kv_contact *contact_add(struct kv *kv, struct kv_txn *t, uint64_t node, slice key);
 void               contacts_end(struct kv *kv, struct kv_txn *t);
+void               say_ended(struct kv *kv, uint64_t node, uint64_t txn_id);
 /* Tell the other stores to take back the locks from `stage` on. */
 void               contacts_undo(struct kv *kv, const struct kv_txn *t, uint32_t stage);
 
 status         visitors_start(struct kv *kv) MUST_CHECK;
 void MAY_YIELD visitors_stop(struct kv *kv);
+void           visitors_free(struct kv *kv);
 /* The oldest timestamp that transactions of other nodes read at, as far as they have said. */
 hlc_ts         visitors_oldest_read(const struct kv *kv);
 

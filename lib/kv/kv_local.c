@@ -6,9 +6,13 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/keys.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_locks.h"
 
-enum { SUCCESSOR_US = 2 * 1000 * 1000, SUCCESSOR_LOOK_US = 10 * 1000 };
+enum {
+    SUCCESSOR_US = 2 * 1000 * 1000, /* a lease that is given up: support_us and an election */
+    TRANSFER_US = 500 * 1000,
+    SUCCESSOR_LOOK_US = 2 * 1000,
+};
 
 static bool find_here(struct kv *kv, slice key, struct range_lease *lease)
 {
@@ -17,10 +21,9 @@ static bool find_here(struct kv *kv, slice key, struct range_lease *lease)
     return replicator_find(kv->replicator, key, lease, &leader) == RANGE_HERE;
 }
 
-/* A lease that is given up has moved after support_us and an election. */
-static void await_successor(struct kv *kv, const struct range_lease *lease)
+static void await_successor(struct kv *kv, const struct range_lease *lease, uint64_t timeout_us)
 {
-    uint64_t until_us = env_deadline(kv->env, SUCCESSOR_US);
+    uint64_t until_us = env_deadline(kv->env, timeout_us);
 
     while (replicator_holds(kv->replicator, lease) && env_mono_us(kv->env) < until_us) {
         status st = env_sleep_us(kv->env, SUCCESSOR_LOOK_US);
@@ -38,7 +41,7 @@ static status MAY_YIELD finish(struct kv *kv, const struct range_lease *lease, s
 {
     if (UNLIKELY(status_code(st) == ST_CORRUPT) && kv->options.damaged != NULL &&
         kv->options.damaged(kv->options.damaged_ctx))
-        await_successor(kv, lease);
+        await_successor(kv, lease, SUCCESSOR_US);
     *moved = !replicator_holds(kv->replicator, lease);
     if (LIKELY(!*moved))
         return st;
@@ -199,13 +202,12 @@ status local_span_size(struct kv *kv, slice start, slice end, struct arena *a, u
 
 /* ---- locks ---- */
 
-static status read_locked(struct kv *kv, struct lock_owner *o, struct kv_lock *l)
+static status read_locked(struct kv *kv, struct kv_lock *l)
 {
     TRY_RETURN(eval_get_newest(kv->evaluator, l->key, l->hash, &l->newest));
     if (!l->newest.found)
         l->newest.ts = 0;
     copy_value(&l->newest, l->arena);
-    lock_note_seen(eval_locks(kv->evaluator), o, l->key, l->hash, l->newest.ts);
     return STATUS_OK;
 }
 
@@ -215,8 +217,13 @@ status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *
     status             st;
 
     *moved = true;
-    if (UNLIKELY(!find_here(kv, l->key, &l->lease)))
-        return STATUS_OK;
+    for (;;) {
+        if (UNLIKELY(!find_here(kv, l->key, &l->lease)))
+            return STATUS_OK;
+        if (LIKELY(kv->collecting == 0) || !tenure_is_collecting(kv, l->key))
+            break;
+        TRY_RETURN(env_wait(kv->env, &kv->tenures_changed, 0));
+    }
     st = lock_acquire(eval_locks(kv->evaluator), o, l->key, l->hash, l->strength, l->wait,
                       l->timeout_us, &got);
     l->waited |= got.waited;
@@ -224,11 +231,11 @@ status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *
     if (got.dropped)
         return STATUS_OK;
     if (st_ok(st) && got.granted && l->read)
-        st = read_locked(kv, o, l);
+        st = read_locked(kv, l);
     return finish(kv, &l->lease, st, moved);
 }
 
-static bool lease_has(const struct range_lease *lease, slice key)
+bool lease_has(const struct range_lease *lease, slice key)
 {
     return slice_cmp(key, lease->start) >= 0 &&
            (lease->end.size == 0 || slice_cmp(key, lease->end) < 0);
@@ -241,7 +248,7 @@ bool local_locks_hold(struct kv *kv, const struct lock_owner *o)
     bool               known = false;
     slice              key;
 
-    if (o->lost != NULL)
+    if (o->lost)
         return false;
     while (lock_walk_next(&walk, &key)) {
         if (known && lease_has(&lease, key))
@@ -273,6 +280,15 @@ static bool lease_covers(const struct range_lease *lease, const struct latch *la
     return true;
 }
 
+/* A lease takes no proposals while it is handed over. The locks follow it, so the writes can. */
+static status finish_write(struct kv *kv, const struct eval_commit *c, status st, bool *moved)
+{
+    if (LIKELY(!c->refused))
+        return st;
+    await_successor(kv, &c->lease, TRANSFER_US);
+    return finish(kv, &c->lease, st, moved);
+}
+
 status local_commit(struct kv *kv, struct local_commit *c, bool *moved)
 {
     struct range_lease *lease = &c->commit.lease;
@@ -281,13 +297,15 @@ status local_commit(struct kv *kv, struct local_commit *c, bool *moved)
     if (*moved)
         return STATUS_OK;
     c->in_pieces = c->commit.tables == NULL && !lease_covers(lease, &c->commit.latch);
-    return c->in_pieces ? STATUS_OK : eval_commit(kv->evaluator, &c->commit);
+    if (c->in_pieces)
+        return STATUS_OK;
+    return finish_write(kv, &c->commit, eval_commit(kv->evaluator, &c->commit), moved);
 }
 
 status local_prepare(struct kv *kv, struct local_prepare *p, bool *moved)
 {
     struct engine_batch batch;
-    struct eval_commit  c = {.txn_id = p->txn_id, .ts = p->ts, .owner = p->owner, .batch = &batch};
+    struct eval_commit  c = {.txn_id = p->txn_id, .ts = p->ts, .batch = &batch};
     status              st;
 
     *moved = !find_here(kv, latch_first_key(p->latch), &c.lease);
@@ -298,7 +316,7 @@ status local_prepare(struct kv *kv, struct local_prepare *p, bool *moved)
     st = eval_prepare(kv->evaluator, &c, p->anchor, p->batch);
     engine_batch_deinit(&batch);
     p->ts = c.ts;
-    return st;
+    return finish_write(kv, &c, st, moved);
 }
 
 /* Whether the error says that the lease has gone: the next holder must be asked. */

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/keys.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_locks.h"
 
 struct served {
     struct kv             *kv;
@@ -225,14 +225,17 @@ static status note_read(struct served *s, const Kv__Lock *m, struct kv_lock *l)
     return STATUS_OK;
 }
 
-static void put_locked(struct served *s, const struct kv_lock *l)
+static void put_locked(struct served *s, const struct kv_lock *l, uint64_t served_us)
 {
-    Kv__Locked *out = ARENA_NEW(s->arena, Kv__Locked);
+    Kv__Locked  *out = ARENA_NEW(s->arena, Kv__Locked);
+    struct stamp stamp = {s->kv->options.node_id, s->kv->era, lease_id_of(&l->lease)};
 
     kv__locked__init(out);
     out->granted = l->granted;
     out->waited = l->waited;
     out->noted_ts = l->noted_ts;
+    out->stamp = stamp_put(s->arena, &stamp);
+    out->served_us = served_us;
     if (l->granted && l->read)
         out->newest = put_version(s->arena, &l->newest, l->arena != NULL);
     s->answer->of_case = KV__ANSWER__OF_LOCKED;
@@ -248,19 +251,25 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
                         .timeout_us = m->timeout_us,
                         .read = m->read,
                         .arena = m->without_value ? NULL : s->arena};
+    uint64_t       from_us = env_mono_us(s->kv->env), heard_us;
     bool           moved;
 
     s->answer->visit = v->visit;
     v->owner.stage = MAX(v->owner.stage, m->stage);
     TRY_RETURN(local_lock(s->kv, &v->owner, &l, &moved));
-    if (!moved && l.granted && m->read && m->note) {
+    if (!moved && l.granted && m->read && m->note)
         TRY_RETURN(note_read(s, m, &l));
-        moved = !replicator_holds(s->kv->replicator, &l.lease);
-    }
-    s->answer->moved = moved;
-    if (!moved)
-        put_locked(s, &l);
+    /* The gateway counts the promises of the stamp from this moment. */
+    heard_us = gateway_heard(s->kv, s->from)->heard_us;
+    s->answer->moved = moved || !replicator_holds(s->kv->replicator, &l.lease);
+    if (!s->answer->moved)
+        put_locked(s, &l, heard_us - from_us);
     return STATUS_OK;
+}
+
+static bool is_lock(ProtobufCBinaryData key, uint32_t strength)
+{
+    return key.len > 0 && strength != LOCK_NONE && strength < LOCK_STRENGTH_COUNT;
 }
 
 static status serve_lock(struct served *s, const Kv__Lock *m)
@@ -268,13 +277,45 @@ static status serve_lock(struct served *s, const Kv__Lock *m)
     struct visitor *v;
     status          st;
 
-    if (m->key.len == 0 || m->strength == LOCK_NONE || m->strength >= LOCK_STRENGTH_COUNT ||
-        m->wait > LOCK_SKIP)
+    if (!is_lock(m->key, m->strength) || m->wait > LOCK_SKIP)
         return malformed("no lock that there is");
     TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
     st = lock(s, v, m);
+    if (v->ended) { /* that has cancelled the wait; the gateway's stamps tell what it has lost */
+        st_clear(st);
+        st = STATUS_OK;
+        s->answer->moved = true;
+    }
     visitor_leave(s->kv, v, false);
     return st;
+}
+
+static status serve_reclaim(struct served *s, const Kv__Reclaim *m)
+{
+    struct gateway *g = gateway_heard(s->kv, s->from);
+    struct visitor *v;
+
+    for (size_t i = 0; i < m->n_claims; i++) {
+        if (!is_lock(m->claims[i]->key, m->claims[i]->strength) || m->claims[i]->stamp == NULL)
+            return malformed("an invalid claim");
+    }
+    v = visitor_meet(s->kv, s->from, s->q);
+    if (v == NULL)
+        return locks_have_moved();
+    g->claimed_us = g->heard_us;
+    v->owner.stage = MAX(v->owner.stage, m->stage);
+    s->answer->visit = v->visit;
+    s->answer->of_case = KV__ANSWER__OF_VERDICTS;
+    s->answer->verdicts = tenure_judge(s->kv, &v->owner, g->kept_from, m, s->arena);
+    return STATUS_OK;
+}
+
+static status serve_confirm(struct served *s, const Kv__Confirm *m)
+{
+    (void)gateway_heard(s->kv, s->from);
+    s->answer->of_case = KV__ANSWER__OF_CONFIRMED;
+    s->answer->confirmed = locks_confirm_here(s->kv, s->q->txn_id, m, s->arena);
+    return STATUS_OK;
 }
 
 static status serve_check(struct served *s)
@@ -341,7 +382,20 @@ struct proof {
     uint64_t              txn_id;
     const struct kv_span *reads;
     size_t                count;
+    const struct visitor *visitor;
+    const Kv__LockProof  *locks;    /* NULL: the gateway keeps no claims */
+    bool                  unproved; /* out */
 };
+
+static status confirm(void *arg)
+{
+    struct proof *p = arg;
+
+    if (p->locks == NULL)
+        return local_locks_hold(p->kv, &p->visitor->owner) ? STATUS_OK : locks_have_moved();
+    p->unproved = !locks_prove(p->kv, p->visitor->gateway.node_id, p->txn_id, p->locks);
+    return p->unproved ? locks_have_moved() : STATUS_OK;
+}
 
 static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
 {
@@ -375,15 +429,20 @@ static slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t
 
 static status commit(struct served *s, struct visitor *v, Kv__Commit *m, struct engine_batch *batch)
 {
-    struct kv    *kv = s->kv;
-    struct writes writes = {.env = kv->env};
-    struct proof proof = {kv, s->q->txn_id, take_spans(s->arena, m->reads, m->n_reads), m->n_reads};
+    struct kv           *kv = s->kv;
+    struct writes        writes = {.env = kv->env};
+    struct proof         proof = {.kv = kv,
+                                  .txn_id = s->q->txn_id,
+                                  .reads = take_spans(s->arena, m->reads, m->n_reads),
+                                  .count = m->n_reads,
+                                  .visitor = v,
+                                  .locks = m->locks};
     struct local_commit  c = {.commit = {.txn_id = s->q->txn_id,
                                          .ts = m->ts,
                                          .read_ts = m->read_ts,
                                          .prove = m->n_reads > 0 ? prove : NULL,
                                          .prove_arg = &proof,
-                                         .owner = &v->owner,
+                                         .confirm = confirm,
                                          .encode = encode_writes,
                                          .encode_arg = &writes,
                                          .batch = batch}};
@@ -396,14 +455,19 @@ static status commit(struct served *s, struct visitor *v, Kv__Commit *m, struct 
         if (m->fresh[i] < c.commit.latch.point_count)
             c.commit.latch.points[m->fresh[i]].leaves_no_garbage = true;
     }
-    if (!local_locks_hold(kv, &v->owner))
-        return locks_were_lost();
     if (m->n_parts > 0) {
         decision.anchor = latch_first_key(&c.commit.latch);
         decision.parts = take_keys(s->arena, m->parts, m->n_parts);
         c.commit.decision = &decision;
     }
-    TRY_RETURN(local_commit(kv, &c, &moved));
+    status st = local_commit(kv, &c, &moved);
+
+    if (proof.unproved) { /* the gateway may get newer stamps */
+        st_clear(st);
+        put_committed(s, &c.commit, false)->unproved = true;
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
     s->answer->moved = moved;
     if (moved)
         return STATUS_OK;
@@ -427,8 +491,9 @@ static status serve_commit(struct served *s, Kv__Commit *m)
     st = commit(s, v, m, &batch);
     engine_batch_deinit(&batch);
     buf_deinit(&v->writes);
-    is_over =
-        !s->answer->moved && (s->answer->committed == NULL || !s->answer->committed->in_pieces);
+    /* Keep the locks if the gateway may send the commit again. */
+    is_over = status_code(st) == ST_SERIALIZATION ||
+              (s->answer->committed != NULL && s->answer->committed->committed);
     visitor_leave(s->kv, v, is_over && !m->keep_locks);
     return st;
 }
@@ -441,8 +506,7 @@ static status prepare(struct served *s, struct visitor *v, const Kv__Prepare *m,
     TRY_RETURN(take_writes(s, v, m->batch, m->sent, &p->batch));
     TRY_RETURN(batch_latch(s->kv->env, p->batch, s->arena, latch));
     p->latch = latch;
-    p->owner = &v->owner;
-    return local_locks_hold(s->kv, &v->owner) ? local_prepare(s->kv, p, moved) : locks_were_lost();
+    return local_prepare(s->kv, p, moved); /* the locks are confirmed with the decision */
 }
 
 static status serve_prepare(struct served *s, const Kv__Prepare *m)
@@ -567,6 +631,12 @@ static status serve(struct served *s)
         return serve_resolve(s, s->q->resolve);
     case KV__REQUEST__OF_DECIDE:
         return serve_decide(s, s->q->decide);
+    case KV__REQUEST__OF_ANNOUNCE:
+        return announcement_take(s->kv, s->from->node_id, s->q->announce);
+    case KV__REQUEST__OF_RECLAIM:
+        return serve_reclaim(s, s->q->reclaim);
+    case KV__REQUEST__OF_CONFIRM:
+        return serve_confirm(s, s->q->confirm);
     case KV__REQUEST__OF_WAITS:
         return serve_waits(s);
     default:
@@ -615,6 +685,8 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
 
     kv__answer__init(s.answer);
     TRY_RETURN(serve(&s));
+    if (s.answer->visit != 0)
+        s.answer->clock_us = MAX(env_mono_us(s.kv->env), (uint64_t)1);
     if (s.answer->moved) {
         struct range_lease lease;
 

@@ -6,17 +6,13 @@
  * of the transaction, omits it from a regular report, restarts, or is silent for too long. */
 #include "base/assert.h"
 #include "base/codec.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_locks.h"
 
 enum {
     SECOND_US = 1000 * 1000,
     REPORT_US = SECOND_US / 2,
     SILENCE_US = 5 * SECOND_US, /* a gateway that has not reported for so long is gone */
-    /* After that its transactions' locks are released. If it is alive after all, they fail at their
-     * commit. */
-    LOCKS_SILENCE_US = 2 * SECOND_US,
-    RELEASE_BATCH = 4096, /* locks released between two yields */
-    NODES_MAX = 64,
+    RELEASE_BATCH = 4096,       /* locks released between two yields */
 };
 
 /* ---- at the gateway ---- */
@@ -74,7 +70,7 @@ void kv_restore_observed(struct kv_txn *t, slice saved)
     }
 }
 
-static void say_ended(struct kv *kv, uint64_t node, uint64_t txn_id)
+void say_ended(struct kv *kv, uint64_t node, uint64_t txn_id)
 {
     Kv__End m;
 
@@ -122,6 +118,7 @@ static void report_to(struct kv *kv, uint64_t node, hlc_ts oldest)
 
     kv__end__init(&m);
     m.is_report = true;
+    m.number = kv->reports;
     m.oldest_read = oldest;
     LIST_FOR_EACH (it, &kv->travellers)
         count++;
@@ -138,11 +135,11 @@ static void report_to(struct kv *kv, uint64_t node, hlc_ts oldest)
 
 static void report(struct kv *kv)
 {
-    uint64_t nodes[NODES_MAX];
-    size_t   count =
-        kv->options.nodes != NULL ? kv->options.nodes(kv->options.nodes_ctx, nodes, NODES_MAX) : 0;
-    hlc_ts oldest = kv->oldest_read != NULL ? kv->oldest_read(kv->oldest_read_ctx) : HLC_TS_MAX;
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   count = kv_nodes(kv, nodes, KV_NODES_MAX);
+    hlc_ts   oldest = kv->oldest_read != NULL ? kv->oldest_read(kv->oldest_read_ctx) : HLC_TS_MAX;
 
+    kv->reports++;
     for (size_t i = 0; i < count; i++) {
         if (nodes[i] != kv->options.node_id)
             report_to(kv, nodes[i], oldest);
@@ -157,7 +154,6 @@ static void visitor_free(struct kv *kv, struct visitor *v)
     list_remove(&v->link);
     while (lock_release_some(eval_locks(kv->evaluator), &v->owner, RELEASE_BATCH))
         env_yield(kv->env);
-    lock_owner_forget_lost(&v->owner);
     buf_deinit(&v->writes);
     env_cond_deinit(&v->idle);
     heap_free(v);
@@ -213,16 +209,18 @@ static status end_earlier_request(struct kv *kv, uint64_t txn_id, struct visitor
     }
 }
 
-static struct gateway *gateway_of(struct kv *kv, const struct rpc_peer *peer)
+struct gateway *gateway_heard(struct kv *kv, const struct rpc_peer *peer)
 {
     struct gateway *g = umap_get(&kv->gateways, peer->node_id);
 
     if (g == NULL) {
         g = heap_must_alloc(env_heap(kv->env), 1, sizeof *g);
         g->oldest_read = HLC_TS_MAX;
+        g->kept_from = kv->era;
         umap_put(&kv->gateways, peer->node_id, g);
     }
     g->peer = *peer;
+    g->is_dismissed = false;
     g->heard_us = env_mono_us(kv->env);
     return g;
 }
@@ -234,14 +232,32 @@ static struct visitor *visitor_new(struct kv *kv, const struct rpc_peer *from, c
     v->owner.id = q->txn_id;
     v->owner.process_id = q->process_id;
     v->gateway = *from;
+    v->owner.is_visitor = true;
+    v->first_report = q->next_report;
     /* begin above the numbers of this store's former lives */
     v->visit = kv->visit_last = MAX(kv->visit_last + 1, hlc_last(kv->options.clock));
     env_cond_init(&v->idle);
     buf_init(&v->writes, env_heap(kv->env));
     umap_put(&kv->visitors, q->txn_id, v);
     list_push_back(&kv->visitor_list, &v->link);
-    (void)gateway_of(kv, from);
+    (void)gateway_heard(kv, from);
     return v;
+}
+
+struct visitor *visitor_meet(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q)
+{
+    struct visitor *v = umap_get(&kv->visitors, q->txn_id);
+
+    return v == NULL ? visitor_new(kv, from, q) : v->ended ? NULL : v;
+}
+
+/* Whether the request relies on a visit that is over. Stamps tell a gateway which locks it has, so
+ * with them a lock may begin another visit. */
+static bool is_too_late(const struct visitor *v, const Kv__Request *q)
+{
+    if (q->next_report != 0 && q->of_case == KV__REQUEST__OF_LOCK)
+        return false;
+    return v == NULL ? q->visit != 0 : v->owner.lost || (q->visit != 0 && q->visit != v->visit);
 }
 
 status visitor_enter(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q,
@@ -250,10 +266,8 @@ status visitor_enter(struct kv *kv, const struct rpc_peer *from, const Kv__Reque
     struct visitor *v;
 
     TRY_RETURN(end_earlier_request(kv, q->txn_id, &v));
-    if (v == NULL ? q->visit != 0
-                  : v->owner.lost != NULL || (q->visit != 0 && q->visit != v->visit))
-        return status_new(ST_SERIALIZATION,
-                          "could not serialize access: locks were lost when their data moved");
+    if (is_too_late(v, q))
+        return locks_have_moved();
     if (v == NULL)
         v = visitor_new(kv, from, q);
     v->fiber = fiber_self(kv->env);
@@ -308,22 +322,28 @@ static void visitors_end(struct kv *kv, visitor_test *test, const void *arg)
 struct reported {
     const struct rpc_peer *gateway;
     const struct umap     *alive;
+    uint64_t               number;
 };
 
 static bool is_not_reported(const struct visitor *v, const void *arg)
 {
     const struct reported *r = arg;
 
+    /* After a broken connection a report may arrive later than a request that followed it. */
     return v->gateway.node_id == r->gateway->node_id &&
-           (v->gateway.incarnation != r->gateway->incarnation || !umap_has(r->alive, v->owner.id));
+           (v->gateway.incarnation != r->gateway->incarnation ||
+            (r->number >= v->first_report && !umap_has(r->alive, v->owner.id)));
 }
 
 static void take_report(struct kv *kv, const struct rpc_peer *from, const Kv__End *m)
 {
     struct umap     alive;
-    struct reported r = {from, &alive};
+    struct reported r = {from, &alive, m->number};
+    struct gateway *g = gateway_heard(kv, from);
 
-    gateway_of(kv, from)->oldest_read = m->oldest_read;
+    g->oldest_read = m->oldest_read;
+    g->is_old = m->number == 0;
+    kv->has_old_peers |= g->is_old;
     umap_init(&alive, env_heap(kv->env));
     for (size_t i = 0; i < m->n_alive; i++)
         umap_put(&alive, m->alive[i], kv);
@@ -375,7 +395,26 @@ static bool has_silent_gateway(const struct visitor *v, const void *arg)
     const struct kv      *kv = arg;
     const struct gateway *g = umap_get(&kv->gateways, v->gateway.node_id);
 
-    return g == NULL || is_silent(kv, g, LOCKS_SILENCE_US);
+    return g == NULL || g->is_dismissed;
+}
+
+/* Release the locks of silent gateways. If one is alive after all, the new era tells it so. */
+static void review_gateways(struct kv *kv)
+{
+    uint64_t node;
+    void    *value;
+
+    kv->has_old_peers = false;
+    for (size_t at = 0; umap_next(&kv->gateways, &at, &node, &value);) {
+        struct gateway *g = value;
+
+        kv->has_old_peers |= g->is_old && !is_silent(kv, g, SILENCE_US);
+        if (g->is_dismissed || !is_silent(kv, g, KEEP_US))
+            continue;
+        g->is_dismissed = true;
+        g->kept_from = next_era(kv);
+    }
+    visitors_end(kv, has_silent_gateway, kv);
 }
 
 hlc_ts visitors_oldest_read(const struct kv *kv)
@@ -401,7 +440,9 @@ static void upkeep_main(struct env *env, void *arg)
     while (!kv->stopping) {
         if (kv->options.rpc != NULL)
             report(kv);
-        visitors_end(kv, has_silent_gateway, kv);
+        review_gateways(kv);
+        announce_upkeep(kv);
+        grants_upkeep(kv);
         recover_leftovers(kv);
         search_deadlocks(kv);
         if (!kv->stopping)
@@ -428,10 +469,6 @@ static bool is_any(const struct visitor *v, const void *arg)
 
 void visitors_stop(struct kv *kv)
 {
-    size_t   pos = 0;
-    uint64_t node;
-    void    *g;
-
     kv->stopping = true;
     env_broadcast(kv->env, &kv->stop);
     if (kv->upkeep != NULL)
@@ -439,9 +476,17 @@ void visitors_stop(struct kv *kv)
     if (kv->options.rpc != NULL)
         rpc_off(kv->options.rpc, RPC_KV_END);
     visitors_end(kv, is_any, NULL);
+    env_cond_deinit(&kv->stop);
+}
+
+void visitors_free(struct kv *kv)
+{
+    size_t   pos = 0;
+    uint64_t node;
+    void    *g;
+
     while (umap_next(&kv->gateways, &pos, &node, &g))
         heap_free(g);
     umap_deinit(&kv->gateways);
     umap_deinit(&kv->visitors);
-    env_cond_deinit(&kv->stop);
 }

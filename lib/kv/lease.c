@@ -37,6 +37,51 @@ bool lease_holds(struct replica *r)
     return now_us < r->lease_until_us;
 }
 
+static struct lease_event event_of(const struct replica *r)
+{
+    /* A lease that came with a split precedes the first leader of the new group. */
+    return (struct lease_event){.start = r->desc->start,
+                                .end = r->desc->end,
+                                .range_id = r->range_id,
+                                .term = r->begun_term != 0 ? r->begun_term : LOG_START_TERM};
+}
+
+/* A leader serves only after an entry of its term is committed, and every later leader has that
+ * entry. So no term between two neighbours in the log had a lease. */
+static uint64_t previous_term(const struct replica *r)
+{
+    struct raft_status st;
+    uint64_t           term;
+
+    raft_status(r->raft, &st);
+    if (st.role != RAFT_LEADER || st.term != r->begun_term)
+        return 0;
+    term = raft_entry_term(r->raft, st.term_start - 1);
+    return term != 0 ? term : st.term - 1;
+}
+
+static void tell_begun(const struct replica *r)
+{
+    const struct replicator_events *events = r->s->events;
+    struct lease_event              e = event_of(r);
+
+    if (events == NULL)
+        return;
+    e.previous_term = previous_term(r);
+    events->lease_begins(events->ctx, &e);
+}
+
+static void continue_after_split(struct replica *r)
+{
+    const struct replicator_events *events = r->s->events;
+    struct lease_event              e;
+
+    r->begun_term = r->term;
+    e = event_of(r);
+    if (events != NULL)
+        events->lease_continues(events->ctx, &e);
+}
+
 static void begin(struct replica *r)
 {
     struct store *s = r->s;
@@ -45,30 +90,32 @@ static void begin(struct replica *r)
     r->begun_term = r->term;
     metric_add(&s->metrics.leases, 1);
     metric_gauge_add(&s->metrics.held, 1);
-    if (s->events != NULL && s->events->lease_begins != NULL)
-        s->events->lease_begins(s->events->ctx, r->desc->start, r->desc->end);
+    tell_begun(r);
     r->has_news = true;
     replica_leave_joint(r);
 }
 
 void lease_end(struct replica *r)
 {
-    const struct replicator_events *e = r->s->events;
+    const struct replicator_events *events = r->s->events;
+    struct lease_event              e;
 
     if (!r->begun)
         return;
     r->begun = false;
     metric_gauge_add(&r->s->metrics.held, -1);
     replica_end_split(r);
-    if (e != NULL && e->lease_ends != NULL)
-        e->lease_ends(e->ctx, r->desc->start, r->desc->end);
+    e = event_of(r);
+    if (events != NULL)
+        events->lease_ends(events->ctx, &e);
 }
 
 /* Whether nobody else can have served since the evaluator was told of the lease. */
-static bool goes_on(const struct replica *r, const struct raft_status *st, uint64_t until_us)
+static bool goes_on(const struct replica *r, const struct raft_status *st)
 {
-    if (r->begun_term == st->term) /* the lease ends when another replica is asked to lead */
-        return st->role == RAFT_LEADER && (until_us != 0 || st->transferring == 0);
+    /* Also while it cannot serve: a second lease in the same term would have the same stamp. */
+    if (r->begun_term == st->term)
+        return st->role == RAFT_LEADER;
     if (r->begun_term != 0)
         return false;
     /* A lease that came with a split lasts until the new group has its first leader, and continues
@@ -85,12 +132,12 @@ void lease_update(struct replica *r, const struct raft_status *st)
 
     r->lease_until_us = until_us;
     r->lease_serial = s->lease_serial;
-    if (r->begun && !goes_on(r, st, until_us))
+    if (r->begun && !goes_on(r, st))
         lease_end(r);
     if (may_serve && !r->begun)
         begin(r);
-    if (may_serve)
-        r->begun_term = st->term;
+    else if (may_serve && r->begun_term == 0)
+        continue_after_split(r);
 }
 
 void lease_change_bounds(struct replica *r)
@@ -395,11 +442,14 @@ static void op_set_events(struct replicator *base, const struct replicator_event
 
     s->events = events;
     for (size_t i = 0; events != NULL && i < s->replica_count; i++) {
-        const struct range_desc *d = s->by_start[i]->desc;
-
-        if (s->by_start[i]->begun && events->lease_begins != NULL)
-            events->lease_begins(events->ctx, d->start, d->end);
+        if (s->by_start[i]->begun)
+            tell_begun(s->by_start[i]);
     }
+}
+
+static enum peer_health op_health(struct replicator *base, uint64_t node_id)
+{
+    return liveness_health(store_of(base)->live, node_id);
 }
 
 /* The replicator is a part of the store, which store_close() frees. */
@@ -413,6 +463,7 @@ const struct replicator_ops store_replicator_ops = {
     .holds = op_holds,
     .propose = op_propose,
     .outcome = op_outcome,
+    .health = op_health,
     .may_ingest = store_may_ingest,
     .ingest = store_ingest,
     .set_events = op_set_events,

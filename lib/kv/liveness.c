@@ -32,6 +32,7 @@ struct peer {
     uint64_t their_epoch;
     uint64_t their_sent_us; /* of the heartbeat that it has answered last */
     uint64_t answer_us;     /* from a heartbeat to its answer, smoothed */
+    uint64_t answered_us;   /* when the last answer came */
     /* What this store has promised. */
     bool     is_supported;
     uint64_t epoch, given_until_us;
@@ -181,6 +182,18 @@ uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id)
     return p != NULL && p->life != 0 ? env_mono_us(l->env) - p->heard_us : UINT64_MAX;
 }
 
+enum peer_health liveness_health(const struct liveness *l, uint64_t node_id)
+{
+    const struct peer *p = peer_of(l, node_id);
+    uint64_t           patience_us;
+
+    if (p == NULL || p->watchers == 0)
+        return PEER_UNKNOWN;
+    /* A leader that has died must count as silent as soon as its support has lapsed. */
+    patience_us = p->is_supported ? l->o.support_us : l->o.support_us / 2;
+    return env_mono_us(l->env) - p->answered_us < patience_us ? PEER_ALIVE : PEER_SILENT;
+}
+
 bool liveness_may_vote(const struct liveness *l)
 {
     return l->may_vote;
@@ -244,8 +257,10 @@ static void note_answer(const struct liveness *l, struct peer *p, const Kv__Hear
 {
     uint64_t us = MIN(env_mono_us(l->env) - m->answer_sent_us, 2 * l->o.support_us);
 
-    if (m->answer_life == l->life)
-        p->answer_us = (p->answer_us * (SMOOTHING - 1) + us) / SMOOTHING;
+    if (m->answer_life != l->life)
+        return;
+    p->answered_us = env_mono_us(l->env);
+    p->answer_us = (p->answer_us * (SMOOTHING - 1) + us) / SMOOTHING;
 }
 
 static void send_heartbeat(struct liveness *l, struct peer *p)

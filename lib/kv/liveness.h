@@ -15,6 +15,7 @@
 #define LINERA_KV_LIVENESS_H
 
 #include "hlc/hlc.h"
+#include "kv/replicator.h"
 #include "rpc/rpc.h"
 
 struct liveness;
@@ -57,6 +58,9 @@ bool     liveness_is_reachable(const struct liveness *l, uint64_t node_id);
 bool     liveness_is_full(const struct liveness *l, uint64_t node_id);
 /* How long that store has not been heard, in microseconds; UINT64_MAX: it never was. */
 uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id);
+
+/* Whether that store answers this one's heartbeats; PEER_UNKNOWN: it is sent none. */
+enum peer_health liveness_health(const struct liveness *l, uint64_t node_id);
 
 /* False in the first support_us of a store's life, in which it may neither vote nor campaign, but
  * for groups that have no other voter. */

@@ -10,7 +10,6 @@ struct lock_hold {
     struct lock       *lock;
     struct lock_owner *owner; /* NULL: the inline place of its lock, unused */
     struct lock_hold  *lock_next, *owner_next;
-    hlc_ts             seen_ts;
     enum lock_strength strength;
     uint32_t stages[LOCK_UPDATE]; /* [s - 1]: the owner's stage when it got strength s or more */
 };
@@ -67,8 +66,6 @@ status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t 
                 enum lock_strength strength, uint32_t stage) MUST_CHECK;
 /* Free a hold that its owner has off its list, and the lock, if nobody is left. */
 void   lock_forget_hold(struct lock_table *t, struct lock_hold *h);
-void   lock_remember_lost(struct lock_table *t, struct lock_owner *o, slice key,
-                          enum lock_strength strength);
 
 /* ---- lock_span.c ---- */
 

@@ -89,7 +89,7 @@ void lock_spans_drop(struct lock_table *t, slice start, slice end)
 
         if (slice_cmp(s->end, start) <= 0 || (end.size > 0 && slice_cmp(s->start, end) >= 0))
             continue;
-        lock_remember_lost(t, s->owner, s->start, s->strength);
+        s->owner->lost = true;
         span_free(s);
     }
 }

@@ -238,14 +238,21 @@ status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t 
     return l != NULL && grant(t, l, o, strength, stage) != NULL ? STATUS_OK : STATUS_OOM;
 }
 
-void lock_note_seen(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                    hlc_ts seen_ts)
+bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                  enum lock_strength strength, uint32_t stage)
 {
     struct lock      *l = lock_find(t, key, hash);
-    struct lock_hold *h = l != NULL ? hold_of(l, o) : NULL;
+    struct lock_hold *h;
 
-    if (h != NULL)
-        h->seen_ts = seen_ts;
+    if (lock_is_held_against(t, o, key, hash, strength))
+        return false;
+    if (l == NULL)
+        l = lock_add(t, key, hash);
+    h = l != NULL ? grant(t, l, o, strength, stage) : NULL;
+    /* The strengths of one key may arrive in any order. */
+    for (size_t i = 0; h != NULL && i < (size_t)strength; i++)
+        h->stages[i] = MIN(h->stages[i], stage);
+    return h != NULL;
 }
 
 /* ---- waiting ---- */
@@ -613,66 +620,50 @@ bool lock_keeps_waiting(const struct lock_owner *o)
     return false;
 }
 
-static void remember_lost(struct lock_table *t, const struct lock_hold *h)
-{
-    const struct lock *l = h->lock;
-    struct lost_lock  *lost = heap_must_alloc(env_heap(t->env), 1, sizeof *lost + l->key_size);
+/* ---- the end of a lease ---- */
 
-    lost->seen_ts = h->seen_ts;
-    lost->strength = h->strength;
-    lost->key_size = l->key_size;
-    memcpy(lost->key, l->key, l->key_size);
-    lost->next = h->owner->lost;
-    h->owner->lost = lost;
+struct drop {
+    slice         start, end;
+    lock_keep_fn *keep;
+    void         *ctx;
+};
+
+static bool in_span(const struct lock *l, const struct drop *d)
+{
+    return slice_cmp(lock_key(l), d->start) >= 0 &&
+           (d->end.size == 0 || slice_cmp(lock_key(l), d->end) < 0);
 }
 
-void lock_remember_lost(struct lock_table *t, struct lock_owner *o, slice key,
-                        enum lock_strength strength)
+static void hand_over(const struct lock_hold *h, const struct drop *d)
 {
-    struct lost_lock *lost = heap_must_alloc(env_heap(t->env), 1, sizeof *lost + key.size);
-
-    lost->is_span = true;
-    lost->strength = strength;
-    lost->key_size = key.size;
-    memcpy(lost->key, key.data, key.size);
-    lost->next = o->lost;
-    o->lost = lost;
-}
-
-void lock_owner_forget_lost(struct lock_owner *o)
-{
-    for (struct lost_lock *l = o->lost, *next; l != NULL; l = next) {
-        next = l->next;
-        heap_free(l);
+    for (enum lock_strength s = LOCK_KEY_SHARE; s <= h->strength; s++) {
+        if (s < h->strength && h->stages[s] == h->stages[s - 1])
+            continue;
+        if (d->keep == NULL || !d->keep(d->ctx, h->owner, lock_key(h->lock), s, h->stages[s - 1]))
+            h->owner->lost = true;
     }
-    o->lost = NULL;
-}
-
-static bool in_span(const struct lock *l, slice start, slice end)
-{
-    return slice_cmp(lock_key(l), start) >= 0 && (end.size == 0 || slice_cmp(lock_key(l), end) < 0);
 }
 
 /* Everything that `o` holds in the span, in one pass over its list. */
-static void lose_holds(struct lock_table *t, struct lock_owner *o, slice start, slice end)
+static void drop_holds(struct lock_owner *o, const struct drop *d)
 {
     struct lock_hold **at = &o->holds;
 
     while (*at != NULL) {
         struct lock_hold *h = *at;
 
-        if (!in_span(h->lock, start, end)) {
+        if (!in_span(h->lock, d)) {
             at = &h->owner_next;
             continue;
         }
         *at = h->owner_next;
         o->hold_count--;
-        remember_lost(t, h);
+        hand_over(h, d);
         hold_unlink(h);
     }
 }
 
-static void drop_lock(struct lock_table *t, struct lock *l, slice start, slice end)
+static void drop_lock(struct lock_table *t, struct lock *l, const struct drop *d)
 {
     while (l->waiters != NULL) {
         struct lock_waiter *w = l->waiters;
@@ -682,18 +673,20 @@ static void drop_lock(struct lock_table *t, struct lock *l, slice start, slice e
         env_signal(t->env, &w->cond);
     }
     while (l->holders != NULL)
-        lose_holds(t, l->holders->owner, start, end);
+        drop_holds(l->holders->owner, d);
     lock_remove(t, l);
 }
 
-void lock_table_drop(struct lock_table *t, slice start, slice end)
+void lock_table_drop(struct lock_table *t, slice start, slice end, lock_keep_fn *keep, void *ctx)
 {
+    const struct drop d = {start, end, keep, ctx};
+
     lock_spans_drop(t, start, end);
     for (size_t i = 0; i < t->bucket_count && t->count > 0; i++) {
         for (struct lock *l = t->buckets[i], *next; l != NULL; l = next) {
             next = l->bucket_next;
-            if (in_span(l, start, end))
-                drop_lock(t, l, start, end);
+            if (in_span(l, &d))
+                drop_lock(t, l, &d);
         }
     }
 }

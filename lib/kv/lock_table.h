@@ -1,7 +1,6 @@
 /* lib/kv/lock_table.h: the row locks of a store: who holds them, who waits, who would wait forever.
  *
- * In memory and not replicated: a lock keeps others waiting, it does not make a commit correct.
- * What it guards is validated at commit when locks were lost. Waiters of a key are
+ * In memory and not replicated; kv_locks.h says how locks follow a lease. Waiters of a key are
  * served first come first served; who holds the key already and wants more goes to the front. A
  * deadlock is found when the wait that completes it begins, in a wait-for graph read from the table
  * itself, so that no edge can be stale.
@@ -23,22 +22,11 @@
 #include "base/slice.h"
 #include "base/status.h"
 #include "env/env.h"
-#include "hlc/hlc.h"
 #include "kv/lock.h"
 
 struct lock_table;
 struct lock_hold;
 struct lock_waiter;
-
-/* A lock that vanished with a dropped table. */
-struct lost_lock {
-    struct lost_lock  *next;
-    bool               is_span; /* from `key` on: nobody can tell what became of it */
-    hlc_ts             seen_ts;
-    enum lock_strength strength;
-    size_t             key_size;
-    char               key[];
-};
 
 /* One transaction, as the table sees it. Zeroed and given its ids by the transaction. */
 struct lock_owner {
@@ -46,9 +34,10 @@ struct lock_owner {
     uint32_t            process_id; /* shown in reports; 0: the id is */
     struct lock_hold   *holds;      /* newest first */
     size_t              hold_count;
-    struct list         link;    /* of the table, while it has holds */
-    struct lock_waiter *waiting; /* NULL when it does not */
-    struct lost_lock   *lost;
+    struct list         link;       /* of the table, while it has holds */
+    struct lock_waiter *waiting;    /* NULL when it does not */
+    bool                lost;       /* a lock was taken away: the transaction must not commit */
+    bool                is_visitor; /* a transaction of another node */
     /* Locks remember the `stage` in which they were granted, for lock_undo_some(). The transaction
      * raises it with each savepoint and each rollback to one. */
     uint32_t            stage;
@@ -74,10 +63,10 @@ status MAY_YIELD lock_acquire(struct lock_table *t, struct lock_owner *o, slice 
                               enum lock_strength strength, enum lock_wait wait, uint64_t timeout_us,
                               struct lock_result *out) MUST_CHECK;
 
-/* Newest version of the key seen under the lock (0: none), for validation should the lock be lost.
- */
-void lock_note_seen(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                    hlc_ts seen_ts);
+/* Give `o` a lock that it has held since `stage` in another table. Nobody may wait for the key.
+ * False: another owner holds a conflicting lock, or there is no memory. */
+bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                  enum lock_strength strength, uint32_t stage);
 
 /* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
  * keys between the first and the last of a group, but for those on which others hold locks
@@ -108,12 +97,14 @@ bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max);
  * their former strength. Releases at most `max`; true when there may be more. A span stays if any
  * lock in it is older. */
 bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, size_t max);
-/* Forget what `o` lost. */
-void lock_owner_forget_lost(struct lock_owner *o);
 
-/* Drop the locks of [start, end), as the end of a lease does: each owner gets a list of what it
- * lost; waiters start over. `end` empty: no upper end. */
-void lock_table_drop(struct lock_table *t, slice start, slice end);
+/* Called for each strength that a dropped lock got in a stage of its own. True: the lock is
+ * recorded elsewhere. Must not yield or use the table. */
+typedef bool lock_keep_fn(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+                          uint32_t stage);
+/* Drop the locks of [start, end) at the end of a lease; waiters start over. Owners of spans, and of
+ * locks that `keep` (may be NULL) does not keep, become `lost`. `end` empty: no upper end. */
+void lock_table_drop(struct lock_table *t, slice start, slice end, lock_keep_fn *keep, void *ctx);
 
 /* Every lock held and waited for, in order of key, then of owner; in `a`. */
 struct lock_info {

@@ -47,13 +47,25 @@ enum range_place {
     RANGE_UNKNOWN,   /* there is no replica here */
 };
 
+/* A lease that begins or ends. A range has at most one lease in a term. */
+struct lease_event {
+    slice    start, end; /* borrowed for the call */
+    uint64_t range_id, term;
+    uint64_t previous_term; /* at its beginning: the range had no lease between these two terms */
+};
+
+/* What the heartbeats between stores say of another node. */
+enum peer_health { PEER_UNKNOWN, PEER_ALIVE, PEER_SILENT };
+
 /* What the evaluator must hear. Called outside of any request, and must not yield. */
 struct replicator_events {
     void *ctx;
-    /* The lease of [start, end) begins: others may have read there up to now. */
-    void (*lease_begins)(void *ctx, slice start, slice end);
-    /* It is over: row locks and latches there mean nothing any more. */
-    void (*lease_ends)(void *ctx, slice start, slice end);
+    /* A lease begins: others may have read its keys up to now. */
+    void (*lease_begins)(void *ctx, const struct lease_event *e);
+    /* A range that was split off continues the lease of its keys, under its own id and term. */
+    void (*lease_continues)(void *ctx, const struct lease_event *e);
+    /* A lease is over: this store's row locks and latches on its keys are void. */
+    void (*lease_ends)(void *ctx, const struct lease_event *e);
     /* A batch that this store's evaluator has not proposed was applied here. */
     void (*applied)(void *ctx, slice encoded_batch);
     /* Whether a range whose lease is here may be split at `key`: no record says something of keys
@@ -76,6 +88,7 @@ struct replicator_ops {
                       const struct engine_batch *batch);
     status (*outcome)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       struct commit_outcome *out);
+    enum peer_health (*health)(struct replicator *r, uint64_t node_id); /* may be NULL */
     bool (*may_ingest)(struct replicator *r);
     status (*ingest)(struct replicator *r, const struct kv_span *spans, size_t count,
                      const struct write_tables *t, hlc_ts ts);
@@ -121,6 +134,12 @@ static inline status MAY_YIELD replicator_outcome(struct replicator        *r,
                                                   struct commit_outcome *out)
 {
     return r->ops->outcome(r, lease, txn_id, out);
+}
+
+/* A hint for how long to wait for that node. Never yields. */
+static inline enum peer_health replicator_health(struct replicator *r, uint64_t node_id)
+{
+    return r->ops->health != NULL ? r->ops->health(r, node_id) : PEER_UNKNOWN;
 }
 
 /* Whether this store may take in tables now: there is no other replica of what it has. */

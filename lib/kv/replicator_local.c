@@ -63,7 +63,8 @@ static void local_set_events(struct replicator *r, const struct replicator_event
 {
     (void)r;
     if (events != NULL)
-        events->lease_begins(events->ctx, SLICE_EMPTY, SLICE_EMPTY);
+        events->lease_begins(events->ctx,
+                             &(struct lease_event){.range_id = RANGE_ID, .term = TERM});
 }
 
 static void local_free(struct replicator *r)

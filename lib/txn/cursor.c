@@ -115,7 +115,7 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
 {
     struct txn_cursor *c;
 
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     if (scan->lock != LOCK_NONE && t->as_of)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "row locks are not supported in a historical transaction");
@@ -163,6 +163,7 @@ void txn_use_view(struct txn *t, struct txn_cursor *view)
         kv_save_observed(&t->kv, &t->view->observed);
     }
     t->view = view;
+    t->must_confirm |= view != NULL;
     if (view == NULL || view->ts == 0 || view->ts == t->read_ts)
         return;
     txn_forget_snapshot(t);
@@ -260,6 +261,8 @@ static status fetch(struct txn_cursor *c)
     };
     c->at = 0;
     TRY_RETURN(scan_at_read_ts(c));
+    if (c->scan.row_count == 0 && !c->untracked)
+        TRY_RETURN(txn_confirm_absence(c->txn));
     if (!c->untracked)
         note_batch(c);
     c->done = c->scan.ended == KV_SCAN_DONE;
@@ -592,7 +595,7 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
 {
     struct merged_row row;
 
-    TRY_RETURN(txn_check(c->txn));
+    TRY_RETURN(txn_enter(c->txn));
     c->row_changed = false;
     if (c->lock == LOCK_NONE) {
         TRY_RETURN(next_merged(c, &row));

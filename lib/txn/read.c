@@ -71,7 +71,7 @@ status txn_catch_up(struct txn *t, slice start, slice end)
     bool           changed = true;
     hlc_ts         now;
 
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     if (t->read_ts == 0 || t->as_of || txn_is_private(t, start))
         return STATUS_OK;
     if (t->isolation == TXN_READ_COMMITTED) {
@@ -106,6 +106,8 @@ static status get_stored(struct txn *t, slice key, struct arena *a, slice *value
         /* Uncertain: the version may precede this read in real time. */
         TRY_RETURN(txn_advance(t, v.ts));
     }
+    if (!v.found && !read.untracked)
+        TRY_RETURN(txn_confirm_absence(t));
     *found = v.found && !v.tombstone;
     if (*found)
         *value = v.value;
@@ -118,7 +120,7 @@ status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *fo
 {
     struct own_write own;
 
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     TRY_RETURN(txn_ensure_read_ts(t, 0));
     if (txn_has_writes(t)) {
         /* Own writes that precede the running statement decide what the key holds. */
@@ -162,7 +164,8 @@ static status give_locked(struct txn *t, const struct kv_lock *l, struct txn_row
     }
     if (l->strength >= LOCK_NO_KEY_UPDATE && out->found)
         txn_node_note(t, keymap_add(&t->buffer.map, l->key), l->strength, true);
-    return txn_note_locked(t, l);
+    TRY_RETURN(txn_note_locked(t, l));
+    return l->newest.found ? STATUS_OK : txn_confirm_absence(t);
 }
 
 static void give_own(const struct txn *t, const struct own_write *own, struct arena *a,
@@ -189,7 +192,7 @@ status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum l
     bool             stored;
 
     *out = (struct txn_row){0};
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     if (t->as_of)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "row locks are not supported in a historical transaction");

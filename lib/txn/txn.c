@@ -336,6 +336,7 @@ void txn_forget_snapshot(struct txn *t)
 
 void txn_step(struct txn *t)
 {
+    t->must_confirm = true;
     next_command(t);
     if (t->isolation == TXN_READ_COMMITTED && !t->as_of)
         txn_forget_snapshot(t);
@@ -357,9 +358,31 @@ status txn_check(const struct txn *t)
                                                 "until end of transaction block");
 }
 
-status txn_check_write(struct txn *t, slice key, slice value)
+status txn_confirm_locks(struct txn *t)
 {
     TRY_RETURN(txn_check(t));
+    t->must_confirm = false;
+    return txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_RECENT));
+}
+
+bool txn_is_lock_loss(status st)
+{
+    return kv_is_lock_loss(st);
+}
+
+status txn_enter(struct txn *t)
+{
+    return t->must_confirm ? txn_confirm_locks(t) : txn_check(t);
+}
+
+status txn_confirm_absence(struct txn *t)
+{
+    return txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
+}
+
+status txn_check_write(struct txn *t, slice key, slice value)
+{
+    TRY_RETURN(txn_enter(t));
     if (t->read_only)
         return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
     ASSERT(key.size > 0);
@@ -400,7 +423,7 @@ status txn_charge(struct txn *t)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     if (t->account == NULL)
         return STATUS_OK;
-    size += t->kv.owner.hold_count * LOCK_MEMORY + t->kept_by_caller;
+    size += t->kv.owner.hold_count * LOCK_MEMORY + kv_claims_size(&t->kv) + t->kept_by_caller;
     if (size > t->charged) {
         mem_account_charge(t->account, size - t->charged);
         t->charged = size;
@@ -548,7 +571,6 @@ static void txn_end(struct txn *t, enum txn_event event)
     kv_end(t->system->kv, &t->kv, true);
     spill_free(t);
     buffer_deinit(&t->buffer);
-    lock_owner_forget_lost(&t->kv.owner);
     list_remove(&t->link);
     t->system->stats.active--;
     if (event == TXN_EVENT_COMMITTED)
@@ -621,6 +643,8 @@ status txn_commit(struct txn *t)
     if (st_ok(st) && txn_has_writes(t)) {
         t->state = TXN_COMMITTING;
         st = txn_fail(t, commit_writes(t));
+    } else if (st_ok(st)) {
+        st = txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
     }
     txn_end(t, st_ok(st) ? TXN_EVENT_COMMITTED : TXN_EVENT_ROLLED_BACK);
     return st;

@@ -8,6 +8,10 @@
  * its own (the Halloween problem); txn_insert() and the locking reads say when they met
  * a key that the same statement has written.
  *
+ * Locks follow the lease of their keys. A transaction whose node did not answer in time has lost
+ * them: its next statement and its commit give SERIALIZATION, also if it has only read. It commits
+ * only if no conflicting lock can have been granted since it took each of its own.
+ *
  * Errors that every call may return: SERIALIZATION (40001), DEADLOCK (40P01), LOCK_NOT_AVAILABLE
  * (55P03; NOWAIT and lock time-outs), CANCELLED (fiber_cancel()), OUT_OF_MEMORY (the account given
  * in the options), IO_ERROR and CORRUPT (the store). After any of them the transaction can only be
@@ -135,10 +139,16 @@ bool               txn_has_writes(const struct txn *t);
 
 /* Begin the next statement or command: it sees all writes made so far, and under READ COMMITTED
  * reads from a fresh snapshot. Open cursors keep what they saw when they were opened. */
-void txn_step(struct txn *t);
+void             txn_step(struct txn *t);
 /* As txn_step(), but keeps the snapshot: later phases of one statement (foreign-key checks, the
  * main query behind a data-modifying WITH). */
-void txn_step_within_statement(struct txn *t);
+void             txn_step_within_statement(struct txn *t);
+/* SERIALIZATION if the transaction has lost a lock. The first read, lock or write after txn_step()
+ * does this by itself; call it for a statement that may have none. */
+status MAY_YIELD txn_confirm_locks(struct txn *t) MUST_CHECK;
+/* Whether `st`, which is borrowed, says that a transaction has lost a lock. A client that was told
+ * of the lock must get this error: running the transaction again would hide the gap. */
+bool             txn_is_lock_loss(status st);
 
 /* ---- reads ---- */
 
@@ -242,8 +252,9 @@ status MAY_YIELD txn_insert(struct txn *t, slice key, slice value, struct arena 
 /* Remove `key`; no error when it is not there. */
 status MAY_YIELD txn_delete(struct txn *t, slice key) MUST_CHECK;
 
-/* Remove all keys of [start, end) at commit. For spans that nobody else can be reading or writing:
- * a table whose descriptor this transaction holds exclusively. Own reads see it at once. */
+/* Remove all keys of [start, end) at commit, with their history. For spans that others read only
+ * under a lock which this transaction excludes: a table whose descriptor it holds exclusively. A
+ * reader that has lost its lock gets SERIALIZATION, never fewer rows. Own reads see it at once. */
 status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CHECK;
 
 /* Declare [start, end) invisible to every other transaction until this one commits: storage that it

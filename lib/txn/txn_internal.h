@@ -65,6 +65,7 @@ struct txn {
     bool               has_read;      /* something was read, ever */
     bool               snapshot_used; /* something was read at read_ts */
     bool               wrote_in_step;
+    bool               must_confirm; /* the running statement has not confirmed the locks yet */
     uint64_t           id;
     uint64_t           lock_timeout_us;
     hlc_ts             read_ts;  /* 0: none taken yet */
@@ -136,6 +137,11 @@ void txn_check_invariants(const struct txn *t);
 /* ---- txn.c ---- */
 /* OK if the transaction is ACTIVE; else the error for its next statement. */
 status           txn_check(const struct txn *t) MUST_CHECK;
+/* txn_check() before a read, lock or write. The first of a statement confirms the locks. */
+status MAY_YIELD txn_enter(struct txn *t) MUST_CHECK;
+/* After a read that has found nothing. txn_delete_range() leaves no versions behind, so the result
+ * counts only if the transaction still has the lock that keeps such deletions away. */
+status MAY_YIELD txn_confirm_absence(struct txn *t) MUST_CHECK;
 status MAY_YIELD txn_check_write(struct txn *t, slice key, slice value) MUST_CHECK;
 /* Take the read timestamp if there is none: `ts`, or now when that is 0. */
 status MAY_YIELD txn_ensure_read_ts(struct txn *t, hlc_ts ts) MUST_CHECK;
@@ -176,7 +182,7 @@ static inline bool txn_lock_found(const struct kv_lock *l)
 }
 
 /* What was read with the lock counts as read at the transaction's timestamp. */
-status txn_note_locked(struct txn *t, const struct kv_lock *l) MUST_CHECK;
+status MAY_YIELD txn_note_locked(struct txn *t, const struct kv_lock *l) MUST_CHECK;
 
 /* What is known of a key whose lock is held goes into its node, so that the next write need not
  * ask. */

@@ -41,7 +41,7 @@ status txn_lock_read(struct txn *t, slice key, enum lock_strength strength, enum
     struct kv_lock          l;
 
     *out = (struct txn_stored){0};
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     TRY_RETURN(txn_take_lock(t, &q, &l));
     out->skipped = !l.granted;
     if (out->skipped || a == NULL)
@@ -76,8 +76,8 @@ static status check_first_committer(struct txn *t, const struct kv_lock *l)
 
 static enum lock_strength node_lock(const struct txn *t, const struct keymap_node *n)
 {
-    /* A loss of locks, and a rollback to a savepoint, void what the nodes say. */
-    if (t->kv.owner.lost != NULL || n->value2 >> NODE_STAGE_SHIFT < t->undone_stage)
+    /* A rollback to a savepoint voids what the nodes say. */
+    if (n->value2 >> NODE_STAGE_SHIFT < t->undone_stage)
         return LOCK_NONE;
     return (enum lock_strength)(n->value2 & NODE_LOCK_MASK);
 }
@@ -129,7 +129,7 @@ static status write(struct txn *t, struct keymap_node *n, bool tombstone, slice 
 {
     uint32_t keep_seq = t->savepoint != NULL ? t->savepoint->seq : 0;
 
-    ASSERT(t->kv.owner.lost != NULL || node_lock(t, n) >= LOCK_NO_KEY_UPDATE);
+    ASSERT(node_lock(t, n) >= LOCK_NO_KEY_UPDATE);
     if (!list_empty(&t->cursors))
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
@@ -243,7 +243,7 @@ status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct
 
 status txn_delete_range(struct txn *t, slice start, slice end)
 {
-    TRY_RETURN(txn_check(t));
+    TRY_RETURN(txn_enter(t));
     if (t->read_only)
         return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
     buffer_delete_range(&t->buffer, start, end, t->seq,

@@ -250,11 +250,13 @@ static void apply(struct lease_node *n)
 static void update_lease(struct lease_node *n, size_t i)
 {
     struct lease_range *r = &n->w->ranges[i];
+    struct lease_event  e = {
+         .start = r->start, .end = r->end, .range_id = i + 1, .term = n->begun[i]};
 
     if (n->begun[i] != 0 && !has_lease(n, i)) {
         n->begun[i] = 0;
         if (n->w->bug != LEASE_BUG_SILENT)
-            n->events->lease_ends(n->events->ctx, r->start, r->end);
+            n->events->lease_ends(n->events->ctx, &e);
     }
     if (r->leader != n->id || n->begun[i] != 0 || n->applied < n->w->log_size)
         return;
@@ -265,9 +267,10 @@ static void update_lease(struct lease_node *n, size_t i)
         if (r->leader != n->id || r->term != term || n->applied < n->w->log_size)
             return;
     }
-    n->begun[i] = r->term;
+    e.previous_term = r->begun_term;
+    e.term = n->begun[i] = r->begun_term = r->term;
     if (n->w->bug != LEASE_BUG_SILENT)
-        n->events->lease_begins(n->events->ctx, r->start, r->end);
+        n->events->lease_begins(n->events->ctx, &e);
 }
 
 static void store_main(struct env *env, void *arg)
@@ -341,6 +344,8 @@ static void node_main(struct env *env, void *arg)
     kv.clock = n->clock;
     kv.engine = n->engine;
     kv.rpc = n->rpc;
+    kv.promise_us = n->w->promise_us;
+    kv.bugs = n->w->bug == LEASE_BUG_LOSES_LOCKS ? KV_BUG_SILENT_LOSS : 0;
     assert_st_ok(kv_open(env, &kv, &n->kv));
     assert_st_ok(txn_system_new(env, n->clock, n->kv, &n->txns));
     n->is_open = true;

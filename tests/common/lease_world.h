@@ -20,8 +20,9 @@ struct lease_world;
 struct lease_range {
     slice    start, end; /* of static texts */
     uint64_t term;
-    uint64_t leader; /* node; 0: none now */
-    hlc_ts   floor;  /* what an earlier leader may have served */
+    uint64_t begun_term; /* of the last lease that has begun */
+    uint64_t leader;     /* node; 0: none now */
+    hlc_ts   floor;      /* what an earlier leader may have served */
     uint64_t last_leader, ended_us;
 };
 
@@ -61,9 +62,10 @@ struct lease_node {
 /* What replication must not do. */
 enum lease_bug {
     LEASE_BUG_NONE,
-    LEASE_BUG_STALE,  /* a store serves for some time after its lease has ended */
-    LEASE_BUG_SILENT, /* evaluators are not told of leases */
-    LEASE_BUG_DENIES, /* whoever is asked says that nothing was committed */
+    LEASE_BUG_STALE,       /* a store serves for some time after its lease has ended */
+    LEASE_BUG_SILENT,      /* evaluators are not told of leases */
+    LEASE_BUG_DENIES,      /* whoever is asked says that nothing was committed */
+    LEASE_BUG_LOSES_LOCKS, /* KV_BUG_SILENT_LOSS */
     LEASE_BUG_COUNT
 };
 
@@ -73,6 +75,7 @@ struct lease_world {
     struct eval_options eval;
     uint32_t           lost_answers; /* one proposal in so many tells nothing of its end; 0: none */
     uint64_t           memory_us;    /* for how long stores remember commits; UINT64_MAX */
+    uint64_t           promise_us;   /* of struct kv_options */
     uint64_t           quorum_us;    /* what a proposal waits for others, beyond a moment */
     size_t             node_count, range_count;
     struct lease_node  nodes[LEASE_NODES_MAX + 1]; /* from 1, by id */

@@ -357,9 +357,9 @@ static const char *actor_settle(struct actor *a)
 static void common_command(struct txn_fixture *f, const char *verb)
 {
     if (strcmp(verb, "droplocks") == 0)
-        lock_table_drop(eval_locks(f->evaluator), SLICE_EMPTY, SLICE_EMPTY);
+        lock_table_drop(eval_locks(f->evaluator), SLICE_EMPTY, SLICE_EMPTY, NULL, NULL);
     else if (strcmp(verb, "newlease") == 0)
-        f->evaluator->events.lease_begins(f->evaluator, SLICE_EMPTY, SLICE_EMPTY);
+        f->evaluator->events.lease_begins(f->evaluator, &(struct lease_event){0});
     else if (strcmp(verb, "gc") == 0)
         assert_st_ok(eval_gc_run(f->evaluator, hlc_last(f->clock)));
     else

@@ -95,6 +95,30 @@ static void put(struct order *o)
     end(o, txn_put(o->txn, slice_cstr(o->key), slice_cstr(o->value)));
 }
 
+static void lock_at_once(struct order *o)
+{
+    end(o, txn_lock(o->txn, slice_cstr(o->key), LOCK_UPDATE, LOCK_NOWAIT, NULL));
+}
+
+/* More than one message holds: k0 to k1999. */
+static void lock_many(struct order *o)
+{
+    for (int i = 0; i < 2000; i++) {
+        snprintf(o->text, sizeof o->text, "k%d", i);
+        assert_st_ok(txn_lock(o->txn, slice_cstr(o->text), LOCK_SHARE, LOCK_WAIT, NULL));
+    }
+}
+
+/* Within the running statement. */
+static void get(struct order *o)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(o->n->env), NULL);
+    slice                       value;
+    bool                        found;
+
+    end(o, txn_get(o->txn, slice_cstr(o->key), a, &value, &found));
+}
+
 static void commit(struct order *o)
 {
     end(o, txn_commit(o->txn));
@@ -201,26 +225,122 @@ static void locks_of_the_dead(void **state)
     scene_close(&s);
 }
 
+/* Whether a short transaction of that node gets the lock. */
+static bool is_free(struct scene *s, size_t node, const char *key)
+{
+    struct order     o = {.n = &s->w.nodes[node]};
+    enum status_code code;
+
+    assert_int_equal(run(s, &o, begin, NULL, NULL), ST_SUCCESS);
+    code = run(s, &o, lock_at_once, key, NULL);
+    assert_true(code == ST_SUCCESS || code == ST_LOCK_NOT_AVAILABLE);
+    assert_int_equal(run(s, &o, commit, NULL, NULL), ST_SUCCESS);
+    return code == ST_SUCCESS;
+}
+
+static void hold(struct scene *s, struct order *o, size_t node, const char *key)
+{
+    *o = (struct order){.n = &s->w.nodes[node]};
+    assert_int_equal(run(s, o, begin, NULL, NULL), ST_SUCCESS);
+    assert_int_equal(run(s, o, lock_at_once, key, NULL), ST_SUCCESS);
+}
+
 static void moved_locks(void **state)
 {
-    struct scene s;
+    static const char *const bounds[] = {"k2", "k3", "k4", "k5", "k6"};
+    struct scene             s;
 
     (void)state;
-    scene_open(&s, NULL, 0);
+    scene_open(&s, bounds, ARRAY_LEN(bounds));
     for (size_t node = 1; node <= NODES; node++) {
         struct order o = {.n = &s.w.nodes[node]};
 
         assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
         assert_int_equal(run(&s, &o, put, "k", "1"), ST_SUCCESS);
-        lease_world_move(&s.w, 0, 2);
-        sim_run_us(s.sim, 20 * MS);
-        lease_world_move(&s.w, 0, 1);
-        sim_run_us(s.sim, 20 * MS);
-        /* Where the locks were this node's own, nobody has touched the key since, and it can tell.
-         */
-        assert_int_equal(run(&s, &o, commit, NULL, NULL),
-                         node == 1 ? ST_SUCCESS : ST_SERIALIZATION);
+        assert_int_equal(run(&s, &o, lock_many, NULL, NULL), ST_SUCCESS);
+        sim_run_us(s.sim, 5 * SECOND_US);
+        for (size_t to = 2; to > 0; to--) {
+            lease_world_move(&s.w, 0, to);
+            assert_false(is_free(&s, to, "k"));
+            assert_false(is_free(&s, 3, "k1999"));
+        }
+        assert_int_equal(run(&s, &o, commit, NULL, NULL), ST_SUCCESS);
     }
+    scene_close(&s);
+}
+
+static void commit_during_failover(void **state)
+{
+    static const char *const bounds[] = {"m"};
+
+    (void)state;
+    for (size_t node = 2; node <= NODES; node++) {
+        struct scene s;
+        struct order o;
+
+        scene_open(&s, bounds, 1);
+        lease_world_move(&s.w, 1, 2);
+        hold(&s, &o, node, "k");
+        assert_int_equal(run(&s, &o, put, "z", "1"), ST_SUCCESS);
+        lease_world_crash(&s.w, 1);
+        sim_run_us(s.sim, 20 * MS);
+        o.fn = commit;
+        start(&o);
+        sim_run_us(s.sim, 200 * MS);
+        assert_false(o.done);
+        lease_world_move(&s.w, 0, 2);
+        finish(&s, &o, SECOND_US);
+        assert_int_equal(o.code, ST_SUCCESS);
+        scene_close(&s);
+    }
+}
+
+static void missed_lease(void **state)
+{
+    struct scene s;
+    struct order o;
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    hold(&s, &o, 3, "k");
+    sim_link_cut(s.w.nodes[2].machine, o.n->machine, true);
+    lease_world_move(&s.w, 0, 2);
+    assert_true(is_free(&s, 2, "k"));
+    lease_world_move(&s.w, 0, 1);
+    sim_run_us(s.sim, 50 * MS);
+    assert_int_equal(run(&s, &o, commit, NULL, NULL), ST_SERIALIZATION);
+    scene_close(&s);
+}
+
+static void released_before_the_move(void **state)
+{
+    struct scene s;
+    struct order o;
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    hold(&s, &o, 3, "k");
+    sim_link_cut(o.n->machine, s.w.nodes[1].machine, true);
+    sim_run_us(s.sim, 3 * SECOND_US);
+    assert_true(is_free(&s, 1, "k"));
+    lease_world_move(&s.w, 0, 2);
+    sim_run_us(s.sim, 50 * MS);
+    assert_int_equal(run(&s, &o, commit, NULL, NULL), ST_SERIALIZATION);
+    scene_close(&s);
+}
+
+static void absence_needs_locks(void **state)
+{
+    struct scene s;
+    struct order o;
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    hold(&s, &o, 3, "table");
+    assert_int_equal(run(&s, &o, get, "row", NULL), ST_SUCCESS);
+    sim_pause(o.n->machine, 3 * SECOND_US);
+    sim_run_us(s.sim, 3 * SECOND_US);
+    assert_int_equal(run(&s, &o, get, "row", NULL), ST_SERIALIZATION);
     scene_close(&s);
 }
 
@@ -423,7 +543,14 @@ int main(void)
         T("a transaction writes to all ranges or none, and scans join them without a gap",
           across_ranges),
         T("the locks of a node that is gone go too", locks_of_the_dead),
-        T("a transaction whose locks went with a lease does not commit", moved_locks),
+        T("locks follow their lease, from and to their own gateway too", moved_locks),
+        T("a commit waits until its locks have reached the next leaseholder",
+          commit_during_failover),
+        T("a lock that one lease has missed does not return with the next", missed_lease),
+        T("a lock that was released for silence does not return with the next lease",
+          released_before_the_move),
+        T("a read that finds nothing fails if the transaction has lost a lock",
+          absence_needs_locks),
         T("a lost commit is unknown at once if it began before the leaseholder's memory, else "
           "certain",
           forgotten_commit),

@@ -1,10 +1,10 @@
 /* Transactions of several nodes in the simulator, over leases that move: list-append and bank
  * clients on every node, one of which has no replicas. Every history must be serializable, or what
- * its level promises.
+ * its level promises. Further clients only hold locks, which must exclude each other.
  *
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
 #include "tests/common/lease_world.h"
-#include "tests/common/txn_workload.h"
+#include "tests/common/lock_workload.h"
 
 #include "kv/keys.h"
 
@@ -25,15 +25,16 @@ struct client {
 };
 
 struct world {
-    struct sim         *sim;
-    struct lease_world  leases;
-    struct txn_workload load;
-    struct client       clients[NODES + 1][CLIENTS];
-    uint64_t            move_us; /* about as often a lease moves; 0: never */
-    bool                cuts;    /* connections break, and links are cut for some time */
-    int                 crashes_left;
-    bool                bank_is_open, finished;
-    size_t              checks_left;
+    struct sim          *sim;
+    struct lease_world   leases;
+    struct txn_workload  load;
+    struct lock_workload locks;
+    struct client        clients[NODES + 1][CLIENTS];
+    uint64_t             move_us; /* about as often a lease moves; 0: never */
+    bool                 cuts;    /* connections break, links are cut, nodes freeze */
+    int                  crashes_left;
+    bool                 bank_is_open, finished;
+    size_t               checks_left;
 };
 
 static bool all_done(const struct world *w)
@@ -59,6 +60,15 @@ static void client_main(struct env *env, void *arg)
         arena_reset(a);
     }
     arena_free(a);
+}
+
+static void holder_main(struct env *env, void *arg)
+{
+    struct lease_node *n = arg;
+    struct world      *w = n->arg;
+
+    while (!all_done(w))
+        lock_workload_run(&w->locks, env, n->txns);
 }
 
 /* Once everybody is done, each node sees the same, and no lock or record is left anywhere. */
@@ -97,6 +107,7 @@ static void serve(struct lease_node *n)
         c->c = (struct txn_client){&w->load, n->env, n->txns, false, false, 0};
         assert_st_ok(env_spawn(n->env, "client", client_main, c, NULL));
     }
+    assert_st_ok(env_spawn(n->env, "holder", holder_main, n, NULL));
     if (!w->bank_is_open) {
         workload_open_bank(&w->clients[n->id][0].c);
         w->bank_is_open = true;
@@ -135,6 +146,8 @@ static void cut(struct sim *s, void *arg)
         sim_after_us(s, sim_rand_below(s, 700 * MS), heal, w);
     } else if (a != b) {
         sim_reset_conns(a->machine, b->machine);
+    } else if (a->is_open && sim_rand_below(s, 16) == 0) {
+        sim_pause(a->machine, sim_rand_below(s, 4 * SECOND_US));
     }
     sim_after_us(s, sim_rand_below(s, 100 * MS), cut, w);
 }
@@ -204,8 +217,8 @@ static bool is_finished(void *arg)
 
 struct outcome {
     uint64_t hash, moves;
-    bool     stuck, bank_wrong;
-    size_t   anomalies, txns, committed, bank_checks;
+    bool     stuck, bank_wrong, held_twice;
+    size_t   anomalies, txns, committed, bank_checks, holders, holders_lost;
 };
 
 /* In order of key: between accounts, between accounts and lists, between lists. */
@@ -247,7 +260,8 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
                                                             : TXN_SERIALIZABLE};
     w.load.mixed = w.load.level == TXN_SERIALIZABLE && dice / 8 % 4 == 0;
     w.move_us = dice / 64 % 4 == 0 ? 0 : (5 << (dice / 256 % 5)) * MS;
-    w.cuts = bug == LEASE_BUG_NONE && dice / 16384 % 4 == 0;
+    w.locks.sim = w.sim;
+    w.cuts = bug == LEASE_BUG_NONE ? dice / 16384 % 4 == 0 : bug == LEASE_BUG_LOSES_LOCKS;
     range_count = dice / (1 << 20) % 2 * (1 + dice / (1 << 21) % ARRAY_LEN(bounds));
     lease_world_init(&w.leases, w.sim, bounds, range_count);
     w.leases.bug = bug;
@@ -257,6 +271,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
         lease_world_add(&w.leases, i + 1 < NODES, serve, &w);
     if (bug != LEASE_BUG_NONE && w.move_us == 0)
         w.move_us = 10 * MS;
+    w.leases.promise_us = w.move_us / 8; /* a lease that is shorter grants nothing */
     if (w.move_us != 0)
         sim_after_us(w.sim, 10 * MS, move_lease, &w);
     if (w.cuts)
@@ -274,6 +289,9 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
     elle_check(w.load.history, workload_elle_level(w.load.level), true, report, &found);
     out.anomalies = found.forbidden;
     out.bank_wrong = w.load.bank_wrong;
+    out.held_twice = !lock_workload_check(&w.locks, report);
+    out.holders = w.locks.txns;
+    out.holders_lost = w.locks.lost;
     out.txns = elle_txn_count(w.load.history);
     out.committed = w.load.committed;
     out.bank_checks = w.load.bank_checks;
@@ -281,6 +299,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
     out.hash = sim_trace_hash(w.sim);
     sim_free(w.sim);
     lease_world_free(&w.leases);
+    lock_workload_deinit(&w.locks);
     elle_free(w.load.history);
     return out;
 }
@@ -298,17 +317,20 @@ static void seeds(void **state)
         buf_init(&report, NULL);
         out = run_seed(from, LEASE_BUG_NONE, &report);
         printf("seed %llu hash %016llx\n", from, (unsigned long long)out.hash);
-        if (out.stuck || out.anomalies > 0 || out.bank_wrong)
+        if (out.stuck || out.anomalies > 0 || out.bank_wrong || out.held_twice)
             fail_seed(from, "%s%s%s", out.stuck ? "stuck " : "",
                       out.bank_wrong ? "the bank's sum is wrong " : "", buf_cstr(&report));
         sum.txns += out.txns;
         sum.committed += out.committed;
         sum.bank_checks += out.bank_checks;
+        sum.holders += out.holders;
+        sum.holders_lost += out.holders_lost;
         sum.moves += out.moves;
         buf_deinit(&report);
     }
     printf("%zu transactions, %zu committed, %zu audits, %llu moves of leases\n", sum.txns,
            sum.committed, sum.bank_checks, (unsigned long long)sum.moves);
+    printf("%zu holders of locks, %zu lost them\n", sum.holders, sum.holders_lost);
     assert_true(sum.committed > sum.txns / 4);
 }
 
@@ -332,14 +354,14 @@ static bool fails(uint64_t seed, uint32_t bug)
     buf_init(&report, NULL);
     out = run_seed(seed, (enum lease_bug)bug, &report);
     buf_deinit(&report);
-    return out.anomalies > 0 || out.bank_wrong;
+    return bug == LEASE_BUG_LOSES_LOCKS ? out.held_twice : out.anomalies > 0 || out.bank_wrong;
 }
 
 static void planted(void **state)
 {
-    static const char *const names[] = {"none", "a lease that lasts too long",
-                                        "evaluators that are not told of leases",
-                                        "commits that are denied"};
+    static const char *const names[] = {
+        "none", "a lease that lasts too long", "evaluators that are not told of leases",
+        "commits that are denied", "a lock that is lost in silence"};
 
     (void)state;
     for (enum lease_bug bug = LEASE_BUG_STALE; bug < LEASE_BUG_COUNT; bug++)

@@ -1,10 +1,11 @@
 /* Transactions over replicated stores in the simulator: list-append and bank clients on four nodes,
  * with crashes, power losses, cut links, splits, transfers of leases and replicas that move. Every
- * history must be serializable, or what its level promises.
+ * history must be serializable, or what its level promises. Further clients only hold locks, which
+ * must exclude each other.
  *
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
+#include "tests/common/lock_workload.h"
 #include "tests/common/store_cluster.h"
-#include "tests/common/txn_workload.h"
 
 #include "kv/kv.h"
 
@@ -24,15 +25,16 @@ struct client {
 };
 
 struct world {
-    struct cluster      c;
-    struct txn_workload load;
-    struct client       clients[NODES + 1][CLIENTS];
-    struct kv          *kv[NODES + 1];
-    struct txn_system  *txns[NODES + 1];
-    bool                started, finished;
-    int                 faults_left;
-    uint64_t            range_last;
-    size_t              splits, transfers, moves, crashes, checks_left;
+    struct cluster       c;
+    struct txn_workload  load;
+    struct lock_workload locks;
+    struct client        clients[NODES + 1][CLIENTS];
+    struct kv           *kv[NODES + 1];
+    struct txn_system   *txns[NODES + 1];
+    bool                 started, finished, held_twice;
+    int                  faults_left;
+    uint64_t             range_last;
+    size_t               splits, transfers, moves, crashes, checks_left;
 };
 
 /* The world that a fiber belongs to; one at a time runs. */
@@ -76,6 +78,17 @@ static void client_main(struct env *env, void *arg)
     arena_free(a);
 }
 
+static void holder_main(struct env *env, void *arg)
+{
+    struct cluster_node *n = arg;
+    struct world        *w = world_of(n);
+
+    while (!w->started)
+        st_clear(env_sleep_us(env, MS));
+    while (w->faults_left > 0)
+        lock_workload_run(&w->locks, env, w->txns[n->id]);
+}
+
 static void check_main(struct env *env, void *arg)
 {
     struct cluster_node *n = arg;
@@ -107,7 +120,8 @@ static void serve(struct cluster_node *n)
                            .replicator = store_replicator(n->store),
                            .rpc = n->rpc,
                            .node_id = n->id,
-                           .nodes = all_nodes};
+                           .nodes = all_nodes,
+                           .bugs = w->c.options.bugs};
 
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
@@ -118,6 +132,7 @@ static void serve(struct cluster_node *n)
         c->c = (struct txn_client){&w->load, n->env, w->txns[n->id], false, false, 0};
         assert_st_ok(env_spawn(n->env, "client", client_main, c, NULL));
     }
+    assert_st_ok(env_spawn(n->env, "holder", holder_main, n, NULL));
     assert_st_ok(env_spawn(n->env, "check", check_main, n, NULL));
 }
 
@@ -237,6 +252,15 @@ static void cut_node(struct world *w, struct cluster_node *n)
     sim_after_us(w->c.sim, sim_rand_below(w->c.sim, 900 * MS), heal, w);
 }
 
+/* Sometimes for so long that the others release its locks. */
+static void freeze_node(struct world *w)
+{
+    struct cluster_node *n = &w->c.nodes[1 + sim_rand_below(w->c.sim, NODES)];
+
+    if (n->store != NULL)
+        sim_pause(n->machine, sim_rand_below(w->c.sim, 3500 * MS));
+}
+
 /* What finds a lease that does not end: its holder is cut off, again and again. */
 static void cut_leaseholder(struct world *w)
 {
@@ -249,7 +273,7 @@ static void cut_leaseholder(struct world *w)
 static void trouble(struct sim *s, void *arg)
 {
     struct world *w = arg;
-    uint64_t      kind = sim_rand_below(s, 10);
+    uint64_t      kind = sim_rand_below(s, 11);
 
     if (w->faults_left-- <= 0)
         return;
@@ -259,6 +283,8 @@ static void trouble(struct sim *s, void *arg)
         change_range(w);
     else if (kind < 9)
         crash_node(w);
+    else if (kind < 10)
+        freeze_node(w);
     else
         cut_node(w, &w->c.nodes[1 + sim_rand_below(s, NODES)]);
     sim_after_us(s, sim_rand_below(s, 300 * MS), trouble, w);
@@ -289,6 +315,7 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
                                              : dice % 8 == 1 ? TXN_READ_COMMITTED
                                                              : TXN_SERIALIZABLE};
     w->load.mixed = w->load.level == TXN_SERIALIZABLE && dice / 8 % 4 == 0;
+    w->locks.sim = w->c.sim;
     stores_await_up(&w->c);
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
     sim_do(w->c.sim, w->c.nodes[1].machine, replicate, w);
@@ -304,7 +331,9 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
     printf("seed %llu hash %016llx\n", (unsigned long long)seed,
            (unsigned long long)sim_trace_hash(w->c.sim));
     sim_free(w->c.sim);
-    return stuck || found.forbidden > 0 || w->load.bank_wrong;
+    w->held_twice = !lock_workload_check(&w->locks, report);
+    lock_workload_deinit(&w->locks);
+    return stuck || w->held_twice || found.forbidden > 0 || w->load.bank_wrong;
 }
 
 static void seeds(void **state)
@@ -324,6 +353,8 @@ static void seeds(void **state)
         }
         txns += elle_txn_count(w.load.history);
         sum.load.committed += w.load.committed;
+        sum.locks.txns += w.locks.txns;
+        sum.locks.lost += w.locks.lost;
         sum.splits += w.splits;
         sum.transfers += w.transfers;
         sum.moves += w.moves;
@@ -333,6 +364,7 @@ static void seeds(void **state)
     }
     printf("%zu transactions, %zu committed; %zu splits, %zu transfers, %zu moves, %zu crashes\n",
            txns, sum.load.committed, sum.splits, sum.transfers, sum.moves, sum.crashes);
+    printf("%zu holders of locks, %zu lost them\n", sum.locks.txns, sum.locks.lost);
     assert_true(sum.load.committed > txns / 4);
 }
 
@@ -346,20 +378,21 @@ static bool fails(uint64_t seed, uint32_t bug)
     is_noticed = run_seed(seed, bug, &w, &report);
     elle_free(w.load.history);
     buf_deinit(&report);
-    return is_noticed;
+    return bug == KV_BUG_SILENT_LOSS ? w.held_twice : is_noticed;
 }
 
 static void planted(void **state)
 {
     (void)state;
     test_notices(fails, STORE_BUG_STALE_LEASE, "a lease that lasts too long", 60);
+    test_notices(fails, KV_BUG_SILENT_LOSS, "a lock that is lost in silence", 60);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("every history keeps its level's promise on replicated stores", seeds),
-        T("leases that last too long are noticed", planted),
+        T("planted bugs are noticed", planted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

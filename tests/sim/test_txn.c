@@ -219,7 +219,7 @@ static void nuisance_main(struct env *env, void *arg)
     for (;;) {
         st_clear(env_sleep_us(env, 500 + below(w, 3000)));
         if (w->drop_locks && below(w, 2) == 0)
-            lock_table_drop(eval_locks(w->f.evaluator), SLICE_EMPTY, SLICE_EMPTY);
+            lock_table_drop(eval_locks(w->f.evaluator), SLICE_EMPTY, SLICE_EMPTY, NULL, NULL);
         if (w->cancel) {
             struct client *c = &w->clients[below(w, CLIENTS)];
 

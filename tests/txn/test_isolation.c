@@ -173,7 +173,6 @@ TXN_TEST(locks_first_to_scan)
 
 TXN_TEST(lost_locks)
 {
-    /* Dropped locks cost a validation, never an update. */
     const char *levels[] = {"serializable", "snapshot", "rc"};
 
     for (size_t i = 0; i < 3; i++) {
@@ -182,20 +181,19 @@ TXN_TEST(lost_locks)
 
         txn_fixture_put(f, "x", "0");
         DIALOGUE(f, a, b, "a getfor x update -> 0", "- droplocks", "b getfor x update -> 0",
-                 "a put x 1 -> blocked", "b put x 2", "b commit",
-                 i == 1 ? "a wakes -> 40001" : "a wakes",
-                 i == 1 ? "a rollback" : "a commit -> 40001");
+                 "a put x 1", "b put x 2", "b commit", "a commit -> 40001");
         assert_string_equal(txn_fixture_get(f, "x"), "2");
-        /* Nobody came: fine. */
-        DIALOGUE(f, a, "a getfor x update -> 2", "a put x 3", "- droplocks", "a commit");
-        assert_string_equal(txn_fixture_get(f, "x"), "3");
+        /* A holder in between leaves no trace if it only reads. */
+        DIALOGUE(f, a, "a getfor x update -> 2", "a put x 3", "- droplocks", "a commit -> 40001");
+        DIALOGUE(f, a, "a getfor x update -> 2", "- droplocks", "a commit -> 40001");
+        assert_string_equal(txn_fixture_get(f, "x"), "2");
     }
     txn_fixture_put(f, "x", "0");
     DIALOGUE(f, "a begin rc", "a getfor x update -> 0", "b begin", "b put x 1 -> blocked",
-             "- droplocks", "b wakes", "b commit", "a put y 1", "a commit -> 40001",
+             "- droplocks", "b wakes", "b commit", "a put y 1 -> 40001", "a rollback",
              /* The lock is somebody else's now, who may rely on it. */
              "a begin rc", "a getfor x share -> 1", "- droplocks", "b begin rc",
-             "b getfor x update -> 1", "a put y 1", "a commit -> 40001", "b commit");
+             "b getfor x update -> 1", "a commit -> 40001", "b commit");
 }
 
 TXN_TEST(gc_keeps_snapshots)

@@ -1,0 +1,129 @@
+#include "tests/common/lock_workload.h"
+
+enum { MS = 1000, STEPS_MAX = 4 };
+
+struct granted_lock {
+    uint64_t           txn_id, key;
+    enum lock_strength strength;
+    uint64_t           asked_us, granted_us;
+    uint64_t           kept_us; /* until its transaction asked to commit, with success; else 0 */
+};
+
+struct holder {
+    struct lock_workload *w;
+    struct env           *env;
+    struct txn           *txn;
+    size_t                held[STEPS_MAX], count; /* positions in w->locks */
+};
+
+/* Beside the lists, so in all ranges, but never in the way of their clients. */
+static slice key_of(char *buf, uint64_t key, char kind)
+{
+    size_t size = workload_list_key(buf, key).size;
+
+    buf[size] = kind;
+    return slice_make(buf, size + 1);
+}
+
+static status take_lock(struct holder *h)
+{
+    struct granted_lock l = {.txn_id = txn_id(h->txn), .asked_us = sim_now_us(h->w->sim)};
+    enum lock_wait      wait = env_rand_below(h->env, 2) == 0 ? LOCK_SKIP : LOCK_WAIT;
+    char                buf[16];
+    bool                skipped;
+
+    l.key = env_rand_below(h->env, WORKLOAD_KEYS);
+    l.strength = (enum lock_strength)(1 + env_rand_below(h->env, LOCK_UPDATE));
+    TRY_RETURN(txn_lock(h->txn, key_of(buf, l.key, 'l'), l.strength, wait, &skipped));
+    if (skipped)
+        return STATUS_OK;
+    l.granted_us = sim_now_us(h->w->sim);
+    HEAP_GROW(NULL, h->w->locks, h->w->count, h->w->capacity);
+    h->held[h->count++] = h->w->count;
+    h->w->locks[h->w->count++] = l;
+    return STATUS_OK;
+}
+
+static status step(struct holder *h)
+{
+    uint64_t         longest_us = env_rand_below(h->env, 8) == 0 ? 600 * MS : 20 * MS;
+    size_t           before = h->count;
+    txn_savepoint_id savepoint = 0;
+
+    txn_step(h->txn);
+    if (env_rand_below(h->env, 4) == 0)
+        TRY_RETURN(txn_savepoint(h->txn, &savepoint));
+    TRY_RETURN(take_lock(h));
+    TRY_RETURN(env_sleep_us(h->env, env_rand_below(h->env, longest_us)));
+    if (savepoint == 0)
+        return STATUS_OK;
+    h->count = before;
+    return txn_rollback_to(h->txn, savepoint);
+}
+
+static status hold_and_commit(struct holder *h)
+{
+    char     buf[16];
+    uint64_t kept_us;
+
+    if (env_rand_below(h->env, 4) == 0)
+        TRY_RETURN(txn_delete(h->txn, key_of(buf, env_rand_below(h->env, WORKLOAD_KEYS), 'w')));
+    for (uint64_t n = 1 + env_rand_below(h->env, STEPS_MAX); n > 0; n--)
+        TRY_RETURN(step(h));
+    kept_us = sim_now_us(h->w->sim);
+    TRY_RETURN(txn_commit(h->txn));
+    for (size_t i = 0; i < h->count; i++)
+        h->w->locks[h->held[i]].kept_us = kept_us;
+    return STATUS_OK;
+}
+
+void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_system *txns)
+{
+    struct txn_options options = {.isolation = TXN_READ_COMMITTED, .lock_timeout_us = 300 * MS};
+    struct holder      h = {.w = w, .env = env};
+    status             st;
+
+    assert_st_ok(txn_begin(txns, &options, &h.txn));
+    st = hold_and_commit(&h);
+    w->txns++;
+    w->committed += st_ok(st);
+    w->lost += status_code(st) == ST_SERIALIZATION;
+    st_clear(st);
+    txn_free(h.txn);
+}
+
+/* Of a lock that was not kept, only this is known: it was held at some time during its request. */
+static bool intrudes(const struct granted_lock *l, const struct granted_lock *kept)
+{
+    return l->key == kept->key && l->txn_id != kept->txn_id &&
+           lock_conflicts(l->strength, kept->strength) && l->granted_us < kept->kept_us &&
+           MAX(l->asked_us, l->kept_us) > kept->granted_us;
+}
+
+static void describe(const struct granted_lock *l, struct buf *report)
+{
+    buf_printf(report, "%llx asked for key %llu %s at %llu us, got it at %llu, kept it to %llu\n",
+               (unsigned long long)l->txn_id, (unsigned long long)l->key,
+               lock_strength_name(l->strength), (unsigned long long)l->asked_us,
+               (unsigned long long)l->granted_us, (unsigned long long)l->kept_us);
+}
+
+bool lock_workload_check(const struct lock_workload *w, struct buf *report)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        for (size_t j = 0; j < w->count; j++) {
+            if (!intrudes(&w->locks[j], &w->locks[i]))
+                continue;
+            buf_printf(report, "a lock was held twice:\n");
+            describe(&w->locks[i], report);
+            describe(&w->locks[j], report);
+            return false;
+        }
+    }
+    return true;
+}
+
+void lock_workload_deinit(struct lock_workload *w)
+{
+    heap_free(w->locks);
+}

@@ -1,0 +1,24 @@
+/* tests/common/lock_workload.h: clients that take locks and keep them for a while, most without a
+ * write, and a checker of mutual exclusion. Data cannot show such a fault, so the checker uses the
+ * simulator's time. */
+#ifndef LINERA_TESTS_COMMON_LOCK_WORKLOAD_H
+#define LINERA_TESTS_COMMON_LOCK_WORKLOAD_H
+
+#include "tests/common/txn_workload.h"
+
+/* Survives crashes of the nodes. Zeroed and given `sim` by the test. */
+struct lock_workload {
+    struct sim          *sim;
+    struct granted_lock *locks;
+    size_t               count, capacity;
+    size_t               txns, committed, lost;
+};
+
+/* One transaction. */
+void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_system *txns);
+/* Whether no transaction got a conflicting lock while one that committed held its own. Describes
+ * the first fault in `report`. */
+bool lock_workload_check(const struct lock_workload *w, struct buf *report);
+void lock_workload_deinit(struct lock_workload *w);
+
+#endif

@@ -1,0 +1,134 @@
+#!/usr/bin/env bats
+# Locks in a cluster, as clients meet them: they hold while leases move, ranges split and nodes fail, or their holder is told.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+setup() { export LINERA_CLUSTER; }
+
+teardown() {
+    local pid
+    for pid in "${SESSIONS[@]}"; do kill "$pid" 2>/dev/null || true; done
+    [ -z "${PAUSED:-}" ] || resume
+    linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+}
+
+field_of() { cluster_file | jq -r --argjson id "$1" ".nodes[] | select(.id == \$id) | .$2"; }
+admin() { linera-admin "$@" --http "http://$(field_of 2 http)"; }
+ranges() { admin range list -F tsv --no-header | cut -f 1; }
+lease_to() { for range in $(ranges); do until_true 30 admin range lease "$range" --to "$1"; done; }
+pause() { PAUSED=$(field_of "$1" pid) && kill -STOP "$PAUSED"; }
+resume() { kill -CONT "$PAUSED" && PAUSED=; }
+
+# connect NAME NODE: a session that stays open; $NAME has the descriptors of its input and output.
+connect() {
+    local address to from path=$BATS_TEST_TMPDIR/$1.$RANDOM
+    address=$(field_of "$2" sql)
+    mkfifo "$path.in" "$path.out"
+    psql -X -q -At -v VERBOSITY=sqlstate "postgresql://postgres@$address/defaultdb" <"$path.in" >"$path.out" 2>&1 3>&- &
+    SESSIONS+=($!)
+    exec {to}>"$path.in" {from}<"$path.out"
+    printf -v "$1" %s "$to $from"
+}
+
+send() { printf '%s;\n\\echo done\n' "$2" >&"${!1% *}"; }
+
+# expect NAME TEXT: the last line of the answer, or the first error's code.
+expect() {
+    local line last='' error=''
+    while read -r -t 60 -u "${!1#* }" line && [ "$line" != 'done' ]; do
+        last=$line
+        [[ -n $error || $line != *ERROR:* ]] || error=${line##* }
+    done
+    [[ $line == 'done' && ${error:-$last} == "$2" ]] || { echo "$1 got '${error:-$last}', expected '$2'" >&2; return 1; }
+}
+
+say() { send "$1" "$2" && expect "$1" "${3:-}"; }
+
+# free NODE STRENGTH: which of the first five rows can be locked.
+free() { on "$1" "select k from t where k <= 5 order by k for $2 skip locked" 60s | paste -sd ' '; }
+
+@test "row locks keep their strengths and savepoints while the lease visits every node" {
+    three_nodes
+    connect a 2
+    say a 'begin; select k from t where k = 1 for update; select k from t where k = 2 for share' 2
+    say a 'savepoint s; select k from t where k in (2, 3) order by k for update' 3
+    for node in 3 2 1 2; do
+        lease_to "$node"
+        [ "$(free 1 share)" = '4 5' ]
+    done
+    say a 'rollback to s'
+    lease_to 3
+    [ "$(free 1 share)" = '2 3 4 5' ]
+    [ "$(free 3 update)" = '3 4 5' ]
+    say a 'delete from t where k = 1; commit; select count(*) from t' 99
+}
+
+@test "a waiter keeps waiting through a split and a move, and then sees the holder's write" {
+    three_nodes
+    on 1 'create table c (k int primary key, n int); insert into c values (1, 0)'
+    connect a 2
+    connect b 3
+    say a 'begin; update c set n = n + 1; select k from t where k = 1 for update' 1
+    send b 'update c set n = n * 10 returning n'
+    admin range split /table
+    lease_to 3
+    [ "$(free 1 update)" = '2 3 4 5' ]
+    say a commit
+    expect b 10
+}
+
+@test "row locks, LOCK TABLE and a cursor's table outlive a leaseholder that is killed or frozen" {
+    three_nodes
+    on 1 'create table u (k int); create table big as select generate_series(1, 3000) k'
+    for fault in pause kill; do
+        lease_to 1
+        connect a 2
+        connect b 3
+        say a 'begin; lock table u; declare c cursor for select k from big; fetch 5 from c' 5
+        say b 'begin; select k from t where k = 1 for update' 1
+        if [ $fault = pause ]; then pause 1; else linera-cluster kill 1; fi
+        [ "$(free 2 update)" = '2 3 4 5' ]
+        say b "commit; set lock_timeout = '100ms'"
+        say b 'select * from u' 55P03
+        say b 'truncate big' 55P03
+        say a 'fetch all from c; commit' 3000
+        [ $fault = kill ] || resume
+    done
+}
+
+@test "a frozen gateway loses its locks, and its statements, cursors and commits say so" {
+    three_nodes
+    for leaseholder in 1 3; do
+        on 1 "create table big$leaseholder as select generate_series(1, 3000) k" 60s
+        lease_to $leaseholder
+        for session in a b c; do connect $session 3; done
+        say a 'begin isolation level read committed; select k from t where k = 1 for update' 1
+        say b 'begin isolation level read committed; select k from t where k = 2 for share' 2
+        say c "begin isolation level repeatable read; declare c cursor for select k from big$leaseholder; fetch 5 from c" 5
+        pause 3
+        on 1 "select k from t for update; truncate big$leaseholder" 60s >/dev/null
+        resume
+        say a commit 40001
+        say b 'select count(*) from t' 40001
+        say c 'fetch all from c' 40001
+    done
+}
+
+voters() { curl -s "http://$(field_of 2 http)/api/v1/ranges" | jq -r '.ranges[0].replicas[] | select(.type == "voter") | .node'; }
+has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
+
+@test "with five nodes the locks of gateways without a replica outlive the leaseholder" {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --nodes 5 -- --user postgres --log-level warn >/dev/null 3>&-
+    on 1 'create table t (k int primary key); insert into t select generate_series(1, 5)' 60s
+    until_true 60 has_three_voters
+    lease_to 1
+    for node in 2 3 4 5; do
+        connect "s$node" $node
+        say "s$node" "begin; select k from t where k = $node for update" $node
+    done
+    linera-cluster kill 1
+    [ "$(free 2 update)" = 1 ]
+    for node in 2 3 4 5; do say "s$node" commit; done
+}
