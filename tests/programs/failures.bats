@@ -270,24 +270,6 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     [ "$(papers "$(newest)")" = "$whole" ]
 }
 
-@test "a session ends when its database has been dropped on another node" {
-    local client
-    three_nodes
-    on 1 'create database gone'
-    mkfifo "$BATS_TEST_TMPDIR/in"
-    client_of 2 psql -X -d gone <"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
-    client=$!
-    exec 9>"$BATS_TEST_TMPDIR/in"
-    echo 'create table n (a int);' >&9
-    until_true 15 grep -q 'CREATE TABLE' "$BATS_TEST_TMPDIR/out"
-    on 1 'drop database gone' 15s
-    echo 'select 1;' >&9
-    exec 9>&-
-    wait "$client" || true
-    cat "$BATS_TEST_TMPDIR/out"
-    grep 'Database "gone" has been dropped' "$BATS_TEST_TMPDIR/out"
-}
-
 @test "a node stops in order while another one waits there for an id" {
     three_nodes
     linera-cluster kill 2

@@ -1,12 +1,12 @@
 /* What goes on now: pg_settings, pg_stat_activity, pg_stat_database, pg_locks,
- * pg_prepared_statements, pg_cursors. */
+ * pg_blocking_pids(), pg_prepared_statements, pg_cursors. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "kv/keys.h"
-#include "kv/lock_table.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/rows.h"
+#include "sql/func/implement.h"
 #include "sql/types/array.h"
 
 /* ---- pg_settings ---- */
@@ -59,17 +59,21 @@ status scan_pg_settings(struct rows *r)
 
 /* ---- sessions ---- */
 
-static struct lock_info *all_locks(struct rows *r, size_t *count)
+static status get_activity(struct sql_context *c, struct arena *a, struct activity_query q,
+                           struct activity *out)
 {
-    return txn_system_locks(r->v->catalog->txns, r->a, count);
+    *out = (struct activity){0};
+    return c->facts != NULL ? c->facts->activity(c, a, &q, out) : STATUS_OK;
 }
 
-static bool is_waiting(const struct lock_info *locks, size_t count, uint32_t process_id)
+/* The position of the lock that the session waits for; lock_count: it does not wait. */
+static size_t awaited_lock(const struct activity *all, uint32_t process_id)
 {
-    for (size_t i = 0; i < count; i++)
-        if (locks[i].process_id == process_id && !locks[i].granted)
-            return true;
-    return false;
+    size_t i = 0;
+
+    while (i < all->lock_count && (all->locks[i].granted || all->locks[i].process_id != process_id))
+        i++;
+    return i;
 }
 
 static void row_time(struct rows *r, size_t at, int64_t time_us)
@@ -122,13 +126,15 @@ static status activity_row(struct rows *r, const struct session_info *s, bool wa
 
 status scan_pg_stat_activity(struct rows *r)
 {
-    size_t                     count = 0, lock_count;
-    const struct session_info *list =
-        r->c->facts != NULL ? r->c->facts->sessions(r->c, r->a, &count) : NULL;
-    const struct lock_info *locks = all_locks(r, &lock_count);
+    struct activity_query q = {.sessions = true, .contended_locks = true};
+    struct activity       all;
 
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(activity_row(r, &list[i], is_waiting(locks, lock_count, list[i].process_id)));
+    TRY_RETURN(get_activity(r->c, r->a, q, &all));
+    for (size_t i = 0; i < all.session_count; i++) {
+        const struct session_info *s = &all.sessions[i];
+
+        TRY_RETURN(activity_row(r, s, awaited_lock(&all, s->process_id) < all.lock_count));
+    }
     return STATUS_OK;
 }
 
@@ -136,16 +142,16 @@ status scan_pg_stat_activity(struct rows *r)
 status scan_pg_stat_database(struct rows *r)
 {
     const struct database_desc **databases;
-    size_t                       count, session_count = 0;
-    const struct session_info   *sessions =
-        r->c->facts != NULL ? r->c->facts->sessions(r->c, r->a, &session_count) : NULL;
+    size_t                       count;
+    struct activity              all;
 
+    TRY_RETURN(get_activity(r->c, r->a, (struct activity_query){.sessions = true}, &all));
     TRY_RETURN(catalog_list_databases(r->v, r->a, &databases, &count));
     for (size_t i = 0; i < count; i++) {
         int64_t n = 0;
 
-        for (size_t k = 0; k < session_count; k++)
-            n += sessions[k].database_oid == databases[i]->oid;
+        for (size_t k = 0; k < all.session_count; k++)
+            n += all.sessions[k].database_oid == databases[i]->oid;
         row_begin(r);
         row_int(r, COLUMN_AT(pg_stat_database, datid), databases[i]->oid);
         row_text(r, COLUMN_AT(pg_stat_database, datname), databases[i]->name);
@@ -190,11 +196,11 @@ static const char *mode_name(bool relation, enum lock_strength strength)
     return (relation ? relations : rows)[strength];
 }
 
-static status lock_row(struct rows *r, const struct lock_info *l, const struct table_desc *of_row)
+static status lock_row(struct rows *r, const struct lock_fact *l, const struct table_desc *of_row)
 {
     enum object_kind kind;
     uint32_t         oid = 0;
-    bool             descriptor = catalog_key_is_descriptor(l->key, &kind, &oid);
+    bool             descriptor = catalog_key_is_descriptor(l->key_prefix, &kind, &oid);
     bool             relation = descriptor && kind == OBJECT_TABLE;
 
     row_begin(r);
@@ -209,7 +215,7 @@ static status lock_row(struct rows *r, const struct lock_info *l, const struct t
         row_int(r, COLUMN_AT(pg_locks, objid), oid);
     }
     row_text(r, COLUMN_AT(pg_locks, virtualtransaction),
-             arena_printf(r->a, "%u/%llu", l->process_id, (unsigned long long)l->owner_id));
+             arena_printf(r->a, "%u/%llu", l->process_id, (unsigned long long)l->txn_id));
     if (l->process_id != 0)
         row_int(r, COLUMN_AT(pg_locks, pid), l->process_id);
     row_text(r, COLUMN_AT(pg_locks, mode), mode_name(descriptor, l->strength));
@@ -220,16 +226,88 @@ static status lock_row(struct rows *r, const struct lock_info *l, const struct t
 
 status scan_pg_locks(struct rows *r)
 {
-    size_t                    lock_count, count;
-    const struct lock_info   *locks = all_locks(r, &lock_count);
+    size_t                    count;
+    struct activity           all;
     const struct table_desc **tables;
 
+    TRY_RETURN(get_activity(r->c, r->a, (struct activity_query){.all_locks = true}, &all));
     TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
-    for (size_t i = 0; i < lock_count; i++)
-        TRY_RETURN(
-            lock_row(r, &locks[i],
-                     table_of_key((const struct table_desc *const *)tables, count, locks[i].key)));
+    for (size_t i = 0; i < all.lock_count; i++)
+        TRY_RETURN(lock_row(r, &all.locks[i],
+                            table_of_key((const struct table_desc *const *)tables, count,
+                                         all.locks[i].key_prefix)));
     return STATUS_OK;
+}
+
+/* ---- pg_blocking_pids() ---- */
+
+/* A query calls the function for each row of pg_stat_activity: its calls share one round of messages. */
+struct recent_waits {
+    struct activity all;
+    uint64_t        until_us;
+};
+
+static status get_recent_waits(struct fn_call *call, const struct activity **out)
+{
+    enum { RECENT_US = 100 * 1000 };
+    struct activity_query q = {.contended_locks = true, .waits = true};
+    struct sql_context   *c = call->context;
+    struct recent_waits  *w;
+
+    if (call->state == NULL)
+        call->state = ARENA_NEW(call->call_arena, struct recent_waits);
+    w = call->state;
+    *out = &w->all;
+    if (c->facts == NULL || env_mono_us(c->env) < w->until_us)
+        return STATUS_OK;
+    TRY_RETURN(get_activity(c, call->call_arena, q, &w->all));
+    w->until_us = env_deadline(c->env, RECENT_US);
+    return STATUS_OK;
+}
+
+/* The sessions that hold the key of entry `at` in a conflicting mode, or are ahead in its queue.
+ * Holders do not depend on the list of waits, which a node cuts when its queues are very long. */
+static datum *blockers_of(struct arena *a, const struct activity *all, size_t at, size_t *count)
+{
+    const struct lock_fact *waiter = &all->locks[at];
+    size_t                  first = at, end = at + 1;
+    struct umap             ahead;
+    datum                  *ids;
+
+    while (first > 0 && all->locks[first].same_key)
+        first--;
+    while (end < all->lock_count && all->locks[end].same_key)
+        end++;
+    umap_init(&ahead, arena_heap(a));
+    for (size_t i = 0; i < all->wait_count; i++)
+        if (all->waits[i].waiter == waiter->txn_id)
+            umap_put(&ahead, all->waits[i].blocker, &all->waits[i]);
+    ids = ARENA_ARRAY(a, datum, end - first);
+    *count = 0;
+    for (const struct lock_fact *l = all->locks + first; l < all->locks + end; l++) {
+        bool blocks = l->granted ? lock_conflicts(l->strength, waiter->strength)
+                                 : umap_has(&ahead, l->txn_id);
+        bool is_listed = *count > 0 && ids[*count - 1].i == l->process_id; /* holds and waits */
+
+        if (blocks && !is_listed && l->txn_id != waiter->txn_id)
+            ids[(*count)++].i = l->process_id;
+    }
+    umap_deinit(&ahead);
+    return ids;
+}
+
+/* A blocker without a session appears as 0, as a prepared transaction does in PostgreSQL. */
+FN(pg_blocking_pids)
+{
+    const struct activity *all;
+    const datum           *ids = NULL;
+    size_t                 at, count = 0;
+
+    TRY_RETURN(get_recent_waits(call, &all));
+    at = awaited_lock(all, (uint32_t)args[0].i);
+    if (args[0].i > 0 && at < all->lock_count)
+        ids = blockers_of(call->arena, all, at, &count);
+    return array_build(call->arena, type_by_oid(OID_INT4), ids, NULL, count, &out->s);
 }
 
 /* ---- prepared statements and cursors ---- */

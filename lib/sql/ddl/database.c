@@ -208,33 +208,40 @@ static status find_database(const struct ddl *d, const char *name, const struct 
 
 /* ---- databases in use ---- */
 
-/* Sessions of this node that are connected to the database; `end` tells them to end. */
-static size_t others_in(const struct ddl *d, uint32_t database, bool end)
+/* Count the other sessions of all nodes that are connected to the database; `end` terminates them. */
+static status count_others(const struct ddl *d, uint32_t database, bool end, size_t *others)
 {
-    size_t                     count, others = 0;
-    const struct session_info *sessions =
-        d->c->facts == NULL ? NULL : d->c->facts->sessions(d->c, d->a, &count);
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), d->c->account);
+    struct activity_query       q = {.sessions = true, .database_oid = database};
+    struct activity             all = {0};
 
-    for (size_t i = 0; sessions != NULL && i < count; i++) {
-        if (sessions[i].database_oid != database || sessions[i].process_id == d->c->process_id)
+    *others = 0;
+    if (d->c->facts != NULL)
+        TRY_RETURN(d->c->facts->activity(d->c, a, &q, &all));
+    for (size_t i = 0; i < all.session_count; i++) {
+        if (all.sessions[i].process_id == d->c->process_id)
             continue;
-        others++;
+        ++*others;
         if (end)
-            (void)d->c->facts->terminate(d->c, sessions[i].process_id);
+            (void)d->c->facts->terminate(d->c, all.sessions[i].process_id);
     }
-    return others;
+    return STATUS_OK;
 }
 
 /* Clients that have just left are given a moment, as PostgreSQL does. */
 static status refuse_in_use(const struct ddl *d, const struct database_desc *database, bool force)
 {
-    enum { PATIENCE_US = 5000 * 1000, LOOK_US = 10 * 1000 };
+    enum { PATIENCE_US = 5000 * 1000, PAUSE_US = 10 * 1000, PAUSE_MAX_US = 200 * 1000 };
     uint64_t until_us = d->c->env == NULL ? 0 : env_deadline(d->c->env, PATIENCE_US);
-    size_t   others = others_in(d, database->oid, force);
+    uint64_t pause_us = PAUSE_US;
+    uint32_t oid = database->oid;
+    size_t   others;
 
+    TRY_RETURN(count_others(d, oid, force, &others));
     while (others > 0 && env_mono_us(d->c->env) < until_us) {
-        TRY_RETURN(env_sleep_us(d->c->env, LOOK_US));
-        others = others_in(d, database->oid, false);
+        TRY_RETURN(env_sleep_us(d->c->env, pause_us));
+        pause_us = MIN(2 * pause_us, (uint64_t)PAUSE_MAX_US); /* each look asks every node */
+        TRY_RETURN(count_others(d, oid, false, &others));
     }
     if (others == 0)
         return STATUS_OK;

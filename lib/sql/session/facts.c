@@ -45,11 +45,6 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
     return infos;
 }
 
-static struct session_info *facts_sessions(struct sql_context *c, struct arena *a, size_t *count)
-{
-    return sql_server_sessions(c->session->server, a, count);
-}
-
 /* The protocol's unnamed ones come and go with every statement: PostgreSQL does not show them. */
 static int compare_prepared(const void *a, const void *b, void *ctx)
 {
@@ -127,20 +122,10 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     return false;
 }
 
-static bool facts_cancel(struct sql_context *c, uint32_t process_id)
-{
-    return session_cancel(c->session->server, process_id);
-}
-
-static bool facts_terminate(struct sql_context *c, uint32_t process_id)
-{
-    return session_terminate(c->session->server, process_id);
-}
-
-const struct sql_facts session_facts = {.cancel = facts_cancel,
-                                        .terminate = facts_terminate,
+const struct sql_facts session_facts = {.cancel = peers_cancel,
+                                        .terminate = peers_terminate,
                                         .reads = facts_reads,
                                         .settings = facts_settings,
-                                        .sessions = facts_sessions,
+                                        .activity = peers_activity,
                                         .prepared = facts_prepared,
                                         .cursors = facts_cursors};

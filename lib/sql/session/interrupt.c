@@ -14,7 +14,7 @@ enum { LOOK_US = 1000 * 1000 }; /* how long a client may be gone before its stat
 
 static void interrupt(struct sql_session *s, enum interrupt why)
 {
-    if (!s->running || s->interrupt != INTERRUPT_NONE)
+    if (!s->running || s->terminated || s->interrupt != INTERRUPT_NONE)
         return;
     s->interrupt = why;
     fiber_cancel(s->fiber);
@@ -120,6 +120,8 @@ status interruptible_end(struct sql_session *s, status st)
 
     s->running = false;
     mem_member_end(&s->account);
+    if (umap_count(&s->silent_nodes) > 0)
+        umap_reset(&s->silent_nodes);
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     s->interrupt = INTERRUPT_NONE;
     s->deadline_us = 0;
@@ -147,45 +149,16 @@ status session_check_interrupts(struct sql_context *c)
                       "the statement was cancelled"); /* by whom: interruptible_end() */
 }
 
-void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret)
+void session_cancel(struct sql_session *s)
 {
-    LIST_FOR_EACH (it, &s->sessions) {
-        struct sql_session *session = CONTAINER_OF(it, struct sql_session, link);
-
-        if (session->process_id != process_id || session->secret != secret)
-            continue;
-        interrupt(session, INTERRUPT_REQUEST); /* a request that comes late hits nothing */
-        return;
-    }
+    interrupt(s, INTERRUPT_REQUEST);
 }
 
-static struct sql_session *find_session(struct sql_server *server, uint32_t process_id)
+void session_terminate(struct sql_session *s)
 {
-    LIST_FOR_EACH (it, &server->sessions) {
-        struct sql_session *session = CONTAINER_OF(it, struct sql_session, link);
-
-        if (session->process_id == process_id)
-            return session;
-    }
-    return NULL;
-}
-
-bool session_cancel(struct sql_server *server, uint32_t process_id)
-{
-    struct sql_session *session = find_session(server, process_id);
-
-    if (session != NULL)
-        interrupt(session, INTERRUPT_REQUEST);
-    return session != NULL;
-}
-
-bool session_terminate(struct sql_server *server, uint32_t process_id)
-{
-    struct sql_session *session = find_session(server, process_id);
-
-    if (session != NULL)
-        fiber_cancel(session->fiber);
-    return session != NULL;
+    s->terminated = true;
+    s->interrupt = INTERRUPT_NONE; /* or the statement's end would clear the cancellation */
+    fiber_cancel(s->fiber);
 }
 
 /* ---- idle sessions ---- */

@@ -6,8 +6,10 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/sort.h"
 #include "base/version.h"
 #include "env/env.h"
+#include "kv/kv.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
 #include "sql/exec/write.h"
@@ -36,6 +38,29 @@ static void pause_if_due(struct mem_account *pool)
         env_yield(s->env);
 }
 
+static void init_process_ids(struct sql_server *s)
+{
+    const struct kv *kv = txn_system_kv(s->txns);
+
+    s->process_ids = process_ids_of(kv_rpc(kv) != NULL ? kv_node_id(kv) : 0);
+    /* Other nodes may still have locks and signals for the ids of this node's previous life. */
+    if (kv_rpc(kv) != NULL)
+        s->process_id_next = (uint32_t)env_rand_below(s->env, s->process_ids.count / 2);
+    umap_init(&s->by_process_id, s->heap);
+}
+
+static uint32_t next_process_id(struct sql_server *s)
+{
+    uint32_t id;
+
+    ASSERT(s->session_count < s->process_ids.count);
+    do {
+        id = s->process_ids.first + s->process_id_next;
+        s->process_id_next = (s->process_id_next + 1) % s->process_ids.count;
+    } while (umap_has(&s->by_process_id, id));
+    return id;
+}
+
 status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
                       const struct sql_server_options *options, struct sql_server **out)
 {
@@ -47,7 +72,6 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                              .catalog = c,
                              .txns = txns,
                              .options = *options,
-                             .process_id_next = 1,
                              .zones = time_zones_new(env_heap(env))};
     if (options->temp_dir != NULL)
         s->temp_dir = heap_strdup(s->heap, options->temp_dir);
@@ -66,6 +90,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                                         .temp_is_encrypted = s->temp_is_encrypted};
     heap_keep_ballast();
     list_init(&s->sessions);
+    init_process_ids(s);
+    peers_start(s);
     st = session_watch_start(s);
     if (st_ok(st))
         st = auto_analyze_start(s);
@@ -82,6 +108,8 @@ void sql_server_free(struct sql_server *s)
     if (s == NULL)
         return;
     ASSERT(s->session_count == 0);
+    peers_stop(s);
+    umap_deinit(&s->by_process_id);
     auto_analyze_stop(s);
     session_watch_stop(s);
     statement_stats_free(s->stats);
@@ -98,6 +126,19 @@ void sql_server_drain(struct sql_server *s)
 static const char *copy_text(struct arena *a, const char *text)
 {
     return text != NULL ? arena_strdup(a, text) : "";
+}
+
+static int compare_infos(const void *x, const void *y, void *ctx)
+{
+    const struct session_info *a = x, *b = y;
+
+    (void)ctx;
+    return (a->process_id > b->process_id) - (a->process_id < b->process_id);
+}
+
+void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count)
+{
+    sort_stable(heap, infos, count, sizeof *infos, compare_infos, NULL);
 }
 
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count)
@@ -127,6 +168,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .state_change_us = x->state_change_us,
         };
     }
+    session_infos_sort(s->heap, infos, n);
     *count = n;
     return infos;
 }
@@ -642,7 +684,9 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->heap = server->heap;
     s->sink = sink;
     s->fiber = fiber_self(server->env);
-    s->process_id = server->process_id_next++;
+    s->process_id = next_process_id(server);
+    umap_put(&server->by_process_id, s->process_id, s);
+    umap_init(&s->silent_nodes, s->heap);
     env_random(server->env, &s->secret, sizeof s->secret);
     s->user = heap_strdup(s->heap, start->user);
     s->database = heap_strdup(s->heap, start->database);
@@ -699,6 +743,8 @@ status session_open(struct sql_server *server, const struct session_start *start
 
     if (server->draining)
         return status_new(ST_CANNOT_CONNECT_NOW, "the database system is shutting down");
+    if (server->session_count == server->process_ids.count)
+        return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
     s = session_new(server, start, sink);
     TRY(st, start_settings(s, start), fail);
     TRY(st, look_up_names(s), fail);
@@ -739,6 +785,8 @@ void session_close(struct sql_session *s)
     arena_free(s->scratch);
     mem_member_leave(&s->account);
     list_remove(&s->link);
+    umap_remove(&s->server->by_process_id, s->process_id);
+    umap_deinit(&s->silent_nodes);
     s->server->session_count--;
     heap_free(s->user);
     heap_free(s->database);

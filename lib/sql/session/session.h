@@ -33,8 +33,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
 /* All sessions must be closed. MAY_YIELD. */
 void   sql_server_free(struct sql_server *s);
 
-/* Ask the session with this cancel key to stop what it is doing; no answer, as the protocol wants
- * it. */
+/* Cancel the statement of the session with this key, on whichever node it is. There is no answer,
+ * as in the protocol. Returns when the session has been told, or after a second. MAY_YIELD. */
 void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret);
 /* Take no new transactions from now on. */
 void sql_server_drain(struct sql_server *s);
@@ -65,8 +65,7 @@ struct catalog *sql_server_catalog(const struct sql_server *s);
  * files. Such work must end before sql_server_free(). */
 const struct background *sql_server_background(const struct sql_server *s);
 
-/* What sessions do now (catalog/facts.h), for pg_stat_activity and the control plane. Strings live
- * in `a`. */
+/* The sessions of this node (catalog/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);
 
 /* A page of what statements have cost since the node started, and how many kinds of them have made

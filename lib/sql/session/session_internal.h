@@ -8,6 +8,7 @@
 #include "sql/bind/bind.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
+#include "sql/session/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
 #include "sql/statement/background.h"
@@ -35,7 +36,9 @@ struct sql_server {
     bool                      analyze_stopping;
     struct list               sessions;
     size_t                    session_count;
-    uint32_t                  process_id_next;
+    uint32_t                  process_id_next; /* counts from process_ids.first */
+    struct process_ids        process_ids;
+    struct umap               by_process_id; /* -> struct sql_session * */
     bool                      draining;
     struct fiber             *watch; /* interrupt.c */
     struct env_cond           watch_changed;
@@ -105,9 +108,11 @@ struct sql_session {
     struct settings     *settings;
     uint32_t             process_id, secret;
     char                *user, *database, *client_address;
-    struct fiber        *fiber;             /* the one that serves the session */
-    bool                 running;           /* between interruptible_begin() and its end */
-    enum interrupt       interrupt;         /* why the running statement is to end */
+    struct fiber        *fiber;     /* the one that serves the session */
+    bool                 running;   /* between interruptible_begin() and its end */
+    enum interrupt       interrupt; /* why the running statement is to end */
+    bool                 terminated;
+    struct umap          silent_nodes;      /* that have not answered the running statement */
     uint64_t             deadline_us;       /* of the statement, monotonic; 0: none */
     uint64_t             statement_mono_us; /* when it began */
     uint64_t             statement_rows;
@@ -139,6 +144,9 @@ struct sql_session {
     size_t               search_path_count;
 };
 
+/* session.c: by process id. */
+void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);
+
 /* facts.c */
 extern const struct sql_facts session_facts;
 
@@ -155,11 +163,21 @@ void   interruptible_begin(struct sql_session *s);
 status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
 /* sql_check_interrupts() of a session. */
 status session_check_interrupts(struct sql_context *c) MUST_CHECK;
-/* pg_cancel_backend(): as a cancel request whose key is known to be right. False: no such session.
- */
-bool   session_cancel(struct sql_server *server, uint32_t process_id);
-/* pg_terminate_backend(): a cancellation that stays, as at the server's end. */
-bool   session_terminate(struct sql_server *server, uint32_t process_id);
+/* End the running statement, if there is one. */
+void   session_cancel(struct sql_session *s);
+/* End the session: a cancellation that stays, as at the server's end. */
+void   session_terminate(struct sql_session *s);
+
+/* ---- peers.c ---- */
+
+/* Serve other nodes' requests about sessions; stopping waits for those under way. */
+void             peers_start(struct sql_server *server);
+void MAY_YIELD   peers_stop(struct sql_server *server);
+/* Members of struct sql_facts. */
+status MAY_YIELD peers_activity(struct sql_context *c, struct arena *a,
+                                const struct activity_query *q, struct activity *out) MUST_CHECK;
+bool MAY_YIELD   peers_cancel(struct sql_context *c, uint32_t process_id);
+bool MAY_YIELD   peers_terminate(struct sql_context *c, uint32_t process_id);
 
 /* ---- admit.c ---- */
 

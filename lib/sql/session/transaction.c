@@ -27,7 +27,7 @@ static void set_own_settings(struct sql_session *s, const char *isolation, bool 
     settings_force(s->settings, SETTING_TRANSACTION_DEFERRABLE, deferrable ? "on" : "off");
 }
 
-/* DROP DATABASE and RENAME on another node do not know of this session. */
+/* DROP DATABASE and RENAME miss a session that is just connecting, or whose node does not answer. */
 static status follow_database(struct sql_session *s)
 {
     const struct database_desc *database = catalog_own_database(s->view);

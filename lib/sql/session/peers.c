@@ -1,0 +1,306 @@
+/* Sessions and locks of all nodes, by RPC_SESSIONS. A query goes to all nodes at once, a signal to
+ * the node that its process id names. No answer is kept beyond its statement. */
+#include "base/assert.h"
+#include "kv/kv.h"
+#include "sql/session/activity.h"
+#include "sql/session/session_internal.h"
+
+enum {
+    PATIENCE_US = 1000 * 1000, /* for a node's answer */
+    REDIAL_US = 20 * 1000,
+    LOCKS_SENT_MAX = 100 * 1000,
+};
+
+static struct kv *kv_of(const struct sql_server *server)
+{
+    return txn_system_kv(server->txns);
+}
+
+/* ---- serving ---- */
+
+/* False: this node has no such session. */
+static bool deliver(struct sql_server *server, const Sessions__Signal *m)
+{
+    struct sql_session *s = umap_get(&server->by_process_id, m->process_id);
+
+    if (s == NULL || (m->kind == SESSIONS__SIGNAL__KIND__CANCEL_WITH_KEY && m->secret != s->secret))
+        return false;
+    switch (m->kind) {
+    case SESSIONS__SIGNAL__KIND__CANCEL_WITH_KEY:
+    case SESSIONS__SIGNAL__KIND__CANCEL:
+        /* Once the sender has given up, its client may have begun another statement. */
+        if (m->expires_us == 0 ||
+            MAX(s->query_start_us, s->context.statement_start_us) <= m->expires_us)
+            session_cancel(s);
+        return true;
+    case SESSIONS__SIGNAL__KIND__TERMINATE:
+        session_terminate(s);
+        return true;
+    default:
+        return false;
+    }
+}
+
+static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
+                    struct arena *a, ProtobufCMessage **answer)
+{
+    const Sessions__Request *q = (const Sessions__Request *)request;
+    Sessions__Answer        *m;
+
+    (void)from;
+    if (q->query != NULL) {
+        m = activity_describe(a, server, q->query, LOCKS_SENT_MAX);
+    } else if (q->signal != NULL) {
+        m = ARENA_NEW(a, Sessions__Answer);
+        sessions__answer__init(m);
+        m->found = deliver(server, q->signal);
+    } else {
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "the request about sessions is not known here");
+    }
+    *answer = &m->base;
+    return STATUS_OK;
+}
+
+void peers_start(struct sql_server *server)
+{
+    if (kv_rpc(kv_of(server)) != NULL)
+        rpc_on_call(kv_rpc(kv_of(server)), RPC_SESSIONS, &sessions__request__descriptor, serve,
+                    server);
+}
+
+void peers_stop(struct sql_server *server)
+{
+    if (kv_rpc(kv_of(server)) != NULL)
+        rpc_off(kv_rpc(kv_of(server)), RPC_SESSIONS);
+}
+
+/* ---- asking one node ---- */
+
+/* The other nodes, in `a`. */
+static const uint64_t *list_peers(struct arena *a, const struct sql_server *server, size_t *count)
+{
+    for (size_t max = 64;; max *= 4) {
+        uint64_t *ids = ARENA_ARRAY(a, uint64_t, max);
+
+        *count = kv_rpc(kv_of(server)) != NULL ? kv_nodes(kv_of(server), ids, max) : 0;
+        if (*count < max)
+            return ids;
+    }
+}
+
+static status ask(struct sql_server *server, uint64_t node_id, const Sessions__Request *q,
+                  struct arena *a, Sessions__Answer **out)
+{
+    struct rpc *rpc = kv_rpc(kv_of(server));
+    uint64_t    deadline_us = env_deadline(server->env, PATIENCE_US);
+
+    for (;;) {
+        ProtobufCMessage *m;
+        status            st = rpc_call(rpc, node_id, RPC_SESSIONS, &q->base, deadline_us, a,
+                                        &sessions__answer__descriptor, &m);
+
+        if (st_ok(st)) {
+            *out = (Sessions__Answer *)m;
+            return activity_check(*out, node_id);
+        }
+        /* A node that has just returned is refused until it is dialled again. A signal waits for
+         * that; a query waits only if another connection shows that the node is up. */
+        if (status_code(st) != ST_CONNECTION_REFUSED ||
+            env_deadline(server->env, REDIAL_US) >= deadline_us ||
+            (q->signal == NULL && !rpc_is_connected(rpc, node_id)))
+            return st;
+        st_clear(st);
+        TRY_RETURN(env_sleep_us(server->env, REDIAL_US));
+    }
+}
+
+/* Warn the client, and do not ask the node again in this statement. Takes `why` over. */
+static void give_up(struct sql_session *s, uint64_t node_id, status why)
+{
+    if (!env_cancelled(s->server->env)) {
+        status st = status_new(ST_SUCCESS, "could not reach the sessions and locks of node %llu",
+                               (unsigned long long)node_id);
+
+        umap_put(&s->silent_nodes, node_id, s);
+        s->context.notice(&s->context, "WARNING",
+                          status_detail(st, "The request failed: %s.", status_message(why)));
+    }
+    st_clear(why);
+}
+
+/* ---- signals ---- */
+
+static bool is_peer(struct arena *a, const struct sql_server *server, uint64_t node_id)
+{
+    size_t          count;
+    const uint64_t *ids = list_peers(a, server, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (ids[i] == node_id)
+            return true;
+    return false;
+}
+
+static status send_signal(struct sql_server *server, Sessions__Signal *m, bool *found)
+{
+    SCOPED(arena) struct arena *a = arena_new(server->heap, NULL);
+    uint64_t                    node_id = process_id_node(m->process_id);
+    Sessions__Request           q = SESSIONS__REQUEST__INIT;
+    Sessions__Answer           *answer;
+
+    *found = deliver(server, m);
+    if (*found || !is_peer(a, server, node_id))
+        return STATUS_OK;
+    m->expires_us = sql_now_us(server->env) + PATIENCE_US;
+    q.signal = m;
+    TRY_RETURN(ask(server, node_id, &q, a, &answer));
+    *found = answer->found;
+    return STATUS_OK;
+}
+
+void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret)
+{
+    Sessions__Signal m = SESSIONS__SIGNAL__INIT;
+    bool             found;
+
+    m.kind = SESSIONS__SIGNAL__KIND__CANCEL_WITH_KEY;
+    m.process_id = process_id;
+    m.secret = secret;
+    st_clear(send_signal(s, &m, &found));
+}
+
+static bool signal_from(struct sql_session *s, Sessions__Signal__Kind kind, uint32_t process_id)
+{
+    Sessions__Signal m = SESSIONS__SIGNAL__INIT;
+    bool             found;
+    status           st;
+
+    if (umap_has(&s->silent_nodes, process_id_node(process_id)))
+        return false;
+    m.kind = kind;
+    m.process_id = process_id;
+    st = send_signal(s->server, &m, &found);
+    if (!st_ok(st))
+        give_up(s, process_id_node(process_id), st);
+    return found;
+}
+
+bool peers_cancel(struct sql_context *c, uint32_t process_id)
+{
+    return signal_from(c->session, SESSIONS__SIGNAL__KIND__CANCEL, process_id);
+}
+
+bool peers_terminate(struct sql_context *c, uint32_t process_id)
+{
+    return signal_from(c->session, SESSIONS__SIGNAL__KIND__TERMINATE, process_id);
+}
+
+/* ---- asking all nodes ---- */
+
+struct call {
+    struct survey    *survey;
+    uint64_t          node_id;
+    struct fiber     *fiber; /* NULL: it could not start */
+    status            result;
+    Sessions__Answer *answer;
+};
+
+struct survey {
+    struct sql_session *session;
+    struct arena       *arena;
+    Sessions__Request   request;
+    struct call        *calls;
+    size_t              count, pending;
+    struct env_cond     done;
+};
+
+static void call_main(struct env *env, void *arg)
+{
+    struct call   *call = arg;
+    struct survey *v = call->survey;
+
+    call->result = ask(v->session->server, call->node_id, &v->request, v->arena, &call->answer);
+    if (--v->pending == 0)
+        env_signal(env, &v->done);
+}
+
+static void start_calls(struct survey *v)
+{
+    struct sql_server *server = v->session->server;
+    size_t             count;
+    const uint64_t    *ids = list_peers(v->arena, server, &count);
+
+    v->calls = ARENA_ARRAY(v->arena, struct call, count);
+    for (size_t i = 0; i < count; i++) {
+        struct call *call = &v->calls[v->count];
+
+        if (umap_has(&v->session->silent_nodes, ids[i]))
+            continue;
+        *call = (struct call){.survey = v, .node_id = ids[i]};
+        call->result = env_spawn(server->env, "session survey", call_main, call, &call->fiber);
+        v->pending += st_ok(call->result);
+        v->count++;
+    }
+}
+
+/* All calls have ended when this returns, also with CANCELLED. */
+static status run_calls(struct survey *v)
+{
+    status st = STATUS_OK;
+
+    env_cond_init(&v->done);
+    start_calls(v);
+    while (v->pending > 0 && st_ok(st))
+        st = env_wait(v->session->server->env, &v->done, 0);
+    for (size_t i = 0; i < v->count; i++) {
+        if (v->calls[i].fiber == NULL)
+            continue;
+        fiber_cancel(v->calls[i].fiber);
+        fiber_join(v->calls[i].fiber);
+    }
+    ASSERT(v->pending == 0);
+    env_cond_deinit(&v->done);
+    return st;
+}
+
+/* Whether the call has an answer; warns the client about what is missing. */
+static bool take_result(struct sql_session *s, const struct call *call)
+{
+    if (!st_ok(call->result)) {
+        give_up(s, call->node_id, call->result);
+        return false;
+    }
+    if (call->answer->locks_omitted > 0)
+        s->context.notice(&s->context, "WARNING",
+                          status_new(ST_SUCCESS,
+                                     "%llu locks of node %llu without waiters are not shown",
+                                     (unsigned long long)call->answer->locks_omitted,
+                                     (unsigned long long)call->node_id));
+    return true;
+}
+
+status peers_activity(struct sql_context *c, struct arena *a, const struct activity_query *q,
+                      struct activity *out)
+{
+    struct survey      v = {.session = c->session, .arena = a, .request = SESSIONS__REQUEST__INIT};
+    Sessions__Query    m = SESSIONS__QUERY__INIT;
+    Sessions__Answer **answers;
+    size_t             count = 0;
+    status             st;
+
+    m.sessions = q->sessions;
+    m.database_oid = q->database_oid;
+    m.contended_locks = q->contended_locks;
+    m.all_locks = q->all_locks;
+    m.waits = q->waits;
+    v.request.query = &m;
+    st = run_calls(&v);
+    answers = ARENA_ARRAY(a, Sessions__Answer *, v.count + 1);
+    for (size_t i = 0; i < v.count; i++)
+        if (take_result(c->session, &v.calls[i]))
+            answers[count++] = v.calls[i].answer;
+    TRY_RETURN(st);
+    answers[count++] = activity_describe(a, c->session->server, &m, SIZE_MAX);
+    activity_merge(a, answers, count, out);
+    return arena_check(a);
+}
