@@ -609,6 +609,22 @@ bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, 
     return *at != NULL;
 }
 
+uint64_t *lock_holders(const struct lock_table *t, slice key, uint64_t hash,
+                       enum lock_strength strength, struct arena *a, size_t *count)
+{
+    const struct lock *l = lock_find(t, key, hash);
+    uint64_t          *ids = NULL;
+    size_t             capacity = 0;
+
+    *count = 0;
+    for (const struct lock_hold *h = l != NULL ? l->holders : NULL; h != NULL; h = h->lock_next) {
+        ARENA_GROW(a, ids, *count, capacity);
+        if (h->strength >= strength)
+            ids[(*count)++] = h->owner->id;
+    }
+    return ids;
+}
+
 bool lock_keeps_waiting(const struct lock_owner *o)
 {
     for (const struct lock_hold *h = o->holds; h != NULL; h = h->owner_next) {

@@ -79,7 +79,10 @@ bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o
                           uint64_t hash, enum lock_strength strength);
 
 /* Whether another owner waits for a lock that `o` holds. */
-bool lock_keeps_waiting(const struct lock_owner *o);
+bool      lock_keeps_waiting(const struct lock_owner *o);
+/* The ids of the owners that hold a row lock on the key with `strength` or more, in `a`. */
+uint64_t *lock_holders(const struct lock_table *t, slice key, uint64_t hash,
+                       enum lock_strength strength, struct arena *a, size_t *count);
 
 /* The keys that `o` has locked, one after the other; false at the end. Start with {owner}. */
 struct lock_walk {

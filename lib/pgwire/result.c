@@ -164,6 +164,13 @@ static status sink_complete(struct result_sink *k, const char *tag)
     return STATUS_OK;
 }
 
+static bool sink_sync_follows(struct result_sink *k)
+{
+    const struct wire *w = sink_of(k)->wire;
+
+    return wire_has_input(w) && w->in.data[w->in_at] == 'S';
+}
+
 static void sink_retract_complete(struct result_sink *k)
 {
     (void)sink_rewind(k, sink_of(k)->completed_at);
@@ -375,6 +382,7 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .rows = sink_rows,
                  .complete = sink_complete,
                  .retract_complete = sink_retract_complete,
+                 .sync_follows = sink_sync_follows,
                  .empty = sink_empty,
                  .notice = sink_notice,
                  .parameter_status = sink_parameter_status,

@@ -23,6 +23,7 @@ enum rpc_class {
     X(SNAPSHOT_END, 12, SNAPSHOT, CALL, NODE, "installs it")                                       \
     X(KV, 20, KV, CALL, NODE, "a request of a transaction to the leaseholder of a range")          \
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
+    X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \

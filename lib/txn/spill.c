@@ -26,7 +26,8 @@ struct spilled {
     uint32_t            run_count;
     struct dead        *dead; /* in order */
     size_t              dead_count, dead_capacity;
-    size_t              locks_max; /* row locks; more become locks on spans */
+    size_t              locks_max;    /* row locks; more become locks on spans */
+    bool                is_by_choice; /* txn_expect_bulk(): another attempt can do without */
 };
 
 static uint64_t revision_of(uint32_t seq, uint32_t run)
@@ -280,6 +281,18 @@ static status begin_spilling(struct txn *t)
     return STATUS_OK;
 }
 
+status txn_expect_bulk(struct txn *t, bool *bypasses_log)
+{
+    if (t->spilled == NULL && !t->stays_here && t->system->buffer_size != 0)
+        TRY_RETURN(begin_spilling(t));
+    *bypasses_log = t->spilled != NULL;
+    if (*bypasses_log)
+        t->spilled->is_by_choice = true;
+    if (*bypasses_log && t->buffer.bulk == NULL)
+        buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
+    return STATUS_OK;
+}
+
 static void forget_buffer(struct txn *t)
 {
     LIST_FOR_EACH (it, &t->cursors)
@@ -467,5 +480,10 @@ status spill_commit(struct txn *t, struct kv_commit *c)
     c->tables = &tables;
     st = kv_commit(t->system->kv, &t->kv, c);
     c->tables = NULL;
+    if (status_code(st) == ST_LIMIT_EXCEEDED && t->spilled->is_by_choice) {
+        st_clear(st);
+        return status_new(ST_SERIALIZATION,
+                          "could not serialize access: the range has got a replica");
+    }
     return st;
 }

@@ -268,6 +268,11 @@ bool txn_is_read_only(const struct txn *t)
     return t->read_only;
 }
 
+uint64_t txn_lock_timeout(const struct txn *t)
+{
+    return t->lock_timeout_us;
+}
+
 uint64_t txn_id(const struct txn *t)
 {
     return t->id;

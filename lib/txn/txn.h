@@ -125,6 +125,7 @@ void   txn_set_lock_timeout(struct txn *t, uint64_t timeout_us);
 
 enum txn_isolation txn_isolation(const struct txn *t);
 bool               txn_is_read_only(const struct txn *t);
+uint64_t           txn_lock_timeout(const struct txn *t);
 uint64_t           txn_id(const struct txn *t); /* unique in the cluster, never 0 */
 /* The snapshot of the running statement; takes one if none was taken yet. */
 hlc_ts             txn_read_ts(struct txn *t);
@@ -261,6 +262,10 @@ status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CH
  * has itself created (a new table, a truncated one, a new index). Reads and writes there skip
  * locks, the timestamp cache and read tracking. Slices are copied. */
 status txn_mark_private(struct txn *t, slice start, slice end) MUST_CHECK;
+
+/* The transaction is about to write much, in order of key. *bypasses_log: its writes will join the
+ * store as sorted tables, however few they are. */
+status txn_expect_bulk(struct txn *t, bool *bypasses_log) MUST_CHECK;
 
 /* Charge the transaction for `size` bytes that the caller keeps until its end. OUT_OF_MEMORY. */
 status txn_charge_for(struct txn *t, size_t size) MUST_CHECK;

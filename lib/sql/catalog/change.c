@@ -2,6 +2,7 @@
  * to it when the transaction ends or goes back to a savepoint. */
 #include "sql/catalog/change.h"
 
+#include "kv/keys.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/statistics.h"
 
@@ -170,6 +171,8 @@ static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, c
     buf_init(&key, v->catalog->heap);
     buf_init(&value, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
+    if (v->lets_writers_in) /* the write must not lock what writers hold: see lock_relation() */
+        TRY_RETURN(txn_mark_private(v->txn, buf_slice(&key), key_next(v->arena, buf_slice(&key))));
     object_encode(kind, oid, before != NULL ? before->version + 1 : 1, desc, &value);
     TRY_RETURN(object_decode(v->catalog->heap, buf_slice(&value), &o));
     status st = txn_put(v->txn, buf_slice(&key), buf_slice(&value));
@@ -183,6 +186,11 @@ static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, c
 status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
 {
     ASSERT(t->name != NULL);
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->job == 0 && t->indexes[i].state != INDEX_PUBLIC) /* without_young_indexes() */
+            return status_new(
+                ST_SERIALIZATION,
+                "could not serialize access due to a concurrent change of table \"%s\"", t->name);
     return put(v, OBJECT_TABLE, t->oid, t);
 }
 

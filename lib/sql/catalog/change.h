@@ -43,6 +43,22 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r) MUST_
 /* Remove a descriptor. MAY_YIELD. */
 status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oid) MUST_CHECK;
 
+/* ---- changes by a job ---- */
+
+/* Whether all nodes know of jobs: not in the middle of an upgrade. */
+bool               catalog_allows_jobs(const struct catalog_view *v);
+/* Other schema changes wait while a table has a job; this view acts for `job` (0: none) and does
+ * not. With `lets_writers_in`, HOLD_EXTEND and HOLD_CHANGE keep only schema changes out. Readers
+ * and writers then keep the version that they hold beyond the commit of the next. */
+void               catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writers_in);
+/* The ids of the transactions that hold the table for writing, at any node, in `a`. All other
+ * writers will use the version that is committed now, or a later one. */
+status MAY_YIELD   catalog_list_writers(struct catalog_view *v, uint32_t oid, struct arena *a,
+                                        uint64_t **ids, size_t *count) MUST_CHECK;
+struct txn_system *catalog_view_txns(const struct catalog_view *v);
+
+/* ---- copies and lists ---- */
+
 /* A copy of a descriptor to change and put: the lists are arrays in `a` that can hold `extra` more
  * elements each; texts are shared with `t`. */
 struct table_desc *table_desc_copy(struct arena *a, const struct table_desc *t, size_t extra);

@@ -55,8 +55,7 @@ static bool part_is_sound(const struct table_desc *t, const struct index_desc *i
 
 static status check_index(const struct table_desc *t, const struct index_desc *ix, bool holds_rows)
 {
-    if (ix->state != INDEX_PUBLIC && ix->state != INDEX_WRITE_ONLY &&
-        ix->state != INDEX_DELETE_ONLY)
+    if (ix->state != INDEX_PUBLIC && ix->state != INDEX_WRITE_ONLY && ix->state != INDEX_LOGGED)
         return damaged(t, "an index in an unknown state");
     if (ix->name == NULL && !(holds_rows && t->has_row_id))
         return damaged(t, "an index without a name");

@@ -32,6 +32,7 @@ struct column_desc {
     int32_t     typmod;
     uint32_t    collation;
     bool        not_null;
+    bool        refuses_null; /* SET NOT NULL is under way: new rows are checked */
     bool        dropped;
     char        identity;         /* IDENTITY_... */
     bool        generated_stored; /* default_text is then the generation expression */
@@ -60,9 +61,12 @@ struct index_part {
     const char *operator_class; /* NULL: the type's own */
 };
 
-/* States of an index on its way in and out. All but PUBLIC are invisible to the
- * planner. */
-enum index_state { INDEX_PUBLIC, INDEX_WRITE_ONLY, INDEX_DELETE_ONLY };
+/* States of an index that a job builds, from last to first. Only PUBLIC ones are read. */
+enum index_state {
+    INDEX_PUBLIC,
+    INDEX_WRITE_ONLY, /* writers keep its entries; it may still lack some, and have stale ones */
+    INDEX_LOGGED,     /* writers leave it alone, and note their rows in the table's change log */
+};
 
 struct index_desc {
     uint32_t oid; /* pg_class.oid of the index */
@@ -168,6 +172,9 @@ struct table_desc {
      * OID, no name and no parts, is not `primary` and not in pg_index. */
     bool                    has_row_id;
     uint32_t                next_key_id; /* for the next index; never reused */
+    uint64_t                job;        /* that is changing the table while it is in use; 0: none */
+    uint32_t                log_key_id; /* the place of that job's change log; 0: none */
+    bool                    is_being_copied; /* by that job: writers log every row */
     size_t                  index_count;
     struct index_desc      *indexes;
     size_t                  constraint_count;

@@ -1,9 +1,17 @@
 /* Holds: locks on the keys of descriptors, and the version that a transaction uses under each.
  *
  * HOLD_EXTEND lets readers continue, so a new version may commit while they hold the old one. They
- * keep the old one: their snapshot would find the new index empty. */
+ * keep the old one: their snapshot would find the new index empty. A job lets writers continue too,
+ * and waits for those of the old version before it relies on the new one. */
+#include "kv/holders.h"
 #include "kv/keys.h"
 #include "sql/catalog/internal.h"
+
+enum {
+    JOB_LOOK_US = 10 * 1000,
+    /* The search for deadlocks does not see waits for jobs, so a holder of locks gives up. */
+    JOB_PATIENCE_US = 60 * 1000 * 1000,
+};
 
 /* The strengths of row locks conflict with each other exactly as holds must. */
 static const enum lock_strength strengths[] = {
@@ -56,6 +64,80 @@ static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uin
 status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
 {
     return lock_descriptor(v, kind, oid, strengths[exclusive ? HOLD_CHANGE : HOLD_READ]);
+}
+
+static status lock_relation(struct catalog_view *v, uint32_t oid, enum table_hold hold)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    if (LIKELY(hold < HOLD_EXTEND || !v->lets_writers_in))
+        return lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]);
+    /* A writer's lock keeps ordinary schema changes out, and a key that no name has other jobs. */
+    buf_init(&key, v->catalog->heap);
+    catalog_key_name(&key, OBJECT_TABLE, oid, "");
+    TRY_RETURN(txn_lock(v->txn, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, NULL));
+    return lock_descriptor(v, OBJECT_TABLE, oid, strengths[HOLD_WRITE]);
+}
+
+/* ---- jobs ---- */
+
+bool catalog_allows_jobs(const struct catalog_view *v)
+{
+    return !catalog_may_have_older_nodes(v->catalog);
+}
+
+void catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writers_in)
+{
+    v->job = job;
+    v->lets_writers_in = lets_writers_in;
+}
+
+status catalog_list_writers(struct catalog_view *v, uint32_t oid, struct arena *a, uint64_t **ids,
+                            size_t *count)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    buf_init(&key, v->catalog->heap);
+    catalog_key_descriptor(&key, OBJECT_TABLE, oid);
+    return kv_lock_holders(txn_system_kv(v->catalog->txns), buf_slice(&key), strengths[HOLD_WRITE],
+                           a, ids, count);
+}
+
+static bool has_foreign_job(const struct catalog_view *v, const struct object *o)
+{
+    return o != NULL && o->table->job != 0 && o->table->job != v->job;
+}
+
+static status busy_with_job(const struct table_desc *t)
+{
+    return status_hint(status_new(ST_LOCK_NOT_AVAILABLE,
+                                  "table \"%s\" is being changed by job %llu", t->name,
+                                  (unsigned long long)t->job),
+                       "Try again when the job has ended: linera-admin job show %llu.",
+                       (unsigned long long)t->job);
+}
+
+/* Wait without a lock, which would stop the job and all users of the table. */
+static status await_job(struct catalog_view *v, uint32_t oid)
+{
+    const struct held   *h = umap_get(&v->held, object_key(OBJECT_TABLE, oid));
+    struct env          *env = v->catalog->env;
+    uint64_t             began_us = env_mono_us(env), patience_us = txn_lock_timeout(v->txn), key;
+    const struct object *o;
+    void                *other;
+
+    for (size_t pos = 0; patience_us == 0 && umap_next(&v->held, &pos, &key, &other);)
+        if (((const struct held *)other)->object != NULL)
+            patience_us = JOB_PATIENCE_US;
+    while (has_foreign_job(v, o = view_peek(v, OBJECT_TABLE, oid))) {
+        if (h != NULL && h->object != NULL && (h->hold >= HOLD_WRITE || o->table->is_being_copied))
+            return busy_with_job(o->table); /* the job waits for this transaction */
+        if (patience_us != 0 && env_mono_us(env) - began_us >= patience_us)
+            return busy_with_job(o->table);
+        TRY_RETURN(env_sleep_us(env, JOB_LOOK_US));
+        TRY_RETURN(catalog_prove(v->catalog));
+    }
+    return STATUS_OK;
 }
 
 /* ---- versions ---- */
@@ -185,17 +267,22 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
     if (o == NULL || object_is_builtin(o))
         return STATUS_OK;
     if (umap_has(&v->overlay, key)) /* writing the descriptor has taken HOLD_EXTEND */
-        return hold == HOLD_CHANGE ? lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold])
-                                   : STATUS_OK;
+        return hold == HOLD_CHANGE ? lock_relation(v, oid, hold) : STATUS_OK;
     if (h != NULL && h->object != NULL && h->hold >= hold &&
         (h->object == o || (h->hold <= HOLD_WRITE && only_extends(h->object->table, o->table)))) {
         *out = h->object;
         return STATUS_OK;
     }
-    TRY_RETURN(lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]));
+    if (hold >= HOLD_EXTEND)
+        TRY_RETURN(await_job(v, oid));
+    TRY_RETURN(lock_relation(v, oid, hold));
     *out = o = view_peek(v, OBJECT_TABLE, oid); /* another version may have come during the wait */
     if (o == NULL)
         return STATUS_OK;
+    if (hold >= HOLD_EXTEND && has_foreign_job(v, o))
+        return status_new(ST_SERIALIZATION,
+                          "could not serialize access due to a concurrent change of table \"%s\"",
+                          o->table->name);
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));

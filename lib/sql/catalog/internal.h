@@ -79,8 +79,10 @@ struct catalog_view {
     struct object    **pins; /* references to give back when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
-    bool               proved;       /* the cache was current at some moment of this statement */
-    bool               is_first;     /* it makes the descriptors of a new store */
+    bool               proved;   /* the cache was current at some moment of this statement */
+    bool               is_first; /* it makes the descriptors of a new store */
+    uint64_t           job;      /* catalog_view_act_for() */
+    bool               lets_writers_in;
     uint64_t           head_version; /* what its commit makes of the catalog's */
     bool               head_is_complete;
     uint64_t           version;        /* 0: it sees what the catalog has */

@@ -79,7 +79,8 @@ void catalog_view_close(struct catalog_view *v)
     v->path_names_pg_catalog = false;
     v->changes = NULL;
     v->change_count = v->change_capacity = 0;
-    v->hooked = v->proved = v->is_first = false;
+    v->hooked = v->proved = v->is_first = v->lets_writers_in = false;
+    v->job = 0;
     v->version = v->version_seen = 0;
     v->txn = NULL;
     list_push_front(&c->views_free, &v->link);
@@ -143,6 +144,11 @@ const char *const *catalog_view_search_path(const struct catalog_view *v, size_t
 struct catalog *catalog_view_catalog(const struct catalog_view *v)
 {
     return v->catalog;
+}
+
+struct txn_system *catalog_view_txns(const struct catalog_view *v)
+{
+    return v->catalog->txns;
 }
 
 uint32_t catalog_view_database(const struct catalog_view *v)

@@ -80,5 +80,8 @@ status alter_prepare_type(const struct ddl *d, int16_t number, const PgQuery__Co
     MUST_CHECK;
 status alter_type(const struct ddl *d, const struct table_desc *now, int16_t number,
                   const PgQuery__ColumnDef *def) MUST_CHECK;
+/* The end of such a change by a job: put `t`, whose rows are in their place. */
+status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16_t number)
+    MUST_CHECK;
 
 #endif

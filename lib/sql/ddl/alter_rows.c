@@ -1,7 +1,7 @@
 /* ALTER TABLE: what its commands need of the rows, noted while they run and done when all have. */
 #include "sql/ddl/alter.h"
 
-#include "sql/exec/table.h"
+#include "sql/ddl/online.h"
 
 /* ---- noting ---- */
 
@@ -99,13 +99,11 @@ status alter_check_keys(const struct ddl *d)
 
 static status fill_index(const struct ddl *d, const struct table_desc *t, uint32_t oid)
 {
-    uint64_t rows;
-
     for (size_t i = 1; i < t->index_count; i++) {
         if (t->indexes[i].oid != oid)
             continue;
         TRY_RETURN(index_is_new(d, t, i));
-        TRY_RETURN(table_backfill_index(d->c, t, i, &rows));
+        TRY_RETURN(table_backfill_index(d->c, t, i));
         txn_step_within_statement(d->c->txn);
     }
     return STATUS_OK;
@@ -122,7 +120,7 @@ static status run_checks(const struct ddl *d, bool rewritten)
         TRY_RETURN(catalog_table_by_oid(d->v, al->checks[i].table, &t));
         k = t == NULL ? NULL : table_constraint_by_oid(t, al->checks[i].constraint);
         if (k != NULL && !(rewritten && k->kind == CONSTRAINT_CHECK))
-            TRY_RETURN(verify_constraint(d, t, k));
+            TRY_RETURN(verify_constraint(d, t, k, NULL));
     }
     return STATUS_OK;
 }
@@ -145,12 +143,14 @@ status alter_finish(const struct ddl *d)
     bool                     rewritten;
 
     TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
+    if (d->job != NULL)
+        return online_begin_alteration(d, t);
     rewritten = t->storage_id != al->before->storage_id;
     if (rewritten) {
         TRY_RETURN(rewrite(d, t));
     } else {
         if (al->null_check)
-            TRY_RETURN(verify_not_null(d, t));
+            TRY_RETURN(verify_not_null(d, t, NULL));
         for (size_t i = 0; i < al->new_index_count; i++)
             TRY_RETURN(fill_index(d, t, al->new_indexes[i]));
     }

@@ -157,9 +157,11 @@ static status convert_default(const struct ddl *d, const struct table_desc *t,
 }
 
 /* The sequence of an identity column gives numbers of the column's type. */
-static status retype_identity(const struct ddl *d, const struct column_desc *c,
-                              PgQuery__TypeName *type)
+static status retype_identity(const struct ddl *d, const struct column_desc *c)
 {
+    PgQuery__String          text = PG_QUERY__STRING__INIT;
+    PgQuery__Node            word = PG_QUERY__NODE__INIT, *words[] = {&word};
+    PgQuery__TypeName        type = PG_QUERY__TYPE_NAME__INIT;
     PgQuery__Node            arg = PG_QUERY__NODE__INIT, option = PG_QUERY__NODE__INIT;
     PgQuery__DefElem         as = PG_QUERY__DEF_ELEM__INIT;
     PgQuery__Node           *options[] = {&option};
@@ -172,8 +174,14 @@ static status retype_identity(const struct ddl *d, const struct column_desc *c,
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, c->sequence_oid, &sequence));
     if (sequence == NULL)
         return STATUS_OK;
+    text.sval = arena_strdup(d->a, type_by_oid(c->type)->name);
+    word.node_case = PG_QUERY__NODE__NODE_STRING;
+    word.string = &text;
+    type.names = words;
+    type.n_names = 1;
+    type.typemod = type.location = -1;
     arg.node_case = PG_QUERY__NODE__NODE_TYPE_NAME;
-    arg.type_name = type;
+    arg.type_name = &type;
     as.defname = name;
     as.arg = &arg;
     option.node_case = PG_QUERY__NODE__NODE_DEF_ELEM;
@@ -194,11 +202,19 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
 
     TRY_RETURN(new_type(d, def, c));
     TRY_RETURN(refuse_change(d, now, number));
-    TRY_RETURN(retype_identity(d, c, def->type_name));
+    if (d->job == NULL)
+        TRY_RETURN(retype_identity(d, c));
     TRY_RETURN(convert_default(d, now, c));
     d->alteration->retyped[number - 1] = true;
     if (def->raw_default != NULL || !is_relabel(old, c))
         TRY_RETURN(alter_new_storage(d, t));
+    return catalog_put_table(d->v, t);
+}
+
+status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16_t number)
+{
+    TRY_RETURN(refuse_views(d, t, number)); /* one may have been made while the job ran */
+    TRY_RETURN(retype_identity(d, &t->columns[number - 1]));
     return catalog_put_table(d->v, t);
 }
 

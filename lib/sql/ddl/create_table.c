@@ -134,6 +134,7 @@ static status like_index(const struct ddl *d, struct table_desc *t, const struct
     for (size_t i = 0; i < l->from->constraint_count; i++)
         is_key |= l->from->constraints[i].index_oid == from->oid &&
                   l->from->constraints[i].kind == CONSTRAINT_UNIQUE;
+    x.state = INDEX_PUBLIC;
     if (x.primary && t->index_count > 0 && t->indexes[0].primary)
         return status_new(ST_INVALID_TABLE_DEFINITION,
                           "multiple primary keys for table \"%s\" are not allowed", t->name);

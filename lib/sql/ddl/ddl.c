@@ -1,5 +1,5 @@
 /* Which function takes which statement. */
-#include "sql/ddl/internal.h"
+#include "sql/ddl/online.h"
 
 static bool selects_into(const PgQuery__Node *node)
 {
@@ -137,7 +137,9 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
     status     st;
 
     memset(out, 0, sizeof *out);
-    st = run(&d, node);
+    st = online_try(&d, node, run);
+    if (st == STATUS_NO_DATA)
+        st = run(&d, node);
     if (status_code(st) == ST_READ_ONLY_TRANSACTION && out->tag != NULL) {
         st_clear(st);
         st = status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",

@@ -3,7 +3,7 @@
  * Everything happens in the session's transaction: descriptors are written and rows are moved
  * through it, so DDL commits, rolls back and rolls back to savepoints with everything else. What a
  * change needs of rows (index entries, checks of constraints, rewrites) it does before it
- * returns. */
+ * returns, unless the caller allows it to leave that to a job. */
 #ifndef LINERA_SQL_DDL_DDL_H
 #define LINERA_SQL_DDL_DDL_H
 
@@ -27,12 +27,17 @@ struct ddl_hooks {
     status (*password_verifier)(void *arg, struct sql_context *c, struct arena *a, slice password,
                                 const char **out);
     void *arg;
+    /* The statement's text if it is all of its transaction, else empty. It may then leave a job:
+     * the caller commits, and waits for result.job. */
+    slice job_text;
+    bool  tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
 };
 
 struct ddl_result {
     const char *tag;      /* command tag, a constant: "CREATE TABLE" */
     bool        has_rows; /* the tag is followed by a row count: "SELECT 12" */
     uint64_t    rows;
+    uint64_t    job; /* finishes the change; 0: none */
 };
 
 /* Run one statement in c->txn. `text` is the statement's text, for positions; `hooks` may be NULL.
@@ -41,6 +46,12 @@ struct ddl_result {
  * MAY_YIELD. */
 status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
+    MUST_CHECK;
+
+#define DDL_JOB_KIND "schema change"
+struct job_step;
+/* The work of one step of such a job (jobs/runner.h), at READ COMMITTED. */
+status MAY_YIELD ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *step)
     MUST_CHECK;
 
 struct table_desc;

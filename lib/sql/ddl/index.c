@@ -1,5 +1,5 @@
 /* Indexes: CREATE INDEX, REINDEX, and the parts that constraints share. DROP INDEX is in drop.c. */
-#include "sql/ddl/internal.h"
+#include "sql/ddl/online.h"
 
 #include "sql/exec/table.h"
 
@@ -290,7 +290,6 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     struct table_desc       *t;
     struct index_desc       *x = ARENA_NEW(d->a, struct index_desc);
     bool                     exists;
-    uint64_t                 rows;
 
     d->result->tag = "CREATE INDEX";
     TRY_RETURN(refuse_extras(d, s));
@@ -312,22 +311,22 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
     x->key_id = t->next_key_id++;
     *draft_add_index(d, t) = *x;
+    if (d->job != NULL)
+        return online_begin_index(d, t);
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(index_is_new(d, t, t->index_count - 1));
-    return table_backfill_index(d->c, t, t->index_count - 1, &rows);
+    return table_backfill_index(d->c, t, t->index_count - 1);
 }
 
 /* ---- REINDEX ---- */
 
 static status rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
-    uint64_t rows;
-
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(index_is_new(d, t, position));
-    return table_backfill_index(d->c, t, position, &rows);
+    return table_backfill_index(d->c, t, position);
 }
 
 /* The primary index is the table, so only the others can be built anew. */

@@ -4,9 +4,11 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
+#include "jobs/job.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/ddl.h"
+#include "sql/exec/table_build.h"
 #include "sql/types/type.h"
 #include "txn/txn.h"
 
@@ -19,6 +21,7 @@ struct ddl {
     const struct ddl_hooks *hooks; /* may be NULL */
     struct ddl_result      *result;
     struct alteration      *alteration; /* ALTER TABLE at work (alter.h), else NULL */
+    job_record             *job;        /* takes over the work on rows (online.h); NULL: none */
 };
 
 /* PostgreSQL's NAMEDATALEN - 1. */
@@ -242,10 +245,19 @@ status sequence_restart(const struct ddl *d, uint32_t oid) MUST_CHECK;
  * CHECK of `after`, fills its indexes. */
 status rewrite_table(const struct ddl *d, const struct table_desc *before,
                      const struct table_desc *after, struct expr **computed) MUST_CHECK;
-/* Check the rows there are: NOT NULL of all columns, or one constraint. */
-status verify_not_null(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+/* The same conversion of rows, for a caller that moves them itself and closes out->to. */
+status rewrite_open_copy(const struct ddl *d, const struct table_desc *before,
+                         const struct table_desc *after, struct expr **computed,
+                         struct table_copy *out) MUST_CHECK;
+/* Check NOT NULL of all columns, or one constraint: for a piece of the rows in the snapshot, or with
+ * `piece` NULL for all that are committed. */
+status verify_not_null(const struct ddl *d, const struct table_desc *t, struct table_piece *piece)
+    MUST_CHECK;
 status verify_constraint(const struct ddl *d, const struct table_desc *t,
-                         const struct constraint_desc *k) MUST_CHECK;
+                         const struct constraint_desc *k, struct table_piece *piece) MUST_CHECK;
+/* Open a table in d->a; the caller closes it. */
+status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)
+    MUST_CHECK;
 /* Declare storage private to the transaction: nobody else can see it before the commit. */
 status storage_is_new(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
 

@@ -4,68 +4,32 @@
  * what they give is stored in the row and all its index entries by the one insert. */
 #include "sql/ddl/internal.h"
 
-#include "env/env.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
 #include "sql/exec/table.h"
 
-enum { ROWS_PER_BATCH = 256 };
-
-/* Reading one table, from front to back. */
-struct reader {
-    const struct ddl          *d;
-    struct arena              *a;     /* lives as long as the work */
-    struct arena              *batch; /* emptied now and then */
+status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)
+{
     const struct table_layout *layout;
-    struct table              *table;
-    struct txn_cursor         *cursor;
-    struct table_row           row;
-    uint64_t                   rows;
-};
 
-static void reader_close(struct reader *r)
-{
-    txn_cursor_close(r->cursor);
-    table_close(r->table);
-    arena_free(r->batch);
-    arena_free(r->a);
+    TRY_RETURN(table_layout_new(d->c, d->a, t, &layout));
+    return table_open(d->c, d->a, layout, out);
 }
 
-static status reader_open(struct reader *r, const struct ddl *d, const struct table_desc *t)
+/* `piece` NULL: all rows, also those that were committed after the snapshot. */
+static status for_rows(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
+                       table_row_fn *fn, void *arg)
 {
-    status st;
+    struct table_piece all = {0};
+    struct table      *table;
+    status             st;
 
-    memset(r, 0, sizeof *r);
-    r->d = d;
-    r->a = arena_new(arena_heap(d->a), NULL);
-    r->batch = arena_new(arena_heap(d->a), NULL);
-    TRY(st, table_layout_new(d->c, r->a, t, &r->layout), fail);
-    TRY(st, table_open(d->c, r->a, r->layout, &r->table), fail);
-    TRY(st, table_catch_up(r->table), fail);
-    TRY(st,
-        table_scan_open(r->table, &(struct table_scan){.index = &r->layout->indexes[0]},
-                        &r->cursor),
-        fail);
-    table_row_init(r->layout, r->a, &r->row);
-    return STATUS_OK;
-
-fail:
-    reader_close(r);
+    TRY_RETURN(ddl_open_table(d, t, &table));
+    st = piece == NULL ? table_catch_up(table) : STATUS_OK;
+    if (st_ok(st))
+        st = table_read_piece(table, piece != NULL ? piece : &all, NULL, fn, arg);
+    table_close(table);
     return st;
-}
-
-/* The next row, in r->row; STATUS_NO_DATA behind the last. */
-static status reader_next(struct reader *r)
-{
-    slice key, value;
-
-    TRY_RETURN(txn_cursor_next(r->cursor, &key, &value));
-    if (++r->rows % ROWS_PER_BATCH == 0) {
-        arena_reset(r->batch);
-        TRY_RETURN(sql_check_interrupts(r->d->c));
-    }
-    return table_decode_entry(r->layout, &r->layout->indexes[0], r->batch, key, value, NULL,
-                              &r->row);
 }
 
 static status compile(struct eval_context *ec, const struct table_desc *t, struct expr *e,
@@ -77,22 +41,20 @@ static status compile(struct eval_context *ec, const struct table_desc *t, struc
 
 /* ---- conditions ---- */
 
-static status row_null(const struct ddl *d, const struct table_desc *t,
-                       const struct column_desc *column)
+static status row_null(const struct table_desc *t, const struct column_desc *column)
 {
-    (void)d;
     return status_object_names(status_new(ST_NOT_NULL_VIOLATION,
                                           "column \"%s\" of relation \"%s\" contains null values",
                                           column->name, t->name),
                                NULL, t->name, column->name, NULL, NULL);
 }
 
-static status check_not_null(const struct ddl *d, const struct table_desc *t,
-                             const struct table_row *row)
+static status check_not_null(const struct table_desc *t, const struct table_row *row)
 {
     for (size_t i = 0; i < t->column_count; i++)
-        if (t->columns[i].not_null && !t->columns[i].dropped && row->nulls[i])
-            return row_null(d, t, &t->columns[i]);
+        if ((t->columns[i].not_null || t->columns[i].refuses_null) && !t->columns[i].dropped &&
+            row->nulls[i])
+            return row_null(t, &t->columns[i]);
     return STATUS_OK;
 }
 
@@ -145,64 +107,59 @@ static status checks_run(const struct checks *c, const struct table_desc *t, str
     return STATUS_OK;
 }
 
-status verify_not_null(const struct ddl *d, const struct table_desc *t)
-{
-    struct reader r;
-    status        st;
+struct verifying {
+    const struct table_desc *table;
+    struct checks            checks;
+};
 
-    TRY_RETURN(reader_open(&r, d, t));
-    do {
-        st = reader_next(&r);
-        if (st_ok(st))
-            st = check_not_null(d, t, &r.row);
-    } while (st_ok(st));
-    reader_close(&r);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+static status verify_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    const struct verifying *v = arg;
+
+    return v->checks.count > 0 ? checks_run(&v->checks, v->table, a, row)
+                               : check_not_null(v->table, row);
+}
+
+status verify_not_null(const struct ddl *d, const struct table_desc *t, struct table_piece *piece)
+{
+    return for_rows(d, t, piece, verify_row, &(struct verifying){.table = t});
 }
 
 static status verify_check(const struct ddl *d, const struct table_desc *t,
-                           const struct constraint_desc *k)
+                           const struct constraint_desc *k, struct table_piece *piece)
 {
-    struct reader r;
-    struct checks checks;
-    status        st;
+    struct verifying v = {.table = t};
 
-    TRY_RETURN(reader_open(&r, d, t));
-    checks_init(d, r.a, 1, &checks);
-    TRY(st, checks_add(d, r.a, t, k, &checks), out);
-    do {
-        st = reader_next(&r);
-        if (st_ok(st))
-            st = checks_run(&checks, t, r.batch, &r.row);
-    } while (st_ok(st));
-out:
-    reader_close(&r);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    checks_init(d, d->a, 1, &v.checks);
+    TRY_RETURN(checks_add(d, d->a, t, k, &v.checks));
+    return for_rows(d, t, piece, verify_row, &v);
 }
 
 /* ---- foreign keys ---- */
 
 /* The referenced index, opened, with the place in the foreign key of each of its parts. */
 struct fk_target {
-    struct table              *table;
-    const struct index_layout *index;
-    struct key_match          *match;
-    size_t                     places[INDEX_KEY_PARTS_MAX];
+    const struct ddl             *d;
+    const struct table_desc      *from;
+    const struct constraint_desc *key;
+    struct table                 *table;
+    const struct index_layout    *index;
+    struct key_match             *match;
+    size_t                        places[INDEX_KEY_PARTS_MAX];
 };
 
-static status target_open(const struct ddl *d, struct reader *r, const struct table_desc *t,
+static status target_open(const struct ddl *d, const struct table_desc *t,
                           const struct constraint_desc *k, struct fk_target *out)
 {
     const struct table_desc   *ref;
     const struct table_layout *layout;
 
-    memset(out, 0, sizeof *out);
+    *out = (struct fk_target){.d = d, .from = t, .key = k};
     TRY_RETURN(catalog_table_by_oid(d->v, k->ref_table_oid, &ref));
     if (ref == NULL)
         return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
-    TRY_RETURN(table_layout_new(d->c, r->a, ref, &layout));
-    TRY_RETURN(table_open(d->c, r->a, layout, &out->table));
-    TRY_RETURN(table_catch_up(out->table));
+    TRY_RETURN(ddl_open_table(d, ref, &out->table));
+    layout = table_layout_of(out->table);
     for (size_t i = 0; i < layout->index_count; i++)
         if (layout->indexes[i].desc->oid == k->index_oid)
             out->index = &layout->indexes[i];
@@ -216,11 +173,12 @@ static status target_open(const struct ddl *d, struct reader *r, const struct ta
         ASSERT(j < k->column_count);
         out->places[i] = j;
     }
-    return key_match_new(d->c, r->a, t, ref, k, &out->match);
+    return key_match_new(d->c, d->a, t, ref, k, &out->match);
 }
 
-static status fk_violated(const struct ddl *d, struct reader *r, const struct table_desc *t,
-                          const struct constraint_desc *k, const struct fk_target *target)
+static status fk_violated(const struct ddl *d, const struct table_row *row,
+                          const struct table_desc *t, const struct constraint_desc *k,
+                          const struct fk_target *target)
 {
     SCOPED(buf) struct buf   columns = {0}, values = {0};
     const struct table_desc *ref = table_layout_of(target->table)->desc;
@@ -229,14 +187,14 @@ static status fk_violated(const struct ddl *d, struct reader *r, const struct ta
     buf_init(&values, NULL);
     for (size_t i = 0; i < k->column_count; i++) {
         size_t             at = (size_t)k->columns[i] - 1;
-        const struct type *type = r->layout->types[at];
+        const struct type *type = type_by_oid(t->columns[at].type);
 
         buf_printf(&columns, "%s%s", i > 0 ? ", " : "", t->columns[at].name);
         buf_append_cstr(&values, i > 0 ? ", " : "");
-        if (r->row.nulls[at])
+        if (row->nulls[at])
             buf_append_cstr(&values, "null");
         else
-            TRY_RETURN(type->output(d->c, type, r->row.values[at], &values));
+            TRY_RETURN(type->output(d->c, type, row->values[at], &values));
     }
     return status_object_names(
         status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
@@ -248,16 +206,19 @@ static status fk_violated(const struct ddl *d, struct reader *r, const struct ta
         table_schema_name(d->c, t), t->name, NULL, NULL, k->name);
 }
 
-static status check_reference(const struct ddl *d, struct reader *r, const struct table_desc *t,
-                              const struct constraint_desc *k, struct fk_target *target)
+static status check_reference(void *arg, const struct table_row *row, struct arena *a)
 {
-    datum  values[INDEX_KEY_PARTS_MAX];
-    bool   nulls[INDEX_KEY_PARTS_MAX] = {false}, found = true;
-    size_t null_count = 0;
-    slice  row_key;
+    struct fk_target             *target = arg;
+    const struct ddl             *d = target->d;
+    const struct table_desc      *t = target->from;
+    const struct constraint_desc *k = target->key;
+    datum                         values[INDEX_KEY_PARTS_MAX];
+    bool                          nulls[INDEX_KEY_PARTS_MAX] = {false}, found = true;
+    size_t                        null_count = 0;
+    slice                         row_key;
 
     for (size_t i = 0; i < k->column_count; i++)
-        null_count += r->row.nulls[k->columns[i] - 1];
+        null_count += row->nulls[k->columns[i] - 1];
     if (null_count > 0) {
         if (!k->match_full || null_count == target->index->part_count)
             return STATUS_OK;
@@ -270,43 +231,37 @@ static status check_reference(const struct ddl *d, struct reader *r, const struc
     for (size_t i = 0; found && i < target->index->part_count; i++) {
         size_t place = target->places[i];
 
-        TRY_RETURN(key_match_find_parent(&target->match[place], r->batch,
-                                         r->row.values[k->columns[place] - 1], &values[i], &found));
+        TRY_RETURN(key_match_find_parent(&target->match[place], a,
+                                         row->values[k->columns[place] - 1], &values[i], &found));
     }
     if (found)
-        TRY_RETURN(table_find_unique(target->table, target->index, values, nulls, r->batch,
-                                     &row_key, &found));
-    return found ? STATUS_OK : fk_violated(d, r, t, k, target);
+        TRY_RETURN(
+            table_find_unique(target->table, target->index, values, nulls, a, &row_key, &found));
+    return found ? STATUS_OK : fk_violated(d, row, t, k, target);
 }
 
 static status verify_foreign_key(const struct ddl *d, const struct table_desc *t,
-                                 const struct constraint_desc *k)
+                                 const struct constraint_desc *k, struct table_piece *piece)
 {
-    struct reader    r;
-    struct fk_target target = {0};
-    status           st;
+    struct fk_target target;
+    status           st = target_open(d, t, k, &target);
 
-    TRY_RETURN(reader_open(&r, d, t));
-    TRY(st, target_open(d, &r, t, k, &target), out);
-    do {
-        st = reader_next(&r);
-        if (st_ok(st))
-            st = check_reference(d, &r, t, k, &target);
-    } while (st_ok(st));
-out:
+    if (st_ok(st) && piece == NULL)
+        st = table_catch_up(target.table);
+    if (st_ok(st))
+        st = for_rows(d, t, piece, check_reference, &target);
     table_close(target.table);
-    reader_close(&r);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    return st;
 }
 
 status verify_constraint(const struct ddl *d, const struct table_desc *t,
-                         const struct constraint_desc *k)
+                         const struct constraint_desc *k, struct table_piece *piece)
 {
     switch (k->kind) {
     case CONSTRAINT_CHECK:
-        return verify_check(d, t, k);
+        return verify_check(d, t, k, piece);
     case CONSTRAINT_FOREIGN:
-        return verify_foreign_key(d, t, k);
+        return verify_foreign_key(d, t, k, piece);
     default:
         return STATUS_OK; /* the index proves it */
     }
@@ -315,6 +270,7 @@ status verify_constraint(const struct ddl *d, const struct table_desc *t,
 /* ---- rewriting ---- */
 
 struct writer {
+    size_t                   old_column_count;
     const struct table_desc *desc;
     struct table            *table;
     struct table_row         row;
@@ -323,20 +279,21 @@ struct writer {
     struct checks            checks;
 };
 
-static status writer_open(const struct ddl *d, struct reader *r, const struct table_desc *before,
+static status writer_open(const struct ddl *d, const struct table_desc *before,
                           const struct table_desc *after, struct expr **computed, struct writer *w)
 {
     const struct table_layout *layout;
 
     memset(w, 0, sizeof *w);
     w->desc = after;
-    checks_init(d, r->a, after->constraint_count, &w->checks);
-    TRY_RETURN(table_layout_new(d->c, r->a, after, &layout));
-    w->computed = ARENA_ARRAY(r->a, struct eval *, after->column_count + 1);
+    w->old_column_count = before->column_count;
+    checks_init(d, d->a, after->constraint_count, &w->checks);
+    TRY_RETURN(table_layout_new(d->c, d->a, after, &layout));
+    w->computed = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
     for (size_t i = 0; i < after->column_count; i++)
         if (computed != NULL && computed[i] != NULL)
             TRY_RETURN(compile(&w->checks.ec, before, computed[i], &w->computed[i]));
-    w->generated = ARENA_ARRAY(r->a, struct eval *, after->column_count + 1);
+    w->generated = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
     for (size_t i = before->column_count; i < after->column_count; i++) {
         const struct column_desc *c = &after->columns[i];
         struct expr              *e;
@@ -344,14 +301,14 @@ static status writer_open(const struct ddl *d, struct reader *r, const struct ta
         if (!c->generated_stored)
             continue;
         TRY_RETURN(
-            bind_expression_text(d->c, r->a, c->default_text, after, c->type, c->typmod, &e));
+            bind_expression_text(d->c, d->a, c->default_text, after, c->type, c->typmod, &e));
         TRY_RETURN(compile(&w->checks.ec, after, e, &w->generated[i]));
     }
     for (size_t i = 0; i < after->constraint_count; i++)
         if (after->constraints[i].kind == CONSTRAINT_CHECK && after->constraints[i].validated)
-            TRY_RETURN(checks_add(d, r->a, after, &after->constraints[i], &w->checks));
-    table_row_init(layout, r->a, &w->row);
-    return table_open(d->c, r->a, layout, &w->table);
+            TRY_RETURN(checks_add(d, d->a, after, &after->constraints[i], &w->checks));
+    table_row_init(layout, d->a, &w->row);
+    return table_open(d->c, d->a, layout, &w->table);
 }
 
 /* Two rows clash in an index that is being built, not with a row that someone inserts. */
@@ -375,55 +332,63 @@ static status as_index_build(status st)
     return built;
 }
 
-static status write_row(const struct ddl *d, struct reader *r, struct writer *w)
+static status convert_row(void *arg, const struct table_row *row, struct arena *a,
+                          struct table_row *out)
 {
-    struct eval_row in = {.values = r->row.values, .nulls = r->row.nulls};
+    const struct writer *w = arg;
+    struct eval_row      in = {.values = row->values, .nulls = row->nulls};
 
     for (size_t i = 0; i < w->desc->column_count; i++) {
-        w->row.nulls[i] = true;
+        out->nulls[i] = true;
         if (w->desc->columns[i].dropped)
             continue;
         if (w->computed[i] != NULL) {
-            w->row.nulls[i] = false;
-            TRY_RETURN(
-                eval_one(w->computed[i], &in, r->batch, &w->row.values[i], &w->row.nulls[i]));
-        } else if (i < r->layout->column_count) {
-            w->row.values[i] = r->row.values[i];
-            w->row.nulls[i] = r->row.nulls[i];
+            out->nulls[i] = false;
+            TRY_RETURN(eval_one(w->computed[i], &in, a, &out->values[i], &out->nulls[i]));
+        } else if (i < w->old_column_count) {
+            out->values[i] = row->values[i];
+            out->nulls[i] = row->nulls[i];
         }
     }
-    in = (struct eval_row){.values = w->row.values, .nulls = w->row.nulls};
+    in = (struct eval_row){.values = out->values, .nulls = out->nulls};
     for (size_t i = 0; i < w->desc->column_count; i++)
         if (w->generated[i] != NULL)
-            TRY_RETURN(
-                eval_one(w->generated[i], &in, r->batch, &w->row.values[i], &w->row.nulls[i]));
-    w->row.key = SLICE_EMPTY;
-    TRY_RETURN(check_not_null(d, w->desc, &w->row));
-    TRY_RETURN(checks_run(&w->checks, w->desc, r->batch, &w->row));
+            TRY_RETURN(eval_one(w->generated[i], &in, a, &out->values[i], &out->nulls[i]));
+    out->key = SLICE_EMPTY;
+    TRY_RETURN(check_not_null(w->desc, out));
+    return checks_run(&w->checks, w->desc, a, out);
+}
+
+static status write_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct writer *w = arg;
+
+    TRY_RETURN(convert_row(w, row, a, &w->row));
     return as_index_build(table_insert(w->table, &w->row));
+}
+
+status rewrite_open_copy(const struct ddl *d, const struct table_desc *before,
+                         const struct table_desc *after, struct expr **computed,
+                         struct table_copy *out)
+{
+    struct writer *w = ARENA_NEW(d->a, struct writer);
+
+    TRY_RETURN(writer_open(d, before, after, computed, w));
+    *out = (struct table_copy){.to = w->table, .convert = convert_row, .arg = w};
+    return STATUS_OK;
 }
 
 status rewrite_table(const struct ddl *d, const struct table_desc *before,
                      const struct table_desc *after, struct expr **computed)
 {
-    struct reader r;
     struct writer w = {0};
     status        st;
 
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
-    TRY_RETURN(reader_open(&r, d, before));
-    TRY(st, writer_open(d, &r, before, after, computed, &w), out);
-    do {
-        st = reader_next(&r);
-        if (st_ok(st))
-            st = write_row(d, &r, &w);
-    } while (st_ok(st));
-    if (st == STATUS_NO_DATA)
-        st = STATUS_OK;
-out:
+    TRY_RETURN(writer_open(d, before, after, computed, &w));
+    st = for_rows(d, before, NULL, write_row, &w);
     table_close(w.table);
-    reader_close(&r);
     TRY_RETURN(st);
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));
     txn_step_within_statement(d->c->txn); /* what comes next sees the rows in their new place */

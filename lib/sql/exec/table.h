@@ -20,8 +20,8 @@
  * slice. Behind them the value is built as a row's: inexact parts, inexact primary key columns and
  * INCLUDE.
  *
- * Invariants: (1) every row has exactly one entry in each PUBLIC or WRITE_ONLY index whose
- * predicate it fulfils; (2) no index, whatever its state, has an entry for a row that is gone. */
+ * Invariant: a PUBLIC index has exactly one entry for each row that fulfils its predicate, and no
+ * other. table_build.h has the rules for indexes in other states. */
 #ifndef LINERA_SQL_EXEC_TABLE_H
 #define LINERA_SQL_EXEC_TABLE_H
 
@@ -175,11 +175,10 @@ status table_delete(struct table *t, const struct table_row *old) MUST_CHECK;
 
 /* ---- schema changes ---- */
 
-/* Write the entries of one index for all rows the transaction sees; *rows counts them.
- * UNIQUE_VIOLATION ("could not create unique index ...") on duplicates. The index may be in any
- * state. MAY_YIELD. */
+/* Write the entries of a new index for all rows the transaction sees. UNIQUE_VIOLATION ("could not
+ * create unique index ...") on duplicates. MAY_YIELD. */
 status table_backfill_index(struct sql_context *c, const struct table_desc *desc,
-                            size_t index_position, uint64_t *rows) MUST_CHECK;
+                            size_t index_position) MUST_CHECK;
 /* Remove all entries of one index, or all data of a table with `index_position` SIZE_MAX. Nobody
  * else may be using the span (txn_delete_range). */
 status table_wipe(struct sql_context *c, const struct table_desc *desc, size_t index_position)

@@ -54,4 +54,29 @@ void row_mark_successor(struct buf *value);
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;
 
+/* The same for two rows of an index that is being built. */
+status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
+    MUST_CHECK;
+
+/* ---- table_log.c: what writers do for a table that has a job ---- */
+
+/* Note a change in the change log. `old` is NULL for an insert, `row` for a delete. */
+status MAY_YIELD log_change(struct table *t, const struct table_row *old,
+                            const struct table_row *row) MUST_CHECK;
+/* Whether the row of that key has, in its newest version, an entry with the key `key`. */
+status MAY_YIELD entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)
+    MUST_CHECK;
+/* Replace the entry of `old` in a WRITE_ONLY index by that of `row`; either may be NULL. */
+status MAY_YIELD write_only_change(struct table *t, size_t index, const struct table_row *old,
+                                   const struct table_row *row) MUST_CHECK;
+
+/* An entry as it is stored, in t->scratch; the key is empty if the row has none. */
+struct stored_entry {
+    slice key, value;
+    bool  is_unique; /* the key does not tell the row */
+};
+/* For any index, the primary one too. `row` may be NULL. */
+status entry_of_row(struct table *t, size_t index, const struct table_row *row,
+                    struct stored_entry *out) MUST_CHECK;
+
 #endif

@@ -1,13 +1,14 @@
-/* Filling and emptying whole indexes, for schema changes. */
+/* Filling and emptying whole indexes and copies of tables, for schema changes. */
 #include "base/assert.h"
 #include "env/env.h"
 #include "kv/keys.h"
+#include "sql/exec/entry_batch.h"
+#include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
 
-enum { BACKFILL_BATCH_ROWS = 512 };
+enum { ROWS_PER_TURN = 64, PIECE_SIZE_MAX = 64 << 20 };
 
-static status duplicate_in_build(struct table *t, const struct index_layout *ix,
-                                 const struct entry *e)
+status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
     struct buf b;
     status     st =
@@ -21,80 +22,312 @@ static status duplicate_in_build(struct table *t, const struct index_layout *ix,
                                NULL, NULL, ix->desc->name);
 }
 
-static status backfill_row(struct table *t, size_t index, const struct table_row *row)
+/* ---- reading in pieces ---- */
+
+static status read_rows(struct table *t, struct txn_cursor *cursor, struct table_piece *p,
+                        const bool *wanted, table_row_fn *fn, void *arg)
 {
-    const struct index_layout *ix = &t->layout->indexes[index];
-    struct txn_existing        existing = {0};
-    struct entry               e;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), NULL);
+    struct table_row            row;
+    slice                       key, value;
+    status                      st;
 
-    arena_reset(t->scratch);
-    TRY_RETURN(entry_compute(t, index, row, &e));
-    if (!e.exists)
-        return STATUS_OK;
-    buf_reset(&t->key);
-    buf_reset(&t->value);
-    entry_encode(t->layout, ix, &e, row, &t->key, &t->value);
-    if (!entry_key_is_unique(ix, e.has_null))
-        return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
-    TRY_RETURN(txn_insert(t->txn, buf_slice(&t->key), buf_slice(&t->value), t->scratch, &existing));
-    if (!existing.exists)
-        return STATUS_OK;
-    /* A concurrent writer of a write-only index may have put this row's entry there already. */
-    slice key;
-
-    if (take_sized(&existing.value, &key) && slice_eq(key, row->key))
-        return STATUS_OK;
-    return duplicate_in_build(t, ix, &e);
-}
-
-static status backfill_all(struct sql_context *c, struct arena *a, struct arena *batch,
-                           struct table *t, size_t index, struct txn_cursor *cursor, uint64_t *rows)
-{
-    struct table_row row;
-    slice            key, value;
-
-    table_row_init(t->layout, a, &row);
-    for (;;) {
-        status st = txn_cursor_next(cursor, &key, &value);
-
-        if (st == STATUS_NO_DATA)
-            return STATUS_OK;
-        TRY_RETURN(st);
+    table_row_init(t->layout, t->arena, &row);
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
         TRY_RETURN(
-            table_decode_entry(t->layout, &t->layout->indexes[0], batch, key, value, NULL, &row));
-        TRY_RETURN(backfill_row(t, index, &row));
-        if (++*rows % BACKFILL_BATCH_ROWS == 0) {
-            arena_reset(batch);
-            TRY_RETURN(sql_check_interrupts(c));
+            table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, wanted, &row));
+        st = p->rows_max != 0 && p->rows == p->rows_max ? STATUS_NO_DATA : fn(arg, &row, a);
+        if (st == STATUS_NO_DATA) {
+            p->next = arena_copy(t->arena, row.key);
+            break;
+        }
+        TRY_RETURN(st);
+        if (++p->rows % ROWS_PER_TURN == 0) {
+            arena_reset(a);
+            TRY_RETURN(sql_turn(t->c));
         }
     }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status table_read_piece(struct table *t, struct table_piece *p, const bool *wanted,
+                        table_row_fn *fn, void *arg)
+{
+    struct table_scan  scan = {.index = &t->layout->indexes[0], .start = p->from};
+    struct txn_cursor *cursor;
+    status             st;
+
+    p->rows = 0;
+    p->next = SLICE_EMPTY;
+    TRY_RETURN(table_scan_open(t, &scan, &cursor));
+    st = read_rows(t, cursor, p, wanted, fn, arg);
+    txn_cursor_close(cursor);
+    return st;
+}
+
+/* The columns that the entries of an index are made of; NULL: all. */
+static const bool *columns_of(const struct table *t, size_t index)
+{
+    return t->layout->has_expressions ? NULL : t->layout->indexes[index].covers;
+}
+
+/* ---- filling ---- */
+
+struct filling {
+    struct table            *from, *to;
+    const struct table_copy *copy;       /* NULL: `to` is `from` */
+    size_t                   first, end; /* positions of the indexes */
+    struct entry_batch      *batches;    /* by position */
+    size_t                   size, size_max;
+};
+
+size_t table_piece_size(const struct sql_context *c)
+{
+    size_t size = PIECE_SIZE_MAX;
+
+    for (const struct mem_account *a = c->account; a != NULL; a = a->parent)
+        if (a->limit > 0)
+            size = MIN(size, a->limit / 8);
+    return size;
+}
+
+static status convert(const struct table_copy *copy, const struct table_row *row, struct arena *a,
+                      struct table_row *out)
+{
+    struct table *to = copy->to;
+
+    table_row_init(to->layout, a, out);
+    TRY_RETURN(copy->convert(copy->arg, row, a, out));
+    out->key = row->key;
+    if (to->layout->desc->has_row_id)
+        return STATUS_OK;
+    buf_reset(&to->key);
+    row_encode_key(to->layout, out, &to->key, NULL);
+    out->key = arena_copy(a, buf_slice(&to->key));
+    return STATUS_OK;
+}
+
+static status gather_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct filling     *f = arg;
+    struct table_row    converted;
+    struct stored_entry e;
+
+    if (f->size > f->size_max)
+        return STATUS_NO_DATA;
+    if (f->copy != NULL)
+        TRY_RETURN(convert(f->copy, row, a, &converted));
+    arena_reset(f->to->scratch);
+    for (size_t i = f->first; i < f->end; i++) {
+        TRY_RETURN(entry_of_row(f->to, i, f->copy != NULL ? &converted : row, &e));
+        if (e.key.size > 0)
+            f->size += entry_batch_add(&f->batches[i], e.key, e.value, e.is_unique);
+    }
+    return STATUS_OK;
+}
+
+static status refuse_duplicate(struct table *t, size_t index, slice value)
+{
+    struct table_row row;
+    struct entry     e;
+    slice            row_key = SLICE_EMPTY;
+    bool             found = take_sized(&value, &row_key);
+
+    ASSERT(found);
+    table_row_init(t->layout, t->scratch, &row);
+    TRY_RETURN(table_get(t, row_key, t->scratch, NULL, &row, &found));
+    TRY_RETURN(entry_compute(t, index, &row, &e));
+    return duplicate_in_build(t, &t->layout->indexes[index], &e);
+}
+
+static status write_batch(const struct filling *f, size_t index)
+{
+    struct entry_batch *b = &f->batches[index];
+    struct table       *t = f->to;
+
+    entry_batch_sort(b, t->c->env);
+    for (size_t i = 0; i < b->count; i++) {
+        struct txn_existing existing = {0};
+        slice               key, value;
+
+        if (entry_batch_get(b, i, &key, &value) && f->copy == NULL)
+            TRY_RETURN(txn_insert(t->txn, key, value, NULL, &existing));
+        else
+            TRY_RETURN(txn_put(t->txn, key, value));
+        if (existing.exists)
+            return refuse_duplicate(t, index, value);
+        if (i % ROWS_PER_TURN == 0)
+            TRY_RETURN(sql_turn(t->c));
+    }
+    return STATUS_OK;
+}
+
+static status fill(struct filling *f, const bool *wanted, struct table_piece *p)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(f->to->arena), f->to->c->account);
+
+    f->batches = ARENA_ARRAY(a, struct entry_batch, f->end);
+    for (size_t i = f->first; i < f->end; i++)
+        f->batches[i] =
+            (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
+    TRY_RETURN(table_read_piece(f->from, p, wanted, gather_row, f));
+    for (size_t i = f->first; i < f->end; i++)
+        TRY_RETURN(write_batch(f, i));
+    return STATUS_OK;
+}
+
+status table_fill_index(struct table *t, size_t index, size_t size_max, struct table_piece *p)
+{
+    struct filling f = {.from = t, .to = t, .first = index, .end = index + 1, .size_max = size_max};
+
+    ASSERT(index > 0 && index < t->layout->index_count);
+    return fill(&f, columns_of(t, index), p);
+}
+
+status table_fill_copy(struct table *t, const struct table_copy *copy, size_t size_max,
+                       struct table_piece *p)
+{
+    struct filling f = {.from = t,
+                        .to = copy->to,
+                        .copy = copy,
+                        .end = copy->to->layout->index_count,
+                        .size_max = size_max};
+
+    return fill(&f, NULL, p);
 }
 
 status table_backfill_index(struct sql_context *c, const struct table_desc *desc,
-                            size_t index_position, uint64_t *rows)
+                            size_t index_position)
 {
-    struct arena              *a = arena_new(env_heap(c->env), NULL);
-    struct arena              *batch = arena_new(env_heap(c->env), NULL);
-    const struct table_layout *l;
-    struct table              *t = NULL;
-    struct txn_cursor         *cursor = NULL;
-    status                     st;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    const struct table_layout  *l;
+    struct table_piece          piece = {0};
+    struct table               *t;
+    status                      st;
 
-    *rows = 0;
-    TRY(st, table_layout_new(c, a, desc, &l), out);
-    ASSERT(index_position > 0 && index_position < l->index_count);
-    TRY(st, table_open(c, a, l, &t), out);
+    TRY_RETURN(table_layout_new(c, a, desc, &l));
+    TRY_RETURN(table_open(c, a, l, &t));
     TRY(st, table_catch_up(t), out);
-    TRY(st, table_scan_open(t, &(struct table_scan){.index = &l->indexes[0]}, &cursor), out);
-    st = backfill_all(c, a, batch, t, index_position, cursor, rows);
-
+    do {
+        TRY(st, table_fill_index(t, index_position, table_piece_size(c), &piece), out);
+        piece.from = piece.next;
+    } while (piece.from.size > 0);
 out:
-    txn_cursor_close(cursor);
     table_close(t);
-    arena_free(batch);
-    arena_free(a);
     return st;
 }
+
+/* ---- mending a copy ---- */
+
+static status remove_from_copy(struct table *t, size_t index, const struct table_row *old)
+{
+    struct stored_entry e;
+    slice               value, owner;
+    bool                found;
+
+    TRY_RETURN(table_forgive_old_row(entry_of_row(t, index, old, &e)));
+    if (e.key.size == 0 || e.key.size > TXN_KEY_SIZE_MAX)
+        return STATUS_OK;
+    if (e.is_unique) { /* another row may have taken the key since */
+        TRY_RETURN(txn_get(t->txn, e.key, t->scratch, &value, &found));
+        if (!found || !take_sized(&value, &owner) || !slice_eq(owner, old->key))
+            return STATUS_OK;
+    }
+    return txn_delete(t->txn, e.key);
+}
+
+static status remove_old_row(const struct table_copy *copy, const struct table_row *old,
+                             struct arena *a)
+{
+    struct table_row converted;
+    status           st = convert(copy, old, a, &converted);
+
+    if (!st_ok(st))
+        return table_forgive_old_row(st);
+    for (size_t i = 0; i < copy->to->layout->index_count; i++)
+        TRY_RETURN(remove_from_copy(copy->to, i, &converted));
+    return STATUS_OK;
+}
+
+status table_mend_copy(struct table *t, const struct table_copy *copy,
+                       const struct table_change *change, struct arena *a)
+{
+    struct table_row    row, converted;
+    struct stored_entry e;
+    bool                found;
+
+    txn_step_within_statement(t->txn); /* see what earlier records have written */
+    arena_reset(copy->to->scratch);
+    if (change->old != NULL)
+        TRY_RETURN(remove_old_row(copy, change->old, a));
+    table_row_init(t->layout, a, &row);
+    TRY_RETURN(table_get(t, change->row_key, a, NULL, &row, &found));
+    if (!found)
+        return STATUS_OK;
+    TRY_RETURN(convert(copy, &row, a, &converted));
+    for (size_t i = 0; i < copy->to->layout->index_count; i++) {
+        TRY_RETURN(entry_of_row(copy->to, i, &converted, &e));
+        if (e.key.size > 0)
+            TRY_RETURN(txn_put(t->txn, e.key, e.value));
+    }
+    return STATUS_OK;
+}
+
+/* ---- proving ---- */
+
+struct counting {
+    struct table *table;
+    size_t        index;
+    uint64_t      wanted;
+};
+
+static status count_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct counting *c = arg;
+    struct entry     e;
+
+    (void)a;
+    arena_reset(c->table->scratch);
+    TRY_RETURN(entry_compute(c->table, c->index, row, &e));
+    c->wanted += e.exists;
+    return STATUS_OK;
+}
+
+status table_counts_agree(struct table *t, size_t index, bool *out)
+{
+    struct counting    c = {.table = t, .index = index};
+    struct txn_cursor *cursor;
+    uint64_t           count = 0;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(table_read_piece(t, &(struct table_piece){0}, columns_of(t, index), count_row, &c));
+    TRY_RETURN(
+        table_scan_open(t, &(struct table_scan){.index = &t->layout->indexes[index]}, &cursor));
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value)))
+        if (++count % ROWS_PER_TURN == 0)
+            TRY(st, sql_turn(t->c), done);
+done:
+    txn_cursor_close(cursor);
+    *out = count == c.wanted;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status table_lacks_entry(struct table *t, size_t index, const struct table_row *row, bool *out)
+{
+    struct stored_entry e;
+    slice               value = SLICE_EMPTY;
+    bool                found;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(entry_of_row(t, index, row, &e));
+    if (e.key.size > 0)
+        TRY_RETURN(txn_get(t->txn, e.key, t->scratch, &value, &found));
+    *out = !slice_eq(value, e.value);
+    return STATUS_OK;
+}
+
+/* ---- emptying ---- */
 
 status table_wipe(struct sql_context *c, const struct table_desc *desc, size_t index_position)
 {

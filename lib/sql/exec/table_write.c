@@ -174,6 +174,18 @@ static status primary_violation(struct table *t, const struct table_row *row)
     return unique_violation(t, &t->layout->indexes[0], &e);
 }
 
+/* Serve the change log and the indexes that are not public. */
+static status keep_unfinished(struct table *t, const struct table_row *old,
+                              const struct table_row *row)
+{
+    const struct table_desc *d = t->layout->desc;
+
+    for (size_t i = 1; i < d->index_count; i++)
+        if (d->indexes[i].state == INDEX_WRITE_ONLY)
+            TRY_RETURN(write_only_change(t, i, old, row));
+    return d->log_key_id != 0 ? log_change(t, old, row) : STATUS_OK;
+}
+
 static status insert_entries(struct table *t, const struct table_row *row, struct arena *a)
 {
     const struct table_layout *l = t->layout;
@@ -183,7 +195,7 @@ static status insert_entries(struct table *t, const struct table_row *row, struc
         struct txn_existing        existing;
         struct entry               e;
 
-        if (ix->desc->state == INDEX_DELETE_ONLY)
+        if (ix->desc->state != INDEX_PUBLIC)
             continue;
         TRY_RETURN(entry_compute(t, i, row, &e));
         if (!e.exists)
@@ -211,7 +223,8 @@ status table_insert(struct table *t, struct table_row *row)
         row_mark_successor(&t->value);
         TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
     }
-    return insert_entries(t, row, t->scratch);
+    TRY_RETURN(insert_entries(t, row, t->scratch));
+    return keep_unfinished(t, NULL, row);
 }
 
 /* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
@@ -239,6 +252,9 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
         index == 0 ? arena_copy(a, slice_from(buf_slice(&t->key), ix->prefix.size)) : SLICE_EMPTY;
     if (index != 0 && !take_sized(&lock.value, &out->row_key))
         return status_new(ST_CORRUPT, "index \"%s\" holds a damaged entry", ix->desc->name);
+    if (ix->desc->state == INDEX_WRITE_ONLY)
+        return entry_is_live(t, index, arena_copy(a, buf_slice(&t->key)), out->row_key,
+                             &out->found);
     return STATUS_OK;
 }
 
@@ -252,7 +268,7 @@ status table_insert_or_find(struct table *t, struct table_row *row, const uint32
     for (size_t i = 0; i < l->index_count && !out->found; i++) {
         const struct index_desc *d = l->indexes[i].desc;
 
-        if (!d->unique || (i == 0 && d->part_count == 0) || d->state == INDEX_DELETE_ONLY ||
+        if (!d->unique || (i == 0 && d->part_count == 0) || d->state == INDEX_LOGGED ||
             !is_arbiter(d, arbiters, arbiter_count))
             continue;
         TRY_RETURN(probe_unique(t, i, row, a, out));
@@ -287,15 +303,17 @@ status table_delete(struct table *t, const struct table_row *old)
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
 
+        if (l->indexes[i].desc->state != INDEX_PUBLIC)
+            continue;
         TRY_RETURN(entry_compute(t, i, old, &e));
         if (e.exists)
             TRY_RETURN(delete_entry(t, &l->indexes[i], &e, old));
     }
+    TRY_RETURN(keep_unfinished(t, old, NULL));
     return delete_primary(t, old->key);
 }
 
-/* Replace the entry of one index. Entries whose key and value stay are left alone, but for a
- * write-only index: the old row may not have had one. */
+/* Replace the entry of one index. Entries whose key and value stay are left alone. */
 static status update_entry(struct table *t, size_t index, const struct table_row *old,
                            const struct table_row *row)
 {
@@ -306,8 +324,6 @@ static status update_entry(struct table *t, size_t index, const struct table_row
 
     TRY_RETURN(entry_compute(t, index, old, &before));
     TRY_RETURN(entry_compute(t, index, row, &after));
-    if (ix->desc->state == INDEX_DELETE_ONLY)
-        after.exists = false;
     buf_reset(&t->key_old);
     buf_reset(&t->value_old);
     if (before.exists)
@@ -319,8 +335,7 @@ static status update_entry(struct table *t, size_t index, const struct table_row
     entry_encode(t->layout, ix, &after, row, &t->key, &t->value);
     same_key = before.exists && slice_eq(buf_slice(&t->key), buf_slice(&t->key_old));
     if (same_key) {
-        if (ix->desc->state == INDEX_PUBLIC &&
-            slice_eq(buf_slice(&t->value), buf_slice(&t->value_old)))
+        if (slice_eq(buf_slice(&t->value), buf_slice(&t->value_old)))
             return STATUS_OK;
         return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
     }
@@ -363,6 +378,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         TRY_RETURN(move_primary(t, old, row));
     }
     for (size_t i = 1; i < l->index_count; i++)
-        TRY_RETURN(update_entry(t, i, old, row));
-    return STATUS_OK;
+        if (l->indexes[i].desc->state == INDEX_PUBLIC)
+            TRY_RETURN(update_entry(t, i, old, row));
+    return keep_unfinished(t, old, row);
 }

@@ -168,7 +168,8 @@ static status check_not_null(struct write_target *t, const struct table_row *row
     for (size_t i = 0; i < d->column_count; i++) {
         status st;
 
-        if (!row->nulls[i] || !d->columns[i].not_null || d->columns[i].dropped)
+        if (!row->nulls[i] || !(d->columns[i].not_null || d->columns[i].refuses_null) ||
+            d->columns[i].dropped)
             continue;
         st = status_new(ST_NOT_NULL_VIOLATION,
                         "null value in column \"%s\" of relation \"%s\" violates not-null "

@@ -95,6 +95,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     st = session_watch_start(s);
     if (st_ok(st))
         st = auto_analyze_start(s);
+    if (st_ok(st))
+        st = schema_jobs_start(s);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -110,6 +112,7 @@ void sql_server_free(struct sql_server *s)
     ASSERT(s->session_count == 0);
     peers_stop(s);
     umap_deinit(&s->by_process_id);
+    job_runner_stop(s->jobs);
     auto_analyze_stop(s);
     session_watch_stop(s);
     statement_stats_free(s->stats);

@@ -23,6 +23,7 @@ struct sql_server_options {
     size_t      session_memory; /* bytes one statement may hold; 0: no limit */
     size_t      connections_max;
     bool        auto_analyze; /* take statistics of tables that have changed enough */
+    bool        tiny_jobs;    /* see struct ddl_hooks */
     const char *temp_dir; /* for temporary files; copied; made when needed. NULL: nothing spills */
     bool        temp_is_encrypted; /* they are, each with a key that is forgotten with it */
 };
@@ -107,6 +108,8 @@ struct result_sink {
     /* Whether the client is known to have gone: its statement then ends within a second or so.
      * NULL: it never goes. */
     bool (*is_gone)(struct result_sink *k);
+    /* Whether the next message has arrived, and is Sync. NULL: never. */
+    bool (*sync_follows)(struct result_sink *k);
     /* tcp_keepalives_* and tcp_user_timeout. NULL: it has no such connection. */
     void (*keep_alive)(struct result_sink *k, int idle_s, int interval_s, int count, int unsent_ms);
     /* A digest of all that is written between the two calls. */

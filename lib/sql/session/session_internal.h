@@ -5,6 +5,7 @@
 #include "base/hmap.h"
 #include "base/list.h"
 #include "env/env.h"
+#include "jobs/runner.h"
 #include "sql/bind/bind.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
@@ -31,6 +32,8 @@ struct sql_server {
     char                     *temp_dir; /* NULL: nothing spills */
     bool                      temp_is_encrypted;
     struct background         background;
+    struct job_kind           schema_changes;
+    struct job_runner        *jobs;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
@@ -315,6 +318,14 @@ status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__No
 
 /* Commands that end their own transaction: 25001 within a block or behind others in a pipeline. */
 status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;
+
+/* ---- schema_change.c ---- */
+
+status           schema_jobs_start(struct sql_server *server) MUST_CHECK;
+/* Run a statement of lib/sql/ddl. One that is all of its transaction is committed here, and has
+ * finished its job. */
+status MAY_YIELD schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                   const char **tag) MUST_CHECK;
 
 /* ---- cursor.c ---- */
 

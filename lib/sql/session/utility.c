@@ -537,26 +537,12 @@ static status check_open_portals(struct sql_session *s, const PgQuery__Node *nod
 static status run_ddl(struct sql_session *s, const PgQuery__Node *node, slice text,
                       const char **tag)
 {
-    const char       *alone = ddl_block_name(node);
-    struct ddl_result r = {0};
-    size_t            mark = s->sink->mark(s->sink);
-    status            st;
+    const char *alone = ddl_block_name(node);
 
     if (alone != NULL)
         TRY_RETURN(need_no_block(s, alone));
     TRY_RETURN(check_open_portals(s, node));
-    st = ddl_execute(&s->context, s->scratch, node, text.data, NULL, &r);
-    if (s->txn != NULL && txn_is_read_only(s->txn) && r.tag != NULL &&
-        strcmp(r.tag, "REINDEX") != 0) {
-        st_clear(st); /* whatever it has found and told: PostgreSQL refuses without a look */
-        (void)s->sink->rewind(s->sink, mark);
-        st = status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
-                        r.tag);
-    }
-    TRY_RETURN(st);
-    *tag =
-        r.has_rows ? arena_printf(s->scratch, "%s %llu", r.tag, (unsigned long long)r.rows) : r.tag;
-    return STATUS_OK;
+    return schema_change_run(s, node, text, tag);
 }
 
 /* What may come before SET TRANSACTION. */

@@ -151,6 +151,7 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
         planned_unref(planned);
         return st;
     }
+    planned->uses_catalog = catalog_view_is_proved(c->catalog);
     p->planned = planned;
     p->has_rows = returns_rows(p);
     return STATUS_OK;
@@ -205,6 +206,8 @@ static bool plan_is_current(const struct sql_context *c, const struct prepared *
 
 status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
 {
+    if (p->planned != NULL && p->planned->uses_catalog)
+        TRY_RETURN(catalog_view_prove(c->catalog));
     /* Each hold may wait for a change, which makes the plan stale. */
     for (size_t i = 0; plan_is_current(c, p) && i < p->planned->table_count; i++) {
         uint32_t                 oid = p->planned->table_oids[i];

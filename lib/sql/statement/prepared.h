@@ -15,8 +15,9 @@ struct planned {
     struct arena *arena;
     struct query *query;
     struct plan  *plan;
-    uint64_t      version;  /* catalog_version() that it is good for */
-    uint64_t      settings; /* settings generation likewise (search_path) */
+    uint64_t      version;      /* catalog_version() that it is good for */
+    uint64_t      settings;     /* settings generation likewise (search_path) */
+    bool          uses_catalog; /* something was looked up for it */
     size_t        table_count;
     uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
     uint32_t      target_oid; /* the one that it writes; 0: none */

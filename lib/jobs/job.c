@@ -1,0 +1,217 @@
+#include "jobs/job.h"
+
+#include "base/assert.h"
+#include "kv/keys.h"
+#include "kv/kv.h"
+#include "kv/pb.h"
+#include "rpc/message.h"
+
+/* Subspaces of /system. Formats: docs/formats.md. */
+enum {
+    SYSTEM_JOB_IDS = 0x20,   /* counter */
+    SYSTEM_JOB = 0x21,       /* <id>: a job that has not ended */
+    SYSTEM_ENDED_JOB = 0x22, /* <id> */
+};
+
+enum { ATTEMPTS_MAX = 20 };
+
+/* With id 0: the subspace itself. */
+static slice key_of(struct arena *a, uint8_t subspace, uint64_t id)
+{
+    char *key = arena_alloc(a, 2 + KEY_ORDERED_U64_SIZE_MAX);
+
+    key[0] = KEY_SPACE_SYSTEM;
+    key[1] = (char)subspace;
+    return slice_make(key, 2 + (id != 0 ? key_put_ordered_u64(key + 2, id) : 0));
+}
+
+static status decode(struct arena *a, slice value, job_record **out)
+{
+    ProtobufCMessage *m;
+
+    TRY_RETURN(
+        message_from_row(&linera__jobs__job__descriptor, value, "the record of a job", a, &m));
+    *out = (job_record *)m;
+    return STATUS_OK;
+}
+
+/* ---- one record ---- */
+
+const char *job_state_name(const job_record *j)
+{
+    static const char *const names[] = {"running",   "paused", "reverting",
+                                        "succeeded", "failed", "cancelled"};
+
+    return j->state < ARRAY_LEN(names) ? names[j->state] : "unknown";
+}
+
+status job_error(const job_record *j)
+{
+    return j->error.len > 0 ? error_get(NULL, pb_slice(j->error)) : STATUS_OK;
+}
+
+status job_new(struct env *env, struct txn_system *s, struct arena *a, const char *kind,
+               slice description, job_record **out)
+{
+    job_record *j = ARENA_NEW(a, job_record);
+    int64_t     id;
+
+    TRY_RETURN(txn_system_increment(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
+    linera__jobs__job__init(j);
+    j->id = (uint64_t)id;
+    j->kind = arena_strdup(a, kind);
+    j->description = arena_printf(a, "%.*s", (int)description.size, description.data);
+    j->node = kv_node_id(txn_system_kv(s));
+    j->created_us = env_wall_us(env);
+    *out = j;
+    return STATUS_OK;
+}
+
+status job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struct arena *a, job_record **out)
+{
+    struct txn_stored stored;
+
+    TRY_RETURN(txn_lock_read(t, key_of(a, SYSTEM_JOB, id), LOCK_UPDATE, wait, a, &stored));
+    return stored.found ? decode(a, stored.value, out) : STATUS_NO_DATA;
+}
+
+status job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
+{
+    j->revision++;
+    j->updated_us = env_wall_us(env);
+    if (!job_has_ended(j))
+        return txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), message_pack(&j->base, a));
+    j->checkpoint.len = 0;
+    if (j->id > JOBS_KEPT)
+        TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id - JOBS_KEPT), SLICE_EMPTY));
+    TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), SLICE_EMPTY));
+    return txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id), message_pack(&j->base, a));
+}
+
+void job_revert(job_record *j, status reason, struct arena *a)
+{
+    if (j->state != JOB_RUNNING && j->state != JOB_PAUSED)
+        return;
+    j->state = JOB_REVERTING;
+    j->error = pb_bytes(error_pack(reason, a));
+}
+
+void job_end(job_record *j)
+{
+    status st = job_error(j);
+
+    ASSERT(j->state == JOB_RUNNING || j->state == JOB_REVERTING);
+    j->state = st_ok(st)                         ? JOB_SUCCEEDED
+               : status_code(st) == ST_CANCELLED ? JOB_CANCELLED
+                                                 : JOB_FAILED;
+    st_clear(st);
+}
+
+/* ---- transactions of their own ---- */
+
+struct request {
+    struct env    *env;
+    struct arena  *a;
+    uint64_t       id;
+    bool           all;
+    enum job_order order;
+    job_record   **jobs;
+    size_t         count;
+};
+
+static status transact(struct txn_system *s, status (*fn)(struct txn *, struct request *),
+                       struct request    *r)
+{
+    for (int attempt = 1;; attempt++) {
+        struct txn *t;
+        status      st;
+
+        TRY_RETURN(txn_begin(s, NULL, &t));
+        st = fn(t, r);
+        if (st_ok(st))
+            st = txn_commit(t);
+        txn_free(t);
+        if (status_code(st) != ST_SERIALIZATION || attempt == ATTEMPTS_MAX)
+            return st;
+        st_clear(st);
+    }
+}
+
+static status get(struct txn *t, struct request *r)
+{
+    for (uint8_t subspace = SYSTEM_JOB; subspace <= SYSTEM_ENDED_JOB; subspace++) {
+        slice value;
+        bool  found;
+
+        TRY_RETURN(txn_get(t, key_of(r->a, subspace, r->id), r->a, &value, &found));
+        if (found)
+            return decode(r->a, value, r->jobs);
+    }
+    return status_new(ST_UNDEFINED_OBJECT, "job %llu does not exist", (unsigned long long)r->id);
+}
+
+status job_get(struct txn_system *s, uint64_t id, struct arena *a, job_record **out)
+{
+    return transact(s, get, &(struct request){.a = a, .id = id, .jobs = out});
+}
+
+static status list(struct txn *t, struct request *r)
+{
+    struct txn_scan    scan = {.start = key_of(r->a, SYSTEM_JOB, 0),
+                               .end =
+                                   key_of(r->a, r->all ? SYSTEM_ENDED_JOB + 1 : SYSTEM_ENDED_JOB, 0)};
+    struct txn_cursor *cursor;
+    size_t             capacity = 0;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(t, &scan, &cursor));
+    for (r->count = 0;; r->count++) {
+        TRY(st, txn_cursor_next(cursor, &key, &value), done);
+        ARENA_GROW(r->a, r->jobs, r->count, capacity);
+        TRY(st, decode(r->a, value, &r->jobs[r->count]), done);
+    }
+done:
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status job_list(struct txn_system *s, bool all, struct arena *a, job_record ***out, size_t *count)
+{
+    struct request r = {.a = a, .all = all};
+
+    TRY_RETURN(transact(s, list, &r));
+    *out = r.jobs;
+    *count = r.count;
+    return STATUS_OK;
+}
+
+static status carry_out(struct txn *t, struct request *r)
+{
+    static const char *const verbs[] = {"pause", "resume", "cancel"};
+    status                   st = job_lock(t, r->id, LOCK_WAIT, r->a, r->jobs);
+    job_record              *j;
+
+    TRY_RETURN(st == STATUS_NO_DATA ? get(t, r) : st);
+    j = *r->jobs;
+    if (r->order == JOB_CANCEL && (j->state == JOB_REVERTING || j->state == JOB_CANCELLED))
+        return STATUS_OK;
+    if (j->state != JOB_RUNNING && j->state != JOB_PAUSED)
+        return status_new(ST_WRONG_STATE, "cannot %s job %llu: its state is \"%s\"",
+                          verbs[r->order], (unsigned long long)r->id, job_state_name(j));
+    if (r->order == JOB_CANCEL) {
+        st = status_new(ST_CANCELLED, "job %llu was cancelled", (unsigned long long)r->id);
+        job_revert(j, st, r->a);
+        st_clear(st);
+    } else {
+        j->state = r->order == JOB_PAUSE ? JOB_PAUSED : JOB_RUNNING;
+    }
+    return job_write(r->env, t, r->a, j);
+}
+
+status job_order(struct env *env, struct txn_system *s, uint64_t id, enum job_order order,
+                 struct arena *a, job_record **out)
+{
+    return transact(s, carry_out,
+                    &(struct request){.env = env, .a = a, .id = id, .order = order, .jobs = out});
+}

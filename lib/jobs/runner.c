@@ -1,0 +1,322 @@
+#include "jobs/runner.h"
+
+#include "base/hmap.h"
+#include "base/log.h"
+#include "kv/kv.h"
+
+enum {
+    WATCH_US = 1000 * 1000, /* between two looks at all jobs */
+    STILL_US = 2000 * 1000, /* a job without a step for so long is adopted */
+    WAIT_US = 100 * 1000,   /* between two looks at a job that somebody waits for */
+    RETRY_US = 50 * 1000,
+    ADOPTIONS_MAX = 10, /* without a step: the step itself may be what ends the nodes */
+};
+
+/* A job that has not ended, as far as this node knows. */
+struct known_job {
+    struct job_runner     *runner;
+    const struct job_kind *kind;
+    uint64_t               id;
+    uint32_t               database_oid;
+    uint64_t               revision, revision_us; /* when this node first saw the revision */
+    uint64_t               seen_us;
+    bool                   is_running; /* a fiber has been started for its steps */
+    struct fiber          *fiber;      /* that fiber, once it has begun */
+};
+
+struct job_runner {
+    struct env            *env;
+    struct txn_system     *txns;
+    const struct job_kind *kinds;
+    size_t                 kind_count;
+    uint64_t               node;
+    struct umap            known; /* id -> struct known_job * */
+    struct fiber          *watcher;
+    struct env_cond        ended; /* a fiber of a job */
+    bool                   is_stopping;
+    struct log_limit       warnings;
+};
+
+static bool wants_steps(const job_record *j)
+{
+    return j->state == JOB_RUNNING || j->state == JOB_REVERTING;
+}
+
+/* ---- steps ---- */
+
+status job_step_begin(struct job_step *s, struct txn *t, struct arena *a)
+{
+    s->pause_us = 0;
+    TRY_RETURN(job_lock(t, s->id, LOCK_WAIT, a, &s->job));
+    return wants_steps(s->job) && s->job->node == s->runner->node ? STATUS_OK : STATUS_NO_DATA;
+}
+
+status job_step_end(struct job_step *s, struct txn *t, struct arena *a)
+{
+    s->job->adoptions = 0;
+    return job_write(s->runner->env, t, a, s->job);
+}
+
+static bool may_pass(status st)
+{
+    switch (status_code(st)) {
+    case ST_SERIALIZATION:
+    case ST_DEADLOCK:
+    case ST_LOCK_NOT_AVAILABLE:
+    case ST_CONNECTION_FAILURE:
+    case ST_CONNECTION_REFUSED:
+    case ST_OUTCOME_UNKNOWN:
+    case ST_ADMIN_SHUTDOWN:
+    case ST_CANNOT_CONNECT_NOW:
+    case ST_CANCELLED:
+    case ST_TIMED_OUT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* NO_DATA: the job is reverting already, or is not this node's to fail. */
+static status record_failure(struct job_step *s, status reason)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(s->runner->env), NULL);
+    struct txn                 *t;
+    status                      st;
+
+    TRY_RETURN(txn_begin(s->runner->txns, NULL, &t));
+    TRY(st, job_step_begin(s, t, a), done);
+    TRY(st, s->job->state == JOB_RUNNING ? STATUS_OK : STATUS_NO_DATA, done);
+    job_revert(s->job, reason, a);
+    TRY(st, job_step_end(s, t, a), done);
+    st = txn_commit(t);
+done:
+    txn_free(t);
+    return st;
+}
+
+/* Returns how long to wait before the next step. */
+static uint64_t handle_failure(struct job_step *s, status reason)
+{
+    status st;
+    bool   is_recorded;
+
+    if (may_pass(reason))
+        return RETRY_US;
+    log_warn_limited(env_log(s->runner->env), &s->runner->warnings, "a step of a job failed",
+                     kv_u64("job", s->id), kv_status(reason));
+    st = record_failure(s, reason);
+    is_recorded = st_ok(st);
+    st_clear(st);
+    return is_recorded ? 0 : WATCH_US;
+}
+
+static void job_main(struct env *env, void *arg)
+{
+    struct known_job *k = arg;
+
+    k->fiber = fiber_self(env);
+    fiber_set_priority(k->fiber, ENV_PRIORITY_SQL);
+    while (!env_cancelled(env) && !k->runner->is_stopping) {
+        struct job_step s = {.runner = k->runner, .id = k->id, .database_oid = k->database_oid};
+        status          st = k->kind->step(k->kind->ctx, &s);
+        uint64_t        pause_us;
+
+        if (st == STATUS_NO_DATA)
+            break;
+        pause_us = st_ok(st) ? s.pause_us : handle_failure(&s, st);
+        st_clear(st);
+        if (pause_us > 0)
+            st_clear(env_sleep_us(env, pause_us));
+        else
+            env_yield(env);
+    }
+    k->fiber = NULL;
+    k->is_running = false;
+    env_broadcast(env, &k->runner->ended);
+}
+
+/* ---- finding jobs ---- */
+
+/* NULL: the job is of a kind that only newer nodes can run. */
+static struct known_job *know(struct job_runner *r, const job_record *j)
+{
+    struct known_job *k = umap_get(&r->known, j->id);
+
+    for (size_t i = 0; k == NULL && i < r->kind_count; i++) {
+        if (strcmp(r->kinds[i].name, j->kind) != 0)
+            continue;
+        k = heap_must_alloc(env_heap(r->env), 1, sizeof *k);
+        *k = (struct known_job){
+            .runner = r, .kind = &r->kinds[i], .id = j->id, .database_oid = j->database_oid};
+        umap_put(&r->known, j->id, k);
+    }
+    if (k == NULL)
+        return NULL;
+    k->seen_us = env_mono_us(r->env);
+    if (k->revision != j->revision)
+        k->revision_us = k->seen_us;
+    k->revision = j->revision;
+    return k;
+}
+
+static status run_if_own(struct job_runner *r, const job_record *j)
+{
+    struct known_job *k = wants_steps(j) && j->node == r->node ? know(r, j) : NULL;
+
+    if (k == NULL || k->is_running)
+        return STATUS_OK;
+    TRY_RETURN(env_spawn(r->env, "job", job_main, k, NULL));
+    k->is_running = true;
+    return STATUS_OK;
+}
+
+static status adopt_in(struct job_runner *r, struct txn *t, struct arena *a, const job_record *seen)
+{
+    job_record *j;
+
+    TRY_RETURN(job_lock(t, seen->id, LOCK_SKIP, a, &j)); /* locked: a long step is under way */
+    if (j->revision != seen->revision)
+        return STATUS_OK;
+    j->node = r->node;
+    if (++j->adoptions > ADOPTIONS_MAX) {
+        status st = status_new(ST_INTERNAL, "job %llu has lost its node %d times in one step",
+                               (unsigned long long)j->id, ADOPTIONS_MAX);
+
+        job_revert(j, st, a);
+        st_clear(st);
+    }
+    TRY_RETURN(job_write(r->env, t, a, j));
+    TRY_RETURN(txn_commit(t));
+    log_info(env_log(r->env), "job adopted", kv_u64("job", j->id), kv_u64("from", seen->node));
+    return run_if_own(r, j);
+}
+
+static status look_after(struct job_runner *r, struct arena *a, const job_record *j)
+{
+    const struct known_job *k = wants_steps(j) ? know(r, j) : NULL;
+    struct txn             *t;
+    status                  st;
+
+    if (k == NULL || j->node == r->node || k->seen_us < k->revision_us + STILL_US)
+        return run_if_own(r, j);
+    TRY_RETURN(txn_begin(r->txns, NULL, &t));
+    st = adopt_in(r, t, a, j);
+    txn_free(t);
+    return st;
+}
+
+static status watch(struct job_runner *r)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    uint64_t                    began_us = env_mono_us(r->env), id;
+    job_record                **jobs;
+    size_t                      count;
+    void                       *value;
+
+    TRY_RETURN(job_list(r->txns, false, a, &jobs, &count));
+    for (size_t i = 0; i < count; i++)
+        st_clear(look_after(r, a, jobs[i]));
+    for (size_t pos = 0; umap_next(&r->known, &pos, &id, &value);) {
+        const struct known_job *k = value;
+
+        if (!k->is_running && k->seen_us < began_us)
+            heap_free(umap_remove(&r->known, id));
+    }
+    return STATUS_OK;
+}
+
+static void watcher_main(struct env *env, void *arg)
+{
+    for (;;) {
+        st_clear(env_sleep_us(env, WATCH_US));
+        if (env_cancelled(env))
+            return;
+        st_clear(watch(arg)); /* without a quorum there is nothing to do but to look again */
+    }
+}
+
+/* ---- start and end ---- */
+
+status job_runner_start(struct env *env, struct txn_system *txns, const struct job_kind *kinds,
+                        size_t kind_count, struct job_runner **out)
+{
+    struct job_runner *r = heap_must_alloc(env_heap(env), 1, sizeof *r);
+    status             st;
+
+    *r = (struct job_runner){.env = env,
+                             .txns = txns,
+                             .kinds = kinds,
+                             .kind_count = kind_count,
+                             .node = kv_node_id(txn_system_kv(txns)),
+                             .warnings.interval_us = 10 * WATCH_US};
+    umap_init(&r->known, env_heap(env));
+    env_cond_init(&r->ended);
+    st = env_spawn(env, "job-watcher", watcher_main, r, &r->watcher);
+    if (st_ok(st))
+        *out = r;
+    else
+        heap_free(r);
+    return st;
+}
+
+void job_runner_stop(struct job_runner *r)
+{
+    uint64_t id;
+    void    *value;
+
+    if (r == NULL)
+        return;
+    r->is_stopping = true;
+    fiber_cancel(r->watcher);
+    fiber_join(r->watcher);
+    for (size_t pos = 0; umap_next(&r->known, &pos, &id, &value);) {
+        struct known_job *k = value;
+
+        if (k->fiber != NULL)
+            fiber_cancel(k->fiber);
+        while (k->is_running)
+            env_wait_uncancelled(r->env, &r->ended);
+        heap_free(k);
+    }
+    umap_deinit(&r->known);
+    env_cond_deinit(&r->ended);
+    heap_free(r);
+}
+
+/* ---- waiting ---- */
+
+status job_runner_wait(struct job_runner *r, uint64_t id, status *outcome)
+{
+    for (;;) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+        job_record                 *j;
+        status                      st;
+
+        TRY_RETURN(job_get(r->txns, id, a, &j));
+        if (job_has_ended(j) || j->is_undone) {
+            *outcome = job_error(j);
+            return STATUS_OK;
+        }
+        TRY_RETURN(run_if_own(r, j));
+        st = env_wait(r->env, &r->ended, env_deadline(r->env, WAIT_US));
+        if (status_code(st) == ST_CANCELLED)
+            return st;
+        st_clear(st);
+    }
+}
+
+status job_runner_cancel(struct job_runner *r, uint64_t id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    const struct known_job     *k = umap_get(&r->known, id);
+    job_record                 *j;
+    status                      st;
+
+    if (k != NULL && k->fiber != NULL)
+        fiber_cancel(k->fiber);
+    st = job_order(r->env, r->txns, id, JOB_CANCEL, a, &j);
+    if (status_code(st) != ST_WRONG_STATE)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}

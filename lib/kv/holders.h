@@ -1,0 +1,15 @@
+/* lib/kv/holders.h: who holds a lock, wherever its lease is. A caller can wait for these
+ * transactions without standing in the lock's queue, where it would keep later ones waiting. */
+#ifndef LINERA_KV_HOLDERS_H
+#define LINERA_KV_HOLDERS_H
+
+#include "kv/kv.h"
+
+/* The ids of the transactions that hold the key with `strength` or more, in `a`. */
+status MAY_YIELD kv_lock_holders(struct kv *kv, slice key, enum lock_strength strength,
+                                 struct arena *a, uint64_t **ids, size_t *count) MUST_CHECK;
+
+/* For kv_open(): answer other nodes, until rpc_off() of RPC_LOCK_HOLDERS. */
+void holders_serve(struct kv *kv);
+
+#endif

@@ -1,0 +1,35 @@
+/* pg_stat_progress_create_index: the jobs of all nodes that build an index. */
+#include "jobs/job.h"
+#include "sql/catalog/rows.h"
+
+#define AT(column) COLUMN_AT(pg_stat_progress_create_index, column)
+
+status scan_pg_stat_progress_create_index(struct rows *r)
+{
+    job_record **jobs;
+    size_t       count;
+
+    TRY_RETURN(job_list(r->v->catalog->txns, false, r->a, &jobs, &count));
+    for (size_t i = 0; i < count; i++) {
+        const job_record           *j = jobs[i];
+        const struct database_desc *database;
+
+        if (j->index_oid == 0 || j->state == JOB_REVERTING)
+            continue;
+        TRY_RETURN(catalog_database_by_oid(r->v, j->database_oid, &database));
+        row_begin(r);
+        for (size_t at = AT(lockers_total); at <= AT(partitions_done); at++)
+            row_int(r, at, 0);
+        row_int(r, AT(pid), j->process_id);
+        row_int(r, AT(datid), j->database_oid);
+        row_text(r, AT(datname), database != NULL ? database->name : NULL);
+        row_int(r, AT(relid), j->table_oid);
+        row_int(r, AT(index_relid), j->index_oid);
+        row_text(r, AT(command), "CREATE INDEX CONCURRENTLY");
+        row_text(r, AT(phase), j->phase);
+        row_int(r, AT(tuples_total), (int64_t)j->total);
+        row_int(r, AT(tuples_done), (int64_t)j->done);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}

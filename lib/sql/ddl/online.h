@@ -1,0 +1,66 @@
+/* lib/sql/ddl/online.h: schema changes that run as jobs while the table is in use.
+ *
+ * The statement makes its change as always, but puts it in an unfinished state and leaves the rows
+ * to a job (online_begin.c). The job goes through these stages (online_job.c, online_rows.c):
+ *
+ *     index:       | FILL -> OPEN | MEND [-> COUNT [-> REPAIR]] -> PUBLISH
+ *     constraint:  | VALIDATE -> PUBLISH
+ *     type:        | FILL -> CATCH_UP <-> SWAP
+ *     reverting:   undo | remove the garbage
+ *
+ * At each "|" it waits for the writers that may use the version before. So writers use at most two
+ * versions of a table, and these are adjacent. */
+#ifndef LINERA_SQL_DDL_ONLINE_H
+#define LINERA_SQL_DDL_ONLINE_H
+
+#include "jobs/runner.h"
+#include "sql/ddl/alter.h"
+#include "sql/ddl/online.pb-c.h"
+
+typedef Linera__Online__Change online_change;
+
+/* The numbers are stored. */
+enum online_stage {
+    STAGE_FILL,
+    STAGE_OPEN,
+    STAGE_MEND,
+    STAGE_COUNT,
+    STAGE_REPAIR,
+    STAGE_VALIDATE,
+    STAGE_PUBLISH,
+    STAGE_CATCH_UP,
+    STAGE_SWAP,
+};
+
+/* ---- online_begin.c; NO_DATA: this change must be made within the transaction ---- */
+
+/* Run the statement by `run`, so that it leaves a job in d->result. After NO_DATA nothing is left. */
+status MAY_YIELD online_try(const struct ddl *d, const PgQuery__Node *node,
+                            status (*run)(const struct ddl *, const PgQuery__Node *)) MUST_CHECK;
+/* Instead of the work on rows, when d->job is set: for the table's last index; for an alteration. */
+status MAY_YIELD online_begin_index(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+status MAY_YIELD online_begin_alteration(const struct ddl *d, const struct table_desc *t)
+    MUST_CHECK;
+
+/* ---- one step of the job ---- */
+
+struct online {
+    struct ddl               d;
+    struct job_step         *step;
+    job_record              *job;
+    online_change           *change;
+    const struct table_desc *table;
+    size_t                   index; /* position of the job's index; 0: it has none */
+    const struct table_desc *copy;  /* NULL: no type changes */
+};
+
+/* online_job.c */
+void  online_enter(struct online *o, enum online_stage stage);
+/* The prefix of one index, or of all storage with `key_id` 0. */
+slice online_prefix(struct arena *a, uint64_t storage_id, uint32_t key_id);
+
+/* online_rows.c: one piece of the stage's work on rows; enters the next stage after the last. In
+ * STAGE_SWAP: the whole rest of the change log. */
+status MAY_YIELD online_work(struct online *o) MUST_CHECK;
+
+#endif

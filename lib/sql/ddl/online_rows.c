@@ -1,0 +1,245 @@
+/* The steps of a schema change's job that work on rows, one piece each. */
+#include "env/env.h"
+#include "kv/keys.h"
+#include "kv/kv.h"
+#include "kv/pb.h"
+#include "sql/ddl/online.h"
+
+/* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
+enum {
+    LOGGED_PIECE_SIZE = 80 << 10,
+    FILL_ROWS = 4 << 20, /* for a partial index that few rows enter */
+    VALIDATE_ROWS = 16384,
+    REPAIR_ROWS = 4096,
+    CHANGES_MAX = 128,
+    TRIAL_ROWS = 3, /* with has_tiny_pieces */
+};
+
+/* What a step has open. */
+struct work {
+    struct online     *o;
+    struct table      *table;
+    struct table_copy  copy;
+    struct table_piece piece;
+    uint64_t           locked; /* rows */
+};
+
+static uint64_t rows_max(const struct online *o, uint64_t usual)
+{
+    return o->change->has_tiny_pieces ? TRIAL_ROWS : usual;
+}
+
+static void end_piece(struct work *w, enum online_stage next)
+{
+    w->o->change->position = pb_bytes(w->piece.next);
+    if (w->piece.next.size == 0)
+        online_enter(w->o, next);
+}
+
+static void count_rows(struct work *w)
+{
+    job_record *j = w->o->job;
+
+    j->done += w->piece.rows;
+    if (w->piece.next.size == 0 || (j->total != 0 && j->total < j->done))
+        j->total = j->done;
+}
+
+/* ---- filling ---- */
+
+static status fill(struct work *w)
+{
+    struct online *o = w->o;
+    bool           bypasses_log;
+    size_t         size;
+
+    TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
+    size = bypasses_log ? table_piece_size(o->d.c) : LOGGED_PIECE_SIZE;
+    w->piece.rows_max = rows_max(o, FILL_ROWS);
+    if (o->copy != NULL) {
+        TRY_RETURN(table_fill_copy(w->table, &w->copy, size, &w->piece));
+    } else {
+        TRY_RETURN(index_is_new(&o->d, o->table, o->index));
+        TRY_RETURN(table_fill_index(w->table, o->index, size, &w->piece));
+    }
+    o->change->pieces++;
+    count_rows(w);
+    end_piece(w, o->copy != NULL ? STAGE_CATCH_UP : STAGE_OPEN);
+    return STATUS_OK;
+}
+
+/* ---- the change log ---- */
+
+/* Wait for a row only while no other is locked: a client must not lose a deadlock to the job.
+ * NO_DATA: the row is busy, and begins the next piece. */
+static status mend_index(struct work *w, const struct table_change *change)
+{
+    bool skipped;
+
+    TRY_RETURN(table_mend_index(w->table, w->o->index, change,
+                                w->locked++ == 0 ? LOCK_WAIT : LOCK_SKIP, &skipped));
+    return skipped ? STATUS_NO_DATA : STATUS_OK;
+}
+
+static status apply_change(struct work *w, slice key, slice value)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(w->o->d.a), NULL);
+    struct table_change         change;
+
+    TRY_RETURN(sql_turn(w->o->d.c));
+    TRY_RETURN(table_decode_change(table_layout_of(w->table), a, value, &change));
+    if (w->o->copy == NULL)
+        return mend_index(w, &change);
+    TRY_RETURN(table_mend_copy(w->table, &w->copy, &change, a));
+    return txn_delete(w->o->d.c->txn, key); /* the log of a copy is read again and again */
+}
+
+static status apply_changes(struct work *w, uint64_t count_max)
+{
+    const struct online *o = w->o;
+    slice prefix = online_prefix(o->d.a, o->table->storage_id, o->table->log_key_id), key, value;
+    struct txn_scan    scan = {.start = w->piece.from.size > 0 ? w->piece.from : prefix,
+                               .end = key_prefix_end(o->d.a, prefix)};
+    struct txn_cursor *cursor;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(o->d.c->txn, &scan, &cursor));
+    for (; st_ok(st = txn_cursor_next(cursor, &key, &value)); w->piece.rows++) {
+        st = w->piece.rows == count_max ? STATUS_NO_DATA : apply_change(w, key, value);
+        if (!st_ok(st)) {
+            w->piece.next = arena_copy(o->d.a, key);
+            break;
+        }
+    }
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status mend(struct work *w)
+{
+    const struct online *o = w->o;
+
+    TRY_RETURN(apply_changes(w, rows_max(o, CHANGES_MAX)));
+    end_piece(w, o->table->indexes[o->index].unique && o->change->pieces > 1 ? STAGE_COUNT
+                                                                             : STAGE_PUBLISH);
+    return STATUS_OK;
+}
+
+/* Pass over the log until it is short, or until it does not get shorter. */
+static status catch_up(struct work *w)
+{
+    online_change *change = w->o->change;
+    bool           is_time;
+
+    TRY_RETURN(apply_changes(w, rows_max(w->o, 8 * CHANGES_MAX)));
+    change->records += w->piece.rows;
+    is_time = change->records <= CHANGES_MAX ||
+              (change->records_before != 0 && change->records >= change->records_before);
+    if (w->piece.next.size == 0)
+        change->records_before = is_time ? 0 : change->records;
+    end_piece(w, is_time ? STAGE_SWAP : STAGE_CATCH_UP);
+    return STATUS_OK;
+}
+
+/* ---- proving ---- */
+
+/* In a transaction whose snapshot never moves: it reads a whole table that others are writing. */
+static status count_entries(struct work *w)
+{
+    struct online     *o = w->o;
+    struct sql_context c = *o->d.c;
+    struct table      *t = NULL;
+    bool               agree;
+    status             st;
+
+    TRY_RETURN(txn_begin(catalog_view_txns(o->d.v),
+                         &(struct txn_options){.as_of = txn_read_ts(o->d.c->txn)}, &c.txn));
+    TRY(st, table_open(&c, o->d.a, table_layout_of(w->table), &t), done);
+    TRY(st, table_counts_agree(t, o->index, &agree), done);
+    online_enter(o, agree ? STAGE_PUBLISH : STAGE_REPAIR);
+done:
+    table_close(t);
+    txn_free(c.txn);
+    return st;
+}
+
+static status repair_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct work *w = arg;
+    bool         lacks;
+
+    (void)a;
+    TRY_RETURN(table_lacks_entry(w->table, w->o->index, row, &lacks));
+    return lacks ? mend_index(w, &(struct table_change){.row_key = row->key}) : STATUS_OK;
+}
+
+/* Find the rows whose entry a later piece has replaced. Most are duplicates, which fail the job. */
+static status repair(struct work *w)
+{
+    w->piece.rows_max = rows_max(w->o, REPAIR_ROWS);
+    TRY_RETURN(table_read_piece(w->table, &w->piece, NULL, repair_row, w));
+    end_piece(w, STAGE_PUBLISH);
+    return STATUS_OK;
+}
+
+static status validate(struct work *w)
+{
+    const struct online          *o = w->o;
+    const struct constraint_desc *k = table_constraint_by_oid(o->table, o->change->constraint_oid);
+
+    w->piece.rows_max = rows_max(o, VALIDATE_ROWS);
+    TRY_RETURN(k != NULL ? verify_constraint(&o->d, o->table, k, &w->piece)
+                         : verify_not_null(&o->d, o->table, &w->piece));
+    count_rows(w);
+    end_piece(w, STAGE_PUBLISH);
+    return STATUS_OK;
+}
+
+/* ---- one step ---- */
+
+static status open_copy(struct work *w)
+{
+    const struct online      *o = w->o;
+    const struct column_desc *c = &o->copy->columns[o->change->column - 1];
+    struct expr             **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
+
+    TRY_RETURN(storage_is_new(&o->d, o->copy));
+    TRY_RETURN(bind_expression_text(o->d.c, o->d.a, o->change->conversion, o->table, c->type,
+                                    c->typmod, &computed[c->number - 1]));
+    return rewrite_open_copy(&o->d, o->table, o->copy, computed, &w->copy);
+}
+
+static status run_stage(struct work *w)
+{
+    if (w->o->copy != NULL)
+        TRY_RETURN(open_copy(w));
+    switch (w->o->change->stage) {
+    case STAGE_FILL:
+        return fill(w);
+    case STAGE_MEND:
+        return mend(w);
+    case STAGE_COUNT:
+        return count_entries(w);
+    case STAGE_REPAIR:
+        return repair(w);
+    case STAGE_VALIDATE:
+        return validate(w);
+    case STAGE_CATCH_UP:
+        return catch_up(w);
+    default:
+        ASSERT(w->o->change->stage == STAGE_SWAP);
+        return apply_changes(w, UINT64_MAX);
+    }
+}
+
+status online_work(struct online *o)
+{
+    struct work w = {.o = o, .piece.from = pb_slice(o->change->position)};
+    status      st;
+
+    TRY_RETURN(ddl_open_table(&o->d, o->table, &w.table));
+    st = run_stage(&w);
+    table_close(w.copy.to);
+    table_close(w.table);
+    return st;
+}

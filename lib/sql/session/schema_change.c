@@ -1,0 +1,157 @@
+/* Schema changes as statements of a session, and as jobs of the server. */
+#include "sql/ddl/ddl.h"
+#include "sql/session/session_internal.h"
+#include "sql/statement/retry.h"
+
+/* ---- the server's part ---- */
+
+struct stepping {
+    struct sql_server *server;
+    struct job_step   *step;
+};
+
+/* A step that crashes the node counts as a crash of its statement, so no other node repeats it. */
+static status step_in(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct stepping        *x = arg;
+    const struct statement_guard *guard = &x->server->guard;
+    slice                         text;
+    status                        st;
+
+    TRY_RETURN(job_step_begin(x->step, c->txn, a));
+    text = slice_cstr(x->step->job->description);
+    if (guard->refuses != NULL && x->step->job->state == JOB_RUNNING)
+        TRY_RETURN(guard->refuses(guard->ctx, text));
+    (void)env_set_task(c->env, text);
+    st = ddl_job_step(c, a, x->step);
+    (void)env_set_task(c->env, SLICE_EMPTY);
+    return st_ok(st) ? job_step_end(x->step, c->txn, a) : st;
+}
+
+static status run_step(void *ctx, struct job_step *step)
+{
+    struct stepping           x = {ctx, step};
+    struct background_options o = {.database_oid = step->database_oid,
+                                   .isolation = TXN_READ_COMMITTED};
+    status                    st = background_run(&x.server->background, &o, step_in, &x);
+
+    if (status_code(st) != ST_UNDEFINED_DATABASE)
+        return st;
+    st_clear(st); /* it was dropped while a reverted job had garbage left */
+    o.database_oid = 0;
+    return background_run(&x.server->background, &o, step_in, &x);
+}
+
+status schema_jobs_start(struct sql_server *server)
+{
+    server->schema_changes = (struct job_kind){DDL_JOB_KIND, run_step, server};
+    return job_runner_start(server->env, server->txns, &server->schema_changes, 1, &server->jobs);
+}
+
+/* ---- waiting for a job ---- */
+
+static status lost_sight(status st, uint64_t job)
+{
+    status unknown =
+        status_new(ST_OUTCOME_UNKNOWN,
+                   "the schema change continues as job %llu, whose outcome is not known here",
+                   (unsigned long long)job);
+
+    unknown = status_detail(unknown, "%s", status_message(st));
+    st_clear(st);
+    return status_hint(unknown, "Ask another node: linera-admin job show %llu.",
+                       (unsigned long long)job);
+}
+
+static status cancel_job(struct sql_session *s, uint64_t job, status *outcome)
+{
+    bool   was = env_set_cancellable(s->server->env, false);
+    status st = job_runner_cancel(s->server->jobs, job);
+
+    if (st_ok(st))
+        st = job_runner_wait(s->server->jobs, job, outcome);
+    (void)env_set_cancellable(s->server->env, was);
+    return st;
+}
+
+static status await_job(struct sql_session *s, uint64_t job)
+{
+    status outcome = STATUS_OK, st = job_runner_wait(s->server->jobs, job, &outcome);
+
+    if (status_code(st) == ST_CANCELLED) {
+        if (s->server->draining || s->interrupt == INTERRUPT_GONE)
+            return lost_sight(st, job); /* nobody has asked to cancel the change */
+        st_clear(st);
+        st = cancel_job(s, job, &outcome);
+    }
+    return st_ok(st) ? outcome : lost_sight(st, job);
+}
+
+/* ---- statements ---- */
+
+static bool is_whole_transaction(struct sql_session *s)
+{
+    return s->block == BLOCK_IMPLICIT && !s->several && !s->pipelined &&
+           (s->utility == NULL || s->commit_now ||
+            (s->sink->sync_follows != NULL && s->sink->sync_follows(s->sink)));
+}
+
+static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
+                      struct ddl_result *r)
+{
+    struct ddl_hooks hooks = {.job_text = is_alone ? text : SLICE_EMPTY,
+                              .tiny_jobs = s->server->options.tiny_jobs};
+    size_t           mark = s->sink->mark(s->sink);
+    status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
+
+    if (!txn_is_read_only(s->txn) || r->tag == NULL || strcmp(r->tag, "REINDEX") == 0)
+        return st;
+    st_clear(st); /* whatever it has found and told: PostgreSQL refuses without a look */
+    (void)s->sink->rewind(s->sink, mark);
+    return status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
+                      r->tag);
+}
+
+struct lone_change {
+    struct sql_session  *s;
+    const PgQuery__Node *node;
+    slice                text;
+    size_t               mark;
+    bool                 is_retry;
+    struct ddl_result    result;
+};
+
+static status attempt_alone(void *arg)
+{
+    struct lone_change *x = arg;
+    struct sql_session *s = x->s;
+    status              st;
+
+    if (x->is_retry) {
+        (void)s->sink->rewind(s->sink, x->mark); /* only notices */
+        TRY_RETURN(transaction_begin_statement(s));
+    }
+    x->is_retry = true;
+    st = execute(s, x->node, x->text, true, &x->result);
+    if (st_ok(st))
+        return transaction_commit(s);
+    transaction_rollback(s);
+    return st;
+}
+
+status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
+                         const char **tag)
+{
+    struct lone_change x = {.s = s, .node = node, .text = text, .mark = s->sink->mark(s->sink)};
+    struct ddl_result *r = &x.result;
+
+    if (is_whole_transaction(s))
+        TRY_RETURN(retry_run(&(struct retry){0}, s->server->env, attempt_alone, &x));
+    else
+        TRY_RETURN(execute(s, node, text, false, r));
+    if (r->job != 0)
+        TRY_RETURN(await_job(s, r->job));
+    *tag = r->has_rows ? arena_printf(s->scratch, "%s %llu", r->tag, (unsigned long long)r->rows)
+                       : r->tag;
+    return STATUS_OK;
+}
