@@ -525,11 +525,13 @@ DDL_TEST(system_tables)
 static struct session_info others[2];
 static size_t              other_count, told_to_end;
 
-static struct session_info *list_others(struct sql_context *c, struct arena *a, size_t *count)
+static status list_others(struct sql_context *c, struct arena *a, const struct activity_query *q,
+                          struct activity *out)
 {
     (void)c, (void)a;
-    *count = other_count;
-    return others;
+    assert_int_equal(q->database_oid, others[0].database_oid);
+    *out = (struct activity){.sessions = others, .session_count = other_count};
+    return STATUS_OK;
 }
 
 static bool end_other(struct sql_context *c, uint32_t process_id)
@@ -549,7 +551,7 @@ static bool reads_nothing(struct sql_context *c, uint32_t table_oid)
 DDL_TEST(databases_in_use)
 {
     static const struct sql_facts facts = {
-        .sessions = list_others, .terminate = end_other, .reads = reads_nothing};
+        .activity = list_others, .terminate = end_other, .reads = reads_nothing};
     const struct database_desc *busy;
 
     ok(d, "CREATE DATABASE busy");
