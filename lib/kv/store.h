@@ -97,6 +97,12 @@ status MAY_YIELD store_change_replicas(struct store *s, uint64_t range_id,
 status MAY_YIELD store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
     MUST_CHECK;
 
+/* Called before a transfer, a split, or the removal of this store's replica, while the lease still
+ * serves (`begins`); and again when that has succeeded or failed. */
+typedef void MAY_YIELD store_hand_over_fn(void *ctx, uint64_t range_id, bool begins);
+/* One listener; NULL removes it. Waits for the changes that the former one was told of. */
+void MAY_YIELD         store_on_hand_over(struct store *s, store_hand_over_fn *fn, void *ctx);
+
 /* Give up the nodes and their replicas: if the remaining voters of the range are no majority, all
  * of them together are a quorum. There is no election in `term` or an earlier one. Only for the
  * replica that lib/cluster/recovery.h has chosen. */

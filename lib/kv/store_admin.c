@@ -44,6 +44,33 @@ static void end_change(struct store *s, uint64_t range_id, uint64_t replica_id)
         r->is_changing = r->is_splitting = false;
 }
 
+/* ---- changes that may give keys to another leaseholder ---- */
+
+void store_on_hand_over(struct store *s, store_hand_over_fn *fn, void *ctx)
+{
+    while (s->hand_overs > 0)
+        env_wait_uncancelled(s->env, &s->idle);
+    s->on_hand_over = fn;
+    s->on_hand_over_ctx = ctx;
+}
+
+/* Yields. True: the listener was told, and end_hand_over() must follow. */
+static bool begin_hand_over(struct store *s, uint64_t range_id)
+{
+    if (s->on_hand_over == NULL || store_replica(s, range_id) == NULL)
+        return false;
+    s->hand_overs++;
+    s->on_hand_over(s->on_hand_over_ctx, range_id, true);
+    return true;
+}
+
+static void end_hand_over(struct store *s, uint64_t range_id)
+{
+    s->on_hand_over(s->on_hand_over_ctx, range_id, false);
+    s->hand_overs--;
+    env_broadcast(s->env, &s->idle);
+}
+
 /* ---- first of all ---- */
 
 status store_begin_log(struct store *s, uint64_t range_id, bool sync)
@@ -390,12 +417,21 @@ static status change_desc(struct store *s, uint64_t range_id, change_fn *fn,
 static status change_replicas(struct store *s, uint64_t range_id,
                               const struct replica_change *change)
 {
+    bool   told;
+    status st;
+
     if (change->add_count > 0) {
         TRY_RETURN(change_desc(s, range_id, add_learners, change));
         TRY_RETURN(await_learners(s, range_id, change));
     }
-    TRY_RETURN(change_desc(s, range_id, enter_joint, change));
-    return await_left(s, range_id);
+    told = is_among(change->remove, change->remove_count, s->o.node_id) &&
+           begin_hand_over(s, range_id);
+    st = change_desc(s, range_id, enter_joint, change);
+    if (st_ok(st))
+        st = await_left(s, range_id);
+    if (told)
+        end_hand_over(s, range_id);
+    return st;
 }
 
 static void drop_learners(struct range_desc *d, const struct replica_change *change)
@@ -521,6 +557,8 @@ status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_i
 
     TRY_RETURN(begin_change(s, range_id, &r));
     replica_id = r->id;
+    bool told = begin_hand_over(s, range_id); /* the new range may elect another node */
+
     st = await_wholes(s, range_id, replica_id, &r);
     if (st_ok(st))
         st = propose_split(r, key, new_id);
@@ -529,12 +567,14 @@ status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_i
     if (status_code(st) == ST_SERIALIZATION && r != NULL && r->id == replica_id)
         replica_end_split(r);
     end_change(s, range_id, replica_id);
+    if (told)
+        end_hand_over(s, range_id);
     return st;
 }
 
 /* ---- transfers ---- */
 
-status store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
+static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
 {
     uint64_t                   deadline_us = env_deadline(s->env, TRANSFER_US);
     struct replica            *r = store_replica(s, range_id);
@@ -557,4 +597,14 @@ status store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id
     while ((r = store_replica(s, range_id)) != NULL && replica_node_of(r, r->leader) != node_id)
         TRY_RETURN(env_wait(s->env, &s->changed, deadline_us));
     return STATUS_OK;
+}
+
+status store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
+{
+    bool   told = node_id != s->o.node_id && begin_hand_over(s, range_id);
+    status st = transfer(s, range_id, node_id);
+
+    if (told)
+        end_hand_over(s, range_id);
+    return st;
 }

@@ -189,6 +189,10 @@ struct store {
     struct buf        scratch;
     uint64_t          promised; /* bytes of the log, to proposals that are under way */
 
+    store_hand_over_fn *on_hand_over;
+    void               *on_hand_over_ctx;
+    unsigned            hand_overs; /* under way, of which on_hand_over was told */
+
     struct outcomes                *outcomes;
     const struct replicator_events *events;
     struct store_metrics            metrics;

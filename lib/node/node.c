@@ -30,6 +30,7 @@
 #include "node/refusals.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/sequence.h"
 #include "sql/session/session.h"
 #include "storage/engine.h"
 #include "txn/txn.h"
@@ -670,6 +671,8 @@ static status start_sql(struct node *n)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    if (n->store != NULL)
+        store_on_hand_over(n->store, sequences_on_hand_over, n->catalog);
     refusals_guard(n->refusals, n->sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     if (n->http != NULL)
@@ -845,6 +848,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     repair_stop(n->repair);
     recovery_stop(n->recovery);
     ranges_close(n->ranges);
+    if (n->store != NULL)
+        store_on_hand_over(n->store, NULL, NULL);
     if (n->cluster != NULL)
         cluster_take_in(n->cluster, NULL, NULL);
     if (n->txns != NULL)

@@ -1,9 +1,8 @@
 /* lib/sql/catalog/sequence.h: the values of sequences: nextval() and its kin.
  *
- * Values are outside transactions: what was taken is never given back. A sequence's value lives
- * under its storage_id, written ahead by some values, so that most calls write nothing; after a
- * crash the values written ahead are skipped, as in PostgreSQL. RESTART takes a new storage_id,
- * which makes it transactional. */
+ * Values are outside transactions: what was taken is never given back. They come in order through
+ * all nodes; a fault may skip some (docs/design/25-sequences.md). A sequence's position lives under
+ * its storage_id. RESTART takes a new storage_id, which makes it transactional. */
 #ifndef LINERA_SQL_CATALOG_SEQUENCE_H
 #define LINERA_SQL_CATALOG_SEQUENCE_H
 
@@ -26,5 +25,8 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
 /* The sequence's columns last_value and is_called. MAY_YIELD. */
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
                      bool *is_called) MUST_CHECK;
+
+/* For store_on_hand_over(): lets the next leaseholder continue without a gap. */
+void MAY_YIELD sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins);
 
 #endif

@@ -1,0 +1,149 @@
+#include "kv/leaseholder.h"
+
+#include "kv/hash.h"
+#include "kv/kv_internal.h"
+
+enum { ATTEMPT_US = 2 * 1000 * 1000 }; /* long enough for a commit */
+
+/* ---- calls ---- */
+
+struct attempt {
+    struct kv *kv;
+    slice      key;
+    uint64_t   node; /* 0: this one */
+};
+
+/* A replica on this store learns of a new leader long before the call times out. */
+static bool has_other_leader(void *ctx)
+{
+    const struct attempt *t = ctx;
+    struct range_lease    lease;
+    uint64_t              node = 0;
+
+    return replicator_find(t->kv->replicator, t->key, &lease, &node) == RANGE_HERE ||
+           (node != 0 && node != t->node);
+}
+
+static status call_once(struct attempt *t, const struct leaseholder_call *call, struct arena *a,
+                        ProtobufCMessage **answer)
+{
+    struct rpc_peer  self = {.node_id = kv_node_id(t->kv)};
+    struct rpc_watch watch = {has_other_leader, t};
+    status           st;
+
+    if (t->node == 0)
+        return call->serve(call->ctx, &self, call->request, a, answer);
+    st = rpc_call_watched(kv_rpc(t->kv), t->node, call->method, call->request,
+                          env_deadline(t->kv->env, ATTEMPT_US), &watch, a, call->answer, answer);
+    if (status_code(st) != ST_FEATURE_NOT_SUPPORTED)
+        return st;
+    st_clear(st);
+    return call->stand_in(call->ctx, &self, call->request, a, answer);
+}
+
+status leaseholder_call(struct kv *kv, const struct leaseholder_call *call, struct arena *a,
+                        ProtobufCMessage **answer)
+{
+    struct attempts tries = {0};
+    struct attempt  t = {.kv = kv, .key = call->key};
+
+    for (;;) {
+        status st;
+
+        TRY_RETURN(attempt_next(kv, call->key, &tries, &t.node));
+        st = call_once(&t, call, a, answer);
+        if (st_ok(st))
+            return STATUS_OK;
+        if (status_code(st) == ST_SERIALIZATION || status_code(st) == ST_CANNOT_CONNECT_NOW) {
+            st_clear(st);
+            st = status_new(ST_CONNECTION_REFUSED, "the request was not served");
+        }
+        TRY_RETURN(attempt_failed(kv, &tries, &(struct ask){.key = call->key}, st));
+    }
+}
+
+/* ---- under this store's lease ---- */
+
+uint64_t leaseholder_range(struct kv *kv, slice key)
+{
+    struct range_lease lease;
+    uint64_t           node;
+
+    return replicator_find(kv->replicator, key, &lease, &node) == RANGE_HERE ? lease.range_id : 0;
+}
+
+static status lease_has_moved(void)
+{
+    return status_new(ST_SERIALIZATION, "the lease has moved");
+}
+
+/* The caller ends `t` with kv_end(), also after an error. */
+static status lock_and_read(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
+{
+    bool moved;
+
+    t->owner.id = env_rand64(kv->env) | 1;
+    l->hash = key_hash(l->key);
+    l->strength = LOCK_UPDATE;
+    l->read = true;
+    TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
+    return moved ? lease_has_moved() : STATUS_OK;
+}
+
+status leaseholder_get(struct kv *kv, slice key, struct arena *a, struct engine_value *out)
+{
+    struct kv_txn  t = {0};
+    struct kv_lock l = {.key = key, .arena = a};
+    status         st = lock_and_read(kv, &t, &l);
+
+    kv_end(kv, &t, false);
+    *out = l.newest;
+    return st;
+}
+
+struct replacement {
+    slice key, value;
+};
+
+static status encode_replacement(void *arg, hlc_ts ts, struct engine_batch *out)
+{
+    const struct replacement *r = arg;
+
+    return engine_batch_put(out, r->key, ts, r->value);
+}
+
+/* Commit under the lease of the lock: under a later one the key may have another version. */
+static status write_locked(struct kv *kv, const struct kv_lock *l, slice value, hlc_ts *ts)
+{
+    struct replacement  r = {l->key, value};
+    struct latch_point  point = {.key = l->key, .hash = l->hash};
+    struct engine_batch batch;
+    struct eval_commit  c = {.lease = l->lease,
+                             .latch = {.points = &point, .point_count = 1},
+                             .check_versions = true,
+                             .encode = encode_replacement,
+                             .encode_arg = &r,
+                             .batch = &batch};
+    status              st;
+
+    if (l->newest.ts != *ts)
+        return status_new(ST_SERIALIZATION, "the key has changed");
+    engine_batch_init(&batch, env_heap(kv->env));
+    st = eval_commit(kv->evaluator, &c);
+    engine_batch_deinit(&batch);
+    if (st_ok(st))
+        *ts = c.ts;
+    return st;
+}
+
+status leaseholder_replace(struct kv *kv, slice key, slice value, hlc_ts *ts)
+{
+    struct kv_txn  t = {0};
+    struct kv_lock l = {.key = key};
+    status         st = lock_and_read(kv, &t, &l);
+
+    if (st_ok(st))
+        st = write_locked(kv, &l, value, ts);
+    kv_end(kv, &t, false);
+    return st;
+}

@@ -1,0 +1,186 @@
+/* Requests to the leaseholder of a sequence.
+ *
+ * A node has one request for values under way for each sequence. Sessions that arrive meanwhile
+ * queue, and the first of them asks for all. A session never gets a value from a request that was
+ * sent before it arrived: that value could be older than one which another node has returned. */
+#include "kv/leaseholder.h"
+#include "sql/catalog/internal.h"
+#include "sql/catalog/sequence.pb-c.h"
+
+struct queue {
+    struct env_mutex asking;
+    struct list      waiters;
+    size_t           users;
+};
+
+/* A session in nextval(); on its stack. */
+struct waiter {
+    struct list              link; /* in the queue or in a batch; empty once it is answered */
+    const struct table_desc *desc;
+    struct sequence_run      run;
+    status                   st;
+};
+
+/* `q` says what to do; the definition is filled in here. */
+static status ask(struct catalog *c, const struct table_desc *d, Sequence__Request *q,
+                  Sequence__Position *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
+    SCOPED(buf) struct buf      key = {0};
+    ProtobufCMessage           *answer = NULL;
+    struct leaseholder_call     call = {.method = RPC_SEQUENCE,
+                                        .request = &q->base,
+                                        .answer = &sequence__position__descriptor,
+                                        .serve = sequence_serve,
+                                        .stand_in = sequence_stand_in,
+                                        .ctx = c};
+
+    buf_init(&key, c->heap);
+    catalog_key_sequence(&key, d->storage_id);
+    call.key = buf_slice(&key);
+    q->storage_id = d->storage_id;
+    q->first = d->sequence.first;
+    q->increment = d->sequence.increment;
+    q->min = d->sequence.min;
+    q->max = d->sequence.max;
+    q->cache = d->sequence.cache;
+    q->cycle = d->sequence.cycle;
+    TRY_RETURN(leaseholder_call(txn_system_kv(c->txns), &call, a, &answer));
+    const Sequence__Position *got = (const Sequence__Position *)answer;
+
+    out->last = got->last;
+    out->is_called = got->is_called;
+    out->sets = got->sets;
+    return STATUS_OK;
+}
+
+status sequence_ask_position(struct catalog *c, const struct table_desc *d,
+                             struct sequence_position *out)
+{
+    Sequence__Request  q = SEQUENCE__REQUEST__INIT;
+    Sequence__Position p = SEQUENCE__POSITION__INIT;
+
+    TRY_RETURN(ask(c, d, &q, &p));
+    *out = (struct sequence_position){p.last, p.is_called};
+    return STATUS_OK;
+}
+
+/* A repeated request must not set the sequence back again, so it names the count of setval() calls
+ * that it follows. If a concurrent call wins, this one counts as overwritten by it. */
+status sequence_ask_set(struct catalog *c, const struct table_desc *d, struct sequence_position to)
+{
+    Sequence__Request  q = SEQUENCE__REQUEST__INIT;
+    Sequence__Position p = SEQUENCE__POSITION__INIT;
+
+    TRY_RETURN(ask(c, d, &q, &p));
+    p.last = to.last;
+    p.is_called = to.is_called;
+    q.set = &p;
+    return ask(c, d, &q, &p);
+}
+
+/* ---- values ---- */
+
+static status used_up(const struct table_desc *d)
+{
+    const struct sequence_desc *q = &d->sequence;
+
+    return status_new(ST_SEQUENCE_LIMIT, "nextval: reached %s value of sequence \"%s\" (%lld)",
+                      q->increment > 0 ? "maximum" : "minimum", d->name,
+                      (long long)(q->increment > 0 ? q->max : q->min));
+}
+
+static void move_to(struct list *list, struct list *link)
+{
+    list_remove(link);
+    list_push_back(list, link);
+}
+
+/* Move `first` and the waiters with the same definition to `batch`; returns their number. */
+static uint32_t gather(struct queue *queue, struct waiter *first, struct list *batch)
+{
+    uint32_t count = 1;
+
+    list_init(batch);
+    move_to(batch, &first->link);
+    LIST_FOR_EACH (it, &queue->waiters) {
+        const struct waiter *w = CONTAINER_OF(it, struct waiter, link);
+
+        if (count < SEQUENCE_TAKES_MAX &&
+            sequence_steps_alike(&w->desc->sequence, &first->desc->sequence)) {
+            move_to(batch, it);
+            count++;
+        }
+    }
+    return count;
+}
+
+static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *first)
+{
+    Sequence__Request        q = SEQUENCE__REQUEST__INIT;
+    Sequence__Position       before = SEQUENCE__POSITION__INIT;
+    struct sequence_position p;
+    struct list              batch;
+    status                   st;
+
+    q.takes = gather(queue, first, &batch);
+    st = ask(c, first->desc, &q, &before);
+    p = (struct sequence_position){before.last, before.is_called};
+    LIST_FOR_EACH (it, &batch) {
+        struct waiter *w = CONTAINER_OF(it, struct waiter, link);
+
+        list_remove(it);
+        if (st_ok(st))
+            w->st = sequence_take(&w->desc->sequence, &p, &w->run) ? STATUS_OK : used_up(w->desc);
+        else if (w != first && env_cancelled(c->env)) /* only `first` is cancelled */
+            list_push_back(&queue->waiters, it);
+        else
+            w->st = status_copy(st);
+    }
+    st_clear(st);
+}
+
+static struct queue *queue_enter(struct catalog *c, struct waiter *w)
+{
+    struct queue *queue = umap_get(&c->sequences.queues, w->desc->storage_id);
+
+    if (queue == NULL) {
+        queue = heap_must_alloc(c->heap, 1, sizeof *queue);
+        env_mutex_init(&queue->asking);
+        list_init(&queue->waiters);
+        umap_put(&c->sequences.queues, w->desc->storage_id, queue);
+    }
+    queue->users++;
+    list_push_back(&queue->waiters, &w->link);
+    return queue;
+}
+
+static void queue_leave(struct catalog *c, struct queue *queue, struct waiter *w)
+{
+    list_remove(&w->link);
+    if (--queue->users > 0)
+        return;
+    ASSERT(list_empty(&queue->waiters));
+    umap_remove(&c->sequences.queues, w->desc->storage_id);
+    env_mutex_deinit(&queue->asking);
+    heap_free(queue);
+}
+
+status sequence_ask_next(struct catalog *c, const struct table_desc *d, struct sequence_run *out)
+{
+    struct waiter w = {.desc = d};
+    struct queue *queue = queue_enter(c, &w);
+    status        st = env_mutex_lock(c->env, &queue->asking, 0);
+
+    if (st_ok(st)) {
+        if (!list_empty(&w.link))
+            ask_for_all(c, queue, &w);
+        env_mutex_unlock(c->env, &queue->asking);
+        st = w.st;
+        *out = w.run;
+    } else {
+        st_clear(w.st);
+    }
+    queue_leave(c, queue, &w);
+    return st;
+}

@@ -1,0 +1,74 @@
+#!/usr/bin/env bats
+# Sequences through several nodes. Gaps at moves of the lease are tested in the simulator, where no election comes by chance.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+setup() { export LINERA_CLUSTER; }
+
+teardown() {
+    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+    end_node
+}
+
+# values SEQUENCE COUNT
+values() { q "select nextval('$1') from generate_series(1, $2)" | paste -sd ' '; }
+
+# Each of the nodes gives a value above $last, and the next one shows it.
+rises_through() {
+    local node value
+    for node; do
+        [ "$(on "$node" "select last_value from s" 60s)" -ge "$last" ]
+        [ "$(on "$node" "select last_value from pg_sequences" 60s)" -ge "$last" ]
+        value=$(on "$node" "select nextval('s')" 60s)
+        [ "$value" -gt "$last" ]
+        last=$value
+    done
+}
+
+@test "values rise through all nodes, also after setval() and the death of a node" {
+    three_nodes
+    last=$(on 2 "create sequence s; select nextval('s')" 60s)
+    rises_through 1 2 3 1 2 3
+    last=$(on 3 "select setval('s', 1000)" 60s)
+    rises_through 2 1 3
+    on 2 "select setval('s', 5, false)" 60s
+    [ "$(on 1 "select last_value, is_called from s" 60s)" = '5|f' ]
+    last=$(on 3 "select nextval('s')" 60s)
+    [ "$last" -lt 1000 ]
+    linera-chaos inject kill 1
+    rises_through 2 3 2
+}
+
+@test "bounds, cycles and caches are used up" {
+    start_node
+    q 'create sequence a maxvalue 3; create sequence b increment -2 minvalue 1 maxvalue 5 cycle cache 2'
+    [ "$(values a 3)" = '1 2 3' ]
+    run -1 q "select nextval('a')"
+    [[ "$output" == *'reached maximum value of sequence "a" (3)'* ]]
+    [ "$(values b 7)" = '5 3 1 5 3 1 5' ]
+    q 'create sequence c cache 1000000000000'
+    [ "$(values c 2) $(values c 1)" = '1 2 1000000000001' ]
+    q 'create sequence d minvalue -9223372036854775808 increment 9223372036854775807 cycle'
+    [ "$(values d 4)" = '-9223372036854775808 -1 9223372036854775806 -9223372036854775808' ]
+}
+
+@test "ALTER SEQUENCE discards a session's cache" {
+    start_node
+    q 'create sequence s cache 10'
+    [ "$(q "select nextval('s'); alter sequence s increment 100; select nextval('s')" | paste -sd ' ')" = '1 110' ]
+}
+
+@test "a restart skips no value, and a crash after a new increment repeats none" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q 'create sequence s'
+    [ "$(values s 2)" = '1 2' ]
+    end_node
+    start_node "$BATS_TEST_TMPDIR/store"
+    [ "$(values s 1)" = 3 ]
+    q 'alter sequence s increment 100'
+    [ "$(values s 2)" = '103 203' ]
+    stop_node KILL
+    start_node "$BATS_TEST_TMPDIR/store"
+    [ "$(values s 1)" -gt 203 ]
+}
