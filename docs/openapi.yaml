@@ -304,6 +304,56 @@ paths:
         "501": {$ref: "#/components/responses/NotSupported"}
         "503": {$ref: "#/components/responses/Busy"}
         "504": {$ref: "#/components/responses/TimedOut"}
+  /api/v1/ranges/check:
+    post:
+      summary: One step of a check that compares replicas with each other, and indexes with their tables.
+      description: Repeat the request with the next_cursor of each answer until that is null. Any node can make any step. No data is changed.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                table: {type: string, description: Only this table or index.}
+                range: {type: integer, description: Only the replicas of this range.}
+                cursor: {type: string}
+      responses:
+        "200":
+          description: What this step has checked and found.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, findings, truncated, ranges, keys, indexes, rows, next_cursor]
+                properties:
+                  version: {type: integer}
+                  findings:
+                    type: array
+                    items:
+                      type: object
+                      required: [problem, range, node, table, index, key, what]
+                      properties:
+                        problem: {type: string, enum: [missing, surplus, wrong, damaged, unchecked]}
+                        range: {type: [integer, "null"], description: Null in the check of indexes.}
+                        node: {type: [integer, "null"]}
+                        table: {type: [string, "null"]}
+                        index: {type: [string, "null"]}
+                        key: {type: [string, "null"]}
+                        what: {type: string}
+                  truncated: {type: boolean, description: The rest of the range or table was skipped after 100 differences.}
+                  ranges: {type: integer, description: Ranges that this step has finished.}
+                  keys: {type: integer}
+                  indexes: {type: integer}
+                  rows: {type: integer}
+                  next_cursor: {type: [string, "null"]}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "503": {$ref: "#/components/responses/Busy"}
   /api/v1/ranges/scatter:
     post:
       summary: Strew the replicas and leases of a table's ranges over the nodes.

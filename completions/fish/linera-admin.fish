@@ -2,7 +2,7 @@ complete -c linera-admin -f
 complete -c linera-admin -n '__fish_is_nth_token 1' -a 'init status doctor recover top events settings version node range statement'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from settings' -a 'get set reset'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from node' -a 'list show drain undrain decommission recommission'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from range' -a 'list show split move lease scatter'
+complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from range' -a 'list show split move lease scatter check'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from statement' -a 'list allow'
 complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from statement' -a '(linera-admin statement list --no-header 2>/dev/null | cut -f 1)'
 complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from node' -a '(linera-admin node list --no-header 2>/dev/null | cut -f 1)'

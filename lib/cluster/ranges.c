@@ -6,6 +6,7 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
+#include "kv/keys.h"
 
 enum {
     LIST_US = 500 * 1000,         /* what a node has to answer in, or is left out */
@@ -15,6 +16,7 @@ enum {
     NODES_MAX = 256,
     OVERLAPS_MAX = 1000,
     COPIES_AT_ONCE = 500,
+    COMPARISONS_MIN = 3, /* attempts, however long they take */
     SCATTER_MAX = 10000,
 };
 
@@ -484,6 +486,87 @@ status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to)
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO;
     q.lease_to = to;
     return change(r, &q);
+}
+
+/* ---- comparing replicas ---- */
+
+static void add_failure(struct comparison *c, uint64_t node_id, enum status_code code,
+                        const char *message)
+{
+    c->failures[c->failure_count++] = (struct replica_failure){node_id, code, message};
+}
+
+/* Learners are left out: they may have no state yet. */
+static void choose_replicas(const struct ranges *r, const struct range_state *s,
+                            struct comparison *c)
+{
+    c->nodes[c->node_count++] = s->leaseholder;
+    for (size_t i = 0; i < s->desc.replica_count; i++) {
+        const struct replica_desc *d = &s->desc.replicas[i];
+        struct cluster_node        n;
+
+        if (d->type == REPLICA_LEARNER || d->node_id == s->leaseholder)
+            continue;
+        if (cluster_node(r->cluster, d->node_id, &n) && !n.live)
+            add_failure(c, d->node_id, ST_CONNECTION_FAILURE, "the node is down");
+        else
+            c->nodes[c->node_count++] = d->node_id;
+    }
+}
+
+static status try_compare(struct ranges *r, struct arena *a, slice start, slice end,
+                          struct comparison *c)
+{
+    struct range_state *s;
+    size_t              count;
+    status              st;
+
+    TRY_RETURN(ranges_list(r, a, start, key_next(a, start), 1, &s, &count));
+    if (count == 0)
+        return status_new(ST_WRONG_STATE, "no range answers for the key %s", key_print(a, start));
+    *c = (struct comparison){.range_id = s->desc.id,
+                             .start = start,
+                             .end = end,
+                             .with_meta = slice_eq(start, s->desc.start)};
+    if (range_desc_on_node(&s->desc, s->leaseholder) == NULL) {
+        st = no_leader(s->desc.id);
+    } else {
+        choose_replicas(r, s, c);
+        st = store_compare(r->store, a, c);
+    }
+    if (!st_ok(st)) {
+        *c = (struct comparison){.range_id = s->desc.id, .resume = s->desc.end};
+        add_failure(c, s->leaseholder, status_code(st), arena_strdup(a, status_message(st)));
+    }
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static bool has_passing_failure(const struct comparison *c)
+{
+    for (size_t i = 0; i < c->failure_count; i++) {
+        enum status_code code = c->failures[i].code;
+
+        if (code != ST_CONNECTION_FAILURE && code != ST_CORRUPT && code != ST_FEATURE_NOT_SUPPORTED)
+            return true;
+    }
+    return false;
+}
+
+status ranges_compare(struct ranges *r, struct arena *a, slice start, slice end,
+                      struct comparison *out)
+{
+    uint64_t deadline_us = env_deadline(r->env, PATIENCE_US);
+
+    for (unsigned attempts = 1;; attempts++) {
+        status st = try_compare(r, a, start, end, out);
+
+        if ((st_ok(st) && !has_passing_failure(out)) ||
+            (attempts >= COMPARISONS_MIN && env_mono_us(r->env) >= deadline_us))
+            return st;
+        st_clear(st);
+        TRY_RETURN(env_sleep_us(r->env, (uint64_t)attempts * PAUSE_US));
+    }
 }
 
 /* ---- a table over all nodes ---- */

@@ -9,7 +9,7 @@
 
 #include "base/arena.h"
 #include "cluster/membership.h"
-#include "kv/store.h"
+#include "kv/store_compare.h"
 
 struct ranges;
 
@@ -47,6 +47,12 @@ status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t rang
 /* Whether every range has as many voters as `nodes` nodes allow, or as those that are known if there
  * are more of them. WRONG_STATE: it has not; the message says which. */
 status MAY_YIELD ranges_check_copies(struct ranges *r, size_t nodes) MUST_CHECK;
+
+/* store_compare() of the voters of the range that has `start`, up to `end`. It outlasts elections
+ * and changes of the range; what still cannot be compared is among out->failures. WRONG_STATE: no
+ * node that answers has the key. */
+status MAY_YIELD ranges_compare(struct ranges *r, struct arena *a, slice start, slice end,
+                                struct comparison *out) MUST_CHECK;
 
 /* These return when it is done, with the errors of store.h. UNDEFINED_OBJECT: there is no such
  * range; WRONG_STATE: it has no leader now. `new_id` is a number that no range has had. */

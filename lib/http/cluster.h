@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/slice.h"
 #include "base/status.h"
-#include "kv/store.h"
+#include "kv/store_compare.h"
 
 /* Of numbers that this node does not know: null in JSON. */
 #define HTTP_UNKNOWN     UINT64_MAX
@@ -120,6 +120,8 @@ struct http_cluster {
     /* Whether every range has the replicas that so many nodes allow, or those that there are.
      * WRONG_STATE: it has not; the message says which. */
     status (*copies)(void *ctx, size_t nodes);
+    /* As ranges_compare(). NULL: there are no replicas. */
+    status (*compare)(void *ctx, struct arena *a, slice start, slice end, struct comparison *out);
     /* The first `limit` whose id is above `after`. */
     status (*events)(void *ctx, struct arena *a, uint64_t after, size_t limit,
                      struct http_event **out, size_t *count);

@@ -135,6 +135,8 @@ http_page_fn http_page_cluster, http_page_nodes, http_page_node, http_page_store
     http_page_settings, http_page_setting;
 /* ranges.c */
 http_page_fn http_page_ranges, http_page_range;
+/* check.c */
+http_page_fn http_check;
 /* findings.c */
 http_page_fn http_page_findings;
 /* faults.c */
@@ -164,6 +166,10 @@ status http_table_span(struct http_server *s, struct arena *a, const char *name,
  * errors as tables_find_row(). */
 status http_row_key(struct http_server *s, struct arena *a, const char *table,
                     const struct http_texts *values, slice *key) MUST_CHECK;
+
+/* The same file: a key that is not empty as a cursor, and back. */
+const char *http_key_cursor(struct arena *a, slice key);
+status      http_parse_key_cursor(struct arena *a, const char *text, slice *key) MUST_CHECK;
 
 /* ---- alone.c ---- */
 

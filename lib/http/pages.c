@@ -113,6 +113,7 @@ static const struct page {
     {HTTP_POST, "/api/v1/nodes/*/give-up", http_give_up_node, ""},
     {HTTP_GET, "/api/v1/stores", http_page_stores, ""},
     {HTTP_GET, "/api/v1/ranges", http_page_ranges, "limit cursor table key"},
+    {HTTP_POST, "/api/v1/ranges/check", http_check, ""},
     {HTTP_POST, "/api/v1/ranges/scatter", http_scatter, ""},
     {HTTP_POST, "/api/v1/ranges/split", http_split_table, ""},
     {HTTP_GET, "/api/v1/ranges/*", http_page_range, ""},

@@ -144,7 +144,7 @@ void http_page_range(struct http_server *s, const struct http_request *r, struct
 /* ---- the list ---- */
 
 /* The cursor is the key at which the next page begins, in hexadecimal. */
-static const char *print_cursor(struct arena *a, slice key)
+const char *http_key_cursor(struct arena *a, slice key)
 {
     char *text = arena_alloc(a, key.size * 2 + 1);
 
@@ -153,7 +153,7 @@ static const char *print_cursor(struct arena *a, slice key)
     return text;
 }
 
-static status parse_cursor(struct arena *a, const char *text, slice *key)
+status http_parse_key_cursor(struct arena *a, const char *text, slice *key)
 {
     size_t size = strlen(text) / 2;
     char  *bytes = arena_alloc(a, size + 1);
@@ -189,7 +189,7 @@ static status parse_span(struct http_server *s, const struct http_request *r, st
         TRY_RETURN(key_parse(a, key, start));
         *end = key_next(a, *start);
     }
-    return cursor != NULL ? parse_cursor(a, cursor, start) : STATUS_OK;
+    return cursor != NULL ? http_parse_key_cursor(a, cursor, start) : STATUS_OK;
 }
 
 static cJSON *describe_page(struct http_server *s, struct arena *a, const struct http_range *ranges,
@@ -201,7 +201,7 @@ static cJSON *describe_page(struct http_server *s, struct arena *a, const struct
     for (size_t i = 0; i < MIN(count, limit); i++)
         cJSON_AddItemToArray(list, describe_range(a, t, &ranges[i]));
     tables_close(t);
-    http_add_cursor(o, count > limit ? print_cursor(a, ranges[limit].desc.start) : NULL);
+    http_add_cursor(o, count > limit ? http_key_cursor(a, ranges[limit].desc.start) : NULL);
     return o;
 }
 

@@ -220,6 +220,28 @@ status tables_find(const struct tables *t, struct arena *a, const char *name, sl
     return STATUS_OK;
 }
 
+status tables_next_indexed(const struct tables *t, struct arena *a, const char *name,
+                           uint64_t oid_min, struct indexed_table *out)
+{
+    struct place at = {0};
+
+    if (name != NULL)
+        TRY_RETURN(find_place(t, a, name, &at));
+    for (size_t i = 0; name == NULL && i < t->count; i++) {
+        const struct table_desc *d = t->list[i];
+
+        if (d->index_count > 1 && d->oid >= oid_min && (at.table == NULL || d->oid < at.table->oid))
+            at.table = d;
+    }
+    *out = (struct indexed_table){0};
+    if (at.table != NULL)
+        *out = (struct indexed_table){.oid = at.table->oid,
+                                      .database_oid = at.table->database_oid,
+                                      .index_oid = at.index != NULL ? at.index->oid : 0,
+                                      .name = full_name(t, a, at.table)};
+    return STATUS_OK;
+}
+
 /* ---- rows ---- */
 
 /* A value as the key has it. */

@@ -27,6 +27,16 @@ const char *tables_name_at(const struct tables *t, struct arena *a, slice key);
 status tables_find(const struct tables *t, struct arena *a, const char *name, slice *start,
                    slice *end) MUST_CHECK;
 
+struct indexed_table {
+    uint32_t    oid, database_oid;
+    uint32_t    index_oid; /* of the index that was named; else 0 */
+    const char *name;      /* "database.schema.table" */
+};
+/* The table with secondary indexes that has the lowest OID from `oid_min` on; out->oid is 0 if none
+ * is left. With a `name`: that table, or that index's; errors as tables_find(). */
+status tables_next_indexed(const struct tables *t, struct arena *a, const char *name,
+                           uint64_t oid_min, struct indexed_table *out) MUST_CHECK;
+
 /* The first key of the rows, or of an index's entries, whose key begins with these values, as
  * texts; without values that of the table or index. Errors as tables_find(), and those of the
  * values' types. SYNTAX_ERROR: there are more values than the key has columns. */

@@ -105,6 +105,22 @@ static status finish_commands(struct applier *a)
     return STATUS_OK;
 }
 
+/* Add a command to the batch. The mark of a comparison ends the batch, so that all replicas keep
+ * the state of the same index. */
+static status apply_command(struct applier *a, const struct raft_entry *e)
+{
+    size_t   begin = a->batch.ops.size;
+    uint64_t id;
+
+    add_command(a, e);
+    if (LIKELY(a->r->s->pin_count == 0) ||
+        !digest_expects(a->r, slice_from(engine_batch_encoded(&a->batch), begin), &id))
+        return STATUS_OK;
+    TRY_RETURN(finish_commands(a));
+    digest_pin_state(a->r, id);
+    return STATUS_OK;
+}
+
 /* ---- descriptors ---- */
 
 static bool take_next_desc(const struct replica *r, slice *data, struct range_desc *out)
@@ -400,7 +416,7 @@ static status apply_from_log(struct applier *a, uint64_t index)
                            &entries, &count);
     for (size_t i = 0; st_ok(st) && i < count; i++) {
         if (is_command(r, &entries[i]))
-            add_command(a, &entries[i]);
+            st = apply_command(a, &entries[i]);
         else
             st = apply_alone(a, &entries[i]);
     }
@@ -417,7 +433,7 @@ static status apply_next(struct applier *a)
         return apply_from_log(a, index);
     if (!is_command(a->r, e))
         return apply_alone(a, e);
-    add_command(a, e);
+    TRY_RETURN(apply_command(a, e));
     return a->batch.ops.size >= APPLY_BYTES_MAX ? finish_commands(a) : STATUS_OK;
 }
 

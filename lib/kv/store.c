@@ -206,6 +206,7 @@ static struct store *store_new(struct env *env, const struct store_options *o)
     list_init(&s->dirty);
     list_init(&s->ticking);
     list_init(&s->applying);
+    list_init(&s->pins);
     env_cond_init(&s->turn_wake);
     env_cond_init(&s->write_wake);
     env_cond_init(&s->apply_wake);
@@ -411,6 +412,7 @@ status store_open(struct env *env, const struct store_options *options, bool is_
     TRY(st, start_fibers(s), fail);
     store_serve_messages(s);
     snapshots_serve(s);
+    digests_serve(s);
     store_want_turn(s);
     *out = s;
     return STATUS_OK;
@@ -469,6 +471,7 @@ void store_close(struct store *s, bool hand_over_leases)
 {
     if (s == NULL)
         return;
+    digests_stop(s);
     if (hand_over_leases && !s->is_stopped)
         hand_over_all(s);
     rpc_off(s->o.rpc, RPC_RAFT);

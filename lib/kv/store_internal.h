@@ -189,6 +189,9 @@ struct store {
     struct buf        scratch;
     uint64_t          promised; /* bytes of the log, to proposals that are under way */
 
+    struct list pins; /* of comparisons: store_digest.c */
+    size_t      pin_count;
+
     store_hand_over_fn *on_hand_over;
     void               *on_hand_over_ctx;
     unsigned            hand_overs; /* under way, of which on_hand_over was told */
@@ -400,6 +403,16 @@ void MAY_YIELD    snapshots_sweep(struct store *s);
 status MAY_YIELD  snapshots_recover(struct store *s) MUST_CHECK;
 /* Send a snapshot to replica `to`, in the background. */
 void              snapshot_send(struct replica *r, uint64_t to);
+
+/* ---- store_digest.c: this store's part in comparisons of replicas */
+
+void           digests_serve(struct store *s);
+void MAY_YIELD digests_stop(struct store *s);
+rpc_call_fn    digest_answer;
+/* Whether the encoded batch is the mark of a comparison, and of which. */
+bool           digest_expects(const struct replica *r, slice batch, uint64_t *id);
+/* That mark is the last entry that the replica has applied. */
+void           digest_pin_state(const struct replica *r, uint64_t id);
 
 /* ---- outcome.c: transactions that were committed lately */
 

@@ -240,6 +240,13 @@ static status copies(void *ctx, size_t node_count)
     return ranges_check_copies(c->ranges, node_count);
 }
 
+static status compare(void *ctx, struct arena *a, slice start, slice end, struct comparison *out)
+{
+    const struct control *c = ctx;
+
+    return ranges_compare(c->ranges, a, start, end, out);
+}
+
 /* Range 1 is there from the beginning; the counter under /system has how many came since. */
 static status split(void *ctx, uint64_t range_id, slice key, uint64_t *new_id)
 {
@@ -342,6 +349,7 @@ struct http_cluster control_table(struct control *c)
         .ranges = ranges,
         .range = range,
         .copies = copies,
+        .compare = compare,
         .events = events,
         .settings = settings,
         .found = found,

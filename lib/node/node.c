@@ -577,6 +577,7 @@ static status start_http(struct node *n)
                              .sql_host = n->options.sql.host,
                              .store = n->options.store,
                              .engine = n->engine,
+                             .txns = n->txns,
                              .started_wall_us = env_wall_us(n->env),
                              .cluster = n->cluster != NULL ? &n->control_table : NULL};
 

@@ -25,6 +25,7 @@ enum rpc_class {
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
+    X(RANGE_DIGEST, 35, KV, CALL, NODE, "hashes of a replica's keys, to compare it with others")   \
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \
     X(GOSSIP, 41, KV, SEND, ANY, "addresses, capacities, versions, settings")                      \
     X(NODE_ADMIN, 42, KV, CALL, NODE, "drains and decommissions")                                  \

@@ -40,6 +40,7 @@ verb_fn verb_node_list, verb_node_show, verb_node_drain, verb_node_undrain, verb
     verb_node_recommission; /* node.c */
 verb_fn verb_range_list, verb_range_show, verb_range_split, verb_range_move, verb_range_lease,
     verb_range_scatter;                            /* range.c */
+verb_fn verb_range_check;                          /* check.c */
 verb_fn verb_statement_list, verb_statement_allow; /* statement.c */
 verb_fn verb_recover;                              /* recover.c */
 

@@ -1,7 +1,7 @@
 /* linera-admin: the cluster, looked after. Flags, output and exit codes: man/linera-admin.1.
  *
- * main.c has the verbs and the command line; cluster.c, node.c, range.c, recover.c, statement.c
- * and top.c do them; ask.c talks to the control plane and to who sits there, print.c prints
+ * main.c has the verbs and the command line; check.c, cluster.c, node.c, range.c, recover.c,
+ * statement.c and top.c do them; ask.c talks to the control plane and to the user, print.c prints
  * documents. */
 #include <string.h>
 #include <unistd.h>
@@ -48,6 +48,8 @@ static const struct verb {
     {"range lease", "R", "to! timeout", verb_range_lease, "move a range's lease to another node"},
     {"range scatter", "TABLE", "timeout", verb_range_scatter,
      "spread a table's ranges over the nodes"},
+    {"range check", "[R...]", "table timeout", verb_range_check,
+     "compare replicas and indexes; exit 5 if they differ"},
 };
 
 /* Promised, and without a server side yet (docs/limits.md). */

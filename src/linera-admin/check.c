@@ -1,0 +1,145 @@
+/* linera-admin range check: asks for one step after the other, and adds their answers up. */
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.h"
+
+enum { FINDINGS_MAX = 10000 };
+
+static const struct column columns[] = {
+    {"Problem", "problem", COLUMN_TEXT}, {"Range", "range", COLUMN_NUMBER},
+    {"Node", "node", COLUMN_NUMBER},     {"Table", "table", COLUMN_TEXT},
+    {"Index", "index", COLUMN_TEXT},     {"Key", "key", COLUMN_TEXT},
+    {"What", "what", COLUMN_TEXT},
+};
+
+static const struct {
+    const char *field, *singular;
+} counters[] = {{"ranges", "range"}, {"keys", "key"}, {"indexes", "index"}, {"rows", "row"}};
+
+struct total {
+    cJSON *document, *findings;
+    double counts[ARRAY_LEN(counters)];
+    size_t differences, unchecked;
+    bool   is_truncated;
+};
+
+/* The steps of a large range all report the same absent replica. */
+static bool is_known(const struct total *t, const cJSON *finding)
+{
+    for (const cJSON *f = t->findings->child; f != NULL; f = f->next) {
+        if (number_of(f, "range") == number_of(finding, "range") && cJSON_Compare(f, finding, true))
+            return true;
+    }
+    return false;
+}
+
+static void add_finding(struct total *t, const cJSON *finding)
+{
+    const char *problem = text_of(finding, "problem");
+    size_t     *count =
+        problem != NULL && strcmp(problem, "unchecked") == 0 ? &t->unchecked : &t->differences;
+
+    if (*count == FINDINGS_MAX) {
+        t->is_truncated = true;
+    } else if (text_of(finding, "key") != NULL || !is_known(t, finding)) {
+        cJSON_AddItemToArray(t->findings, cJSON_Duplicate(finding, true));
+        ++*count;
+    }
+}
+
+static void add_step(struct total *t, const cJSON *step)
+{
+    const cJSON *findings = cJSON_GetObjectItem(step, "findings"), *finding;
+
+    for (size_t i = 0; i < ARRAY_LEN(counters); i++)
+        t->counts[i] += number_of(step, counters[i].field);
+    t->is_truncated |= cJSON_IsTrue(cJSON_GetObjectItem(step, "truncated"));
+    cJSON_ArrayForEach(finding, findings) add_finding(t, finding);
+}
+
+static void print_counts(const struct total *t)
+{
+    for (size_t i = 0; i < ARRAY_LEN(counters); i++)
+        fprintf(stderr, "%s %.0f %s", i == 0 ? "checked" : ",", t->counts[i],
+                t->counts[i] == 1 ? counters[i].singular : counters[i].field);
+}
+
+/* `range_id` 0: not only one range. */
+static status run_steps(struct admin *a, uint64_t range_id, struct total *t)
+{
+    bool        shows_progress = isatty(STDERR_FILENO);
+    const char *cursor = NULL;
+
+    do {
+        cJSON *body = cJSON_CreateObject(), *step;
+        status st;
+
+        if (a->options.table != NULL)
+            cJSON_AddStringToObject(body, "table", a->options.table);
+        if (range_id != 0)
+            cJSON_AddNumberToObject(body, "range", (double)range_id);
+        if (cursor != NULL)
+            cJSON_AddStringToObject(body, "cursor", cursor);
+        if (shows_progress)
+            print_counts(t);
+        st = control_call(a->control, "POST", "/api/v1/ranges/check", body, a->options.timeout_us,
+                          &step);
+        cJSON_Delete(body);
+        if (shows_progress)
+            fputs("\r\033[K", stderr);
+        if (!st_ok(st))
+            return status_wrap(st, "could not finish the check");
+        add_step(t, step);
+        cursor = arena_strdup(a->arena, text_of(step, "next_cursor"));
+        cJSON_Delete(step);
+    } while (cursor != NULL);
+    return STATUS_OK;
+}
+
+static void print_total(struct admin *a, const struct total *t)
+{
+    cJSON_AddBoolToObject(t->document, "truncated", t->is_truncated);
+    for (size_t i = 0; i < ARRAY_LEN(counters); i++)
+        cJSON_AddNumberToObject(t->document, counters[i].field, t->counts[i]);
+    if (t->findings->child != NULL || !is_for_eyes(a))
+        print_list(a, t->document, "findings", columns, ARRAY_LEN(columns));
+    fflush(stdout);
+    print_counts(t);
+    if (t->differences == 0)
+        fputs(": no differences", stderr);
+    else
+        fprintf(stderr, ": %s%zu difference%s", t->is_truncated ? "at least " : "", t->differences,
+                t->differences == 1 ? "" : "s");
+    if (t->unchecked > 0)
+        fprintf(stderr, "; %zu %s could not be checked", t->unchecked,
+                t->unchecked == 1 ? "part" : "parts");
+    fputc('\n', stderr);
+}
+
+status verb_range_check(struct admin *a, int *exit)
+{
+    uint64_t    *ids = ARENA_ARRAY(a->arena, uint64_t, a->word_count + 1);
+    struct total t = {0};
+    status       st = STATUS_OK;
+
+    if (a->word_count > 0 && a->options.table != NULL)
+        return status_new(ST_SYNTAX_ERROR, "\"range check\" takes ranges or --table, not both");
+    for (size_t i = 0; i < a->word_count; i++)
+        TRY_RETURN(parse_id("range", a->words[i], &ids[i]));
+    t.document = cJSON_CreateObject();
+    cJSON_AddNumberToObject(t.document, "version", 1);
+    t.findings = cJSON_AddArrayToObject(t.document, "findings");
+    for (size_t i = 0; st_ok(st) && i < MAX(a->word_count, (size_t)1); i++)
+        st = run_steps(a, ids[i], &t);
+    if (st_ok(st) || t.findings->child != NULL)
+        print_total(a, &t);
+    cJSON_Delete(t.document);
+    if (!st_ok(st))
+        *exit = cli_fail(PROGRAM, st);
+    else if (t.unchecked > 0)
+        *exit = CLI_FAILED;
+    if (t.differences > 0)
+        *exit = CLI_VIOLATION;
+    return STATUS_OK;
+}
