@@ -99,7 +99,7 @@ static void report_replicas(struct step *p, const struct comparison *c)
                                         .node_id = f->node_id,
                                         .what = what});
     }
-    p->ranges = !c->is_partial;
+    p->ranges = c->node_count > 0 && !c->is_partial;
     p->keys = c->keys;
     p->is_truncated = c->difference_count == REPLICA_DIFFERENCES_MAX;
 }
