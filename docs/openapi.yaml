@@ -497,6 +497,62 @@ paths:
                   evicted: {type: integer, description: Kinds of statements that made room for others.}
                   next_cursor: {$ref: "#/components/schemas/NextCursor"}
         "400": {$ref: "#/components/responses/BadRequest"}
+  /api/v1/jobs:
+    get:
+      summary: "The jobs of the cluster: the open ones, then the last 1,000 that have ended."
+      responses:
+        "200":
+          description: Jobs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, jobs]
+                properties:
+                  version: {type: integer}
+                  jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+        "503": {$ref: "#/components/responses/Busy"}
+  /api/v1/jobs/{job}:
+    get:
+      summary: One job.
+      parameters: [{$ref: "#/components/parameters/Job"}]
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /api/v1/jobs/{job}/pause:
+    post:
+      summary: Stop a job after its current step.
+      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /api/v1/jobs/{job}/resume:
+    post:
+      summary: Continue a paused job.
+      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /api/v1/jobs/{job}/cancel:
+    post:
+      summary: End a job and undo its work.
+      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotNow"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "503": {$ref: "#/components/responses/Busy"}
   /api/v1/refusals:
     get:
       summary: Statements that have crashed a node, or may have.
@@ -583,6 +639,7 @@ components:
       description: The next_cursor of the page before.
       schema: {type: string}
     Node: {name: node, in: path, required: true, schema: {type: integer}, example: 1}
+    Job: {name: job, in: path, required: true, schema: {type: integer}, example: 1}
     Range: {name: range, in: path, required: true, schema: {type: integer}, example: 1}
     IdempotencyKey:
       name: Idempotency-Key
@@ -604,6 +661,16 @@ components:
                 default: false
                 description: Although ranges will have fewer replicas than they should.
   responses:
+    Job:
+      description: The job as it is now.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, job]
+            properties:
+              version: {type: integer}
+              job: {$ref: "#/components/schemas/Job"}
     Node:
       description: The node; what follows from a change goes on.
       content:
@@ -675,6 +742,23 @@ components:
       description: The node was started without --chaos.
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   schemas:
+    Job:
+      type: object
+      required: [id, kind, state, node, phase, rows_done, rows_total, created, updated, statement, sqlstate, error, detail]
+      properties:
+        id: {type: integer}
+        kind: {type: string, enum: [schema change, statistics]}
+        state: {type: string, enum: [running, paused, reverting, succeeded, failed, cancelled]}
+        node: {type: [integer, "null"], description: "That runs the job, or did last."}
+        phase: {type: [string, "null"]}
+        rows_done: {type: integer}
+        rows_total: {type: [integer, "null"], description: An estimate from the table's statistics.}
+        created: {type: string, format: date-time}
+        updated: {type: string, format: date-time}
+        statement: {type: string}
+        sqlstate: {type: [string, "null"], description: Of the error that has made the job revert.}
+        error: {type: [string, "null"]}
+        detail: {type: [string, "null"]}
     Refusal:
       type: object
       required: [id, state, node, time, held_bytes, statement]

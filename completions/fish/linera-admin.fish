@@ -1,9 +1,10 @@
 complete -c linera-admin -f
-complete -c linera-admin -n '__fish_is_nth_token 1' -a 'init status doctor recover top events settings version node range statement'
+complete -c linera-admin -n '__fish_is_nth_token 1' -a 'init status doctor recover top events settings version node range statement job'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from settings' -a 'get set reset'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from node' -a 'list show drain undrain decommission recommission'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from range' -a 'list show split move lease scatter check'
 complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from statement' -a 'list allow'
+complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from job' -a 'list show pause resume cancel'
 complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from statement' -a '(linera-admin statement list --no-header 2>/dev/null | cut -f 1)'
 complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from node' -a '(linera-admin node list --no-header 2>/dev/null | cut -f 1)'
 complete -c linera-admin -l http -x -d 'a control plane; several by commas'

@@ -32,7 +32,7 @@ struct http_options {
     const struct http_faults   *faults;  /* http/faults.h; borrowed. NULL: the node takes none */
     const struct http_refusals *refusals; /* http/refusals.h; borrowed. NULL: there are none */
     struct engine     *engine; /* of a node alone, for its store's state; borrowed, or NULL */
-    struct txn_system *txns;   /* for the check of indexes; borrowed, or NULL */
+    struct txn_system *txns;   /* for jobs and the check of indexes; borrowed, or NULL */
 };
 
 /* Listen and serve; `metrics` is borrowed until http_server_stop(). A node can be asked before it

@@ -137,6 +137,8 @@ http_page_fn http_page_cluster, http_page_nodes, http_page_node, http_page_store
 http_page_fn http_page_ranges, http_page_range;
 /* check.c */
 http_page_fn http_check;
+/* jobs.c */
+http_page_fn http_page_jobs, http_page_job, http_pause_job, http_resume_job, http_cancel_job;
 /* findings.c */
 http_page_fn http_page_findings;
 /* faults.c */

@@ -39,7 +39,8 @@ verb_fn verb_init, verb_status, verb_doctor, verb_events, verb_settings, verb_se
 verb_fn verb_node_list, verb_node_show, verb_node_drain, verb_node_undrain, verb_node_decommission,
     verb_node_recommission; /* node.c */
 verb_fn verb_range_list, verb_range_show, verb_range_split, verb_range_move, verb_range_lease,
-    verb_range_scatter;                            /* range.c */
+    verb_range_scatter; /* range.c */
+verb_fn verb_job_list, verb_job_show, verb_job_pause, verb_job_resume, verb_job_cancel; /* job.c */
 verb_fn verb_range_check;                          /* check.c */
 verb_fn verb_statement_list, verb_statement_allow; /* statement.c */
 verb_fn verb_recover;                              /* recover.c */

@@ -1,7 +1,7 @@
 /* linera-admin: the cluster, looked after. Flags, output and exit codes: man/linera-admin.1.
  *
- * main.c has the verbs and the command line; check.c, cluster.c, node.c, range.c, recover.c,
- * statement.c and top.c do them; ask.c talks to the control plane and to the user, print.c prints
+ * main.c has the verbs and the command line; check.c, cluster.c, job.c, node.c, range.c and
+ * others do them; ask.c talks to the control plane and to the user, print.c prints
  * documents. */
 #include <string.h>
 #include <unistd.h>
@@ -50,12 +50,17 @@ static const struct verb {
      "spread a table's ranges over the nodes"},
     {"range check", "[R...]", "table timeout", verb_range_check,
      "compare replicas and indexes; exit 5 if they differ"},
+    {"job list", "", "", verb_job_list, "schema changes and other long work, open ones first"},
+    {"job show", "J", "", verb_job_show, "details of a job"},
+    {"job pause", "J", "timeout", verb_job_pause, "stop a job after its current step"},
+    {"job resume", "J", "timeout", verb_job_resume, "continue a paused job"},
+    {"job cancel", "J", "timeout", verb_job_cancel, "end a job and undo its work"},
 };
 
 /* Promised, and without a server side yet (docs/limits.md). */
-static const char *const later[] = {"range merge", "zone",   "user",    "role",   "cert",
-                                    "join-token",  "backup", "restore", "job",    "key",
-                                    "audit",       "debug",  "trace",   "upgrade"};
+static const char *const later[] = {"range merge", "zone",   "user",    "role", "cert",
+                                    "join-token",  "backup", "restore", "key",  "audit",
+                                    "debug",       "trace",  "upgrade"};
 
 /* ---- finding the verb ---- */
 

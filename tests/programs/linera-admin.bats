@@ -254,7 +254,7 @@ teardown() {
     until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do :; done
     scene node-down
     crash_report 'select 2'
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP"
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs
     kill "$psql"
 }
 

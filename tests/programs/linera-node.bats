@@ -157,7 +157,8 @@ refused() {
 
 @test "every page that docs/openapi.yaml describes is there, and every field it names" {
     start_node
-    q 'select 1'
+    q 'create table t (a int)'
+    q 'create index concurrently on t (a)' # a job to be listed
     psql -X -q -c 'select pg_sleep(30)' 2>/dev/null & # a session to be listed
     local psql=$!
     until [ "$(api sessions | jq '.sessions | length')" = 1 ]; do :; done

@@ -3,47 +3,21 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
 teardown() {
-    local pid
-    for pid in "${SESSIONS[@]}"; do kill "$pid" 2>/dev/null || true; done
+    disconnect_all
     [ -z "${PAUSED:-}" ] || resume
     linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
 }
 
-field_of() { cluster_file | jq -r --argjson id "$1" ".nodes[] | select(.id == \$id) | .$2"; }
 admin() { linera-admin "$@" --http "http://$(field_of 2 http)"; }
 ranges() { admin range list -F tsv --no-header | cut -f 1; }
 lease_to() { for range in $(ranges); do until_true 30 admin range lease "$range" --to "$1"; done; }
 pause() { PAUSED=$(field_of "$1" pid) && kill -STOP "$PAUSED"; }
 resume() { kill -CONT "$PAUSED" && PAUSED=; }
-
-# connect NAME NODE: a session that stays open; $NAME has the descriptors of its input and output.
-connect() {
-    local address to from path=$BATS_TEST_TMPDIR/$1.$RANDOM
-    address=$(field_of "$2" sql)
-    mkfifo "$path.in" "$path.out"
-    psql -X -q -At -v VERBOSITY=sqlstate "postgresql://postgres@$address/defaultdb" <"$path.in" >"$path.out" 2>&1 3>&- &
-    SESSIONS+=($!)
-    exec {to}>"$path.in" {from}<"$path.out"
-    printf -v "$1" %s "$to $from"
-}
-
-send() { printf '%s;\n\\echo done\n' "$2" >&"${!1% *}"; }
-
-# expect NAME TEXT: the last line of the answer, or the first error's code.
-expect() {
-    local line last='' error=''
-    while read -r -t 60 -u "${!1#* }" line && [ "$line" != 'done' ]; do
-        last=$line
-        [[ -n $error || $line != *ERROR:* ]] || error=${line##* }
-    done
-    [[ $line == 'done' && ${error:-$last} == "$2" ]] || { echo "$1 got '${error:-$last}', expected '$2'" >&2; return 1; }
-}
-
-say() { send "$1" "$2" && expect "$1" "${3:-}"; }
 
 # free NODE STRENGTH: which of the first five rows can be locked.
 free() { on "$1" "select k from t where k <= 5 order by k for $2 skip locked" 60s | paste -sd ' '; }

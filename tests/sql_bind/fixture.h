@@ -95,6 +95,12 @@ static inline const struct table_desc *fixture_table(const char *name)
     return NULL;
 }
 
+status catalog_view_prove(struct catalog_view *v)
+{
+    (void)v;
+    return STATUS_OK;
+}
+
 status catalog_table_by_name(struct catalog_view *v, const char *schema, const char *name,
                              const struct table_desc **out)
 {

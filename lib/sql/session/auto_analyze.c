@@ -1,6 +1,6 @@
-/* Statistics are taken anew by themselves once a table has changed enough: one fiber of the server,
- * woken by commits. It reads at READ COMMITTED, so it is in nobody's way but the processor's, and
- * yields while it reads. What goes wrong is logged and tried again after further changes. */
+/* Statistics are collected again once a table has changed enough. One fiber of the server, woken by
+ * commits, makes a job for one table at a time. The job has one step, at READ COMMITTED, which gives
+ * way to any transaction that waits for it. A failure is tried again after further changes. */
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/env.h"
@@ -9,19 +9,64 @@
 #include "sql/session/session_internal.h"
 #include "txn/txn.h"
 
-static status analyze_table(struct sql_context *c, struct arena *a, void *oid)
+static status analyze_table(struct sql_context *c, struct arena *a, void *arg)
 {
-    const struct table_desc *t;
+    struct job_step         *step = arg;
+    const struct table_desc *t = NULL;
 
-    TRY_RETURN(catalog_hold_by_oid(c->catalog, *(const uint32_t *)oid, HOLD_READ, &t));
-    return t != NULL ? ddl_analyze(c, a, t) : STATUS_OK;
+    TRY_RETURN(job_step_begin(step, c->txn, a));
+    if (step->job->state == JOB_RUNNING)
+        TRY_RETURN(catalog_hold_by_oid(c->catalog, step->job->table_oid, HOLD_READ, &t));
+    if (t != NULL) {
+        TRY_RETURN(ddl_analyze(c, a, t));
+        const struct table_statistics *found = catalog_statistics(c->catalog, t->oid);
+
+        step->job->done = step->job->total = found != NULL ? (uint64_t)found->rows : 0;
+    }
+    job_end(step->job);
+    return job_step_end(step, c->txn, a);
+}
+
+status auto_analyze_step(void *server, struct job_step *step)
+{
+    struct background_options o = {.isolation = TXN_READ_COMMITTED};
+
+    return background_run(&((struct sql_server *)server)->background, &o, analyze_table, step);
+}
+
+struct request {
+    struct txn_system *txns;
+    uint32_t           table_oid;
+    uint64_t           job; /* 0: the table is gone */
+};
+
+static status add_job(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct request          *q = arg;
+    const struct table_desc *t;
+    job_record              *j;
+
+    q->job = 0;
+    TRY_RETURN(catalog_hold_by_oid(c->catalog, q->table_oid, HOLD_READ, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(job_new(c->env, q->txns, a, ANALYZE_JOB_KIND,
+                       slice_cstr(arena_printf(a, "ANALYZE %s", t->name)), &j));
+    j->database_oid = t->database_oid;
+    j->table_oid = t->oid;
+    q->job = j->id;
+    return job_write(c->env, c->txn, a, j);
 }
 
 static status analyze(struct sql_server *server, uint32_t oid)
 {
-    struct background_options o = {.isolation = TXN_READ_COMMITTED};
+    struct request q = {.txns = server->txns, .table_oid = oid};
+    status         outcome = STATUS_OK;
 
-    return background_run(&server->background, &o, analyze_table, &oid);
+    TRY_RETURN(background_run(&server->background, &(struct background_options){0}, add_job, &q));
+    if (q.job != 0)
+        TRY_RETURN(job_runner_wait(server->jobs, q.job, &outcome));
+    return outcome;
 }
 
 static void analyze_main(struct env *env, void *arg)
@@ -37,10 +82,6 @@ static void analyze_main(struct env *env, void *arg)
             continue;
         }
         st = analyze(server, oid);
-        while (status_code(st) == ST_LOCK_NOT_AVAILABLE && !server->analyze_stopping) {
-            st_clear(st); /* it has given way to a schema change, and now queues behind it */
-            st = analyze(server, oid);
-        }
         if (!st_ok(st) && !server->analyze_stopping)
             log_warn(env_log(env), "statistics could not be taken", kv_u64("table", oid),
                      kv_status(st));
@@ -62,7 +103,7 @@ void auto_analyze_stop(struct sql_server *server)
         return;
     server->analyze_stopping = true;
     env_broadcast(server->env, &server->analyze_due);
-    fiber_cancel(server->analyzer); /* it may be in the middle of a large table */
+    fiber_cancel(server->analyzer);
     fiber_join(server->analyzer);
     server->analyzer = NULL;
     env_cond_deinit(&server->analyze_due);

@@ -28,7 +28,7 @@ static status step_in(struct sql_context *c, struct arena *a, void *arg)
     return st_ok(st) ? job_step_end(x->step, c->txn, a) : st;
 }
 
-static status run_step(void *ctx, struct job_step *step)
+status schema_change_step(void *ctx, struct job_step *step)
 {
     struct stepping           x = {ctx, step};
     struct background_options o = {.database_oid = step->database_oid,
@@ -40,12 +40,6 @@ static status run_step(void *ctx, struct job_step *step)
     st_clear(st); /* it was dropped while a reverted job had garbage left */
     o.database_oid = 0;
     return background_run(&x.server->background, &o, step_in, &x);
-}
-
-status schema_jobs_start(struct sql_server *server)
-{
-    server->schema_changes = (struct job_kind){DDL_JOB_KIND, run_step, server};
-    return job_runner_start(server->env, server->txns, &server->schema_changes, 1, &server->jobs);
 }
 
 /* ---- waiting for a job ---- */

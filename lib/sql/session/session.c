@@ -12,6 +12,7 @@
 #include "kv/kv.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
+#include "sql/ddl/ddl.h"
 #include "sql/exec/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
@@ -92,11 +93,13 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     list_init(&s->sessions);
     init_process_ids(s);
     peers_start(s);
+    s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_step, s};
+    s->job_kinds[1] = (struct job_kind){ANALYZE_JOB_KIND, auto_analyze_step, s};
     st = session_watch_start(s);
     if (st_ok(st))
-        st = auto_analyze_start(s);
+        st = job_runner_start(env, txns, s->job_kinds, ARRAY_LEN(s->job_kinds), &s->jobs);
     if (st_ok(st))
-        st = schema_jobs_start(s);
+        st = auto_analyze_start(s);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -112,8 +115,8 @@ void sql_server_free(struct sql_server *s)
     ASSERT(s->session_count == 0);
     peers_stop(s);
     umap_deinit(&s->by_process_id);
-    job_runner_stop(s->jobs);
     auto_analyze_stop(s);
+    job_runner_stop(s->jobs);
     session_watch_stop(s);
     statement_stats_free(s->stats);
     heap_free(s->temp_dir);

@@ -32,7 +32,7 @@ struct sql_server {
     char                     *temp_dir; /* NULL: nothing spills */
     bool                      temp_is_encrypted;
     struct background         background;
-    struct job_kind           schema_changes;
+    struct job_kind           job_kinds[2];
     struct job_runner        *jobs;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
@@ -321,7 +321,8 @@ status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;
 
 /* ---- schema_change.c ---- */
 
-status           schema_jobs_start(struct sql_server *server) MUST_CHECK;
+/* Of struct job_kind, for the server. */
+status MAY_YIELD schema_change_step(void *server, struct job_step *step) MUST_CHECK;
 /* Run a statement of lib/sql/ddl. One that is all of its transaction is committed here, and has
  * finished its job. */
 status MAY_YIELD schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -351,10 +352,13 @@ const struct result_column *session_text_columns(struct arena *a, const char *co
                                                  size_t count);
 
 /* auto_analyze.c */
-status auto_analyze_start(struct sql_server *server) MUST_CHECK;
-void   auto_analyze_stop(struct sql_server *server);
+#define ANALYZE_JOB_KIND "statistics"
+/* Of struct job_kind. */
+status MAY_YIELD auto_analyze_step(void *server, struct job_step *step) MUST_CHECK;
+status           auto_analyze_start(struct sql_server *server) MUST_CHECK;
+void             auto_analyze_stop(struct sql_server *server);
 /* Something was committed: look whether statistics are due. */
-void   auto_analyze_wake(struct sql_server *server);
+void             auto_analyze_wake(struct sql_server *server);
 
 /* explain.c */
 status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, slice text,

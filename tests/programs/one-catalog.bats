@@ -1,0 +1,55 @@
+#!/usr/bin/env bats
+# The catalog of a cluster is one, whichever node a client meets.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() { export LINERA_CLUSTER; }
+
+teardown() {
+    disconnect_all
+    linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+}
+
+@test "twenty instances that start together make one schema" {
+    three_nodes
+    local i instances=()
+    for i in $(seq 20); do
+        client_of $((i % 3 + 1)) psql -X -q -v ON_ERROR_STOP=1 -c 'create schema if not exists app' \
+            -c 'create table if not exists app.w (id serial primary key, a int)' -c 'create unique index concurrently if not exists w_a on app.w (a)' \
+            -c 'alter table app.w add if not exists b int' -c "insert into app.w (a, b) values ($i, 0) on conflict (a) do nothing" 3>&- &
+        instances+=($!)
+    done
+    for i in "${instances[@]}"; do wait "$i"; done
+    for i in 1 2 3; do
+        [ "$(on "$i" "select count(*), (select count(*) from pg_class where relnamespace = 'app'::regnamespace) from app.w")" = '20|4' ]
+    done
+}
+
+@test "plans of a node that stood still do not outlive the names that they rest on" {
+    three_nodes
+    on 1 "create schema live; create table live.x as select 1 v; create schema next; create table next.x as select 2 v"
+    connect a 3
+    say a "prepare o as select 'live.x'::regclass::oid; execute o; prepare v as select v from live.x; execute v" 1
+    local pid oid
+    pid=$(field_of 3 pid) oid=$(on 1 "select 'next.x'::regclass::oid")
+    connect b 1
+    kill -STOP "$pid"
+    say b 'alter schema live rename to prev; alter schema next rename to live' || oid=failed
+    send a 'execute o'
+    kill -CONT "$pid"
+    expect a "$oid"
+    say a 'execute v' 2
+}
+
+@test "a transaction reads and writes beside an index that is younger than its snapshot" {
+    three_nodes
+    on 1 'create table y as select i a from generate_series(1, 400) i'
+    connect a 2
+    say a 'begin isolation level repeatable read; select count(*) from t' 100
+    on 3 'create index on y (a)'
+    say a 'update y set a = -a where a = 7 returning a' -7
+    say a 'commit; select count(*) from y where a in (7, -7)' 1
+    linera-admin range check --table y --http "http://$(field_of 1 http)"
+}
