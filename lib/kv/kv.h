@@ -33,9 +33,9 @@ struct kv_options {
     void               *nodes_ctx;
     struct eval_options eval;
     uint64_t            patience_us; /* (10 s) */
-    /* Called when a read has found damage in this store. True: the store hands its leases to
-     * others, which have the data undamaged, so repeat the read there. NULL: always false. */
-    bool (*MAY_YIELD damaged)(void *ctx);
+    /* Called when a read has found damage in this store. True: the range's lease goes to
+     * another store, which has a copy of the data, so repeat the read there. NULL: always false. */
+    bool (*MAY_YIELD damaged)(void *ctx, uint64_t range_id);
     void *damaged_ctx;
 };
 

@@ -37,7 +37,7 @@ static status MAY_YIELD finish(struct kv *kv, const struct range_lease *lease, s
                                bool *moved)
 {
     if (UNLIKELY(status_code(st) == ST_CORRUPT) && kv->options.damaged != NULL &&
-        kv->options.damaged(kv->options.damaged_ctx))
+        kv->options.damaged(kv->options.damaged_ctx, lease->range_id))
         await_successor(kv, lease);
     *moved = !replicator_holds(kv->replicator, lease);
     if (LIKELY(!*moved))

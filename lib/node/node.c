@@ -40,6 +40,7 @@ enum {
     CATALOG_RETRY_US = 250 * 1000,
     LOG_INTERVAL_US = 10 * 1000 * 1000, /* of the same message */
     COPIES_LOOK_US = 20 * 1000,
+    PASS_AGAIN_US = 1000 * 1000,
     DAMAGE_PATIENCE_US = 10 * 1000 * 1000, /* for others that could replace a store */
     DISK_LOOK_TURNS = 20, /* of the clock's upkeep between two looks at what is free on the disk */
     CLOCK_PROOF_US = 2500 * 1000, /* within which all nodes have told their time anew */
@@ -51,43 +52,44 @@ enum {
 
 /* The layers in the order in which they start; they stop in reverse. */
 struct node {
-    struct env           *env;
-    struct node_options   options;
-    struct metrics       *metrics;
-    struct engine        *engine;
-    struct hlc           *clock;
-    struct fiber         *upkeep;
-    uint64_t              disk_free;        /* bytes, as of late */
-    uint64_t              clock_stopped_us; /* since when, as far as was seen; 0: it goes */
-    struct buf            peers;            /* that are written down */
-    bool                  peers_are_stale;
-    struct log_limit      shed_limit;
-    struct env_cond       upkeep_wake;
-    bool                  is_started;
-    bool                  is_damaged; /* and that was told */
-    uint64_t              corrupt_us; /* since when the store stands still for damage; 0: it runs */
-    struct former         former;     /* whom it replaces; in `texts` */
-    struct arena         *texts;
-    struct fiber         *successor;           /* tells the others of it */
-    hlc_ts                clock_bound_found;   /* of the node's last life */
-    hlc_ts                clock_bound;         /* the largest that was asked for */
-    hlc_ts                clock_bound_durable; /* the largest that was written */
-    struct rpc           *rpc;                 /* these three are NULL for a store in memory */
-    struct cluster       *cluster;
-    struct store         *store;
-    struct replicator    *local; /* instead of them */
-    struct kv            *kv;
-    struct txn_system    *txns;
-    struct repair        *repair;
-    struct recovery      *recovery;
-    struct ranges        *ranges;
-    struct control        control;
-    struct http_cluster   control_table; /* over `control` */
-    struct faults        *faults;        /* NULL: it takes none */
-    struct refusals      *refusals;
-    struct crash_record   last_life; /* of the process before this one */
-    struct catalog       *catalog;
-    struct sql_server    *sql;
+    struct env         *env;
+    struct node_options options;
+    struct metrics     *metrics;
+    struct engine      *engine;
+    struct hlc         *clock;
+    struct fiber       *upkeep;
+    uint64_t            disk_free;        /* bytes, as of late */
+    uint64_t            clock_stopped_us; /* since when, as far as was seen; 0: it goes */
+    struct buf          peers;            /* that are written down */
+    bool                peers_are_stale;
+    struct log_limit    shed_limit;
+    struct env_cond     upkeep_wake;
+    bool                is_started;
+    bool                is_damaged; /* and that was told */
+    uint64_t            corrupt_us; /* since when the store stands still for damage; 0: it runs */
+    uint64_t            passed_range, passed_us; /* the last lease that was passed on for damage */
+    struct former       former;                  /* whom it replaces; in `texts` */
+    struct arena       *texts;
+    struct fiber       *successor;           /* tells the others of it */
+    hlc_ts              clock_bound_found;   /* of the node's last life */
+    hlc_ts              clock_bound;         /* the largest that was asked for */
+    hlc_ts              clock_bound_durable; /* the largest that was written */
+    struct rpc         *rpc;                 /* these three are NULL for a store in memory */
+    struct cluster     *cluster;
+    struct store       *store;
+    struct replicator  *local; /* instead of them */
+    struct kv          *kv;
+    struct txn_system  *txns;
+    struct repair      *repair;
+    struct recovery    *recovery;
+    struct ranges      *ranges;
+    struct control      control;
+    struct http_cluster control_table; /* over `control` */
+    struct faults      *faults;        /* NULL: it takes none */
+    struct refusals    *refusals;
+    struct crash_record last_life; /* of the process before this one */
+    struct catalog     *catalog;
+    struct sql_server  *sql;
     struct pgwire_server *pgwire;
     struct http_server   *http;
 };
@@ -225,10 +227,9 @@ static uint64_t damage(const struct node *n)
 
 /* Clients get on with the others, which have everything whole. False: the others could not do
  * without this node, or there is no damage. */
-static bool give_way(void *ctx)
+static bool give_way(struct node *n)
 {
-    struct node *n = ctx;
-    status       st;
+    status st;
 
     if (n->is_damaged)
         return true;
@@ -282,6 +283,25 @@ static void watch_damage(struct node *n)
                                "it; opening it again");
     n->is_damaged = true; /* it is told once */
     n->options.on_damaged(n->options.on_store_stopped_ctx);
+}
+
+/* A store that cannot be replaced yet still votes, but lets another one serve the range. If the
+ * lease comes back at once, that one is damaged too, and the client gets the error. */
+static bool on_damaged_read(void *ctx, uint64_t range_id)
+{
+    struct node *n = ctx;
+
+    if (give_way(n))
+        return true;
+    if (!n->is_started || n->store == NULL || damage(n) == 0)
+        return false;
+    if (n->passed_range == range_id && env_mono_us(n->env) < n->passed_us + PASS_AGAIN_US)
+        return false;
+    if (!rebuild_pass_lease(n->store, n->cluster, range_id))
+        return false;
+    n->passed_range = range_id;
+    n->passed_us = env_mono_us(n->env);
+    return true;
 }
 
 static void successor_main(struct env *env, void *arg)
@@ -513,7 +533,7 @@ static status start_transactions(struct node *n)
                            .engine = n->engine,
                            .nodes = nodes_to_ask,
                            .nodes_ctx = n,
-                           .damaged = give_way,
+                           .damaged = on_damaged_read,
                            .damaged_ctx = n};
 
     if (is_in_memory(n)) {

@@ -80,6 +80,28 @@ bool rebuild_is_safe(struct store *s, uint64_t self)
     return true;
 }
 
+bool rebuild_pass_lease(struct store *s, const struct cluster *c, uint64_t range_id)
+{
+    struct range_info   info;
+    struct cluster_node other;
+
+    for (size_t i = 0; store_range(s, range_id, &info) && i < info.desc->replica_count; i++) {
+        uint64_t node = info.desc->replicas[i].node_id;
+        status   st;
+
+        if (!info.leaseholder || info.is_changing)
+            return true; /* another reader has met the damage first */
+        if (node == cluster_self(c) || !store_supports(s, node) || !cluster_node(c, node, &other) ||
+            other.sql_address[0] == '\0')
+            continue;
+        st = store_transfer_lease(s, range_id, node);
+        if (st_ok(st))
+            return true;
+        st_clear(st);
+    }
+    return false;
+}
+
 status rebuild_mark(struct env *env, const char *path)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);

@@ -19,14 +19,16 @@ struct txn_system;
 
 /* Write down what is known of the cluster, if that has changed since `written`, which is updated.
  */
-status rebuild_note_peers(struct env *env, const char *path, const struct cluster *c,
-                          struct buf *written) MUST_CHECK;
+status         rebuild_note_peers(struct env *env, const char *path, const struct cluster *c,
+                                  struct buf *written) MUST_CHECK;
 /* Whether every range here has a quorum of replicas on other nodes that answer. */
-bool   rebuild_is_safe(struct store *s, uint64_t self);
+bool           rebuild_is_safe(struct store *s, uint64_t self);
+/* Hand the lease of a range to a node that serves clients. False: none has taken it. */
+bool MAY_YIELD rebuild_pass_lease(struct store *s, const struct cluster *c, uint64_t range_id);
 /* Have the next start begin anew. */
-status rebuild_mark(struct env *env, const char *path) MUST_CHECK;
+status         rebuild_mark(struct env *env, const char *path) MUST_CHECK;
 /* Whether that was asked for. */
-bool   rebuild_is_marked(struct env *env, const char *path);
+bool           rebuild_is_marked(struct env *env, const char *path);
 
 /* Who the node was, and whom it joins now. */
 struct former {

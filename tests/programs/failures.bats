@@ -245,6 +245,21 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     [ "$(papers "$(newest)")" = "$whole" ]
 }
 
+@test "a damaged store that nobody can replace yet lets the other one serve" {
+    three_nodes_with_tables
+    ask_node 1
+    local whole
+    whole=$(papers 1)
+    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # with an empty cache
+    linera-cluster kill 3 --dir "$LINERA_CLUSTER"
+    until_true 15 finds node-down
+    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M seek=2 count=1 conv=notrunc status=none ';' \
+        -print | grep sst
+    until_true 15 linera-admin range lease 1 --to 2
+    [ "$(papers 1)" = "$whole" ]
+    [ "$(papers 2)" = "$whole" ]
+}
+
 @test "a node waits, rather than fail, when the one that it asks has a damaged store that nobody can replace yet" {
     three_nodes_with_tables
     ask_node 2
