@@ -173,8 +173,8 @@ run-sim: $(filter $(OUT)/tests/sim/%,$(TEST_BIN))
 	@for t in $^; do LINERA_SEEDS=$(SEEDS) $$t || exit 1; done
 
 planted:        ## which seeds notice the bugs that are planted in simulated clusters, those with BUG in their names; minutes
-	@$(MAKE) -s -j2 BUILD=test build/test/tests/sim/test_cluster
-	@LINERA_PLANTED="$(BUG)" build/test/tests/sim/test_cluster 'planted*'
+	@$(MAKE) -s -j2 BUILD=test build/test/tests/sim/test_planted
+	@LINERA_PLANTED="$(BUG)" build/test/tests/sim/test_planted
 .PHONY: planted
 
 conformance:    ## random work on every kind of engine with SEEDS=FROM..TO (1..100), against a model

@@ -1,36 +1,8 @@
 /* Whole clusters in the simulator (lib/simulation). LINERA_SEEDS=FROM..TO says which seeds to run
  * (`make sim SEEDS=1..1000`); each prints its trace hash. */
-#include "tests/common/test.h"
+#include "tests/sim/cluster_seeds.h"
 
-#include "kv/store.h"
-#include "simulation/simulation.h"
-#include "tests/env/sim_crashes.h"
-
-enum {
-    ALL_FAULTS = (1u << SIMULATION_FAULT_COUNT) - 1,
-    SEEDS = 20,
-    PLANTED_SEEDS = 500,
-    DISASTERS = 10
-};
-
-/* LINERA_TRACE=1: what nodes log and what is done to them. */
-static void trace(void *ctx, const char *line, size_t size)
-{
-    (void)ctx;
-    fwrite(line, 1, size, stderr);
-}
-
-static struct simulation_result run_seed(uint64_t seed, uint32_t bugs, struct buf *report)
-{
-    struct simulation_result  out;
-    struct simulation_options o = {.seed = seed,
-                                   .faults = ALL_FAULTS,
-                                   .bugs = bugs,
-                                   .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
-
-    simulation_run(&o, report, NULL, &out);
-    return out;
-}
+enum { SEEDS = 20 };
 
 static void seeds(void **state)
 {
@@ -50,50 +22,6 @@ static void seeds(void **state)
         failed += r.failed;
     }
     assert_int_equal(failed, 0);
-}
-
-/* While processes and links fail, an old copy of a disk is started again and again. */
-static void old_disks(void **state)
-{
-    unsigned long long seed, to;
-
-    (void)state;
-    for (test_seed_range(&seed, &to, DISASTERS); seed <= to; seed++) {
-        SCOPED(buf) struct buf          report = {0};
-        const struct simulation_options o = {
-            .seed = seed,
-            .nodes = 3,
-            .load_us = 5000000,
-            .awaits_old_copy = true,
-            .faults = 1u << SIMULATION_OLD | 1u << SIMULATION_KILL | 1u << SIMULATION_PARTITION,
-            .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
-        struct simulation_result out;
-
-        simulation_run(&o, &report, NULL, &out);
-        if (out.failed)
-            fail_seed(seed, "%s", buf_cstr(&report));
-    }
-}
-
-static void disasters(void **state)
-{
-    unsigned long long seed, to;
-
-    (void)state;
-    for (test_seed_range(&seed, &to, DISASTERS); seed <= to; seed++) {
-        SCOPED(buf) struct buf          report = {0};
-        const struct simulation_options o = {.seed = seed,
-                                             .load_us = 5000000,
-                                             .faults = ALL_FAULTS,
-                                             .disaster = true,
-                                             .trace =
-                                                 getenv("LINERA_TRACE") != NULL ? trace : NULL};
-        struct simulation_result        out;
-
-        simulation_run(&o, &report, NULL, &out);
-        if (out.failed)
-            fail_seed(seed, "%s", buf_cstr(&report));
-    }
 }
 
 /* Seeds that have found something. What a seed does changes with the code, so they prove little by
@@ -138,63 +66,16 @@ static void same_seed(void **state)
     }
 }
 
-/* ---- planted bugs ---- */
-
-static bool fails(uint64_t seed, uint32_t bug)
-{
-    SCOPED(buf) struct buf report = {0};
-
-    return run_seed(seed, bug, &report).failed;
-}
-
-/* Each begins with the seed that is known to notice it, and goes on from there when the code has
- * changed so much that it does not any more. LINERA_PLANTED=TEXT looks from seed 1 on for those
- * with the text in their names, which may take minutes: `make planted`. */
-static void planted(void **state)
-{
-    static const struct {
-        const char *name;
-        uint32_t    bug;
-        uint64_t    seed; /* 0: hardly any; tests/raft notices it */
-    } bugs[] = {
-        {"a skipped sync", STORE_BUG_NO_SYNC, 10},
-        {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
-        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 29},
-        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 32},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 29},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 264},
-    };
-    const char *wanted = getenv("LINERA_PLANTED");
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(bugs); i++) {
-        uint64_t first = wanted != NULL ? 1 : bugs[i].seed, seed = first;
-
-        if (first == 0 || (wanted != NULL && strstr(bugs[i].name, wanted) == NULL))
-            continue;
-        /* A seed that fails anyway notices nothing. */
-        while (seed < first + PLANTED_SEEDS &&
-               !(test_fails_apart(fails, seed, bugs[i].bug) && !test_fails_apart(fails, seed, 0)))
-            seed++;
-        if (seed == first + PLANTED_SEEDS)
-            fail_msg("%s: not noticed by %d seeds", bugs[i].name, PLANTED_SEEDS);
-        printf("%s: noticed at seed %llu\n", bugs[i].name, (unsigned long long)seed);
-    }
-}
-
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         T("a cluster keeps its promises, whatever breaks", seeds),
-        T("an old copy of a disk costs nothing, however often it is started", old_disks),
-        T("what is left of a cluster goes on when two stores are lost and given up", disasters),
         T("what was found once stays mended", found_before),
         T("the same seed is the same run, whether or not somebody reads the log", same_seed),
-        T("planted bugs are noticed", planted),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);
-    if (argc > 1) /* such as "planted*" */
+    if (argc > 1) /* a pattern of titles */
         cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
