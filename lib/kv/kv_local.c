@@ -40,7 +40,7 @@ static status MAY_YIELD finish(struct kv *kv, const struct range_lease *lease, s
                                bool *moved)
 {
     if (UNLIKELY(status_code(st) == ST_CORRUPT) && kv->options.damaged != NULL &&
-        kv->options.damaged(kv->options.damaged_ctx))
+        kv->options.damaged(kv->options.damaged_ctx, lease->range_id))
         await_successor(kv, lease, SUCCESSOR_US);
     *moved = !replicator_holds(kv->replicator, lease);
     if (LIKELY(!*moved))
