@@ -14,10 +14,11 @@
 
 struct portal *portal_new(struct sql_session *s, const char *name, struct prepared *p)
 {
-    struct portal *x = heap_must_alloc(s->heap, 1, sizeof *x);
+    size_t         name_size = strlen(name) + 1;
+    struct portal *x = heap_must_alloc(s->heap, 1, sizeof *x + name_size);
 
     x->references = 1;
-    x->name = heap_strdup(s->heap, name);
+    memcpy(x->name, name, name_size);
     x->created_us = s->context.statement_start_us;
     x->savepoint = s->savepoints != NULL ? s->savepoints->txn_savepoint : 0;
     x->has_rows = p->has_rows;
@@ -51,7 +52,6 @@ void portal_free(struct sql_session *s, struct portal *x)
     if (--x->references > 0)
         return;
     runner_deinit(&x->run);
-    heap_free(x->name);
     heap_free(x);
 }
 
@@ -129,7 +129,8 @@ void portals_release(struct sql_session *s, txn_savepoint_id savepoint, txn_save
 
 void session_close_portal(struct sql_session *s, const char *name)
 {
-    portal_free(s, hmap_remove(&s->portals, slice_cstr(name)));
+    if (hmap_count(&s->portals) > 0)
+        portal_free(s, hmap_remove(&s->portals, slice_cstr(name)));
 }
 
 const struct result_column *portal_columns(const struct portal *x, size_t *count)

@@ -70,10 +70,9 @@ enum txn_block {
 
 struct portal {
     int                         references; /* of the session by name, of a replay */
-    char                       *name;
-    struct runner               run;       /* its arena holds the formats, too */
-    txn_savepoint_id            savepoint; /* the innermost one when it was made; 0: none */
-    const int16_t              *formats;   /* one per result column; NULL: text */
+    struct runner               run;        /* its arena holds the formats, too */
+    txn_savepoint_id            savepoint;  /* the innermost one when it was made; 0: none */
+    const int16_t              *formats;    /* one per result column; NULL: text */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
     size_t                      column_count; /* of a utility statement's rows */
     const struct result_column *columns;
@@ -87,6 +86,7 @@ struct portal {
     uint64_t          row_count; /* of all runs */
     int64_t           created_us;
     uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
+    char              name[];
 };
 
 struct savepoint {

@@ -22,8 +22,8 @@ void runner_deinit(struct runner *r)
 void runner_alloc_params(struct runner *r, size_t count)
 {
     r->param_count = count;
-    r->params = ARENA_ARRAY(r->arena, datum, count);
-    r->param_nulls = ARENA_ARRAY(r->arena, bool, count);
+    r->params = arena_zalloc(r->arena, count, sizeof *r->params + sizeof *r->param_nulls);
+    r->param_nulls = (bool *)(r->params + count);
 }
 
 status runner_plan(struct runner *r)
