@@ -6,10 +6,12 @@
 
 static uint64_t steps_to_bound(const struct sequence_desc *q, int64_t from)
 {
+    bool     rises = q->increment > 0;
+    int64_t  low = rises ? from : q->min, high = rises ? q->max : from;
+    uint64_t step = rises ? (uint64_t)q->increment : 0 - (uint64_t)q->increment;
+
     ASSERT(q->increment != 0);
-    if (q->increment > 0)
-        return from < q->max ? ((uint64_t)q->max - (uint64_t)from) / (uint64_t)q->increment : 0;
-    return from > q->min ? ((uint64_t)from - (uint64_t)q->min) / (0 - (uint64_t)q->increment) : 0;
+    return low < high ? ((uint64_t)high - (uint64_t)low) / step : 0;
 }
 
 uint64_t sequence_advance(const struct sequence_desc *q, struct sequence_position *p,
