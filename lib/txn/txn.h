@@ -8,6 +8,10 @@
  * its own (the Halloween problem); txn_insert() and the locking reads say when they met
  * a key that the same statement has written.
  *
+ * Locks follow the lease of their keys. A transaction whose node did not answer in time has lost
+ * them: its next statement and its commit give SERIALIZATION, also if it has only read. It commits
+ * only if no conflicting lock can have been granted since it took each of its own.
+ *
  * Errors that every call may return: SERIALIZATION (40001), DEADLOCK (40P01), LOCK_NOT_AVAILABLE
  * (55P03; NOWAIT and lock time-outs), CANCELLED (fiber_cancel()), OUT_OF_MEMORY (the account given
  * in the options), IO_ERROR and CORRUPT (the store). After any of them the transaction can only be
@@ -121,6 +125,7 @@ void   txn_set_lock_timeout(struct txn *t, uint64_t timeout_us);
 
 enum txn_isolation txn_isolation(const struct txn *t);
 bool               txn_is_read_only(const struct txn *t);
+uint64_t           txn_lock_timeout(const struct txn *t);
 uint64_t           txn_id(const struct txn *t); /* unique in the cluster, never 0 */
 /* The snapshot of the running statement; takes one if none was taken yet. */
 hlc_ts             txn_read_ts(struct txn *t);
@@ -135,10 +140,16 @@ bool               txn_has_writes(const struct txn *t);
 
 /* Begin the next statement or command: it sees all writes made so far, and under READ COMMITTED
  * reads from a fresh snapshot. Open cursors keep what they saw when they were opened. */
-void txn_step(struct txn *t);
+void             txn_step(struct txn *t);
 /* As txn_step(), but keeps the snapshot: later phases of one statement (foreign-key checks, the
  * main query behind a data-modifying WITH). */
-void txn_step_within_statement(struct txn *t);
+void             txn_step_within_statement(struct txn *t);
+/* SERIALIZATION if the transaction has lost a lock. The first read, lock or write after txn_step()
+ * does this by itself; call it for a statement that may have none. */
+status MAY_YIELD txn_confirm_locks(struct txn *t) MUST_CHECK;
+/* Whether `st`, which is borrowed, says that a transaction has lost a lock. A client that was told
+ * of the lock must get this error: running the transaction again would hide the gap. */
+bool             txn_is_lock_loss(status st);
 
 /* ---- reads ---- */
 
@@ -242,14 +253,19 @@ status MAY_YIELD txn_insert(struct txn *t, slice key, slice value, struct arena 
 /* Remove `key`; no error when it is not there. */
 status MAY_YIELD txn_delete(struct txn *t, slice key) MUST_CHECK;
 
-/* Remove all keys of [start, end) at commit. For spans that nobody else can be reading or writing:
- * a table whose descriptor this transaction holds exclusively. Own reads see it at once. */
+/* Remove all keys of [start, end) at commit, with their history. For spans that others read only
+ * under a lock which this transaction excludes: a table whose descriptor it holds exclusively. A
+ * reader that has lost its lock gets SERIALIZATION, never fewer rows. Own reads see it at once. */
 status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CHECK;
 
 /* Declare [start, end) invisible to every other transaction until this one commits: storage that it
  * has itself created (a new table, a truncated one, a new index). Reads and writes there skip
  * locks, the timestamp cache and read tracking. Slices are copied. */
 status txn_mark_private(struct txn *t, slice start, slice end) MUST_CHECK;
+
+/* The transaction is about to write much, in order of key. *bypasses_log: its writes will join the
+ * store as sorted tables, however few they are. */
+status txn_expect_bulk(struct txn *t, bool *bypasses_log) MUST_CHECK;
 
 /* Charge the transaction for `size` bytes that the caller keeps until its end. OUT_OF_MEMORY. */
 status txn_charge_for(struct txn *t, size_t size) MUST_CHECK;

@@ -1,9 +1,17 @@
 /* Holds: locks on the keys of descriptors, and the version that a transaction uses under each.
  *
  * HOLD_EXTEND lets readers continue, so a new version may commit while they hold the old one. They
- * keep the old one: their snapshot would find the new index empty. */
+ * keep the old one: their snapshot would find the new index empty. A job lets writers continue too,
+ * and waits for those of the old version before it relies on the new one. */
+#include "kv/holders.h"
 #include "kv/keys.h"
 #include "sql/catalog/internal.h"
+
+enum {
+    JOB_LOOK_US = 10 * 1000,
+    /* The search for deadlocks does not see waits for jobs, so a holder of locks gives up. */
+    JOB_PATIENCE_US = 60 * 1000 * 1000,
+};
 
 /* The strengths of row locks conflict with each other exactly as holds must. */
 static const enum lock_strength strengths[] = {
@@ -21,8 +29,7 @@ struct held {
 
 /* ---- locks ---- */
 
-/* With other nodes the lock alone does not say that the cache has the newest version: what is
- * stored does, and comes along with the lock. */
+/* A node of an older version changes descriptors without notice, so read this one with its lock. */
 static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
                               slice key, enum lock_strength strength)
 {
@@ -37,7 +44,7 @@ static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uin
     o = umap_get(&v->catalog->objects, object_key(kind, oid));
     if (o != NULL ? o->version == version : !stored.found)
         return STATUS_OK;
-    return catalog_refresh(v->catalog);
+    return catalog_follow_older_nodes(v->catalog);
 }
 
 static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uint32_t oid,
@@ -47,14 +54,90 @@ static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uin
 
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
-    if (v->catalog->shared)
-        return lock_and_follow(v, kind, oid, buf_slice(&key), strength);
-    return txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL);
+    if (catalog_may_have_older_nodes(v->catalog))
+        TRY_RETURN(lock_and_follow(v, kind, oid, buf_slice(&key), strength));
+    else
+        TRY_RETURN(txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL));
+    return catalog_prove(v->catalog); /* the last holder may have committed a change */
 }
 
 status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
 {
     return lock_descriptor(v, kind, oid, strengths[exclusive ? HOLD_CHANGE : HOLD_READ]);
+}
+
+static status lock_relation(struct catalog_view *v, uint32_t oid, enum table_hold hold)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    if (LIKELY(hold < HOLD_EXTEND || !v->lets_writers_in))
+        return lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]);
+    /* A writer's lock keeps ordinary schema changes out, and a key that no name has other jobs. */
+    buf_init(&key, v->catalog->heap);
+    catalog_key_name(&key, OBJECT_TABLE, oid, "");
+    TRY_RETURN(txn_lock(v->txn, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, NULL));
+    return lock_descriptor(v, OBJECT_TABLE, oid, strengths[HOLD_WRITE]);
+}
+
+/* ---- jobs ---- */
+
+bool catalog_allows_jobs(const struct catalog_view *v)
+{
+    return !catalog_may_have_older_nodes(v->catalog);
+}
+
+void catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writers_in)
+{
+    v->job = job;
+    v->lets_writers_in = lets_writers_in;
+}
+
+status catalog_list_writers(struct catalog_view *v, uint32_t oid, struct arena *a, uint64_t **ids,
+                            size_t *count)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    buf_init(&key, v->catalog->heap);
+    catalog_key_descriptor(&key, OBJECT_TABLE, oid);
+    return kv_lock_holders(txn_system_kv(v->catalog->txns), buf_slice(&key), strengths[HOLD_WRITE],
+                           a, ids, count);
+}
+
+static bool has_foreign_job(const struct catalog_view *v, const struct object *o)
+{
+    return o != NULL && o->table->job != 0 && o->table->job != v->job;
+}
+
+static status busy_with_job(const struct table_desc *t)
+{
+    return status_hint(status_new(ST_LOCK_NOT_AVAILABLE,
+                                  "table \"%s\" is being changed by job %llu", t->name,
+                                  (unsigned long long)t->job),
+                       "Try again when the job has ended: linera-admin job show %llu.",
+                       (unsigned long long)t->job);
+}
+
+/* Wait without a lock, which would stop the job and all users of the table. */
+static status await_job(struct catalog_view *v, uint32_t oid)
+{
+    const struct held   *h = umap_get(&v->held, object_key(OBJECT_TABLE, oid));
+    struct env          *env = v->catalog->env;
+    uint64_t             began_us = env_mono_us(env), patience_us = txn_lock_timeout(v->txn), key;
+    const struct object *o;
+    void                *other;
+
+    for (size_t pos = 0; patience_us == 0 && umap_next(&v->held, &pos, &key, &other);)
+        if (((const struct held *)other)->object != NULL)
+            patience_us = JOB_PATIENCE_US;
+    while (has_foreign_job(v, o = view_peek(v, OBJECT_TABLE, oid))) {
+        if (h != NULL && h->object != NULL && (h->hold >= HOLD_WRITE || o->table->is_being_copied))
+            return busy_with_job(o->table); /* the job waits for this transaction */
+        if (patience_us != 0 && env_mono_us(env) - began_us >= patience_us)
+            return busy_with_job(o->table);
+        TRY_RETURN(env_sleep_us(env, JOB_LOOK_US));
+        TRY_RETURN(catalog_prove(v->catalog));
+    }
+    return STATUS_OK;
 }
 
 /* ---- versions ---- */
@@ -79,8 +162,34 @@ static status catch_up(struct catalog_view *v, const struct object *o)
                        : STATUS_OK;
 }
 
-/* Whether all that a reader of `before` needs is still stored. Its lock alone does not prove that:
- * locks are lost when their lease moves. */
+/* If only plain indexes are younger than the snapshot, the transaction needs no new one: it gets a
+ * version of its own, in which it writes these indexes and does not read them. */
+static struct object *without_young_indexes(struct catalog_view *v, struct object *o)
+{
+    const struct table_desc *t = o->table;
+    struct table_desc       *copy;
+    struct object           *own;
+    struct arena            *a;
+
+    if (!txn_reads_before(v->txn, o->storage_ts))
+        return o;
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].unique && txn_reads_before(v->txn, o->index_ts[i]))
+            return o;
+    a = arena_new(v->catalog->heap, NULL);
+    copy = table_desc_copy(a, t, 0);
+    for (size_t i = 0; i < t->index_count; i++)
+        if (txn_reads_before(v->txn, o->index_ts[i]))
+            copy->indexes[i].state = INDEX_WRITE_ONLY;
+    own = object_wrap(a, OBJECT_TABLE, o->oid, copy);
+    view_pin(v, o); /* the copy shares its texts */
+    view_pin(v, own);
+    object_unref(own);
+    view_new_version(v);
+    return own;
+}
+
+/* Whether all that a reader of `before` needs is still stored. */
 static bool only_extends(const struct table_desc *before, const struct table_desc *after)
 {
     bool same = before->kind == RELATION_TABLE && before->storage_id == after->storage_id &&
@@ -109,8 +218,10 @@ static bool holds_old_version(const struct catalog_view *v)
 
 uint64_t catalog_version(struct catalog_view *v)
 {
-    /* Plans for an old version must not outlive the view that pins it. */
-    if (v->version_seen != v->catalog->version && holds_old_version(v))
+    /* Plans for an old version must not outlive the view that pins it, and plans that mix two
+     * versions not their statement. */
+    if (v->version_seen != v->catalog->version &&
+        (v->version != 0 || view_is_mixed(v) || holds_old_version(v)))
         view_new_version(v);
     v->version_seen = v->catalog->version;
     return v->version != 0 ? v->version : v->catalog->version;
@@ -143,29 +254,37 @@ static status note_hold(struct catalog_view *v, uint64_t key, struct object *o,
 
 status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, struct object **out)
 {
+    TRY_RETURN(catalog_view_prove(v));
     uint64_t           key = object_key(OBJECT_TABLE, oid);
     const struct held *h = umap_get(&v->held, key);
     struct object     *o = view_peek(v, OBJECT_TABLE, oid);
 
-    if (o == NULL && v->catalog->shared) {
-        TRY_RETURN(catalog_refresh(v->catalog));
+    if (o == NULL) {
+        TRY_RETURN(catalog_follow_older_nodes(v->catalog));
         o = view_peek(v, OBJECT_TABLE, oid);
     }
     *out = o;
     if (o == NULL || object_is_builtin(o))
         return STATUS_OK;
     if (umap_has(&v->overlay, key)) /* writing the descriptor has taken HOLD_EXTEND */
-        return hold == HOLD_CHANGE ? lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold])
-                                   : STATUS_OK;
+        return hold == HOLD_CHANGE ? lock_relation(v, oid, hold) : STATUS_OK;
     if (h != NULL && h->object != NULL && h->hold >= hold &&
-        (h->object == o || (h->hold == HOLD_READ && only_extends(h->object->table, o->table)))) {
+        (h->object == o || (h->hold <= HOLD_WRITE && only_extends(h->object->table, o->table)))) {
         *out = h->object;
         return STATUS_OK;
     }
-    TRY_RETURN(lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]));
+    if (hold >= HOLD_EXTEND)
+        TRY_RETURN(await_job(v, oid));
+    TRY_RETURN(lock_relation(v, oid, hold));
     *out = o = view_peek(v, OBJECT_TABLE, oid); /* another version may have come during the wait */
     if (o == NULL)
         return STATUS_OK;
+    if (hold >= HOLD_EXTEND && has_foreign_job(v, o))
+        return status_new(ST_SERIALIZATION,
+                          "could not serialize access due to a concurrent change of table \"%s\"",
+                          o->table->name);
+    if (hold <= HOLD_WRITE)
+        *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));
     status st = catch_up(v, o);
 

@@ -45,11 +45,6 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
     return infos;
 }
 
-static struct session_info *facts_sessions(struct sql_context *c, struct arena *a, size_t *count)
-{
-    return sql_server_sessions(c->session->server, a, count);
-}
-
 /* The protocol's unnamed ones come and go with every statement: PostgreSQL does not show them. */
 static int compare_prepared(const void *a, const void *b, void *ctx)
 {
@@ -100,7 +95,7 @@ static struct cursor_info *facts_cursors(struct sql_context *c, struct arena *a,
         const struct portal *x = value;
 
         infos[(*count)++] = (struct cursor_info){.name = arena_cstr(a, name),
-                                                 .statement = arena_cstr(a, x->statement->text),
+                                                 .statement = arena_cstr(a, x->run.statement->text),
                                                  .created_us = x->created_us,
                                                  .binary = x->binary};
     }
@@ -118,29 +113,19 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     while (hmap_next(m, &pos, &name, &value)) {
         const struct portal *x = value;
 
-        if (x->execution == NULL || x->planned == NULL)
+        if (x->run.execution == NULL || x->run.planned == NULL)
             continue;
-        for (size_t i = 0; i < x->planned->table_count; i++)
-            if (x->planned->table_oids[i] == table_oid)
+        for (size_t i = 0; i < x->run.planned->table_count; i++)
+            if (x->run.planned->table_oids[i] == table_oid)
                 return true;
     }
     return false;
 }
 
-static bool facts_cancel(struct sql_context *c, uint32_t process_id)
-{
-    return session_cancel(c->session->server, process_id);
-}
-
-static bool facts_terminate(struct sql_context *c, uint32_t process_id)
-{
-    return session_terminate(c->session->server, process_id);
-}
-
-const struct sql_facts session_facts = {.cancel = facts_cancel,
-                                        .terminate = facts_terminate,
+const struct sql_facts session_facts = {.cancel = peers_cancel,
+                                        .terminate = peers_terminate,
                                         .reads = facts_reads,
                                         .settings = facts_settings,
-                                        .sessions = facts_sessions,
+                                        .activity = peers_activity,
                                         .prepared = facts_prepared,
                                         .cursors = facts_cursors};

@@ -6,8 +6,10 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/sort.h"
 #include "base/version.h"
 #include "env/env.h"
+#include "kv/kv.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
 #include "sql/exec/write.h"
@@ -36,6 +38,29 @@ static void pause_if_due(struct mem_account *pool)
         env_yield(s->env);
 }
 
+static void init_process_ids(struct sql_server *s)
+{
+    const struct kv *kv = txn_system_kv(s->txns);
+
+    s->process_ids = process_ids_of(kv_rpc(kv) != NULL ? kv_node_id(kv) : 0);
+    /* Other nodes may still have locks and signals for the ids of this node's previous life. */
+    if (kv_rpc(kv) != NULL)
+        s->process_id_next = (uint32_t)env_rand_below(s->env, s->process_ids.count / 2);
+    umap_init(&s->by_process_id, s->heap);
+}
+
+static uint32_t next_process_id(struct sql_server *s)
+{
+    uint32_t id;
+
+    ASSERT(s->session_count < s->process_ids.count);
+    do {
+        id = s->process_ids.first + s->process_id_next;
+        s->process_id_next = (s->process_id_next + 1) % s->process_ids.count;
+    } while (umap_has(&s->by_process_id, id));
+    return id;
+}
+
 status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
                       const struct sql_server_options *options, struct sql_server **out)
 {
@@ -47,7 +72,6 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                              .catalog = c,
                              .txns = txns,
                              .options = *options,
-                             .process_id_next = 1,
                              .zones = time_zones_new(env_heap(env))};
     if (options->temp_dir != NULL)
         s->temp_dir = heap_strdup(s->heap, options->temp_dir);
@@ -57,11 +81,22 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.pause = pause_if_due;
+    s->background = (struct background){.env = env,
+                                        .catalog = c,
+                                        .txns = txns,
+                                        .account = &s->account,
+                                        .time_zones = s->zones,
+                                        .temp_dir = s->temp_dir,
+                                        .temp_is_encrypted = s->temp_is_encrypted};
     heap_keep_ballast();
     list_init(&s->sessions);
+    init_process_ids(s);
+    peers_start(s);
     st = session_watch_start(s);
     if (st_ok(st))
         st = auto_analyze_start(s);
+    if (st_ok(st))
+        st = schema_jobs_start(s);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -75,6 +110,9 @@ void sql_server_free(struct sql_server *s)
     if (s == NULL)
         return;
     ASSERT(s->session_count == 0);
+    peers_stop(s);
+    umap_deinit(&s->by_process_id);
+    job_runner_stop(s->jobs);
     auto_analyze_stop(s);
     session_watch_stop(s);
     statement_stats_free(s->stats);
@@ -91,6 +129,19 @@ void sql_server_drain(struct sql_server *s)
 static const char *copy_text(struct arena *a, const char *text)
 {
     return text != NULL ? arena_strdup(a, text) : "";
+}
+
+static int compare_infos(const void *x, const void *y, void *ctx)
+{
+    const struct session_info *a = x, *b = y;
+
+    (void)ctx;
+    return (a->process_id > b->process_id) - (a->process_id < b->process_id);
+}
+
+void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count)
+{
+    sort_stable(heap, infos, count, sizeof *infos, compare_infos, NULL);
 }
 
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count)
@@ -120,6 +171,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .state_change_us = x->state_change_us,
         };
     }
+    session_infos_sort(s->heap, infos, n);
     *count = n;
     return infos;
 }
@@ -135,6 +187,11 @@ struct statement_info *sql_server_statements(struct sql_server *s, struct arena 
 struct catalog *sql_server_catalog(const struct sql_server *s)
 {
     return s->catalog;
+}
+
+const struct background *sql_server_background(const struct sql_server *s)
+{
+    return &s->background;
 }
 
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
@@ -413,7 +470,7 @@ static void apply_enable(struct sql_session *s, enum setting_id id, bool on)
         o->no_mergejoin = !on;
     else
         o->no_nestloop = !on;
-    s->settings_generation++;
+    s->context.settings.generation++;
 }
 
 /* `value` is about to become that of `id`. */
@@ -442,14 +499,14 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
 
     switch (id) {
     case SETTING_DATE_STYLE:
-        s->settings_generation++;
+        s->context.settings.generation++;
         return apply_date_style(s, value, canonical);
     case SETTING_INTERVAL_STYLE:
-        s->settings_generation++; /* it decides how literals are read, too */
+        s->context.settings.generation++; /* it decides how literals are read, too */
         s->context.settings.interval_style = interval_style_of(value);
         break;
     case SETTING_TIME_ZONE:
-        s->settings_generation++;
+        s->context.settings.generation++;
         return apply_time_zone(s, value, canonical);
     case SETTING_CLIENT_ENCODING:
         return apply_client_encoding(value, canonical);
@@ -490,7 +547,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         s->context.temp.size_max = value[0] == '-' ? 0 : MAX(1, strtoull(value, NULL, 10) * 1024);
         break;
     case SETTING_SEARCH_PATH:
-        s->settings_generation++;
+        s->context.settings.generation++;
         s->search_path_changed = true; /* also after a transaction, when its own value is undone */
         break;
     default:
@@ -630,7 +687,9 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->heap = server->heap;
     s->sink = sink;
     s->fiber = fiber_self(server->env);
-    s->process_id = server->process_id_next++;
+    s->process_id = next_process_id(server);
+    umap_put(&server->by_process_id, s->process_id, s);
+    umap_init(&s->silent_nodes, s->heap);
     env_random(server->env, &s->secret, sizeof s->secret);
     s->user = heap_strdup(s->heap, start->user);
     s->database = heap_strdup(s->heap, start->database);
@@ -654,6 +713,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .user = s->user,
                                       .session_user = s->user,
                                       .process_id = s->process_id,
+                                      .check_interrupts = session_check_interrupts,
                                       .notice = context_notice,
                                       .deferred = deferred_checks_new(s->heap),
                                       .sequence_next = sequence_next,
@@ -686,6 +746,8 @@ status session_open(struct sql_server *server, const struct session_start *start
 
     if (server->draining)
         return status_new(ST_CANNOT_CONNECT_NOW, "the database system is shutting down");
+    if (server->session_count == server->process_ids.count)
+        return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
     s = session_new(server, start, sink);
     TRY(st, start_settings(s, start), fail);
     TRY(st, look_up_names(s), fail);
@@ -726,6 +788,8 @@ void session_close(struct sql_session *s)
     arena_free(s->scratch);
     mem_member_leave(&s->account);
     list_remove(&s->link);
+    umap_remove(&s->server->by_process_id, s->process_id);
+    umap_deinit(&s->silent_nodes);
     s->server->session_count--;
     heap_free(s->user);
     heap_free(s->database);

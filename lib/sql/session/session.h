@@ -8,8 +8,9 @@
 #include "sql/catalog/facts.h"
 #include "sql/context.h"
 #include "sql/exec/exec.h"
-#include "sql/session/statement_stats.h"
+#include "sql/statement/statement_stats.h"
 
+struct background;
 struct env;
 struct sql_server;
 struct sql_session;
@@ -22,6 +23,7 @@ struct sql_server_options {
     size_t      session_memory; /* bytes one statement may hold; 0: no limit */
     size_t      connections_max;
     bool        auto_analyze; /* take statistics of tables that have changed enough */
+    bool        tiny_jobs;    /* see struct ddl_hooks */
     const char *temp_dir; /* for temporary files; copied; made when needed. NULL: nothing spills */
     bool        temp_is_encrypted; /* they are, each with a key that is forgotten with it */
 };
@@ -32,8 +34,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
 /* All sessions must be closed. MAY_YIELD. */
 void   sql_server_free(struct sql_server *s);
 
-/* Ask the session with this cancel key to stop what it is doing; no answer, as the protocol wants
- * it. */
+/* Cancel the statement of the session with this key, on whichever node it is. There is no answer,
+ * as in the protocol. Returns when the session has been told, or after a second. MAY_YIELD. */
 void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret);
 /* Take no new transactions from now on. */
 void sql_server_drain(struct sql_server *s);
@@ -60,8 +62,11 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 /* The catalog it was made with. */
 struct catalog *sql_server_catalog(const struct sql_server *s);
 
-/* What sessions do now (catalog/facts.h), for pg_stat_activity and the control plane. Strings live
- * in `a`. */
+/* For work without a client (statement/background.h) that shares the sessions' memory and temporary
+ * files. Such work must end before sql_server_free(). */
+const struct background *sql_server_background(const struct sql_server *s);
+
+/* The sessions of this node (catalog/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);
 
 /* A page of what statements have cost since the node started, and how many kinds of them have made
@@ -103,6 +108,8 @@ struct result_sink {
     /* Whether the client is known to have gone: its statement then ends within a second or so.
      * NULL: it never goes. */
     bool (*is_gone)(struct result_sink *k);
+    /* Whether the next message has arrived, and is Sync. NULL: never. */
+    bool (*sync_follows)(struct result_sink *k);
     /* tcp_keepalives_* and tcp_user_timeout. NULL: it has no such connection. */
     void (*keep_alive)(struct result_sink *k, int idle_s, int interval_s, int count, int unsent_ms);
     /* A digest of all that is written between the two calls. */
