@@ -9,9 +9,10 @@ struct tenure {
     slice           start; /* behind it, in the same allocation */
     uint64_t        era;   /* that began with it; 0: this store has never led these keys */
     uint64_t        begun_us;
-    struct lease_id lease, previous;
-    bool            is_held;       /* it has not ended */
-    bool            is_collecting; /* it has granted no lock yet */
+    struct lease_id lease;
+    struct lease_id previous, parent; /* the lease before it, which has two names after a split */
+    bool            is_held;          /* it has not ended */
+    bool            is_collecting;    /* it has granted no lock yet */
 };
 
 uint64_t next_era(struct kv *kv)
@@ -94,6 +95,7 @@ uint64_t tenure_begin(struct kv *kv, const struct lease_event *e)
                            .begun_us = env_mono_us(kv->env),
                            .lease = {e->range_id, e->term, VERSION_UNKNOWN},
                            .previous = {e->range_id, e->previous_term, VERSION_UNKNOWN},
+                           .parent = {e->parent_range_id, e->parent_term, VERSION_UNKNOWN},
                            .is_held = true,
                            .is_collecting = true};
 
@@ -154,9 +156,10 @@ static bool has_kept(const struct kv *kv, const struct tenure *t, const struct s
 static bool take_over(struct kv *kv, const struct tenure *t, struct lock_owner *owner,
                       const Kv__Claim *m, uint64_t age_us)
 {
-    slice key = pb_slice(m->key);
+    slice           key = pb_slice(m->key);
+    struct lease_id from = stamp_take(m->stamp).lease;
 
-    if (!t->is_collecting || !is_same_term(stamp_take(m->stamp).lease, t->previous) ||
+    if (!t->is_collecting || !(is_same_term(from, t->previous) || is_same_term(from, t->parent)) ||
         m->overdue_us > age_us)
         return false;
     return !t->is_held || lock_restore(eval_locks(kv->evaluator), owner, key, key_hash(key),

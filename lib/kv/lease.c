@@ -60,6 +60,21 @@ static uint64_t previous_term(const struct replica *r)
     return term != 0 ? term : st.term - 1;
 }
 
+/* The last split of the left neighbour has made this range. No later lease of the neighbour has
+ * served its keys, because a leader applies all earlier entries first. */
+static void find_parent(const struct replica *r, struct lease_event *e)
+{
+    for (size_t i = 1; i < r->s->replica_count; i++) {
+        const struct replica *left = r->s->by_start[i - 1];
+
+        if (r->s->by_start[i] != r || left->raft == NULL || left->is_frozen ||
+            left->split_index == 0 || !slice_eq(left->desc->end, r->desc->start))
+            continue;
+        e->parent_range_id = left->range_id;
+        e->parent_term = raft_entry_term(left->raft, left->split_index);
+    }
+}
+
 static void tell_begun(const struct replica *r)
 {
     const struct replicator_events *events = r->s->events;
@@ -68,6 +83,8 @@ static void tell_begun(const struct replica *r)
     if (events == NULL)
         return;
     e.previous_term = previous_term(r);
+    if (e.previous_term == LOG_START_TERM)
+        find_parent(r, &e);
     events->lease_begins(events->ctx, &e);
 }
 

@@ -52,6 +52,8 @@ struct lease_event {
     slice    start, end; /* borrowed for the call */
     uint64_t range_id, term;
     uint64_t previous_term; /* at its beginning: the range had no lease between these two terms */
+    /* For the first lease after a split: the lease that has split the range off; 0: not known. */
+    uint64_t parent_range_id, parent_term;
 };
 
 /* What the heartbeats between stores say of another node. */

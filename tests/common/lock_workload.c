@@ -87,7 +87,7 @@ void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_syst
     st = hold_and_commit(&h);
     w->txns++;
     w->committed += st_ok(st);
-    w->lost += status_code(st) == ST_SERIALIZATION;
+    w->lost += txn_is_lock_loss(st);
     st_clear(st);
     txn_free(h.txn);
 }

@@ -32,6 +32,7 @@ struct world {
     struct kv           *kv[NODES + 1];
     struct txn_system   *txns[NODES + 1];
     bool                 started, finished, held_twice;
+    bool                 is_calm; /* ranges change as planned, and nothing breaks */
     int                  faults_left;
     uint64_t             range_last;
     size_t               splits, transfers, moves, crashes, checks_left;
@@ -279,7 +280,7 @@ static void trouble(struct sim *s, void *arg)
         return;
     if (w->c.options.bugs != 0)
         cut_leaseholder(w);
-    else if (kind < 7)
+    else if (kind < 7 || w->is_calm)
         change_range(w);
     else if (kind < 9)
         crash_node(w);
@@ -320,6 +321,7 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
     sim_do(w->c.sim, w->c.nodes[1].machine, replicate, w);
     w->faults_left = (int)(dice / 64 % 30);
+    w->is_calm = bugs == 0 && seed % 8 == 0;
     w->started = true;
     sim_after_us(w->c.sim, 10 * MS, trouble, w);
     buf_printf(report, "level %d%s, %d faults\n", (int)w->load.level,
@@ -332,8 +334,11 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
            (unsigned long long)sim_trace_hash(w->c.sim));
     sim_free(w->c.sim);
     w->held_twice = !lock_workload_check(&w->locks, report);
+    if (w->is_calm && w->locks.lost > 0)
+        buf_printf(report, "locks were lost although nothing broke\n");
     lock_workload_deinit(&w->locks);
-    return stuck || w->held_twice || found.forbidden > 0 || w->load.bank_wrong;
+    return stuck || w->held_twice || (w->is_calm && w->locks.lost > 0) || found.forbidden > 0 ||
+           w->load.bank_wrong;
 }
 
 static void seeds(void **state)
