@@ -287,27 +287,6 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
     return list;
 }
 
-/* ---- finding with holds ---- */
-
-/* Find a relation, or the table of an index, by name and hold it. What was found before a wait may
- * have been dropped or renamed behind it, so the name must still lead to the same place. */
-static status hold_by_name(struct catalog_view *v, uint32_t schema_oid, const char *name,
-                           enum table_hold hold, struct object **out, uint32_t *found)
-{
-    for (;;) {
-        uint32_t oid = view_find_name(v, OBJECT_TABLE, schema_oid, name), owner;
-
-        *out = NULL;
-        *found = oid;
-        if (oid == 0)
-            return STATUS_OK;
-        owner = view_table_of_index(v, oid);
-        TRY_RETURN(view_hold(v, owner != 0 ? owner : oid, hold, out));
-        if (*out != NULL && view_find_name(v, OBJECT_TABLE, schema_oid, name) == oid)
-            return STATUS_OK;
-    }
-}
-
 /* ---- names along the search path ---- */
 
 static uint32_t schema_oid_by_name(const struct catalog_view *v, const char *name)
@@ -332,30 +311,40 @@ static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
 
 enum { PATH_MAX_ON_STACK = 64 };
 
+static uint32_t relation_oid(struct catalog_view *v, const char *schema, const char *name)
+{
+    uint32_t oids[PATH_MAX_ON_STACK], oid = 0;
+    size_t   count;
+
+    if (schema != NULL) {
+        oid = schema_oid_by_name(v, schema);
+        return oid == 0 ? 0 : view_find_name(v, OBJECT_TABLE, oid, name);
+    }
+    if (v->path_count >= PATH_MAX_ON_STACK)
+        return 0;
+    count = path_oids(v, oids);
+    for (size_t i = 0; i < count && oid == 0; i++)
+        if (oids[i] != 0)
+            oid = view_find_name(v, OBJECT_TABLE, oids[i], name);
+    return oid;
+}
+
+/* Find a relation, or the table of an index, by name and hold it. During the wait the relation or
+ * its schema may be dropped or renamed, or another may hide it: so resolve the whole name again. */
 static status find_relation(struct catalog_view *v, const char *schema, const char *name,
                             enum table_hold hold, struct object **out, uint32_t *found)
 {
-    uint32_t oids[PATH_MAX_ON_STACK];
-    size_t   count;
-
-    *out = NULL;
-    *found = 0;
-    if (schema != NULL) {
-        uint32_t oid = schema_oid_by_name(v, schema);
-
-        return oid == 0 ? STATUS_OK : hold_by_name(v, oid, name, hold, out, found);
-    }
-    if (v->path_count >= PATH_MAX_ON_STACK)
+    if (schema == NULL && v->path_count >= PATH_MAX_ON_STACK)
         return status_new(ST_LIMIT_EXCEEDED, "search_path names more than %d schemas",
                           PATH_MAX_ON_STACK - 1);
-    count = path_oids(v, oids);
-    for (size_t i = 0; i < count; i++) {
-        if (oids[i] == 0 || view_find_name(v, OBJECT_TABLE, oids[i], name) == 0)
-            continue;
-        TRY_RETURN(hold_by_name(v, oids[i], name, hold, out, found));
-        if (*out != NULL)
+    while ((*found = relation_oid(v, schema, name)) != 0) {
+        uint32_t owner = view_table_of_index(v, *found);
+
+        TRY_RETURN(view_hold(v, owner != 0 ? owner : *found, hold, out));
+        if (*out != NULL && relation_oid(v, schema, name) == *found)
             return STATUS_OK;
     }
+    *out = NULL;
     return STATUS_OK;
 }
 
@@ -632,24 +621,6 @@ bool catalog_relation_is_visible(struct catalog_view *v, uint32_t schema_oid, co
             return false;
     }
     return false;
-}
-
-static uint32_t relation_oid(struct catalog_view *v, const char *schema, const char *name)
-{
-    uint32_t oids[PATH_MAX_ON_STACK], oid = 0;
-    size_t   count;
-
-    if (schema != NULL) {
-        oid = schema_oid_by_name(v, schema);
-        return oid == 0 ? 0 : view_find_name(v, OBJECT_TABLE, oid, name);
-    }
-    if (v->path_count >= PATH_MAX_ON_STACK)
-        return 0;
-    count = path_oids(v, oids);
-    for (size_t i = 0; i < count && oid == 0; i++)
-        if (oids[i] != 0)
-            oid = view_find_name(v, OBJECT_TABLE, oids[i], name);
-    return oid;
 }
 
 uint32_t catalog_relation_oid(struct catalog_view *v, const char *schema, const char *name)
