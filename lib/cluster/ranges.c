@@ -65,6 +65,7 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                                 .last = info->raft.last,
                                 .commit_term = info->commit_term,
                                 .last_term = info->last_term,
+                                .is_settling = info->raft.conf_pending,
                                 .reads_per_s = info->reads_per_s,
                                 .writes_per_s = info->writes_per_s};
     out->desc.start = arena_copy(a, info->desc->start);
@@ -97,6 +98,7 @@ static Cluster__RangeState *state_pack(struct arena *a, const struct range_state
     m->last = s->last;
     m->commit_term = s->commit_term;
     m->last_term = s->last_term;
+    m->is_settling = s->is_settling;
     m->size = s->size;
     m->reads_per_s = s->reads_per_s;
     m->writes_per_s = s->writes_per_s;
@@ -118,6 +120,7 @@ static bool state_unpack(const Cluster__RangeState *m, struct range_state *out)
                                 .last = m->last,
                                 .commit_term = m->commit_term,
                                 .last_term = m->last_term,
+                                .is_settling = m->is_settling,
                                 .size = m->size,
                                 .reads_per_s = m->reads_per_s,
                                 .writes_per_s = m->writes_per_s};
@@ -337,12 +340,16 @@ static size_t known_nodes(const struct ranges *r)
     return count;
 }
 
-static status check_copies(const struct range_desc *d, size_t wanted)
+static status check_copies(const struct range_state *s, size_t wanted)
 {
-    size_t voters = 0;
+    const struct range_desc *d = &s->desc;
+    size_t                   voters = 0;
 
     for (size_t i = 0; i < d->replica_count; i++)
         voters += d->replicas[i].type == REPLICA_VOTER;
+    if (voters >= wanted && s->is_settling)
+        return status_new(ST_WRONG_STATE, "range %llu is still changing its replicas",
+                          (unsigned long long)d->id);
     if (voters >= wanted)
         return STATUS_OK;
     return status_new(ST_WRONG_STATE, "range %llu has %zu of %zu replicas",
@@ -364,7 +371,7 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
         TRY_RETURN(
             ranges_list(r, a, buf_slice(&from), SLICE_EMPTY, COPIES_AT_ONCE, &states, &count));
         for (size_t i = 0; i < count; i++)
-            TRY_RETURN(check_copies(&states[i].desc, wanted));
+            TRY_RETURN(check_copies(&states[i], wanted));
         if (count == 0)
             return status_new(ST_WRONG_STATE, "no range answers");
         buf_reset(&from);

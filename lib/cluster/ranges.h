@@ -28,6 +28,7 @@ struct range_state {
     uint64_t commit_term, last_term; /* of the entries there */
     uint64_t size;                   /* bytes, about */
     uint64_t reads_per_s, writes_per_s;
+    bool     is_settling; /* a quorum may still count by the replicas before `desc` */
 };
 
 /* The first `limit` ranges with keys in [start, end), in order of key. */

@@ -44,7 +44,7 @@ static cJSON *describe_session(const struct session_info *x)
     return o;
 }
 
-/* In the order in which they were opened, which is that of their numbers. */
+/* In the order of their process ids. */
 void http_page_sessions(struct http_server *s, const struct http_request *r, struct http_reply *out)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(s->env), NULL);

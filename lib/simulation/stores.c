@@ -79,7 +79,8 @@ static bool ranges_are_whole(struct simulation *s, struct buf *why)
                 buf_printf(why, "a range has no leaseholder");
             return false;
         }
-        if (!is_whole(s, r.desc)) {
+        /* Two replicas that have not heard of the third still need each other. */
+        if (!is_whole(s, r.desc) || r.raft.conf_pending) {
             say_why(why, r.desc);
             return false;
         }

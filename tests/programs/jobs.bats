@@ -54,7 +54,7 @@ stalled() {
     admin job pause "$(job id)"
     say a commit
     job_is state paused
-    linera-cluster kill 2
+    linera-chaos inject kill 2
     until_true 60 admin job resume "$(job id)"
     until_true 120 job_is state succeeded
     [[ "$(job node)" != 2 && "$(job rows_done)" == 7999 ]]
