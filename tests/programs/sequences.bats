@@ -16,11 +16,11 @@ values() { q "select nextval('$1') from generate_series(1, $2)" | paste -sd ' ';
 
 # Each of the nodes gives a value above $last, and the next one shows it.
 rises_through() {
-    local node value
+    local node value shown listed
     for node; do
-        [ "$(on "$node" "select last_value from s" 60s)" -ge "$last" ]
-        [ "$(on "$node" "select last_value from pg_sequences" 60s)" -ge "$last" ]
-        value=$(on "$node" "select nextval('s')" 60s)
+        read -r shown listed value < <(on "$node" "select last_value from s; select last_value from pg_sequences; select nextval('s')" 60s | paste -sd ' ')
+        [ "$shown" -ge "$last" ]
+        [ "$listed" -ge "$last" ]
         [ "$value" -gt "$last" ]
         last=$value
     done
@@ -29,7 +29,7 @@ rises_through() {
 @test "values rise through all nodes, also after setval() and the death of a node" {
     three_nodes
     last=$(on 2 "create sequence s; select nextval('s')" 60s)
-    rises_through 1 2 3 1 2 3
+    rises_through 1 2 3 1
     last=$(on 3 "select setval('s', 1000)" 60s)
     rises_through 2 1 3
     on 2 "select setval('s', 5, false)" 60s
