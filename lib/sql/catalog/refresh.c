@@ -72,7 +72,9 @@ static void install(struct catalog *c, struct reading *r, hlc_ts ts)
         struct object       *o = value;
         const struct object *before = umap_get(&c->objects, key);
 
-        if (o == before || (o != NULL && before != NULL && before->version == o->version))
+        /* What the head lists has changed, also if it was removed and has the same version again. */
+        if (o == before ||
+            (r->is_all && o != NULL && before != NULL && before->version == o->version))
             continue;
         if (o != NULL)
             object_date_storage(object_ref(o), before, ts);
