@@ -27,7 +27,34 @@ struct held {
     txn_savepoint_id since;  /* the innermost savepoint when the hold began */
 };
 
+static status concurrent_change(const struct table_desc *t)
+{
+    return status_new(ST_SERIALIZATION,
+                      "could not serialize access due to a concurrent change of table \"%s\"",
+                      t->name);
+}
+
 /* ---- locks ---- */
+
+status view_confirm_holds(struct catalog_view *v)
+{
+    bool     has_changed = false;
+    uint64_t key;
+    void    *value;
+
+    if (LIKELY(v->version_confirmed == v->catalog->version))
+        return STATUS_OK;
+    for (size_t pos = 0; umap_next(&v->held, &pos, &key, &value);) {
+        const struct object *held = ((const struct held *)value)->object;
+        const struct object *now = umap_get(&v->catalog->objects, key);
+
+        if (held != NULL && now == NULL)
+            return concurrent_change(held->table);
+        has_changed |= held != NULL && held != now;
+    }
+    v->version_confirmed = v->catalog->version;
+    return has_changed ? txn_confirm_locks(v->txn) : STATUS_OK;
+}
 
 /* A node of an older version changes descriptors without notice, so read this one with its lock. */
 static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
@@ -58,7 +85,8 @@ static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uin
         TRY_RETURN(lock_and_follow(v, kind, oid, buf_slice(&key), strength));
     else
         TRY_RETURN(txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL));
-    return catalog_prove(v->catalog); /* the last holder may have committed a change */
+    TRY_RETURN(catalog_prove(v->catalog)); /* the last holder may have committed a change */
+    return view_confirm_holds(v);
 }
 
 status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
@@ -280,9 +308,7 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
     if (o == NULL)
         return STATUS_OK;
     if (hold >= HOLD_EXTEND && has_foreign_job(v, o))
-        return status_new(ST_SERIALIZATION,
-                          "could not serialize access due to a concurrent change of table \"%s\"",
-                          o->table->name);
+        return concurrent_change(o->table);
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));

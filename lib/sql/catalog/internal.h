@@ -87,7 +87,8 @@ struct catalog_view {
     bool               head_is_complete;
     uint64_t           version;        /* 0: it sees what the catalog has */
     uint64_t           version_proved; /* the catalog's, at the statement's first look-up */
-    uint64_t version_seen; /* the catalog's, when catalog_version() last looked at the holds */
+    uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
+    uint64_t version_confirmed; /* the same for view_confirm_holds() */
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
@@ -128,6 +129,9 @@ static inline bool view_is_mixed(const struct catalog_view *v)
 /* hold.c: hold a relation and find the version to use; *out is NULL when it is gone. */
 status MAY_YIELD view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold,
                            struct object **out) MUST_CHECK;
+/* After the cache may have changed. SERIALIZATION: it shows a change that a hold should have kept
+ * out, so the lock is lost. Without this the statement would fail with a misleading error. */
+status MAY_YIELD view_confirm_holds(struct catalog_view *v) MUST_CHECK;
 /* The transaction gives back the locks that it has taken since the savepoint. */
 void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
 

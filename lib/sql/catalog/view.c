@@ -99,6 +99,7 @@ status catalog_view_prove(struct catalog_view *v)
     if (v->proved)
         return STATUS_OK;
     TRY_RETURN(catalog_prove(v->catalog));
+    TRY_RETURN(view_confirm_holds(v));
     v->version_proved = v->catalog->version;
     v->proved = true;
     return STATUS_OK;
