@@ -107,7 +107,8 @@ bool client_start(struct client *c)
     c->f = NULL;
     c->in_transaction = false;
     return client_run(c, "set default_transaction_isolation = '%s'",
-                      isolation_sql(c->work->options.isolation));
+                      isolation_sql(c->work->options.isolation)) &&
+           (c->work->workload->start == NULL || c->work->workload->start(c));
 }
 
 /* ---- statements ---- */

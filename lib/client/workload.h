@@ -25,6 +25,8 @@ struct workload {
     const char *const *tables;
     /* What the history says of it beyond name and isolation: fields of a JSON object, or NULL. */
     void (*describe)(const struct work *w, struct buf *out);
+    /* What each connection begins with; may be NULL. */
+    bool (*start)(struct client *c);
     /* Do one operation: client_invoke(), then statements. */
     void (*operate)(struct client *c);
     /* Read what operation `i` behind the end shall read; false: there is nothing more. */

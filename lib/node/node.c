@@ -512,6 +512,7 @@ static status start_transactions(struct node *n)
 {
     struct kv_options o = {.clock = n->clock,
                            .engine = n->engine,
+                           .bugs = n->options.bugs,
                            .nodes = nodes_to_ask,
                            .nodes_ctx = n,
                            .damaged = give_way,
@@ -631,6 +632,8 @@ static status start_catalog(struct node *n)
     if (n->cluster == NULL)
         return STATUS_OK;
     catalog_share(n->catalog);
+    if ((n->options.bugs & NODE_BUG_STALE_CATALOG) != 0)
+        catalog_plant_stale_lease(n->catalog);
     txn_system_on_system_write(n->txns, on_system_write, n->catalog);
     catalog_note_change(n->catalog); /* what came between the two lines before */
     return STATUS_OK;
@@ -662,6 +665,7 @@ static status start_sql(struct node *n)
     struct sql_server_options   o = {.sql_memory = n->options.sql_memory,
                                      .connections_max = n->options.connections_max,
                                      .temp_is_encrypted = n->options.engine.store_key != NULL,
+                                     .tiny_jobs = n->options.tiny_jobs,
                                      .auto_analyze = true};
     struct pgwire_options       p = {.host = n->options.sql.host,
                                      .port = n->options.sql.port,
@@ -880,6 +884,11 @@ void node_stop(struct node *n, uint64_t grace_us)
     crash_unwatch();
     log_info(env_log(n->env), "node stopped");
     heap_free(n);
+}
+
+struct catalog *node_catalog(const struct node *n)
+{
+    return n->catalog;
 }
 
 struct sql_server *node_sql(const struct node *n)

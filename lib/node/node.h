@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "storage/engine.h"
 
+struct catalog;
 struct cluster;
 struct env;
 struct http_cluster;
@@ -22,6 +23,9 @@ struct node_address {
     const char *host;
     uint16_t    port; /* 0: any free one */
 };
+
+/* A planted bug, above those of kv/kv.h: see catalog_plant_stale_lease(). */
+enum { NODE_BUG_STALE_CATALOG = 1 << 24 };
 
 /* Texts are borrowed until node_stop(). */
 struct node_options {
@@ -41,8 +45,9 @@ struct node_options {
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
     uint64_t max_clock_offset_us;
     size_t   connections_max;
-    bool     chaos; /* take faults from whoever reaches the control plane; real workers only */
-    uint32_t bugs;  /* planted ones, for simulations that must notice them: store_options.bugs */
+    bool     chaos;     /* take faults from whoever reaches the control plane; real workers only */
+    uint32_t bugs;      /* planted ones, for simulations that must notice them; of all layers */
+    bool     tiny_jobs; /* for simulations: see sql_server_options */
     /* Called when the store has stopped for good after a failed sync; NULL: the
      * process ends. `reason` is borrowed. */
     void (*on_store_stopped)(void *ctx, status reason);
@@ -82,6 +87,7 @@ struct engine             *node_engine(const struct node *n);
 struct store              *node_store(const struct node *n);
 struct cluster            *node_cluster(const struct node *n);
 struct kv                 *node_kv(const struct node *n);
+struct catalog            *node_catalog(const struct node *n);
 struct rpc                *node_rpc(const struct node *n);
 struct txn_system         *node_txns(const struct node *n);
 /* What operators can ask of the node over HTTP. */

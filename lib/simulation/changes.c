@@ -1,6 +1,7 @@
 /* What operators and the cluster itself change while everything goes on: leases and replicas
  * move, ranges are split. All of it may fail, for whoever does it may be gone before it has ended.
  */
+#include "kv/keys.h"
 #include "kv/store.h"
 #include "simulation/simulation_internal.h"
 
@@ -63,6 +64,27 @@ void change_lease(struct simulation *s)
         simulation_spawn(sim_node_env(c->m->machine), "transfer", transfer_main, c);
 }
 
+/* Any key of the catalog or of a table; `out` stays empty if the range has none. */
+static status any_key(struct env *env, struct engine *e, const struct range_desc *d,
+                      struct buf *out)
+{
+    struct engine_iter_options o = {
+        .mode = ENGINE_ITER_VISIBLE, .start = d->start, .end = d->end, .ts = HLC_TS_MAX};
+    struct engine_iter *it;
+    uint64_t            count = 0;
+    status              st;
+
+    TRY_RETURN(engine_iter_open(e, &o, &it));
+    for (st = engine_iter_first(it); st_ok(st) && it->valid; st = engine_iter_next(it)) {
+        if (it->key.data[0] < KEY_SPACE_SYSTEM || env_rand_below(env, ++count) != 0)
+            continue;
+        buf_reset(out);
+        buf_append_slice(out, it->key);
+    }
+    engine_iter_close(it);
+    return st;
+}
+
 static status split(struct env *env, struct change *c)
 {
     SCOPED(buf) struct buf key = {0};
@@ -74,7 +96,9 @@ static status split(struct env *env, struct change *c)
     if (!store_range(store, c->range_id, &r))
         return STATUS_OK;
     d = range_desc_copy(env_heap(env), r.desc);
-    st = engine_span_middle(node_engine(c->m->node), d->start, d->end, &key);
+    st = c->m->s->changes_schemas
+             ? any_key(env, node_engine(c->m->node), d, &key)
+             : engine_span_middle(node_engine(c->m->node), d->start, d->end, &key);
     heap_free(d);
     if (!st_ok(st) || key.size == 0)
         return st;

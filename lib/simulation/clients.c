@@ -14,7 +14,8 @@ struct fiber_client {
     struct client      client;
     struct simulation *s;
     struct env        *env;
-    struct pg_client  *pg; /* NULL: not connected */
+    struct pg_client  *pg;       /* NULL: not connected */
+    const char        *expected; /* client_expect(); may be NULL */
 };
 
 /* ---- the driver ---- */
@@ -30,6 +31,39 @@ static void disconnect(struct fiber_client *c)
     c->pg = NULL;
 }
 
+/* Half of the connections speak the simple protocol. */
+static status send_statement(struct fiber_client *c, const char *sql)
+{
+    if (c->client.process % 2 == 0 || strchr(sql, ';') != NULL)
+        return pg_query(c->pg, sql);
+    if (c->s->changes_schemas && strncmp(sql, "select list ", 12) == 0)
+        return pg_execute_prepared(c->pg, sql);
+    return pg_execute(c->pg, sql, NULL, 0);
+}
+
+static bool has_flawed_store(const struct simulation *s)
+{
+    for (size_t i = 0; i < s->member_count; i++)
+        if (s->members[i].is_flawed)
+            return true;
+    return false;
+}
+
+static void check_answer(struct fiber_client *c, const char *sql)
+{
+    static const char of_faults[] = "40001 40P01 40003 08001 08006 08007 53100 57P01 57P03 58030";
+    const char       *sqlstate = pg_sqlstate(c->pg), *first = pg_value(c->pg, 0, 0);
+
+    simulation_say(c->s, "client %zu at n%d: %s -> %s %s", client_number(&c->client),
+                   c->client.target + 1, sql, sqlstate != NULL ? pg_message(c->pg) : pg_tag(c->pg),
+                   first != NULL ? first : "");
+    if (sqlstate == NULL || strstr(of_faults, sqlstate) != NULL ||
+        (strcmp(sqlstate, "XX001") == 0 && has_flawed_store(c->s)) ||
+        (c->expected != NULL && strstr(c->expected, sqlstate) != NULL))
+        return;
+    simulation_fail(c->s, "unexpected error %s (%s): %s", sqlstate, pg_message(c->pg), sql);
+}
+
 static enum client_answer ask(struct client *client, const char *sql)
 {
     struct fiber_client *c = fiber_client(client);
@@ -37,14 +71,15 @@ static enum client_answer ask(struct client *client, const char *sql)
 
     if (c->pg == NULL)
         return CLIENT_LOST;
-    /* Half of the connections speak the simple protocol. */
-    st = client->process % 2 == 0 ? pg_query(c->pg, sql) : pg_execute(c->pg, sql, NULL, 0);
+    st = send_statement(c, sql);
     if (!st_ok(st)) {
         client_set_error(client, status_sqlstate(st), status_message(st));
         st_clear(st);
         disconnect(c);
         return CLIENT_LOST;
     }
+    if (c->s->changes_schemas)
+        check_answer(c, sql);
     if (pg_sqlstate(c->pg) == NULL)
         return CLIENT_DONE;
     client_set_error(client, pg_sqlstate(c->pg), pg_message(c->pg));
@@ -101,6 +136,34 @@ static void complete(struct fiber_client *c)
 {
     if (!client_complete(&c->client))
         disconnect(c);
+    c->expected = NULL;
+}
+
+/* ---- for workloads ---- */
+
+struct simulation *client_simulation(struct client *c)
+{
+    return fiber_client(c)->s;
+}
+
+size_t client_number(struct client *c)
+{
+    return (size_t)(fiber_client(c) - fiber_client(c)->s->clients);
+}
+
+void client_sleep(struct client *c, uint64_t us)
+{
+    st_clear(env_sleep_us(fiber_client(c)->env, us));
+}
+
+void client_hang_up(struct client *c)
+{
+    disconnect(fiber_client(c));
+}
+
+void client_expect(struct client *c, const char *sqlstates)
+{
+    fiber_client(c)->expected = sqlstates;
 }
 
 /* ---- the load ---- */
@@ -145,6 +208,8 @@ static void clients_main(struct env *env, void *arg)
 
     for (size_t i = 0; i < s->client_count; i++)
         s->clients[i].env = env;
+    while (s->changes_schemas && !stores_are_whole(s, NULL)) /* these runs are short */
+        st_clear(env_sleep_us(env, RECONNECT_US));
     make_tables(&s->clients[0]);
     work_describe(&s->work);
     s->tables_made = true;
@@ -173,7 +238,7 @@ void clients_start(struct simulation *s)
                                     .seed = s->o.seed};
 
     recorder_open(&s->recorder, &sink);
-    work_init(&s->work, s->arena, workload_find(s->o.workload), &o, &s->recorder);
+    work_init(&s->work, s->arena, s->workload, &o, &s->recorder);
     s->clients = ARENA_ARRAY(s->arena, struct fiber_client, o.clients);
     for (size_t i = 0; i < o.clients; i++) {
         client_init(&s->clients[i].client, &driver, &s->work, i);

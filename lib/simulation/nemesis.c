@@ -9,6 +9,7 @@
 
 enum {
     TURN_US = 800 * MS, /* from one deed to the next, at most */
+    STIR_US = 300 * MS, /* the same for stir() */
     PAUSE_US = 3 * SECOND_US,
     APART_US = 1000 * MS,
     FAR_US = 40 * MS,
@@ -389,7 +390,7 @@ void nemesis_see(struct simulation *s, const struct member *leader, const struct
     uint64_t key = d->id << 32 | d->generation;
     bool     is_joint = range_desc_is_joint(d);
 
-    if (!(is_joint || has_learner(d)) || umap_has(&s->changes, key))
+    if (!s->tables_made || !(is_joint || has_learner(d)) || umap_has(&s->changes, key))
         return;
     umap_put(&s->changes, key, s);
     if (is_joint)
@@ -416,10 +417,50 @@ static void turn(struct sim *sim, void *arg)
     sim_after_us(sim, below(s, TURN_US), turn, s);
 }
 
+/* A node misses a move of a lease, and so loses the locks of its transactions. */
+static void move_lease_unheard(struct simulation *s)
+{
+    size_t one = below(s, s->member_count);
+
+    for (size_t i = 0; i < s->member_count; i++)
+        if (i != one)
+            cut(s, one, i, true);
+    change_lease(s);
+}
+
+/* Runs with schema changes are short. They get more of what locks and versions must survive, and
+ * links are mended while clients still have their transactions. */
+static void stir(struct sim *sim, void *arg)
+{
+    static const struct {
+        uint32_t faults;
+        void (*run)(struct simulation *s);
+    } deeds[] = {
+        {1u << SIMULATION_LEASE, change_lease},
+        {1u << SIMULATION_LEASE, change_lease},
+        {1u << SIMULATION_SPLIT, change_bounds},
+        {1u << SIMULATION_SPLIT, change_bounds},
+        {1u << SIMULATION_CLOCK, disturb_clock},
+        {1u << SIMULATION_LEASE | 1u << SIMULATION_PARTITION, move_lease_unheard},
+        {0, mend_links},
+        {0, mend_links},
+    };
+    struct simulation *s = arg;
+    size_t             which = below(s, ARRAY_LEN(deeds));
+
+    if (s->mischief_over)
+        return;
+    if (s->tables_made && (deeds[which].faults & ~s->o.faults) == 0)
+        deeds[which].run(s);
+    sim_after_us(sim, below(s, STIR_US), stir, s);
+}
+
 void nemesis_start(struct simulation *s)
 {
     if (s->o.faults != 0)
         sim_after_us(s->sim, TURN_US, turn, s);
+    if (s->changes_schemas)
+        sim_after_us(s->sim, 0, stir, s);
 }
 
 void nemesis_stop(struct simulation *s)

@@ -1,6 +1,7 @@
 #include "simulation/pg_client.h"
 
 #include "base/buf.h"
+#include "base/hmap.h"
 #include "env/net.h"
 
 enum { READ_SIZE = 4096, CODE_CANCEL = 80877102, PROTOCOL = 3 << 16 };
@@ -18,8 +19,10 @@ struct pg_client {
     uint64_t     timeout_us;
     uint32_t     process_id, secret;
     struct buf   out, in;
-    size_t       in_at; /* bytes of `in` that were taken */
+    size_t       in_at;    /* bytes of `in` that were taken */
+    struct hmap  prepared; /* names of statements */
     /* The result. */
+    bool         parsed;
     bool         failed;
     char         sqlstate[6], severity[8], tag[64], message[256], state;
     struct buf   text;  /* values, each with a zero behind */
@@ -90,7 +93,7 @@ static status next_message(struct pg_client *c, char *type, slice *body, uint64_
 
 static void reset_result(struct pg_client *c)
 {
-    c->failed = false;
+    c->failed = c->parsed = false;
     c->tag[0] = c->message[0] = '\0';
     buf_reset(&c->text);
     buf_reset(&c->cells);
@@ -154,6 +157,8 @@ static status take_result(struct pg_client *c)
             copy_text(c->tag, sizeof c->tag, body.data);
         } else if (type == 'E') {
             take_error(c, body);
+        } else if (type == '1') {
+            c->parsed = true;
         } else if (type == 'K') {
             c->process_id = get_u32be(body.data);
             c->secret = get_u32be(body.data + 4);
@@ -236,6 +241,7 @@ status pg_connect(struct env *env, const char *host, uint16_t port, uint64_t tim
     c = heap_must_alloc(heap, 1, sizeof *c);
     *c = (struct pg_client){
         .env = env, .conn = conn, .host = host, .port = port, .timeout_us = timeout_us};
+    hmap_init(&c->prepared, heap);
     buf_init(&c->out, heap);
     buf_init(&c->in, heap);
     buf_init(&c->text, heap);
@@ -255,6 +261,7 @@ void pg_close(struct pg_client *c)
     if (c == NULL)
         return;
     conn_close(c->conn);
+    hmap_deinit(&c->prepared);
     buf_deinit(&c->out);
     buf_deinit(&c->in);
     buf_deinit(&c->text);
@@ -298,22 +305,22 @@ status pg_query(struct pg_client *c, const char *sql)
     return take_result(c);
 }
 
-static void put_parse(struct pg_client *c, const char *sql)
+static void put_parse(struct pg_client *c, const char *name, const char *sql)
 {
     size_t at = begin(c, 'P');
 
-    put_text(c, "");
+    put_text(c, name);
     put_text(c, sql);
     buf_put_u16be(&c->out, 0);
     end(c, at);
 }
 
-static void put_bind(struct pg_client *c, const char *const *values, size_t count)
+static void put_bind(struct pg_client *c, const char *name, const char *const *values, size_t count)
 {
     size_t at = begin(c, 'B');
 
     put_text(c, "");
-    put_text(c, "");
+    put_text(c, name);
     buf_put_u16be(&c->out, 0);
     buf_put_u16be(&c->out, (uint16_t)count);
     for (size_t i = 0; i < count; i++) {
@@ -326,13 +333,13 @@ static void put_bind(struct pg_client *c, const char *const *values, size_t coun
     end(c, at);
 }
 
-status pg_execute(struct pg_client *c, const char *sql, const char *const *values, size_t count)
+static status execute(struct pg_client *c, const char *name, const char *const *values,
+                      size_t count)
 {
     size_t at;
 
     reset_result(c);
-    put_parse(c, sql);
-    put_bind(c, values, count);
+    put_bind(c, name, values, count);
     at = begin(c, 'E');
     put_text(c, "");
     buf_put_u32be(&c->out, 0);
@@ -341,4 +348,20 @@ status pg_execute(struct pg_client *c, const char *sql, const char *const *value
     end(c, at);
     TRY_RETURN(send_out(c));
     return take_result(c);
+}
+
+status pg_execute(struct pg_client *c, const char *sql, const char *const *values, size_t count)
+{
+    put_parse(c, "", sql);
+    return execute(c, "", values, count);
+}
+
+status pg_execute_prepared(struct pg_client *c, const char *sql)
+{
+    if (hmap_get(&c->prepared, slice_cstr(sql)) == NULL)
+        put_parse(c, sql, sql);
+    TRY_RETURN(execute(c, sql, NULL, 0));
+    if (c->parsed)
+        hmap_put(&c->prepared, slice_cstr(sql), c);
+    return STATUS_OK;
 }

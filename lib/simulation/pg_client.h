@@ -22,6 +22,9 @@ status MAY_YIELD pg_query(struct pg_client *c, const char *sql) MUST_CHECK;
 /* The same by the extended protocol: Parse, Bind with text values (NULL: null), Execute, Sync. */
 status MAY_YIELD pg_execute(struct pg_client *c, const char *sql, const char *const *values,
                             size_t count) MUST_CHECK;
+/* The same by a named statement, which the connection prepares once. `sql` is also the name, so it
+ * has at most 63 bytes. */
+status MAY_YIELD pg_execute_prepared(struct pg_client *c, const char *sql) MUST_CHECK;
 
 /* ---- the newest result; valid until the next query ---- */
 

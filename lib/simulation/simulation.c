@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "client/check.h"
-#include "simulation/simulation_internal.h"
+#include "simulation/schema.h"
 
 enum {
     FOUND_US = 30 * SECOND_US, /* for a cluster to be there */
@@ -112,11 +112,11 @@ static bool await_replicas(struct simulation *s)
 
 static bool read_and_verify(struct simulation *s)
 {
-    if (!await_replicas(s))
+    if (!await_replicas(s) || (s->changes_schemas && !verify_schema(s)))
         return false;
     clients_read_all(s);
     return await(s, all_is_well, HEAL_US, "not everything can be read") && verify_idle(s) &&
-           verify_rest(s) && verify_replicas(s);
+           (s->changes_schemas || verify_rest(s)) && verify_replicas(s);
 }
 
 /* Everybody has everything at that moment, so nothing may be missing afterwards. */
@@ -170,11 +170,13 @@ static void put_findings(struct simulation *s, const struct check *c)
 
 static void judge(struct simulation *s)
 {
-    const struct check_options o = {
-        .model = s->o.workload, .time = ELLE_PER_KEY, .total = CHECK_UNKNOWN};
-    struct history *h = NULL;
-    struct check   *c = NULL;
-    status          st;
+    const struct check_options o = {.model = s->changes_schemas ? "append" : s->o.workload,
+                                    .level = ELLE_SERIALIZABLE,
+                                    .time = s->changes_schemas ? ELLE_STRICT : ELLE_PER_KEY,
+                                    .total = CHECK_UNKNOWN};
+    struct history            *h = NULL;
+    struct check              *c = NULL;
+    status                     st;
 
     TRY(st, history_read(buf_slice(&s->history), &h), out);
     TRY(st, check_history(h, &o, &c), out);
@@ -198,6 +200,13 @@ static void shelf_main(struct env *env, void *arg)
     env_stop(env); /* its disk is all that is wanted */
 }
 
+static const struct workload *find_schema_workload(const char *name)
+{
+    return strcmp(name, workload_catalog.name) == 0  ? &workload_catalog
+           : strcmp(name, workload_online.name) == 0 ? &workload_online
+                                                     : NULL;
+}
+
 static void set_defaults(struct simulation *s, const struct simulation_options *o)
 {
     s->o = *o;
@@ -207,6 +216,10 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
     s->o.load_us = o->load_us != 0 ? o->load_us : 20 * SECOND_US;
     if (o->workload == NULL)
         s->o.workload = workloads[sim_rand_below(s->sim, ARRAY_LEN(workloads))];
+    s->workload = find_schema_workload(s->o.workload);
+    s->changes_schemas = s->workload != NULL;
+    if (s->workload == NULL)
+        s->workload = workload_find(s->o.workload);
 }
 
 static void sum_up(struct simulation *s)

@@ -50,11 +50,11 @@ const char *simulation_fault_name(enum simulation_fault f);
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes;    /* 3 or 5, as the seed has it */
-    const char *workload; /* its name; NULL: as the seed has it */
+    const char *workload; /* of client/workload.h, "catalog" or "online"; NULL: by the seed */
     uint64_t    clients;  /* 5 */
     uint64_t    load_us;  /* for how long clients work while things break; 20 s */
     uint32_t    faults;   /* bits by enum simulation_fault */
-    uint32_t    bugs;     /* planted ones; see store_options.bugs */
+    uint32_t    bugs;     /* planted ones; see node_options.bugs */
     bool        disaster; /* in the end two stores are lost at once, and given up */
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);
@@ -71,6 +71,7 @@ struct simulation_result {
     uint64_t    ok, refused, unknown; /* operations of clients, by their end */
     uint64_t    faults;               /* injected */
     uint64_t    starts;               /* of nodes */
+    uint64_t    jobs;                 /* that have run */
     uint64_t    old_copies;           /* that were refused ten times */
 };
 

@@ -45,14 +45,16 @@ struct simulation {
     size_t        member_count;
 
     /* Clients. */
-    struct sim_node     *machine; /* where they all are */
-    struct buf           history;
-    struct recorder      recorder;
-    struct work          work;
-    struct fiber_client *clients; /* and one more for each node, for the last reads */
-    size_t               client_count;
-    bool                 tables_made, load_over;
-    size_t               clients_left;
+    const struct workload *workload;
+    bool                   changes_schemas; /* it is one of schema.h */
+    struct sim_node       *machine;         /* where they all are */
+    struct buf             history;
+    struct recorder        recorder;
+    struct work            work;
+    struct fiber_client   *clients; /* and one more for each node, for the last reads */
+    size_t                 client_count;
+    bool                   tables_made, load_over;
+    size_t                 clients_left;
 
     /* Where a copy of a disk lies. */
     struct sim_node *shelf;
@@ -124,6 +126,15 @@ void clients_start(struct simulation *s);
 /* Read everything once more, through every node. */
 void clients_read_all(struct simulation *s);
 void clients_free(struct simulation *s);
+
+/* For the workloads of schema.h. */
+struct simulation *client_simulation(struct client *c);
+size_t             client_number(struct client *c); /* from 0 */
+void MAY_YIELD     client_sleep(struct client *c, uint64_t us);
+void               client_hang_up(struct client *c);
+/* The SQLSTATEs that the rest of the operation may get, beside those of conflicts and faults. Any
+ * other fails the simulation. `sqlstates` is borrowed. */
+void               client_expect(struct client *c, const char *sqlstates);
 
 /* ---- nemesis.c */
 

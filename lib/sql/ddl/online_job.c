@@ -11,6 +11,7 @@ enum {
     /* How long the swap keeps others waiting behind its request for the table: longer each time. */
     SWAP_WAIT_US = 50 * 1000,
     SWAP_WAIT_MAX_US = 2000 * 1000,
+    TRIAL_PAUSE_US = 16 * 1000, /* with has_tiny_pieces: writers get a turn between two steps */
 };
 
 /* PostgreSQL's words, where pg_stat_progress_create_index has some. */
@@ -295,6 +296,8 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
         o.copy = copy->table;
     }
     catalog_view_act_for(c->catalog, o.job->id, true);
+    if (o.change->has_tiny_pieces)
+        step->pause_us = env_rand_below(c->env, TRIAL_PAUSE_US);
     st = advance(&o);
     o.job->phase = arena_strdup(a, phase_of(&o));
     o.job->checkpoint = pb_bytes(message_pack(m, a));

@@ -1,0 +1,137 @@
+/* What schema changes must leave behind: finished descriptors, and no key that belongs to none. */
+#include "jobs/job.h"
+#include "kv/keys.h"
+#include "simulation/schema.h"
+#include "sql/catalog/change.h"
+
+enum { JOBS_END_US = 60 * SECOND_US, LOOK_US = 100 * MS };
+
+struct inspection {
+    struct simulation *s;
+    struct node       *node;
+    const char        *obstacle; /* why the last attempt has failed */
+    bool               is_done;
+};
+
+static uint64_t index_key(uint64_t storage_id, uint64_t key_id)
+{
+    return storage_id << 32 | key_id;
+}
+
+/* `counts`: index_key() -> number of keys. */
+static status count_keys(struct txn *t, struct umap *counts)
+{
+    static const char  start = KEY_SPACE_TABLE, end = KEY_SPACE_END;
+    struct txn_scan    scan = {.start = slice_make(&start, 1), .end = slice_make(&end, 1)};
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(t, &scan, &cursor));
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
+        uint64_t storage_id = 0, key_id = 0, which;
+
+        (void)key_take_index(&key, &storage_id, &key_id);
+        which = index_key(storage_id, key_id);
+        umap_put(counts, which, (void *)((uintptr_t)umap_get(counts, which) + 1));
+    }
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Takes the table's indexes out of `counts`. */
+static void verify_table(struct simulation *s, const struct table_desc *t, struct umap *counts)
+{
+    bool   is_finished = t->job == 0 && t->log_key_id == 0 && !t->is_being_copied;
+    size_t rows = 0;
+
+    for (size_t i = 0; i < t->index_count; i++) {
+        const struct index_desc *x = &t->indexes[i];
+        size_t count = (uintptr_t)umap_remove(counts, index_key(t->storage_id, x->key_id));
+
+        rows = i == 0 ? count : rows;
+        if (count != rows)
+            simulation_fail(s, "index %s has %zu entries for %zu rows", x->name, count, rows);
+        is_finished &= x->state == INDEX_PUBLIC;
+    }
+    for (size_t i = 0; i < t->constraint_count; i++)
+        is_finished &= t->constraints[i].validated;
+    for (size_t i = 0; i < t->column_count; i++)
+        is_finished &= !t->columns[i].refuses_null;
+    if (!is_finished)
+        simulation_fail(s, "table %s has an unfinished change, and no job runs", t->name);
+}
+
+static status verify_storage(struct inspection *x, struct txn *t, struct arena *a)
+{
+    const struct table_desc **tables;
+    struct catalog_view      *v;
+    struct umap               counts;
+    size_t                    count;
+    uint64_t                  key;
+    void                     *value;
+    status                    st;
+
+    TRY_RETURN(catalog_view_open(node_catalog(x->node), t, 0, &v));
+    umap_init(&counts, arena_heap(a));
+    TRY(st, catalog_list_all_tables(v, a, &tables, &count), done);
+    TRY(st, count_keys(t, &counts), done);
+    for (size_t i = 0; i < count; i++)
+        if (tables[i]->oid >= OID_FIRST_USER)
+            verify_table(x->s, tables[i], &counts);
+    for (size_t pos = 0; umap_next(&counts, &pos, &key, &value);)
+        simulation_fail(x->s, "%zu keys of /table/%u/%u belong to no table",
+                        (size_t)(uintptr_t)value, (unsigned)(key >> 32), (unsigned)key);
+done:
+    umap_deinit(&counts);
+    catalog_view_close(v);
+    return st;
+}
+
+static status inspect(struct env *env, struct inspection *x)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    job_record                **jobs;
+    struct txn                 *t;
+    size_t                      count;
+    status                      st;
+
+    TRY_RETURN(job_list(node_txns(x->node), true, a, &jobs, &count));
+    if (count > 0 && !job_has_ended(jobs[0]))
+        return status_new(ST_WRONG_STATE, "job \"%s\" is %s: %s", jobs[0]->description,
+                          job_state_name(jobs[0]), jobs[0]->phase);
+    x->s->result->jobs = count;
+    TRY_RETURN(txn_begin(node_txns(x->node), NULL, &t));
+    st = verify_storage(x, t, a);
+    txn_free(t);
+    return st;
+}
+
+static void inspect_main(struct env *env, void *arg)
+{
+    struct inspection *x = arg;
+    status             st;
+
+    while (!st_ok(st = inspect(env, x))) {
+        x->obstacle = arena_strdup(x->s->arena, status_message(st));
+        st_clear(st);
+        st_clear(env_sleep_us(env, LOOK_US));
+    }
+    x->is_done = true;
+}
+
+static bool is_inspected(void *arg)
+{
+    return ((const struct inspection *)arg)->is_done;
+}
+
+bool verify_schema(struct simulation *s)
+{
+    struct inspection *x = ARENA_NEW(s->arena, struct inspection);
+
+    *x = (struct inspection){.s = s, .node = s->members[0].node, .obstacle = "no answer"};
+    simulation_spawn(sim_node_env(s->members[0].machine), "inspect", inspect_main, x);
+    if (sim_run_until(s->sim, is_inspected, x, JOBS_END_US) != SIM_DONE)
+        simulation_fail(s, "schema changes do not end: %s", x->obstacle);
+    return x->is_done;
+}

@@ -1,0 +1,78 @@
+/* Schema changes in simulated clusters (lib/simulation/schema.h). LINERA_SEEDS=FROM..TO says which
+ * seeds to run; LINERA_TRACE=1 shows all statements, the nodes' logs and the faults. */
+#include "tests/common/test.h"
+
+#include "kv/kv.h"
+#include "node/node.h"
+#include "simulation/simulation.h"
+#include "tests/env/sim_crashes.h"
+
+enum { SEEDS = 60, PLANTED_SEEDS = 500, LOAD_US = 3000000 };
+
+static void trace(void *ctx, const char *line, size_t size)
+{
+    (void)ctx;
+    fwrite(line, 1, size, stderr);
+}
+
+static struct simulation_result run_seed(uint64_t seed, uint32_t bugs, struct buf *report)
+{
+    struct simulation_result  out;
+    struct simulation_options o = {.seed = seed,
+                                   .workload = seed % 2 == 1 ? "catalog" : "online",
+                                   .load_us = LOAD_US,
+                                   .faults = (1u << SIMULATION_FAULT_COUNT) - 1,
+                                   .bugs = bugs,
+                                   .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
+
+    simulation_run(&o, report, NULL, &out);
+    return out;
+}
+
+static void seeds(void **state)
+{
+    unsigned long long seed, to;
+    size_t             failed = 0;
+
+    (void)state;
+    for (test_seed_range(&seed, &to, SEEDS); seed <= to; seed++) {
+        SCOPED(buf) struct buf         report = {0};
+        const struct simulation_result r = run_seed(seed, 0, &report);
+
+        printf("seed %llu hash %016llx %llu jobs, %s%s", seed, (unsigned long long)r.hash,
+               (unsigned long long)r.jobs, r.failed ? "FAILED\n" : "", buf_cstr(&report));
+        if (r.failed)
+            printf("again: LINERA_SEEDS=%llu LINERA_TRACE=1 %s 'one*'\n", seed,
+                   program_invocation_name);
+        failed += r.failed;
+    }
+    assert_int_equal(failed, 0);
+}
+
+/* A seed that fails anyway notices nothing. */
+static bool notices(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf report = {0};
+
+    return run_seed(seed, bug, &report).failed && !run_seed(seed, 0, &report).failed;
+}
+
+static void planted(void **state)
+{
+    (void)state;
+    test_notices(notices, NODE_BUG_STALE_CATALOG, "a version that is used too long", PLANTED_SEEDS);
+    test_notices(notices, KV_BUG_SILENT_LOSS, "a lock that is lost in silence", PLANTED_SEEDS);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        T("one serial order explains what all clients see, schemas included", seeds),
+        T("planted bugs are noticed", planted),
+    };
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc > 1) /* such as "planted*" */
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
