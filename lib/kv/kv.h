@@ -42,9 +42,9 @@ struct kv_options {
     /* A new lease grants no lock for so long, so a confirmed lock is safe for as long. The same on
      * all nodes (10 ms). */
     uint64_t            promise_us;
-    /* Called when a read has found damage in this store. True: the store hands its leases to
-     * others, which have the data undamaged, so repeat the read there. NULL: always false. */
-    bool (*MAY_YIELD damaged)(void *ctx);
+    /* Called when a read has found damage in this store. True: the range's lease goes to
+     * another store, which has a copy of the data, so repeat the read there. NULL: always false. */
+    bool (*MAY_YIELD damaged)(void *ctx, uint64_t range_id);
     void    *damaged_ctx;
     uint32_t bugs; /* enum kv_bug */
 };

@@ -32,7 +32,7 @@ struct sql_server {
     char                     *temp_dir; /* NULL: nothing spills */
     bool                      temp_is_encrypted;
     struct background         background;
-    struct job_kind           schema_changes;
+    struct job_kind           job_kinds[2];
     struct job_runner        *jobs;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
@@ -73,10 +73,9 @@ enum txn_block {
 
 struct portal {
     int                         references; /* of the session by name, of a replay */
-    char                       *name;
-    struct runner               run;       /* its arena holds the formats, too */
-    txn_savepoint_id            savepoint; /* the innermost one when it was made; 0: none */
-    const int16_t              *formats;   /* one per result column; NULL: text */
+    struct runner               run;        /* its arena holds the formats, too */
+    txn_savepoint_id            savepoint;  /* the innermost one when it was made; 0: none */
+    const int16_t              *formats;    /* one per result column; NULL: text */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
     size_t                      column_count; /* of a utility statement's rows */
     const struct result_column *columns;
@@ -90,6 +89,7 @@ struct portal {
     uint64_t          row_count; /* of all runs */
     int64_t           created_us;
     uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
+    char              name[];
 };
 
 struct savepoint {
@@ -321,7 +321,8 @@ status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;
 
 /* ---- schema_change.c ---- */
 
-status           schema_jobs_start(struct sql_server *server) MUST_CHECK;
+/* Of struct job_kind, for the server. */
+status MAY_YIELD schema_change_step(void *server, struct job_step *step) MUST_CHECK;
 /* Run a statement of lib/sql/ddl. One that is all of its transaction is committed here, and has
  * finished its job. */
 status MAY_YIELD schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -351,10 +352,13 @@ const struct result_column *session_text_columns(struct arena *a, const char *co
                                                  size_t count);
 
 /* auto_analyze.c */
-status auto_analyze_start(struct sql_server *server) MUST_CHECK;
-void   auto_analyze_stop(struct sql_server *server);
+#define ANALYZE_JOB_KIND "statistics"
+/* Of struct job_kind. */
+status MAY_YIELD auto_analyze_step(void *server, struct job_step *step) MUST_CHECK;
+status           auto_analyze_start(struct sql_server *server) MUST_CHECK;
+void             auto_analyze_stop(struct sql_server *server);
 /* Something was committed: look whether statistics are due. */
-void   auto_analyze_wake(struct sql_server *server);
+void             auto_analyze_wake(struct sql_server *server);
 
 /* explain.c */
 status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, slice text,
