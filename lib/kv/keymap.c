@@ -55,11 +55,18 @@ struct keymap_node *keymap_seek(const struct keymap *m, slice key)
     return next_at(m, descend(m, key, NULL), 0);
 }
 
+/* Whether `key` belongs right behind the node inserted last, so that the finger is its path. */
+static bool at_finger(const struct keymap *m, slice key)
+{
+    return m->last != NULL && slice_cmp(keymap_key(m->last), key) < 0 &&
+           (m->last->next[0] == NULL || slice_cmp(key, keymap_key(m->last->next[0])) < 0);
+}
+
 struct keymap_node *keymap_find(const struct keymap *m, slice key)
 {
     struct keymap_node *n;
 
-    if (m->count == 0)
+    if (m->count == 0 || at_finger(m, key))
         return NULL;
     n = keymap_seek(m, key);
     return n != NULL && slice_eq(keymap_key(n), key) ? n : NULL;
@@ -74,13 +81,6 @@ struct keymap_node *keymap_last(const struct keymap *m)
             at = next;
     }
     return at;
-}
-
-/* Whether `key` belongs right behind the node inserted last, so that the finger is its path. */
-static bool at_finger(const struct keymap *m, slice key)
-{
-    return m->last != NULL && slice_cmp(keymap_key(m->last), key) < 0 &&
-           (m->last->next[0] == NULL || slice_cmp(key, keymap_key(m->last->next[0])) < 0);
 }
 
 static struct keymap_node *node_new(struct keymap *m, slice key)
@@ -104,6 +104,8 @@ struct keymap_node *keymap_add(struct keymap *m, slice key)
 
     ASSERT(key.size <= UINT32_MAX);
     if (!at_finger(m, key)) {
+        if (m->last != NULL && slice_eq(keymap_key(m->last), key))
+            return m->last; /* a row is locked, then written */
         descend(m, key, m->finger);
         n = next_at(m, m->finger[0], 0);
         m->last = m->finger[0];

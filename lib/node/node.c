@@ -615,7 +615,8 @@ static status start_http(struct node *n)
 
 static void on_system_write(void *ctx, slice key, slice value)
 {
-    catalog_see_write(ctx, key, value);
+    (void)value;
+    catalog_see_write(ctx, key);
 }
 
 /* An error may also tell of what another node has. */

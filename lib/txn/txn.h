@@ -131,7 +131,7 @@ uint64_t           txn_id(const struct txn *t); /* unique in the cluster, never 
 hlc_ts             txn_read_ts(struct txn *t);
 /* Whether a snapshot has been taken, and is older than `ts`. */
 bool               txn_reads_before(const struct txn *t, hlc_ts ts);
-/* The commit timestamp; 0 unless committed with writes. */
+/* The commit timestamp, or an upper bound after a lost answer; 0 unless committed with writes. */
 hlc_ts             txn_commit_ts(const struct txn *t);
 /* Whether another transaction waits for a lock that this one holds on this node. */
 bool               txn_keeps_waiting(const struct txn *t);

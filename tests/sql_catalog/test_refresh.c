@@ -64,7 +64,6 @@ TXN_TEST(follows_drops_and_renames)
     assert_st_ok(catalog_remove(a.view, OBJECT_TABLE, 20000));
     assert_st_ok(catalog_put_table(a.view, simple_table(f->arena, 20010, "v")));
     actor_commit(&a);
-    catalog_note_change(p.there);
     assert_false(has_table(f, p.there, "t"));
     assert_false(has_table(f, p.there, "u"));
     assert_true(has_table(f, p.there, "v"));
@@ -82,10 +81,36 @@ TXN_TEST(keeps_unchanged)
     a = actor_begin(f, p.there);
     assert_st_ok(catalog_table_by_name(a.view, NULL, "t", &before));
     version = catalog_version(a.view);
-    catalog_note_change(p.there);
+    assert_st_ok(catalog_refresh(p.there));
     assert_st_ok(catalog_table_by_name(a.view, NULL, "t", &after));
     assert_ptr_equal(before, after);
     assert_int_equal(catalog_version(a.view), version);
+    actor_end(&a);
+    pair_close(&p);
+}
+
+TXN_TEST(far_behind)
+{
+    struct pair p = pair_open(f);
+
+    for (uint32_t i = 0; i < 200; i++)
+        make_table(f, p.here, 30000 + 2 * i, arena_printf(f->arena, "t%u", i));
+    assert_true(has_table(f, p.there, "t0"));
+    assert_true(has_table(f, p.there, "t199"));
+    pair_close(&p);
+}
+
+TXN_TEST(one_name)
+{
+    struct pair  p = pair_open(f);
+    struct actor a = actor_begin(f, p.there);
+    status       st;
+
+    assert_st_ok(catalog_put_table(a.view, simple_table(f->arena, 20010, "t")));
+    make_table(f, p.here, 20000, "t");
+    st = txn_commit(a.txn);
+    assert_int_equal(status_code(st), ST_SERIALIZATION);
+    st_clear(st);
     actor_end(&a);
     pair_close(&p);
 }
@@ -143,23 +168,6 @@ TXN_TEST(values_differ)
     pair_close(&p);
 }
 
-/* The store hands every write of others to the catalog; here the test does. */
-static void show_state(struct txn_fixture *f, struct catalog *to)
-{
-    struct txn            *t;
-    SCOPED(buf) struct buf key = {0};
-    slice                  value;
-    bool                   found;
-
-    buf_init(&key, NULL);
-    catalog_key_sequence(&key, SEQUENCE);
-    assert_st_ok(txn_begin(f->txns, NULL, &t));
-    assert_st_ok(txn_get(t, buf_slice(&key), f->arena, &value, &found));
-    assert_true(found);
-    catalog_see_write(to, buf_slice(&key), value);
-    txn_free(t);
-}
-
 TXN_TEST(setval_is_seen)
 {
     struct pair              p = pair_open(f);
@@ -172,7 +180,6 @@ TXN_TEST(setval_is_seen)
     struct sql_context x = {.catalog = a.view, .txn = a.txn, .sequences = session};
     assert_st_ok(sequence_set(&x, SEQUENCE, 5000, true));
     actor_end(&a);
-    show_state(f, p.there);
     assert_int_equal(next_value(f, p.there, session), 5001);
     sequence_session_free(session);
     pair_close(&p);
@@ -182,9 +189,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a table made on another node is found by its name", finds_new),
-        T("what another node drops or renames is gone after the next note",
-          follows_drops_and_renames),
+        T("what another node drops or renames is gone at once", follows_drops_and_renames),
         T("a refresh leaves what has not changed as it is", keeps_unchanged),
+        T("a node that has missed more than the head lists reads everything", far_behind),
+        T("a name is taken once, even without a claim", one_name),
         T("two nodes never take the same value of a sequence", values_differ),
         T("a setval() on one node counts on the other", setval_is_seen),
     };

@@ -24,21 +24,10 @@ void catalog_key_all_descriptors(struct buf *b)
     key_begin(b, SYSTEM_DESCRIPTOR);
 }
 
-void catalog_see_write(struct catalog *c, slice key, slice value)
+void catalog_see_write(struct catalog *c, slice key)
 {
-    uint64_t storage_id;
-
-    if (key.size == 0)
+    if (key.size == 0 || (key_is_system(key) && key.size > 1 && key.data[1] == SYSTEM_DESCRIPTOR))
         catalog_note_change(c);
-    if (key.size < 2 || (uint8_t)key.data[0] != KEY_SPACE_SYSTEM)
-        return;
-    if ((uint8_t)key.data[1] == SYSTEM_DESCRIPTOR)
-        catalog_note_change(c);
-    if ((uint8_t)key.data[1] != SYSTEM_SEQUENCE)
-        return;
-    key = slice_from(key, 2);
-    if (key_take_ordered_u64(&key, &storage_id))
-        sequence_see_write(c, storage_id, value);
 }
 
 void catalog_key_descriptor(struct buf *b, enum object_kind kind, uint32_t oid)

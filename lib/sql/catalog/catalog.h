@@ -33,8 +33,8 @@ void   catalog_close(struct catalog *c);
 void catalog_share(struct catalog *c);
 /* For the simulator: the node keeps using a version after it has given its lease back. */
 void catalog_plant_stale_lease(struct catalog *c);
-/* Another node has written `value` to the key under /system; an empty key: to any. Never yields. */
-void catalog_see_write(struct catalog *c, slice key, slice value);
+/* Another node has written the key under /system; an empty key: any. Never yields. */
+void catalog_see_write(struct catalog *c, slice key);
 /* A node of an older version may have changed descriptors. Never yields. */
 void catalog_note_change(struct catalog *c);
 

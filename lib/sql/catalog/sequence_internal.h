@@ -66,10 +66,4 @@ void           sequence_state_forget(struct catalog *c, const struct object *bef
  * context is the catalog. */
 rpc_call_fn    sequence_serve, sequence_stand_in;
 
-/* Every request reads the stored position, so sequences need no notice of writes. */
-static inline void sequence_see_write(struct catalog *c, uint64_t storage_id, slice value)
-{
-    (void)c, (void)storage_id, (void)value;
-}
-
 #endif
