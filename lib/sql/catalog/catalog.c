@@ -26,8 +26,13 @@ void catalog_key_all_descriptors(struct buf *b)
 
 void catalog_see_write(struct catalog *c, slice key)
 {
-    if (key.size == 0 || (key_is_system(key) && key.size > 1 && key.data[1] == SYSTEM_DESCRIPTOR))
-        catalog_note_change(c);
+    enum object_kind kind = OBJECT_DATABASE;
+    uint32_t         oid;
+
+    if (key.size > 0 && !catalog_key_is_descriptor(key, &kind, &oid))
+        return;
+    c->has_database_news |= key.size > 0 && kind == OBJECT_DATABASE;
+    catalog_note_change(c);
 }
 
 void catalog_key_descriptor(struct buf *b, enum object_kind kind, uint32_t oid)

@@ -29,25 +29,26 @@ struct catalog_lease {
 };
 
 struct catalog {
-    struct env          *env;
-    struct heap         *heap;
-    struct txn_system   *txns;
-    struct umap          objects;      /* object_key() -> struct object *, committed */
-    struct hmap          names;        /* name key -> OID of the relation (or index), schema ... */
-    struct umap          indexes;      /* OID of an index -> OID of its table */
-    uint64_t             version;      /* of what is committed */
-    uint64_t             version_last; /* the newest number any view or commit has taken */
-    uint32_t             oid_next, oid_end; /* reserved and not given out yet */
-    struct env_mutex     oid_mutex;
-    struct umap          changes;   /* OID of a table -> struct changes *, see statistics.c */
-    size_t               due_count; /* of those, that want new statistics; at least */
-    struct sequences     sequences;
-    struct list          views_free; /* closed views, kept for reuse */
-    size_t               views_free_count;
+    struct env        *env;
+    struct heap       *heap;
+    struct txn_system *txns;
+    struct umap        objects;      /* object_key() -> struct object *, committed */
+    struct hmap        names;        /* name key -> OID of the relation (or index), schema ... */
+    struct umap        indexes;      /* OID of an index -> OID of its table */
+    uint64_t           version;      /* of what is committed */
+    uint64_t           version_last; /* the newest number any view or commit has taken */
+    uint32_t           oid_next, oid_end; /* reserved and not given out yet */
+    struct env_mutex   oid_mutex;
+    struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
+    size_t             due_count; /* of those, that want new statistics; at least */
+    struct sequences   sequences;
+    struct list        views_free; /* closed views, kept for reuse */
+    size_t             views_free_count;
     /* Changes of other nodes: head.h. */
-    bool                 shared;
-    uint64_t             head_version; /* that the cache holds */
-    bool                 head_is_complete;
+    bool               shared;
+    uint64_t           head_version; /* that the cache holds */
+    bool has_database_news; /* a hint from the store: a session may have lost its database */
+    bool head_is_complete;
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
     struct env_mutex     refresh_mutex;

@@ -38,8 +38,13 @@ static void view_destroy(struct catalog_view *v)
 status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
                          struct catalog_view **out)
 {
-    struct catalog_view *v = view_make(c);
+    struct catalog_view *v;
 
+    if (UNLIKELY(c->has_database_news) && database_oid != 0) {
+        c->has_database_news = false;
+        TRY_RETURN(catalog_prove(c));
+    }
+    v = view_make(c);
     if (v == NULL)
         return STATUS_OOM;
     v->catalog = c;
