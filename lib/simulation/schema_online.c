@@ -54,9 +54,12 @@ static bool set(struct client *c, int tag, const char *column, long long value)
 {
     if (!client_run(c, "update item set %s = %lld where tag = %d", column, value, tag))
         return false;
-    if (client_changed(c) != 1)
+    if (client_changed(c) == 1)
+        return true;
+    /* A lock may be lost while a statement runs. The next statement must say so. */
+    if (client_commit(c))
         simulation_fail(client_simulation(c), "an update misses the locked row %d", tag);
-    return true;
+    return false;
 }
 
 /* Take the primary key or the unique value of a later row, which gets ours. */
