@@ -77,14 +77,14 @@ free() { on "$1" "select k from t where k <= 5 order by k for $2 skip locked" 60
         on 1 "create table big$leaseholder as select generate_series(1, 3000) k" 60s
         lease_to $leaseholder
         for session in a b c; do connect $session 3; done
-        say a 'begin isolation level read committed; select k from t where k = 1 for update' 1
-        say b 'begin isolation level read committed; select k from t where k = 2 for share' 2
+        say a 'begin; select k from t where k = 1 for update' 1
+        say b 'begin; select k from t where k = 2 for share' 2
         say c "begin isolation level repeatable read; declare c cursor for select k from big$leaseholder; fetch 5 from c" 5
         pause 3
         on 1 "select k from t for update; truncate big$leaseholder" 60s >/dev/null
         resume
         say a commit 40001
-        say b 'select count(*) from t' 40001
+        say b 'select 1' 40001
         say c 'fetch all from c' 40001
     done
 }

@@ -26,12 +26,12 @@ void catalog_key_all_descriptors(struct buf *b)
 
 void catalog_see_write(struct catalog *c, slice key)
 {
-    enum object_kind kind = OBJECT_DATABASE;
+    enum object_kind kind;
     uint32_t         oid;
 
     if (key.size > 0 && !catalog_key_is_descriptor(key, &kind, &oid))
         return;
-    c->has_database_news |= key.size > 0 && kind == OBJECT_DATABASE;
+    c->news += key.size > 0;
     catalog_note_change(c);
 }
 

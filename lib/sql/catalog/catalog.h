@@ -40,7 +40,7 @@ void catalog_note_change(struct catalog *c);
 
 /* What one transaction sees. `database` is the session's. Cheap: nothing is read before it is asked
  * for. The view hooks into the transaction's commit and rollback; it is valid until the transaction
- * has ended. */
+ * has ended. MAY_YIELD. */
 status           catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_oid,
                                    struct catalog_view **out) MUST_CHECK;
 /* The same without a transaction, of all databases, as the cache has it: for the lists below alone.

@@ -46,9 +46,9 @@ struct catalog {
     size_t             views_free_count;
     /* Changes of other nodes: head.h. */
     bool               shared;
-    uint64_t           head_version; /* that the cache holds */
-    bool has_database_news; /* a hint from the store: a session may have lost its database */
-    bool head_is_complete;
+    uint64_t           head_version;    /* that the cache holds */
+    uint64_t           news, news_read; /* descriptors that the store has applied for other nodes */
+    bool               head_is_complete;
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
     struct env_mutex     refresh_mutex;

@@ -40,9 +40,12 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
 {
     struct catalog_view *v;
 
-    if (UNLIKELY(c->has_database_news) && database_oid != 0) {
-        c->has_database_news = false;
+    /* A cache that is known to be behind must not even admit a role or confirm a database. */
+    if (UNLIKELY(c->news != c->news_read) && txn != NULL) {
+        uint64_t news = c->news;
+
         TRY_RETURN(catalog_prove(c));
+        c->news_read = news;
     }
     v = view_make(c);
     if (v == NULL)

@@ -284,6 +284,8 @@ static bool may_replay(const struct sql_session *s, status st)
 
     if (!retry_allows(&r->retry, st) || r->off || r->running)
         return false;
+    if (r->count > 0 && txn_is_lock_loss(st))
+        return false; /* the client may have relied on the locks of earlier statements */
     return r->count > 0 || (s->txn != NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED);
 }
 

@@ -131,7 +131,7 @@ status transaction_begin_statement(struct sql_session *s)
     catalog_view_step(s->view);
     if (s->search_path_changed)
         session_apply_search_path(s);
-    return STATUS_OK;
+    return txn_confirm_locks(s->txn);
 }
 
 void transaction_abandon(struct sql_session *s)
