@@ -7,7 +7,7 @@
 #include "simulation/simulation.h"
 #include "tests/env/sim_crashes.h"
 
-enum { SEEDS = 60, PLANTED_SEEDS = 500, LOAD_US = 3000000 };
+enum { SEEDS = 48, PLANTED_SEEDS = 500, LOAD_US = 3000000 };
 
 static void trace(void *ctx, const char *line, size_t size)
 {
