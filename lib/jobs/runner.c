@@ -70,6 +70,7 @@ static bool may_pass(status st)
     case ST_CANNOT_CONNECT_NOW:
     case ST_CANCELLED:
     case ST_TIMED_OUT:
+    case ST_WRONG_STATE: /* of the node, such as a wall clock that was set back */
         return true;
     default:
         return false;
