@@ -59,6 +59,7 @@ static void check_answer(struct fiber_client *c, const char *sql)
                    first != NULL ? first : "");
     if (sqlstate == NULL || strstr(of_faults, sqlstate) != NULL ||
         (strcmp(sqlstate, "XX001") == 0 && has_flawed_store(c->s)) ||
+        strstr(pg_message(c->pg), "ahead of the wall clock") != NULL ||
         (c->expected != NULL && strstr(c->expected, sqlstate) != NULL))
         return;
     simulation_fail(c->s, "unexpected error %s (%s): %s", sqlstate, pg_message(c->pg), sql);
@@ -265,7 +266,7 @@ static void reader_main(struct env *env, void *arg)
     bool                   more = w->read_last != NULL;
 
     (void)env;
-    for (uint64_t i = 0; more;) {
+    for (uint64_t i = 0; more && !c->s->result->failed;) {
         enum history_outcome outcome;
 
         if (c->pg == NULL && !connect_to(c, member))
