@@ -150,6 +150,13 @@ static status mixed_nulls(struct sql_context *c, const struct table_desc *t,
 static status has_parent(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *row, bool *found);
 
+/* A job validates rows in order of key, so it misses a row that moves behind its position. */
+static bool may_escape_job(const struct table_desc *t, const struct constraint_desc *k,
+                           const struct table_row *old, const struct table_row *row)
+{
+    return !k->validated && t->job != 0 && t->log_key_id == 0 && !slice_eq(old->key, row->key);
+}
+
 static status note_child(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *old, const struct table_row *row)
 {
@@ -161,7 +168,8 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
         return STATUS_OK;
     if (nulls > 0)
         return mixed_nulls(t->session->c, l->desc, k);
-    if (old != NULL && !key_changed(l, old, row, k->columns, k->column_count))
+    if (old != NULL && !key_changed(l, old, row, k->columns, k->column_count) &&
+        !may_escape_job(l->desc, k, old, row))
         return STATUS_OK;
     /* A large statement looks at once: what it finds is locked, and need not be remembered. */
     if (t->session->event_count >= EVENTS_KEPT && !fk_is_deferred(k)) {

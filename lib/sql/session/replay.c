@@ -316,6 +316,13 @@ static void restore(struct sql_session *s, struct txn *kept)
     txn_free(kept);
 }
 
+/* The portal's tables were free for a moment. If its columns have changed, the conflict stands. */
+static status hold_again(struct sql_session *s, struct portal *x)
+{
+    TRY_RETURN(transaction_begin_statement(s));
+    return prepared_revalidate(&s->context, x->run.statement);
+}
+
 status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
 {
     enum txn_block was = s->block;
@@ -333,6 +340,8 @@ status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node,
     if (s->savepoints != NULL)
         kept = keep_snapshot(s);
     again = run_until_done(s);
+    if (st_ok(again) && x != NULL && x->run.planned != NULL)
+        again = hold_again(s, x);
     if (st_ok(again)) {
         txn_free(kept);
         s->server->replays_succeeded++;
