@@ -119,11 +119,14 @@ static void job_main(struct env *env, void *arg)
     fiber_set_priority(k->fiber, ENV_PRIORITY_SQL);
     while (!env_cancelled(env) && !k->runner->is_stopping) {
         struct job_step s = {.runner = k->runner, .id = k->id, .database_oid = k->database_oid};
+        uint64_t        began_us = env_mono_us(env);
         status          st = k->kind->step(k->kind->ctx, &s);
         uint64_t        pause_us;
 
         if (st == STATUS_NO_DATA)
             break;
+        if (s.gives_way)
+            s.pause_us = MIN(env_mono_us(env) - began_us, (uint64_t)WATCH_US);
         pause_us = st_ok(st) ? s.pause_us : handle_failure(&s, st);
         st_clear(st);
         if (pause_us > 0)

@@ -298,7 +298,7 @@ static bool on_damaged_read(void *ctx, uint64_t range_id)
         return false;
     if (n->passed_range == range_id && env_mono_us(n->env) < n->passed_us + PASS_AGAIN_US)
         return false;
-    if (!rebuild_pass_lease(n->store, n->cluster, range_id))
+    if (!rebuild_pass_lease(n->store, n->rpc, n->cluster, range_id))
         return false;
     n->passed_range = range_id;
     n->passed_us = env_mono_us(n->env);

@@ -80,10 +80,24 @@ bool rebuild_is_safe(struct store *s, uint64_t self)
     return true;
 }
 
-bool rebuild_pass_lease(struct store *s, const struct cluster *c, uint64_t range_id)
+/* An address that was heard from an earlier life of the node says nothing about this one. */
+static bool serves_clients(const struct rpc *r, const struct cluster *c, uint64_t node)
 {
-    struct range_info   info;
     struct cluster_node other;
+    struct rpc_witness  w;
+
+    if (!cluster_node(c, node, &other) || other.sql_address[0] == '\0')
+        return false;
+    for (size_t position = 0; rpc_next_witness(r, &position, &w);)
+        if (w.node_id == node)
+            return w.incarnation == other.incarnation;
+    return false;
+}
+
+bool rebuild_pass_lease(struct store *s, const struct rpc *r, const struct cluster *c,
+                        uint64_t range_id)
+{
+    struct range_info info;
 
     for (size_t i = 0; store_range(s, range_id, &info) && i < info.desc->replica_count; i++) {
         uint64_t node = info.desc->replicas[i].node_id;
@@ -91,8 +105,7 @@ bool rebuild_pass_lease(struct store *s, const struct cluster *c, uint64_t range
 
         if (!info.leaseholder || info.is_changing)
             return true; /* another reader has met the damage first */
-        if (node == cluster_self(c) || !store_supports(s, node) || !cluster_node(c, node, &other) ||
-            other.sql_address[0] == '\0')
+        if (node == cluster_self(c) || !store_supports(s, node) || !serves_clients(r, c, node))
             continue;
         st = store_transfer_lease(s, range_id, node);
         if (st_ok(st))

@@ -14,6 +14,7 @@
 struct cluster;
 struct engine;
 struct env;
+struct rpc;
 struct store;
 struct txn_system;
 
@@ -24,7 +25,8 @@ status         rebuild_note_peers(struct env *env, const char *path, const struc
 /* Whether every range here has a quorum of replicas on other nodes that answer. */
 bool           rebuild_is_safe(struct store *s, uint64_t self);
 /* Hand the lease of a range to a node that serves clients. False: none has taken it. */
-bool MAY_YIELD rebuild_pass_lease(struct store *s, const struct cluster *c, uint64_t range_id);
+bool MAY_YIELD rebuild_pass_lease(struct store *s, const struct rpc *r, const struct cluster *c,
+                                  uint64_t range_id);
 /* Have the next start begin anew. */
 status         rebuild_mark(struct env *env, const char *path) MUST_CHECK;
 /* Whether that was asked for. */

@@ -47,6 +47,17 @@ static void count_rows(struct work *w)
 
 /* ---- filling ---- */
 
+/* Beside writers the job takes half of the time. */
+static status give_way_to_writers(const struct online *o)
+{
+    uint64_t *ids;
+    size_t    count;
+
+    TRY_RETURN(catalog_list_writers(o->d.v, o->table->oid, o->d.a, &ids, &count));
+    o->step->gives_way = count > 0;
+    return STATUS_OK;
+}
+
 static status fill(struct work *w)
 {
     struct online *o = w->o;
@@ -54,6 +65,8 @@ static status fill(struct work *w)
     size_t         size;
 
     TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
+    if (!bypasses_log)
+        TRY_RETURN(give_way_to_writers(o));
     size = bypasses_log ? table_piece_size(o->d.c) : LOGGED_PIECE_SIZE;
     w->piece.rows_max = rows_max(o, FILL_ROWS);
     if (o->copy != NULL) {
