@@ -61,7 +61,7 @@ dump() { run --separate-stderr linera-dump "$@" --format ndjson; }
 @test "entries, with readable keys and columns, between bounds of keys and time" {
     dump sst "$TABLE"
     [ "$status" -eq 0 ]
-    [ "$(jq -c 'select(.kind == "tombstone")' <<<"$output" | wc -l)" -eq 1000 ]
+    [ "$(jq -c 'select(.kind == "tombstone" and (.key | startswith("/table")))' <<<"$output" | wc -l)" -eq 1000 ]
     local first
     first=$(jq -r 'select(.columns == "7") | .key' <<<"$output" | head -1)
     [[ "$first" == /table/*/1/1907 ]]

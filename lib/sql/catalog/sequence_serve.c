@@ -337,14 +337,6 @@ static void giving_main(struct env *env, void *arg)
         st_clear(give_back(g->c, g->storage_ids[g->next++])); /* an error costs only a gap */
 }
 
-static int compare_ids(const void *a, const void *b, void *ctx)
-{
-    const uint64_t *x = a, *y = b;
-
-    (void)ctx;
-    return (*x > *y) - (*x < *y);
-}
-
 /* Store the true positions of the sequences in a range; 0: in all whose leases are here. */
 static void give_back_all(struct catalog *c, uint64_t range_id)
 {
@@ -359,7 +351,7 @@ static void give_back_all(struct catalog *c, uint64_t range_id)
         if (range_id == 0 || reserve_range(c, r) == range_id)
             g.storage_ids[g.count++] = id;
     }
-    sort_stable(c->heap, g.storage_ids, g.count, sizeof id, compare_ids, NULL);
+    sort_stable(c->heap, g.storage_ids, g.count, sizeof id, sort_compare_u64, NULL);
     for (size_t i = 0; i < MIN(g.count, ARRAY_LEN(fibers)); i++)
         st_clear(env_spawn(c->env, "sequences", giving_main, &g, &fibers[i]));
     for (size_t i = 0; i < ARRAY_LEN(fibers); i++) {
