@@ -110,3 +110,8 @@ select * from refs;
 select * from (select 1 into f) bar;
 declare foo cursor for select 1 into t1;
 analyze refs (fk, nocolumn);
+-- A deferred check follows its row to another primary key.
+create table moved_to(id int primary key); create table moved(id int primary key, fk int references moved_to initially deferred);
+begin; insert into moved values (0, 20); update moved set id = id + 1; commit;
+begin; insert into moved values (0, 20); update moved set id = id + 2; insert into moved_to values (20); commit;
+select * from moved;

@@ -150,11 +150,17 @@ static status mixed_nulls(struct sql_context *c, const struct table_desc *t,
 static status has_parent(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *row, bool *found);
 
-/* A job validates rows in order of key, so it misses a row that moves behind its position. */
-static bool may_escape_job(const struct table_desc *t, const struct constraint_desc *k,
-                           const struct table_row *old, const struct table_row *row)
+/* Whether a row with a new primary key may escape a check that is still to come. A deferred check
+ * looks for its row under the old key, and a job validates rows in order of key. */
+static bool may_escape(const struct write_target *t, const struct constraint_desc *k)
 {
-    return !k->validated && t->job != 0 && t->log_key_id == 0 && !slice_eq(old->key, row->key);
+    const struct table_desc      *d = t->plan->layout->desc;
+    const struct deferred_checks *waiting = t->session->c->deferred;
+
+    if (!k->validated && d->job != 0 && d->log_key_id == 0)
+        return true;
+    return fk_is_deferred(k) && waiting != NULL && deferred_checks_count(waiting) > 0 &&
+           (k->validated || deferred_checks_on(waiting, d->oid));
 }
 
 static status note_child(struct write_target *t, const struct constraint_desc *k,
@@ -169,7 +175,7 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
     if (nulls > 0)
         return mixed_nulls(t->session->c, l->desc, k);
     if (old != NULL && !key_changed(l, old, row, k->columns, k->column_count) &&
-        !may_escape_job(l->desc, k, old, row))
+        (slice_eq(old->key, row->key) || !may_escape(t, k)))
         return STATUS_OK;
     /* A large statement looks at once: what it finds is locked, and need not be remembered. */
     if (t->session->event_count >= EVENTS_KEPT && !fk_is_deferred(k)) {
