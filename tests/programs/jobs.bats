@@ -69,6 +69,7 @@ stalled() {
     stalled 'delete from big where id = 1' 'create index by_k on big (k)'
     connect c 1
     say c "set lock_timeout = '50ms'; alter table big add z int" 55P03
+    say c 'create table alike (like big including indexes)' 55P03
     admin job cancel "$(job id)"
     expect b 57014
     say b "set statement_timeout = '500ms'; alter table big alter u set not null" 57014
@@ -111,5 +112,13 @@ stalled() {
     large_table
     run -1 sql 1 'create index by_k on big (k); select 1 / 0'
     [ "$(sql 2 "select to_regclass('by_k') is null")" = t ]
+    job_is id null
+}
+
+@test "what a job could not undo, or would compute with other settings, is no job" {
+    large_table
+    connect a 2
+    say a 'alter table big add foreign key (k) references t on delete cascade'
+    say a "alter table big add d bytea default 'ab'; set bytea_output = escape; alter table big alter d type text; select min(d) from big" ab
     job_is id null
 }

@@ -25,7 +25,9 @@ status scan_pg_stat_progress_create_index(struct rows *r)
         row_text(r, AT(datname), database != NULL ? database->name : NULL);
         row_int(r, AT(relid), j->table_oid);
         row_int(r, AT(index_relid), j->index_oid);
-        row_text(r, AT(command), "CREATE INDEX CONCURRENTLY");
+        row_text(r, AT(command),
+                 strcasestr(j->description, "concurrently") != NULL ? "CREATE INDEX CONCURRENTLY"
+                                                                    : "CREATE INDEX");
         row_text(r, AT(phase), j->phase);
         row_int(r, AT(tuples_total), (int64_t)j->total);
         row_int(r, AT(tuples_done), (int64_t)j->done);

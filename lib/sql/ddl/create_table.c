@@ -70,7 +70,10 @@ static status like_columns(const struct ddl *d, struct table_desc *t,
     const char              *schema;
 
     TRY_RETURN(ddl_schema_name(d, like->relation, &schema));
-    TRY_RETURN(catalog_table_by_name(d->v, schema, like->relation->relname, &from));
+    TRY_RETURN(catalog_hold_by_name(d->v, schema, like->relation->relname, HOLD_READ, &from));
+    /* Wait for a job that adds an index or a constraint: it may still fail. */
+    if (from != NULL && from->job != 0 && !from->is_being_copied && like->options != 0)
+        TRY_RETURN(catalog_hold_by_oid(d->v, from->oid, HOLD_EXTEND, &from));
     if (from == NULL)
         return ddl_at(d, catalog_relation_missing(d->v, schema, like->relation->relname),
                       like->relation->location);

@@ -82,6 +82,10 @@ status online_try(const struct ddl *d, const PgQuery__Node *node,
     if (d->hooks == NULL || d->hooks->job_text.size == 0 ||
         d->hooks->job_text.size > TEXT_SIZE_MAX || candidate(node) == NULL || txn_is_read_only(txn))
         return STATUS_NO_DATA;
+    /* Casts to text count as immutable, yet these settings change them. A job has the defaults. */
+    if (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT &&
+        (d->c->settings.bytea_output_escape || d->c->settings.extra_float_digits < 1))
+        return STATUS_NO_DATA;
     TRY_RETURN(txn_savepoint(txn, &start));
     st = check_worth(d, node);
     if (st_ok(st)) {
@@ -172,17 +176,25 @@ static status claim_referenced(const struct ddl *d, const struct table_desc *t,
     return catalog_put_table(d->v, claimed);
 }
 
+static bool changes_rows(enum fk_action action)
+{
+    return action != FK_NO_ACTION && action != FK_RESTRICT;
+}
+
 static status begin_constraint(const struct ddl *d, struct table_desc *t, uint32_t oid)
 {
     struct constraint_desc *k = &t->constraints[table_constraint_by_oid(t, oid) - t->constraints];
     online_change           change = empty_change();
 
+    change.keeps_constraint = table_constraint_by_oid(d->alteration->before, oid) != NULL;
+    if (k->kind == CONSTRAINT_FOREIGN && !change.keeps_constraint &&
+        (changes_rows(k->on_delete) || changes_rows(k->on_update)))
+        return STATUS_NO_DATA; /* a job that fails could not undo what the actions have done */
     TRY_RETURN(check_immutable(d, t, k));
     if (k->kind == CONSTRAINT_FOREIGN)
         TRY_RETURN(claim_referenced(d, t, k, &change));
     k->validated = false;
     change.constraint_oid = oid;
-    change.keeps_constraint = table_constraint_by_oid(d->alteration->before, oid) != NULL;
     change.stage = STAGE_VALIDATE;
     return begin(d, t, &change);
 }
