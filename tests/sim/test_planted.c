@@ -22,12 +22,12 @@ static void planted(void **state)
         uint32_t    bug;
         uint64_t    seed; /* 0: hardly any; tests/raft notices it */
     } bugs[] = {
-        {"a skipped sync", STORE_BUG_NO_SYNC, 10},
+        {"a skipped sync", STORE_BUG_NO_SYNC, 5},
         {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
-        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 29},
-        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 32},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 29},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 264},
+        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 3},
+        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 5},
+        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 32},
+        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 196},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 

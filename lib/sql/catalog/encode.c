@@ -28,8 +28,13 @@ struct unknown_fields {
     N(collation)                                                                                   \
     N(not_null)                                                                                    \
     N(refuses_null)                                                                                \
-    N(dropped) N(identity) N(generated_stored) S(default_text) N(sequence_oid)                     \
-        N(default_sequence_oid) S(comment)
+    N(dropped)                                                                                     \
+    N(identity)                                                                                    \
+    N(generated_stored)                                                                            \
+    S(default_text)                                                                                \
+    N(sequence_oid)                                                                                \
+    N(default_sequence_oid)                                                                        \
+    S(comment)
 #define PART_FIELDS(N, S)                                                                          \
     N(column)                                                                                      \
     S(expression_text)                                                                             \
@@ -84,7 +89,11 @@ struct unknown_fields {
     S(comment)                                                                                     \
     N(storage_id)                                                                                  \
     N(has_row_id)                                                                                  \
-    N(next_key_id) N(job) N(log_key_id) N(is_being_copied) S(view_text)
+    N(next_key_id)                                                                                 \
+    N(job)                                                                                         \
+    N(log_key_id)                                                                                  \
+    N(is_being_copied)                                                                             \
+    S(view_text)
 #define SCHEMA_FIELDS(N, S)                                                                        \
     S(name)                                                                                        \
     N(database_oid)                                                                                \

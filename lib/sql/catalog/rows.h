@@ -90,15 +90,40 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v);
     X(pg_stat_activity)                                                                            \
     X(pg_stat_database)                                                                            \
     X(pg_stat_progress_create_index)                                                               \
-    X(pg_locks) X(pg_prepared_statements) X(pg_cursors) X(pg_timezone_names)                       \
-        X(pg_timezone_abbrevs) X(pg_type) X(pg_proc) X(pg_aggregate) X(pg_operator) X(pg_cast)     \
-            X(pg_am) X(pg_opfamily) X(pg_opclass) X(pg_amop) X(pg_collation)                       \
-                X(information_schema_catalog_name) X(schemata) X(tables) X(views) X(pg_views)      \
-                    X(view_table_usage) X(view_column_usage) X(column_column_usage) X(columns)     \
-                        X(table_constraints) X(check_constraints) X(key_column_usage)              \
-                            X(constraint_column_usage) X(constraint_table_usage)                   \
-                                X(referential_constraints) X(sequences) X(pg_sequences)            \
-                                    X(character_sets) X(pg_indexes)
+    X(pg_locks)                                                                                    \
+    X(pg_prepared_statements)                                                                      \
+    X(pg_cursors)                                                                                  \
+    X(pg_timezone_names)                                                                           \
+    X(pg_timezone_abbrevs)                                                                         \
+    X(pg_type)                                                                                     \
+    X(pg_proc)                                                                                     \
+    X(pg_aggregate)                                                                                \
+    X(pg_operator)                                                                                 \
+    X(pg_cast)                                                                                     \
+    X(pg_am)                                                                                       \
+    X(pg_opfamily)                                                                                 \
+    X(pg_opclass)                                                                                  \
+    X(pg_amop)                                                                                     \
+    X(pg_collation)                                                                                \
+    X(information_schema_catalog_name)                                                             \
+    X(schemata)                                                                                    \
+    X(tables)                                                                                      \
+    X(views)                                                                                       \
+    X(pg_views)                                                                                    \
+    X(view_table_usage)                                                                            \
+    X(view_column_usage)                                                                           \
+    X(column_column_usage)                                                                         \
+    X(columns)                                                                                     \
+    X(table_constraints)                                                                           \
+    X(check_constraints)                                                                           \
+    X(key_column_usage)                                                                            \
+    X(constraint_column_usage)                                                                     \
+    X(constraint_table_usage)                                                                      \
+    X(referential_constraints)                                                                     \
+    X(sequences)                                                                                   \
+    X(pg_sequences)                                                                                \
+    X(character_sets)                                                                              \
+    X(pg_indexes)
 
 #define DECLARE_SCAN(relation) scan_fn scan_##relation;
 SCANS(DECLARE_SCAN)
