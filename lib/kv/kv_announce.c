@@ -220,20 +220,20 @@ void announce_free(struct kv *kv)
 
 /* ---- at a gateway ---- */
 
+static int compare_start(const void *item, const void *key, void *ctx)
+{
+    const Kv__NewLease *const *x = item;
+
+    (void)ctx;
+    return slice_cmp(pb_slice((*x)->start), *(const slice *)key) <= 0 ? -1 : 1;
+}
+
 const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
 {
-    size_t              low = 0, high = m->n_leases;
-    const Kv__NewLease *l;
+    size_t upto =
+        sort_lower_bound(m->leases, m->n_leases, sizeof(Kv__NewLease *), &key, compare_start, NULL);
+    const Kv__NewLease *l = upto > 0 ? m->leases[upto - 1] : NULL;
 
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (slice_cmp(pb_slice(m->leases[middle]->start), key) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    l = low > 0 ? m->leases[low - 1] : NULL;
     return l != NULL && (l->end.len == 0 || slice_cmp(key, pb_slice(l->end)) < 0) ? l : NULL;
 }
 

@@ -128,8 +128,7 @@ static uint64_t look_up_at(struct kv *kv, slice key, uint64_t node)
 static uint64_t look_up(struct kv *kv, slice key)
 {
     uint64_t nodes[NODES_MAX];
-    size_t   count =
-        kv->options.nodes != NULL ? kv->options.nodes(kv->options.nodes_ctx, nodes, NODES_MAX) : 0;
+    size_t   count = kv_nodes(kv, nodes, NODES_MAX);
 
     for (size_t i = 0; i < count; i++) {
         uint64_t node = nodes[i], next = 0;

@@ -75,9 +75,9 @@ static void add_others(struct kv *kv, uint64_t node, struct graph *g)
 static void collect(struct kv *kv, struct graph *g)
 {
     uint64_t nodes[NODES_MAX];
-    size_t   count = kv->options.nodes(kv->options.nodes_ctx, nodes, NODES_MAX);
+    size_t   count = kv_nodes(kv, nodes, NODES_MAX);
 
-    for (size_t i = 0; i < MIN(count, (size_t)NODES_MAX); i++) {
+    for (size_t i = 0; i < count; i++) {
         if (nodes[i] != kv->options.node_id)
             add_others(kv, nodes[i], g);
     }

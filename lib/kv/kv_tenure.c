@@ -2,6 +2,7 @@
  * of a lease to its end, through all splits. The tenures are a sorted array that covers the key
  * space; each reaches up to the start of the next one. */
 #include "base/assert.h"
+#include "base/sort.h"
 #include "kv/hash.h"
 #include "kv/kv_locks.h"
 
@@ -24,20 +25,19 @@ uint64_t next_era(struct kv *kv)
 
 /* ---- the array ---- */
 
+static int compare_start(const void *item, const void *key, void *ctx)
+{
+    const struct tenure *const *x = item;
+
+    (void)ctx;
+    return slice_cmp((*x)->start, *(const slice *)key) <= 0 ? -1 : 1;
+}
+
 /* The number of tenures that start at or below `key`. */
 static size_t count_upto(const struct kv *kv, slice key)
 {
-    size_t low = 0, high = kv->tenure_count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (slice_cmp(kv->tenures[middle]->start, key) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return sort_lower_bound(kv->tenures, kv->tenure_count, sizeof(struct tenure *), &key,
+                            compare_start, NULL);
 }
 
 static const struct tenure *tenure_at(const struct kv *kv, slice key)

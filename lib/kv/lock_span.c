@@ -260,7 +260,7 @@ static bool span_replaces(const struct lock_table *t, const struct lock_hold *h)
     return s != NULL && s->stage <= h->stages[0];
 }
 
-/* Drop the row locks before `rest` that the spans stand for now; returns how many. Those that
+/* Drop the row locks before `rest` that the spans have replaced; returns how many. Those that
  * others know of stay. */
 static size_t release_condensed(struct condensing *c, const struct lock_hold *rest)
 {

@@ -100,7 +100,7 @@ static status lock_relation(struct catalog_view *v, uint32_t oid, enum table_hol
 
     if (LIKELY(hold < HOLD_EXTEND || !v->lets_writers_in))
         return lock_descriptor(v, OBJECT_TABLE, oid, strengths[hold]);
-    /* A writer's lock keeps ordinary schema changes out, and a key that no name has other jobs. */
+    /* The lock on an unused name excludes other jobs. A writer's hold excludes other DDL. */
     buf_init(&key, v->catalog->heap);
     catalog_key_name(&key, OBJECT_TABLE, oid, "");
     TRY_RETURN(txn_lock(v->txn, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, NULL));
@@ -145,7 +145,7 @@ static status busy_with_job(const struct table_desc *t)
                        (unsigned long long)t->job);
 }
 
-/* Wait without a lock, which would stop the job and all users of the table. */
+/* Do not queue for the lock: that would stop the job and all users of the table. */
 static status await_job(struct catalog_view *v, uint32_t oid)
 {
     const struct held   *h = umap_get(&v->held, object_key(OBJECT_TABLE, oid));
@@ -246,8 +246,8 @@ static bool holds_old_version(const struct catalog_view *v)
 
 uint64_t catalog_version(struct catalog_view *v)
 {
-    /* Plans for an old version must not outlive the view that pins it, and plans that mix two
-     * versions not their statement. */
+    /* Plans for an old version must not outlive the view that pins it. Plans that mix two
+     * versions must not outlive their statement. */
     if (v->version_seen != v->catalog->version &&
         (v->version != 0 || view_is_mixed(v) || holds_old_version(v)))
         view_new_version(v);

@@ -1,7 +1,5 @@
 /* The steps of a schema change's job that work on rows, one piece each. */
-#include "env/env.h"
 #include "kv/keys.h"
-#include "kv/kv.h"
 #include "kv/pb.h"
 #include "sql/ddl/online.h"
 
