@@ -32,6 +32,13 @@ struct change_listener {
     void              *ctx;
 };
 
+/* The versions as the identity keeps them. They take effect in rpc once they are durable. */
+struct upgrade {
+    uint32_t        fence, active;
+    bool            is_saving;
+    struct env_cond saved;
+};
+
 struct cluster {
     struct env            *env;
     struct cluster_options options;
@@ -51,6 +58,8 @@ struct cluster {
     uint64_t view;    /* a hash over the new stores that it sees; 0: it does not see all (join.c) */
     bool     is_node; /* rpc has the identity */
     char    *own_sql_address, *own_http_address; /* NULL, or what cluster_set_addresses() said */
+
+    struct upgrade upgrade;
 
     uint64_t             incarnation, sequence;
     bool                 draining;
@@ -95,6 +104,16 @@ status MAY_YIELD life_begin(struct cluster *c) MUST_CHECK;
 /* For rpc_on_refused(). */
 rpc_refused_fn   life_refused;
 
+/* ---- upgrade.c: the version of the cluster ---- */
+
+/* Hand the stored versions to rpc. */
+void             upgrade_apply(struct cluster *c);
+/* Open the gates if the cluster is new, or another node has opened its own. */
+status MAY_YIELD upgrade_follow(struct cluster *c) MUST_CHECK;
+void             upgrade_announce(const struct cluster *c, Cluster__Node *self);
+/* Serves RPC_UPGRADE. */
+rpc_call_fn      upgrade_serve;
+
 /* ---- join.c: from a store to a node ---- */
 
 struct address {
@@ -120,6 +139,9 @@ void MAY_YIELD   join_ask_again(struct cluster *c);
 rpc_call_fn      join_serve;
 
 /* ---- gossip.c: what nodes know of each other ---- */
+
+/* NULL: the node is not known. */
+struct member *member_get(const struct cluster *c, uint64_t id);
 
 /* All that is known, or the news alone; the arrays are in `arena`, what they point at is the
  * cluster's until it yields. */

@@ -135,7 +135,7 @@ static size_t member_position(const struct cluster *c, uint64_t id)
     return from;
 }
 
-static struct member *member_get(const struct cluster *c, uint64_t id)
+struct member *member_get(const struct cluster *c, uint64_t id)
 {
     size_t at = member_position(c, id);
 
@@ -207,6 +207,8 @@ static bool describe_change(struct cluster *c, const Cluster__Node *old, const C
         events_add(e, EVENT_NODE_STARTED, now->id, 0, "again, version %s", now->version);
     else if (old->draining != now->draining)
         events_add(e, EVENT_NODE_STATE, now->id, 0, "%s", now->draining ? "draining" : "active");
+    else if (old->active_version != now->active_version)
+        events_add(e, EVENT_NODE_STATE, now->id, 0, "at cluster version %u", now->active_version);
     else
         return strcmp(old->sql_address, now->sql_address) != 0 ||
                strcmp(old->http_address, now->http_address) != 0 ||
@@ -428,6 +430,7 @@ void gossip_put_self(struct cluster *c)
     n.n_past = MIN(c->past_count, (size_t)LIVES_TOLD);
     n.past = identity_pack_past(c, n.n_past, a);
     n.clock = hlc_last(rpc_clock(o->rpc));
+    upgrade_announce(c, &n);
     member_update(c, &n);
 }
 
@@ -524,6 +527,8 @@ static void save_if_changed(struct cluster *c)
 
     if (st_ok(st) && c->unsaved)
         st = knowledge_save(c);
+    if (st_ok(st))
+        st = upgrade_follow(c);
     if (!st_ok(st))
         log_warn(env_log(c->env), "could not write down the nodes of the cluster", kv_status(st));
     st_clear(st);

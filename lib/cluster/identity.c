@@ -81,6 +81,8 @@ status identity_load(struct cluster *c)
 
     c->node_id = i->node_id;
     c->lives = i->lives;
+    c->upgrade.fence = i->fence_version;
+    c->upgrade.active = i->active_version;
     c->past_count = MIN(i->n_past, (size_t)RPC_LIVES_MAX);
     for (size_t k = 0; k < c->past_count; k++) {
         const Cluster__Life *life = i->past[i->n_past - c->past_count + k];
@@ -118,6 +120,8 @@ status identity_save(struct cluster *c)
     i.cluster_id = (ProtobufCBinaryData){c->node_id != 0 ? CLUSTER_ID_SIZE : 0, c->cluster_id};
     i.node_id = c->node_id;
     i.lives = c->lives;
+    i.fence_version = c->upgrade.fence;
+    i.active_version = c->upgrade.active;
     i.n_past = c->past_count;
     i.past = identity_pack_past(c, c->past_count, a);
     i.host = arena_strdup(a, c->former_host != NULL ? c->former_host : c->options.host);

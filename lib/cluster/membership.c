@@ -1,6 +1,7 @@
 #include "cluster/membership.h"
 
 #include "cluster/cluster_internal.h"
+#include "cluster/version.h"
 
 enum { GOSSIP_US = 1000 * 1000, EVENTS_MAX = 1000, LOG_INTERVAL_US = 10 * 1000 * 1000 };
 
@@ -34,9 +35,12 @@ static struct cluster *cluster_new(struct env *env, const struct cluster_options
     c->options = *options;
     if (c->options.gossip_us == 0)
         c->options.gossip_us = GOSSIP_US;
+    if (c->options.program_version == 0)
+        c->options.program_version = CLUSTER_VERSION_NEWEST;
     c->allocator = (ProtobufCAllocator){allocator_alloc, allocator_free, env_heap(env)};
     memcpy(c->store_id, engine_identity(options->engine)->incarnation, sizeof c->store_id);
     env_cond_init(&c->news);
+    env_cond_init(&c->upgrade.saved);
     list_init(&c->listeners);
     c->events = events_new(env, EVENTS_MAX);
     c->waiting_limit.interval_us = LOG_INTERVAL_US;
@@ -48,6 +52,8 @@ static void take_part(struct cluster *c)
 {
     rpc_on_refused(c->options.rpc, life_refused, c);
     rpc_on_state(c->options.rpc, gossip_note_connection, c);
+    rpc_on_call(c->options.rpc, RPC_UPGRADE, &cluster__upgrade_request__descriptor, upgrade_serve,
+                c);
     rpc_set_identity(c->options.rpc, c->cluster_id, c->node_id, c->incarnation);
     c->is_node = true;
     gossip_put_self(c);
@@ -57,6 +63,7 @@ static void take_part(struct cluster *c)
 static status remember(struct cluster *c)
 {
     TRY_RETURN(identity_load(c));
+    upgrade_apply(c);
     if (c->node_id == 0)
         return STATUS_OK;
     TRY_RETURN(witness_load(c));
@@ -73,6 +80,8 @@ status cluster_open(struct env *env, const struct cluster_options *options, stru
     TRY(st, remember(c), fail);
     if (c->node_id == 0)
         TRY(st, join_or_found(c), fail);
+    if (c->lives == 0)
+        TRY(st, upgrade_follow(c), fail);
     TRY(st, life_begin(c), fail);
     take_part(c);
     TRY(st, env_spawn(env, "gossip", gossip_main, c, &c->talker), fail);
@@ -94,6 +103,7 @@ void cluster_close(struct cluster *c)
         return;
     rpc_off(c->options.rpc, RPC_JOIN);
     rpc_off(c->options.rpc, RPC_GOSSIP);
+    rpc_off(c->options.rpc, RPC_UPGRADE);
     rpc_off_state(c->options.rpc, gossip_note_connection, c);
     rpc_on_refused(c->options.rpc, NULL, NULL);
     if (c->talker != NULL) {
@@ -111,6 +121,7 @@ void cluster_close(struct cluster *c)
     heap_free(c->former_host);
     heap_free(c->refused);
     env_cond_deinit(&c->news);
+    env_cond_deinit(&c->upgrade.saved);
     heap_free(c);
 }
 

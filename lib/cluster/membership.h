@@ -40,7 +40,8 @@ struct cluster_options {
     cluster_load_fn     *load;     /* must not yield; may be NULL */
     cluster_expelled_fn *expelled; /* may be NULL */
     void                *ctx;
-    uint64_t             gossip_us; /* how often nodes talk; 0: 1 s */
+    uint64_t             gossip_us;       /* how often nodes talk; 0: 1 s */
+    uint32_t             program_version; /* for tests that play an older release; 0: the newest */
 };
 
 /* A start raises the clock's bound before it records its life. If it ended between the two, an old

@@ -41,7 +41,7 @@ void channel_init(struct channel *ch, struct rpc *r, enum rpc_class class, struc
                            .metrics = &r->by_class[class],
                            .class = class,
                            .open = true,
-                           .version = RPC_VERSION_MIN,
+                           .version = (uint8_t)r->versions.newest,
                            .stream = stream,
                            .scratch = arena_new(heap, NULL)};
     frame_reader_init(&ch->reader, heap, RPC_STRANGER_MESSAGE_MAX);
@@ -746,6 +746,8 @@ status channel_run(struct channel *ch)
         slice        payload;
 
         st = channel_read(ch, 0, &f, &payload);
+        if (st_ok(st))
+            st = channel_check_version(ch);
         if (st_ok(st) && !(may_fail(ch) && fault_drops_frame(ch))) {
             st = serve_frame(ch, &f, payload);
             let_others_run(ch, payload.size);

@@ -14,8 +14,8 @@ static void put(struct channel *ch, Rpc__Hello *h)
         lives[i] = r->lives[i].incarnation;
         found[i] = r->lives[i].found;
     }
-    h->version_min = RPC_VERSION_MIN;
-    h->version_max = RPC_VERSION_MAX;
+    h->version_min = r->versions.oldest;
+    h->version_max = r->versions.newest;
     h->traffic = ch->class;
     h->lives = lives;
     h->found = found;
@@ -40,18 +40,6 @@ static void hello_put(struct channel *ch, uint64_t to_node)
     put(ch, &h);
 }
 
-static status check_version(struct channel *ch, const Rpc__Hello *h)
-{
-    uint32_t newest = MIN(h->version_max, (uint32_t)RPC_VERSION_MAX);
-
-    if (newest < h->version_min || newest < RPC_VERSION_MIN)
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "no common version: one side speaks %u to %u, the other %d to %d",
-                          h->version_min, h->version_max, RPC_VERSION_MIN, RPC_VERSION_MAX);
-    ch->version = (uint8_t)newest;
-    return STATUS_OK;
-}
-
 /* A node that belongs to no cluster yet may talk to any node. */
 static status check_cluster(const struct rpc *r, const Rpc__Hello *h)
 {
@@ -65,7 +53,7 @@ static status check_cluster(const struct rpc *r, const Rpc__Hello *h)
 
 static status take_hello(struct channel *ch, const struct frame *f, const Rpc__Hello *h)
 {
-    TRY_RETURN(check_version(ch, h));
+    TRY_RETURN(channel_agree_version(ch, h));
     TRY_RETURN(check_cluster(ch->rpc, h));
     /* What its former life has sent is compared before this one's clock counts. */
     TRY_RETURN(channel_check_clock(ch, f));
@@ -181,7 +169,7 @@ static status answer_question(struct channel *ch, const Rpc__Hello *h, uint64_t 
     ch->is_question = true;
     if (h->to_node != 0)
         return check_addressee(r, h);
-    TRY_RETURN(check_version(ch, h));
+    TRY_RETURN(channel_agree_version(ch, h));
     while (!r->answers_admissions && !r->stopping && st_ok(st))
         st = env_wait(r->env, &r->changed, deadline_us);
     TRY_RETURN(st);

@@ -30,6 +30,8 @@ enum rpc_class {
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \
     X(GOSSIP, 41, KV, SEND, ANY, "addresses, capacities, versions, settings")                      \
     X(NODE_ADMIN, 42, KV, CALL, NODE, "drains and decommissions")                                  \
+    X(UPGRADE, 48, KV, CALL, NODE, "one step of finalizing an upgrade")                            \
+    X(STORE_KEYS, 49, KV, CALL, NODE, "lists and rotates the keys of the store")                   \
     X(CATALOG, 50, KV, CALL, NODE, "takes back the lease on the catalog's version")                \
     X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
     X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")

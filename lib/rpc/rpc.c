@@ -70,6 +70,8 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
 
     r->env = env;
     r->options = *options;
+    r->versions = (struct rpc_versions){
+        .oldest = RPC_VERSION_MIN, .newest = RPC_VERSION_MAX, .active = RPC_VERSION_MAX};
     set_defaults(&r->options);
     r->refused_limit.interval_us = r->broken_limit.interval_us = LOG_INTERVAL_US;
     umap_init(&r->nodes, env_heap(env));

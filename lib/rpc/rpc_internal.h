@@ -15,10 +15,9 @@
 #include "rpc/message.h"
 #include "rpc/rpc.h"
 #include "rpc/rpc.pb-c.h"
+#include "rpc/version.h"
 
 enum {
-    RPC_VERSION_MIN = 1,
-    RPC_VERSION_MAX = 1,
     RPC_METHOD_MAX = 64,              /* numbers are below */
     RPC_PING_US = 1000 * 1000,        /* how often a link shows that it lives */
     RPC_SILENCE_US = 5 * 1000 * 1000, /* a connection without a sign of life for so long is dead */
@@ -86,6 +85,7 @@ struct rpc {
     uint8_t                cluster_id[16];
     struct rpc_peer        self;
     hlc_ts                 recovered;
+    struct rpc_versions    versions;
     const struct rpc_life *lives; /* that the store remembers, in order; borrowed */
     size_t                 life_count;
     bool                   answers_admissions;
@@ -229,6 +229,13 @@ status MAY_YIELD hello_ask_admission(struct channel *ch, const uint8_t cluster_i
  * another cluster. */
 status MAY_YIELD hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us)
     MUST_CHECK;
+
+/* ---- version.c ---- */
+
+/* Choose the newest version that both sides speak. FEATURE_NOT_SUPPORTED: they share none. */
+status channel_agree_version(struct channel *ch, const Rpc__Hello *h) MUST_CHECK;
+/* Whether this node still speaks the version of the connection. */
+status channel_check_version(const struct channel *ch) MUST_CHECK;
 
 /* ---- lives.c: which process may be a node ---- */
 

@@ -273,7 +273,7 @@ void pg_close(struct pg_client *c)
 void pg_cancel(const struct pg_client *c)
 {
     struct conn *conn;
-    char         packet[16];
+    char         packet[16] = {0};
     slice        all = slice_make(packet, sizeof packet);
     struct env  *env = c->env; /* the client may be gone when this has waited */
     uint64_t     deadline_us = env_deadline(env, c->timeout_us);

@@ -465,28 +465,24 @@ static status read_identity(struct durable *d, const struct engine_options *o, c
     struct engine_identity *id = &d->e->identity;
     struct arena           *arena = arena_new(env_heap(d->env), NULL);
     struct identity         found;
-    uint32_t                version;
     slice                   bytes;
     status                  st;
 
     TRY(st, env_file_read_all(d->env, path, 4096, arena, &bytes), out);
-    if (!identity_take(bytes, &found, &version)) {
+    if (!identity_take(bytes, &found)) {
         st = status_hint(status_new(ST_CORRUPT, "file \"%s\" is damaged", path),
                          "\"linera-dump store %s --rebuild\" makes it anew from the other files.",
                          d->path);
         goto out;
     }
-    if (version != IDENTITY_VERSION) {
-        st = status_new(ST_CONFIG_ERROR, "store \"%s\" has format version %u, not %d", d->path,
-                        (unsigned)version, IDENTITY_VERSION);
-        goto out;
-    }
+    TRY(st, identity_check_version(&found, d->path), out);
     TRY(st, check_identity(d, o, &found), out);
     memcpy(id->cluster_id, found.cluster_id, sizeof id->cluster_id);
     memcpy(id->incarnation, found.incarnation, sizeof id->incarnation);
     id->node_id = found.node_id;
     id->store_id = found.store_id;
     id->is_new = false;
+    d->version = found.version;
 out:
     arena_free(arena);
     return st;
@@ -574,12 +570,9 @@ static status sync_names_above(struct durable *d)
 
 /* Make keys and the first segment before the identity, so that an identity without a log is a loss,
  * and an encrypted store never one without keys. */
-static status write_identity(struct durable *d, const struct engine_options *o, const char *path)
+static status write_identity(struct durable *d, const struct engine_options *o)
 {
     const struct engine_identity *id = &d->e->identity;
-    struct identity               fresh = {.node_id = id->node_id, .store_id = id->store_id};
-    struct buf                    b;
-    status                        st;
 
     TRY_RETURN(sync_names_above(d));
     TRY_RETURN(remove_half_made(d));
@@ -587,13 +580,8 @@ static status write_identity(struct durable *d, const struct engine_options *o, 
         TRY_RETURN(keyring_create(d->env, d->path, id->incarnation, o->store_key, &d->keyring));
     d->number_next = 1;
     TRY_RETURN(log_make_ready(d));
-    memcpy(fresh.cluster_id, id->cluster_id, sizeof fresh.cluster_id);
-    memcpy(fresh.incarnation, id->incarnation, sizeof fresh.incarnation);
-    buf_init(&b, env_heap(d->env));
-    identity_put(&b, &fresh);
-    st = env_file_replace(d->env, path, buf_slice(&b));
-    buf_deinit(&b);
-    return st;
+    d->version = IDENTITY_VERSION_OLDEST;
+    return durable_write_identity(d, d->path, d->version);
 }
 
 /* Of a store that was there before. */
@@ -627,7 +615,7 @@ static status open_identity(struct durable *d, const struct engine_options *o)
     } else if (o->must_exist) {
         st = status_new(ST_UNDEFINED_FILE, "there is no store in \"%s\"", d->path);
     } else {
-        st = write_identity(d, o, path);
+        st = write_identity(d, o);
     }
     heap_free(path);
     return st;

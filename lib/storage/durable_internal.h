@@ -51,6 +51,7 @@ struct durable {
     const struct log_owner *owner;
     struct env             *env;
     char                   *path;
+    uint32_t                version;               /* of the identity file */
     struct env_file        *lock, *directory_lock; /* the second may be NULL */
     uint64_t                segment_size;
     uint64_t                checkpoint_bytes;
@@ -107,6 +108,17 @@ struct durable {
     uint64_t        relief_at_us;           /* ENGINE_READ_ONLY: when to look for room again */
     uint64_t relief_data_size; /* of the data, when a checkpoint found no room; 0: none did */
 };
+
+/* Of an engine with files. */
+static inline struct durable *durable_of(const struct engine *e)
+{
+    return CONTAINER_OF(e->raft_log, struct durable, raft);
+}
+
+/* store_format.c */
+/* Replace the identity file in `dir`, durably. */
+status MAY_YIELD durable_write_identity(struct durable *d, const char *dir, uint32_t version)
+    MUST_CHECK;
 
 /* durable.c */
 char *durable_path(struct durable *d, const char *suffix, uint64_t number); /* heap_free() it */

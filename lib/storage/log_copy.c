@@ -104,21 +104,7 @@ out:
 
 status durable_copy_finish(struct durable *d, const char *dir)
 {
-    const struct engine_identity *id = &d->e->identity;
-    struct identity               same = {.node_id = id->node_id, .store_id = id->store_id};
-    char      *path = store_file_path(env_heap(d->env), dir, STORE_FILE_IDENTITY, 0);
-    struct buf b;
-    status     st;
-
-    memcpy(same.cluster_id, id->cluster_id, sizeof same.cluster_id);
-    memcpy(same.incarnation, id->incarnation, sizeof same.incarnation);
-    buf_init(&b, env_heap(d->env));
-    identity_put(&b, &same);
-    TRY(st, env_sync_dir(d->env, dir, ENV_LANE_IO), out);
-    TRY(st, env_file_replace(d->env, path, buf_slice(&b)), out);
-    st = durable_sync_parent(d, dir);
-out:
-    buf_deinit(&b);
-    heap_free(path);
-    return st;
+    TRY_RETURN(env_sync_dir(d->env, dir, ENV_LANE_IO));
+    TRY_RETURN(durable_write_identity(d, dir, d->version));
+    return durable_sync_parent(d, dir);
 }

@@ -303,7 +303,7 @@ bool log_end_take(slice bytes, struct log_end *out)
 
 void identity_put(struct buf *b, const struct identity *id)
 {
-    char *p = begin_header(b, IDENTITY_SIZE, identity_magic, IDENTITY_VERSION);
+    char *p = begin_header(b, IDENTITY_SIZE, identity_magic, id->version);
 
     memcpy(p + 16, id->cluster_id, 16);
     put_u64le(p + 32, id->node_id);
@@ -312,16 +312,26 @@ void identity_put(struct buf *b, const struct identity *id)
     end_header(b, p, IDENTITY_SIZE);
 }
 
-bool identity_take(slice bytes, struct identity *out, uint32_t *version)
+bool identity_take(slice bytes, struct identity *out)
 {
     const char *p = bytes.data;
 
     if (!header_is(bytes, IDENTITY_SIZE, identity_magic))
         return false;
-    *version = get_u32le(p + 8);
+    out->version = get_u32le(p + 8);
     memcpy(out->cluster_id, p + 16, 16);
     out->node_id = get_u64le(p + 32);
     out->store_id = get_u64le(p + 40);
     memcpy(out->incarnation, p + 48, 16);
     return true;
+}
+
+status identity_check_version(const struct identity *id, const char *dir)
+{
+    if (id->version >= IDENTITY_VERSION_OLDEST && id->version <= IDENTITY_VERSION)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_CONFIG_ERROR, "store \"%s\" has format version %u, not %d to %d", dir,
+                   id->version, IDENTITY_VERSION_OLDEST, IDENTITY_VERSION),
+        "Use the release that wrote the store. A finalized upgrade cannot be undone.");
 }

@@ -19,7 +19,8 @@ enum {
     CHECKPOINT_HEADER_SIZE = 64,
     CHECKPOINT_BLOCK_HEADER_SIZE = 24,
     CHECKPOINT_BLOCK_SIZE_MAX = 1 << 30,
-    IDENTITY_VERSION = 2, /* also of everything else that the store consists of */
+    IDENTITY_VERSION_OLDEST = 2,
+    IDENTITY_VERSION = 3, /* also of everything else that the store consists of */
     IDENTITY_SIZE = 64,
     LOG_END_VERSION = 1,
     LOG_END_SIZE = 64,
@@ -127,6 +128,7 @@ bool checkpoint_block_size(slice header, uint64_t *size);
 bool checkpoint_block_take(slice *bytes, uint64_t sequence, uint64_t number, slice *payload);
 
 struct identity {
+    uint32_t version;
     uint8_t  cluster_id[16];
     uint64_t node_id, store_id;
     uint8_t  incarnation[16];
@@ -141,8 +143,10 @@ struct log_end {
 void log_end_put(struct buf *b, const struct log_end *end);
 bool log_end_take(slice bytes, struct log_end *out);
 
-void identity_put(struct buf *b, const struct identity *id);
+void   identity_put(struct buf *b, const struct identity *id);
 /* Sets *version when the file is one of ours with whole checksum; false otherwise. */
-bool identity_take(slice bytes, struct identity *out, uint32_t *version);
+bool   identity_take(slice bytes, struct identity *out);
+/* CONFIG_ERROR: this program does not know the version of the store in `dir`. */
+status identity_check_version(const struct identity *id, const char *dir) MUST_CHECK;
 
 #endif

@@ -75,18 +75,14 @@ status dump_lock_store(struct dump *d)
 status dump_read_identity(struct dump *d, struct identity *out)
 {
     const char *path = dump_join(d, "identity");
-    uint32_t    version;
     slice       bytes;
 
     if (!env_file_exists(d->env, path))
         return status_new(ST_UNDEFINED_FILE, "there is no store in \"%s\"", d->options.path);
     TRY_RETURN(env_file_read_all(d->env, path, 4096, d->arena, &bytes));
-    if (!identity_take(bytes, out, &version))
+    if (!identity_take(bytes, out))
         return status_new(ST_CORRUPT, "file \"%s\" is damaged", path);
-    if (version != IDENTITY_VERSION)
-        return status_new(ST_CONFIG_ERROR, "file \"%s\" has format version %u, not %d", path,
-                          (unsigned)version, IDENTITY_VERSION);
-    return STATUS_OK;
+    return identity_check_version(out, d->options.path);
 }
 
 status dump_open_keys(struct dump *d)

@@ -51,7 +51,6 @@ static bool incarnation_of(enum store_file_kind kind, slice front, uint8_t out[1
     struct checkpoint_header checkpoint;
     struct manifest_header   manifest;
     struct identity          identity;
-    uint32_t                 version;
     uint64_t                 number;
     status                   st;
 
@@ -62,8 +61,7 @@ static bool incarnation_of(enum store_file_kind kind, slice front, uint8_t out[1
         return checkpoint_header_take(front, &checkpoint) &&
                memcpy(out, checkpoint.incarnation, 16) != NULL;
     case STORE_FILE_IDENTITY:
-        return identity_take(front, &identity, &version) &&
-               memcpy(out, identity.incarnation, 16) != NULL;
+        return identity_take(front, &identity) && memcpy(out, identity.incarnation, 16) != NULL;
     case STORE_FILE_MANIFEST:
         st = manifest_header_take(front, &manifest);
         if (st_ok(st))
@@ -107,8 +105,7 @@ static status find_incarnation(struct rebuild *r)
 
 static status rebuild_identity(struct rebuild *r)
 {
-    struct identity id = {.node_id = 0}, found;
-    uint32_t        version;
+    struct identity id = {.version = IDENTITY_VERSION}, found;
     slice           front = SLICE_EMPTY;
     struct buf      b;
     status          st = STATUS_OK;
@@ -119,7 +116,7 @@ static status rebuild_identity(struct rebuild *r)
                           "which lacks more than that",
                           r->d->options.path);
     TRY_RETURN(read_front(r, "identity", &front));
-    if (identity_take(front, &found, &version))
+    if (identity_take(front, &found))
         return STATUS_OK;
     memcpy(id.incarnation, r->incarnation, sizeof id.incarnation);
     buf_init(&b, env_heap(r->d->env));

@@ -84,12 +84,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct checkpoint_header checkpoint;
     struct identity          id;
     struct engine_batch      batch;
-    uint32_t                 version;
     status                   st;
 
     (void)segment_header_take(bytes, &segment);
     (void)checkpoint_header_take(bytes, &checkpoint);
-    (void)identity_take(bytes, &id, &version);
+    (void)identity_take(bytes, &id);
     (void)keyring_bytes_are_whole(bytes);
     take_records(bytes);
     take_raft_ops(bytes);

@@ -1,0 +1,32 @@
+#include "cluster/version.h"
+
+#include "kv/kv.h"
+#include "rpc/version.h"
+#include "txn/txn.h"
+
+_Static_assert((int)CLUSTER_VERSION_OLDEST == RPC_VERSION_MIN, "one numbering");
+_Static_assert((int)CLUSTER_VERSION_NEWEST == RPC_VERSION_MAX, "one numbering");
+
+static const struct {
+    uint32_t    version;
+    const char *what;
+} gates[] = {
+#define X(name, version, what) {version, what},
+    CLUSTER_GATES(X)
+#undef X
+};
+
+bool gate_is_open(const struct txn_system *txns, enum gate gate)
+{
+    return rpc_active_version(kv_rpc(txn_system_kv(txns))) >= gates[gate].version;
+}
+
+status gate_require(const struct txn_system *txns, enum gate gate)
+{
+    if (gate_is_open(txns, gate))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_WRONG_STATE, "cannot use %s before the upgrade is finalized",
+                   gates[gate].what),
+        "Move all nodes to this release, then run \"linera-admin upgrade finalize\".");
+}

@@ -1,0 +1,41 @@
+/* lib/cluster/version.h: the cluster's version, and the gates that it opens
+ * (docs/design/31-upgrades-and-keys.md).
+ *
+ * A gate guards what a program of an older version cannot read, or would ignore to somebody's harm.
+ * It opens when an operator finalizes the upgrade, and never closes. A new cluster and a node in
+ * memory have all gates open.
+ *
+ * Ask a gate before writing or sending, never before reading: nodes open their gates one after the
+ * other, so each must obey whatever it finds. No call here yields. */
+#ifndef LINERA_CLUSTER_VERSION_H
+#define LINERA_CLUSTER_VERSION_H
+
+#include <stdbool.h>
+
+#include "base/status.h"
+
+struct txn_system;
+
+enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 2 };
+
+/*  name  version  what waits for it, as in "cannot use ..." */
+#define CLUSTER_GATES(X)                                                                           \
+    X(CATALOG_HEAD, 2, "schema changes as jobs")                                                   \
+    X(STORED_SQL, 2, "this form of SQL in a stored definition")                                    \
+    X(PRIVILEGES, 2, "privileges and membership in roles")                                         \
+    X(ROW_SECURITY, 2, "row-level security")                                                       \
+    X(AUTHENTICATION, 2, "passwords, tokens and rules for logins")                                 \
+    X(ROLE_LIMITS, 2, "limits of roles")                                                           \
+    X(AUDIT, 2, "the audit log")
+
+enum gate {
+#define X(name, version, what) GATE_##name,
+    CLUSTER_GATES(X)
+#undef X
+};
+
+bool   gate_is_open(const struct txn_system *txns, enum gate gate);
+/* WRONG_STATE: the gate is closed. The error names the feature and the command that opens it. */
+status gate_require(const struct txn_system *txns, enum gate gate) MUST_CHECK;
+
+#endif

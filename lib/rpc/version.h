@@ -1,0 +1,24 @@
+/* lib/rpc/version.h: which releases a node talks to, and whose messages it may send. The numbers are
+ * the versions of the cluster (cluster/version.h). */
+#ifndef LINERA_RPC_VERSION_H
+#define LINERA_RPC_VERSION_H
+
+#include <stdint.h>
+
+struct rpc;
+
+enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 2 };
+
+struct rpc_versions {
+    uint32_t oldest; /* a peer that cannot speak this one is refused */
+    uint32_t newest;
+    uint32_t active; /* all nodes have this one for good: its formats may be stored and sent */
+};
+
+/* A connection of a version below `oldest` serves no further frame. Until the first call all
+ * versions are spoken, and the newest is active. */
+void     rpc_set_versions(struct rpc *r, struct rpc_versions versions);
+/* Accepts NULL: a node in memory has the newest. */
+uint32_t rpc_active_version(const struct rpc *r);
+
+#endif
