@@ -28,9 +28,9 @@ void kv_tell_system_writes(struct kv *kv, slice encoded)
             if (is_point)
                 return; /* points are in order, behind the spans */
         } else if (is_point && op.key.data[0] == KEY_SPACE_SYSTEM) {
-            kv->system_write(kv->system_write_ctx, op.key, op.value);
+            kv->system_write(kv->system_write_ctx, op.key);
         } else if (!is_point && (op.end.size == 0 || slice_cmp(op.end, slice_make(first, 1)) > 0)) {
-            kv->system_write(kv->system_write_ctx, SLICE_EMPTY, SLICE_EMPTY);
+            kv->system_write(kv->system_write_ctx, SLICE_EMPTY);
         }
     }
 }
@@ -49,7 +49,7 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
         announce_lease(kv, e, tenure_begin(kv, e));
     if (kv->system_write != NULL && slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
         (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
-        kv->system_write(kv->system_write_ctx, SLICE_EMPTY, SLICE_EMPTY);
+        kv->system_write(kv->system_write_ctx, SLICE_EMPTY);
 }
 
 /* The locks stay where they are, but the next lease will accept only stamps of the new range. */

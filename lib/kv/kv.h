@@ -75,10 +75,10 @@ struct rpc *kv_rpc(const struct kv *kv);
 size_t      kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max);
 
 /* Called for each key of KEY_SPACE_SYSTEM that was written, as far as this store has replicas of
- * it, by transactions that this node did not commit itself; `value` is empty for a deletion. With
- * an empty key anything may have changed: when its lease begins here, and for whole spans. May be
- * called without need. Must not yield. */
-typedef void kv_system_write_fn(void *ctx, slice key, slice value);
+ * it, by transactions that this node did not commit itself. With an empty key anything may have
+ * changed: when its lease begins here, and for whole spans. May be called without need. Must not
+ * yield. */
+typedef void kv_system_write_fn(void *ctx, slice key);
 void         kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx);
 
 /* ---- transactions ---- */

@@ -4,6 +4,7 @@
  * store that does not hold the lease refuses the request and names the leaseholder if it knows
  * it. */
 #include "base/assert.h"
+#include "base/sort.h"
 #include "kv/keys.h"
 #include "kv/kv_internal.h"
 
@@ -18,20 +19,17 @@ enum {
 
 /* ---- routes ---- */
 
+static int compare_start(const void *route, const void *key, void *ctx)
+{
+    (void)ctx;
+    return slice_cmp((*(struct route *const *)route)->start, *(const slice *)key) <= 0 ? -1 : 1;
+}
+
 /* The number of routes that begin at or below `key`. */
 static size_t routes_upto(const struct kv *kv, slice key)
 {
-    size_t low = 0, high = kv->route_count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (slice_cmp(kv->routes[middle]->start, key) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return sort_lower_bound(kv->routes, kv->route_count, sizeof *kv->routes, &key, compare_start,
+                            NULL);
 }
 
 static bool route_has(const struct route *r, slice key)

@@ -613,9 +613,8 @@ static status start_http(struct node *n)
     return o.host != NULL ? http_server_start(n->env, n->metrics, &o, &n->http) : STATUS_OK;
 }
 
-static void on_system_write(void *ctx, slice key, slice value)
+static void on_system_write(void *ctx, slice key)
 {
-    (void)value;
     catalog_see_write(ctx, key);
 }
 

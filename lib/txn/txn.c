@@ -126,8 +126,7 @@ void txn_system_set_buffer_size(struct txn_system *s, size_t size)
     s->buffer_size = size;
 }
 
-void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key, slice value),
-                                void              *ctx)
+void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key), void *ctx)
 {
     kv_on_system_write(s->kv, fn, ctx);
 }

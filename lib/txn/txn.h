@@ -59,8 +59,7 @@ void txn_system_set_uncertainty(struct txn_system *s, bool on);
 void txn_system_set_buffer_size(struct txn_system *s, size_t size);
 
 /* Call `fn` for keys of KEY_SPACE_SYSTEM that others write: see kv_on_system_write(). */
-void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key, slice value),
-                                void              *ctx);
+void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key), void *ctx);
 
 /* Counters since the start. */
 struct txn_stats {

@@ -497,10 +497,9 @@ static void nobody_leads(void **state)
     scene_close(&s);
 }
 
-static void count_call(void *ctx, slice key, slice value)
+static void count_call(void *ctx, slice key)
 {
     (void)key;
-    (void)value;
     ++*(int *)ctx;
 }
 
