@@ -274,17 +274,21 @@ bool keyenc_take_end(slice *key)
 /* An integer as 64 bits of two's complement and its sign. */
 static bool read_int(struct reader *r, uint64_t *out, bool *negative)
 {
-    uint8_t tag, be[8];
-    size_t  n;
+    uint8_t  tag;
+    uint64_t value;
+    size_t   n;
 
     if (!reader_byte(r, &tag) || kind_of_tag(tag) != KEYENC_INT)
         return false;
     *negative = tag <= TAG_NEGATIVE;
     n = *negative ? (size_t)(TAG_NEGATIVE - tag) : (size_t)(tag - TAG_INT);
-    memset(be, *negative ? 0xff : 0, sizeof be);
-    if (!reader_bytes(r, n, be + sizeof be - n))
+    if (r->left.size < n)
         return false;
-    *out = get_u64be(be);
+    value = *negative ? UINT64_MAX : 0;
+    for (size_t i = 0; i < n; i++)
+        value = value << 8 | (uint8_t)(r->left.data[i] ^ r->flip);
+    r->left = slice_from(r->left, n);
+    *out = value;
     /* One value has one encoding: no leading bytes that say nothing. */
     return significant_bytes(*negative ? ~*out : *out) == n;
 }

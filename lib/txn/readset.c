@@ -112,10 +112,18 @@ static struct kv_span *append(struct readset *s)
     return &s->spans[s->count++];
 }
 
+static bool covers(const struct kv_span *span, slice key)
+{
+    return (span->end.size == 0 || slice_cmp(key, span->end) < 0) &&
+           slice_cmp(key, span->start) >= 0;
+}
+
 void readset_add_point(struct readset *s, slice key)
 {
     struct kv_span *span;
 
+    if (s->count > 0 && covers(&s->spans[s->count - 1], key))
+        return; /* UPDATE and DELETE lock the rows that their scan has just read */
     make_room(s);
     span = append(s);
     span->start = arena_copy(s->arena, key);

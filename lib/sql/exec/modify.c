@@ -25,7 +25,8 @@ struct modify_op {
     struct batch              raw;
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
-    bool                      done;
+    bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
+    bool done;
 };
 
 static status compile_all(struct op *op, struct expr *const *list, size_t count, struct eval ***out)
@@ -80,6 +81,9 @@ static status modify_open(struct op *op)
     table_row_init(m->layout, x->arena, &o->row);
     o->session = write_session_new(x->c, x->arena);
     TRY_RETURN(write_target_open(o->session, m->write, &o->target));
+    o->needs_columns = m->kind != QUERY_DELETE || m->returning_count > 0 ||
+                       (m->recheck != NULL && txn_isolation(x->c->txn) == TXN_READ_COMMITTED) ||
+                       write_delete_needs_columns(o->target);
     o->assignments = ARENA_ARRAY(x->arena, struct eval *, m->assignment_count);
     for (size_t i = 0; i < m->assignment_count; i++)
         TRY_RETURN(eval_compile(&x->eval, m->assignments[i].value, &o->assignments[i]));
@@ -252,11 +256,12 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
     struct eval_row    wide = wide_row(o);
     struct txn_row     lock;
 
+    o->old.key = key;
     TRY_RETURN(table_get_for(write_target_table(o->target), key, strength, LOCK_WAIT, o->op.rows,
-                             &o->old, &lock));
+                             o->needs_columns ? &o->old : NULL, &lock));
     /* A second match of UPDATE ... FROM changes nothing. */
     *take = table_row_remains(&lock) && !lock.own_command;
-    if (!*take)
+    if (!*take || !o->needs_columns)
         return STATUS_OK;
     wide_target(o, &o->old);
     if (lock.changed && o->recheck != NULL)

@@ -118,7 +118,7 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
 status table_get(struct table *t, slice row_key, struct arena *a, const bool *wanted,
                  struct table_row *row, bool *found) MUST_CHECK;
 
-/* Lock a row, then read what it holds now. txn_row flags in *lock. */
+/* Lock a row, then read what it holds now. txn_row flags in *lock. `row` may be NULL. */
 status table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                      enum lock_wait wait, struct arena *a, struct table_row *row,
                      struct txn_row *lock) MUST_CHECK;

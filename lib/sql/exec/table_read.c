@@ -39,7 +39,7 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     memset(lock, 0, sizeof *lock);
     TRY_RETURN(txn_get_for(t->txn, key, strength, wait, a, lock));
     if (lock->found)
-        return decode_row(t, a, key, lock->value, NULL, row);
+        return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
     if (!lock->skipped)
         txn_unlock_absent(t->txn, key);
     return STATUS_OK;

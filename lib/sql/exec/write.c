@@ -240,6 +240,13 @@ status write_update(struct write_target *t, const struct table_row *old, struct 
     return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
 }
 
+bool write_delete_needs_columns(const struct write_target *t)
+{
+    const struct table_desc *d = t->plan->layout->desc;
+
+    return t->has_fks || d->index_count > 1 || d->log_key_id != 0;
+}
+
 status write_delete(struct write_target *t, const struct table_row *old)
 {
     TRY_RETURN(table_delete(t->table, old));
