@@ -55,7 +55,7 @@ static void verify_table(struct simulation *s, const struct table_desc *t, struc
         is_finished &= x->state == INDEX_PUBLIC;
     }
     for (size_t i = 0; i < t->constraint_count; i++)
-        is_finished &= t->constraints[i].validated;
+        is_finished &= t->constraints[i].validated && !t->constraints[i].is_unfinished;
     for (size_t i = 0; i < t->column_count; i++)
         is_finished &= !t->columns[i].refuses_null;
     if (!is_finished)

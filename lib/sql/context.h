@@ -57,7 +57,8 @@ struct sql_context {
     struct time_zones      *time_zones;
     struct deferred_checks *deferred; /* foreign keys to check at commit; the session's. NULL: all
                                          are checked when their statement ends */
-    struct sql_settings     settings;
+    uint32_t busy_table; /* set with a 40001: another attempt must wait for this table's job */
+    struct sql_settings settings;
     struct {
         const char *dir;      /* for temporary files; NULL: nothing spills */
         uint64_t    used;     /* bytes of the session's temporary files */

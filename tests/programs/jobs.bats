@@ -115,10 +115,39 @@ stalled() {
     job_is id null
 }
 
-@test "what a job could not undo, or would compute with other settings, is no job" {
+@test "what a job would compute with other settings is no job" {
     large_table
     connect a 2
-    say a 'alter table big add foreign key (k) references t on delete cascade'
     say a "alter table big add d bytea default 'ab'; set bytea_output = escape; alter table big alter d type text; select min(d) from big" ab
     job_is id null
+}
+
+@test "an unfinished foreign key is not shown, and only a writer that needs its action waits" {
+    large_table
+    sql 1 'insert into t select 1000'
+    stalled 'delete from big where id = 1' 'alter table big add foreign key (k) references t on delete cascade'
+    connect c 1
+    say c "select count(*) from pg_constraint where contype = 'f'" 0
+    say c 'insert into big values (0, 5); delete from t where k = 1000'
+    say c "set lock_timeout = '50ms'"
+    say c 'delete from t where k = 7' 55P03
+    say c 'reset lock_timeout'
+    send c 'delete from t where k = 7'
+    say a commit
+    expect b ''
+    expect c ''
+    say c 'select count(*) from big where k = 7' 0
+    say c "select count(*) from pg_constraint where contype = 'f'" 1
+}
+
+@test "a foreign key whose job fails has deleted no row" {
+    large_table
+    stalled 'insert into big values (0, -1)' 'alter table big add foreign key (k) references t on delete cascade'
+    connect c 1
+    say c begin
+    send c 'delete from t where k = 7'
+    say a commit
+    expect b 23503
+    expect c ''
+    say c 'commit; select count(*) from big where k = 7' 80
 }

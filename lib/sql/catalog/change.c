@@ -188,9 +188,7 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
     ASSERT(t->name != NULL);
     for (size_t i = 0; i < t->index_count; i++)
         if (t->job == 0 && t->indexes[i].state != INDEX_PUBLIC) /* without_young_indexes() */
-            return status_new(
-                ST_SERIALIZATION,
-                "could not serialize access due to a concurrent change of table \"%s\"", t->name);
+            return catalog_concurrent_change(t);
     return put(v, OBJECT_TABLE, t->oid, t);
 }
 

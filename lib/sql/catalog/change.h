@@ -47,6 +47,9 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
 
 /* Whether all nodes know of jobs: not in the middle of an upgrade. */
 bool               catalog_allows_jobs(const struct catalog_view *v);
+/* Wait until the table has no job. LOCK_NOT_AVAILABLE: after lock_timeout, or if the job may be
+ * waiting for this transaction. */
+status MAY_YIELD   catalog_await_job(struct catalog_view *v, uint32_t oid) MUST_CHECK;
 /* Other schema changes wait while a table has a job; this view acts for `job` (0: none) and does
  * not. With `lets_writers_in`, HOLD_EXTEND and HOLD_CHANGE keep only schema changes out. Readers
  * and writers then keep the version that they hold beyond the commit of the next. */

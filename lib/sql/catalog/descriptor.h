@@ -111,9 +111,10 @@ struct constraint_desc {
     const char *check_text;
     bool        deferrable, initially_deferred, validated;
     bool        no_inherit;
+    bool is_unfinished; /* its job may still fail: writers check it, the catalogs do not show it */
     /* foreign */
-    uint32_t    ref_table_oid;
-    int16_t     ref_columns[INDEX_KEY_PARTS_MAX]; /* column_count of them */
+    uint32_t       ref_table_oid;
+    int16_t        ref_columns[INDEX_KEY_PARTS_MAX]; /* column_count of them */
     enum fk_action on_delete, on_update;
     size_t         on_delete_set_count;
     int16_t        on_delete_set[INDEX_KEY_PARTS_MAX]; /* SET NULL (a, b); none: all */

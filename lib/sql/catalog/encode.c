@@ -62,6 +62,7 @@ struct unknown_fields {
     S(check_text)                                                                                  \
     N(deferrable)                                                                                  \
     N(initially_deferred)                                                                          \
+    N(is_unfinished)                                                                               \
     N(validated)                                                                                   \
     N(no_inherit)                                                                                  \
     N(ref_table_oid)                                                                               \

@@ -27,7 +27,7 @@ struct held {
     txn_savepoint_id since;  /* the innermost savepoint when the hold began */
 };
 
-static status concurrent_change(const struct table_desc *t)
+status catalog_concurrent_change(const struct table_desc *t)
 {
     return status_new(ST_SERIALIZATION,
                       "could not serialize access due to a concurrent change of table \"%s\"",
@@ -49,7 +49,7 @@ status view_confirm_holds(struct catalog_view *v)
         const struct object *now = umap_get(&v->catalog->objects, key);
 
         if (held != NULL && now == NULL)
-            return concurrent_change(held->table);
+            return catalog_concurrent_change(held->table);
         has_changed |= held != NULL && held != now;
     }
     v->version_confirmed = v->catalog->version;
@@ -146,7 +146,7 @@ static status busy_with_job(const struct table_desc *t)
 }
 
 /* Do not queue for the lock: that would stop the job and all users of the table. */
-static status await_job(struct catalog_view *v, uint32_t oid)
+status catalog_await_job(struct catalog_view *v, uint32_t oid)
 {
     const struct held   *h = umap_get(&v->held, object_key(OBJECT_TABLE, oid));
     struct env          *env = v->catalog->env;
@@ -302,13 +302,13 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
         return STATUS_OK;
     }
     if (hold >= HOLD_EXTEND)
-        TRY_RETURN(await_job(v, oid));
+        TRY_RETURN(catalog_await_job(v, oid));
     TRY_RETURN(lock_relation(v, oid, hold));
     *out = o = view_peek(v, OBJECT_TABLE, oid); /* another version may have come during the wait */
     if (o == NULL)
         return STATUS_OK;
     if (hold >= HOLD_EXTEND && has_foreign_job(v, o))
-        return concurrent_change(o->table);
+        return catalog_concurrent_change(o->table);
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));

@@ -419,7 +419,8 @@ static status each_constraint(struct rows *r, constraint_fn *fn)
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < list[i]->constraint_count; j++)
-            TRY_RETURN(fn(r, list[i], &list[i]->constraints[j]));
+            if (!list[i]->constraints[j].is_unfinished)
+                TRY_RETURN(fn(r, list[i], &list[i]->constraints[j]));
     return STATUS_OK;
 }
 

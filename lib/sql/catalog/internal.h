@@ -133,6 +133,8 @@ status MAY_YIELD view_hold(struct catalog_view *v, uint32_t oid, enum table_hold
 /* After the cache may have changed. SERIALIZATION: it shows a change that a hold should have kept
  * out, so the lock is lost. Without this the statement would fail with a misleading error. */
 status MAY_YIELD view_confirm_holds(struct catalog_view *v) MUST_CHECK;
+/* The 40001 of a transaction whose version of `t` is outdated. */
+status           catalog_concurrent_change(const struct table_desc *t) MUST_CHECK;
 /* The transaction gives back the locks that it has taken since the savepoint. */
 void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
 

@@ -88,7 +88,7 @@ static size_t count_checks(const struct table_desc *t)
     size_t n = 0;
 
     for (size_t i = 0; i < t->constraint_count; i++)
-        n += t->constraints[i].kind == CONSTRAINT_CHECK;
+        n += t->constraints[i].kind == CONSTRAINT_CHECK && !t->constraints[i].is_unfinished;
     return n;
 }
 
@@ -472,7 +472,8 @@ status scan_pg_constraint(struct rows *r)
     TRY_RETURN(tables(r, COLUMN_AT(pg_constraint, conrelid), &list, &count));
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < list[i]->constraint_count; j++)
-            if (rows_want_int(r, COLUMN_AT(pg_constraint, oid), list[i]->constraints[j].oid))
+            if (!list[i]->constraints[j].is_unfinished &&
+                rows_want_int(r, COLUMN_AT(pg_constraint, oid), list[i]->constraints[j].oid))
                 TRY_RETURN(constraint_row(r, list[i], &list[i]->constraints[j]));
     return STATUS_OK;
 }
@@ -581,6 +582,8 @@ static status depends_of_constraints(struct rows *r, const struct table_desc *t)
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *c = &t->constraints[i];
 
+        if (c->is_unfinished)
+            continue;
         for (size_t j = 0; j < c->column_count; j++)
             TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_CONSTRAINT, c->oid, 0, CLASS_PG_CLASS,
                                                      t->oid, c->columns[j], 'a'}));

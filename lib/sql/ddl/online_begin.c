@@ -136,9 +136,12 @@ status online_begin_index(const struct ddl *d, const struct table_desc *now)
 
     x->state = INDEX_LOGGED;
     d->job->index_oid = x->oid;
-    for (size_t i = 0; i < t->constraint_count; i++)
-        if (t->constraints[i].index_oid == x->oid)
-            change.constraint_oid = t->constraints[i].oid;
+    for (size_t i = 0; i < t->constraint_count; i++) {
+        if (t->constraints[i].index_oid != x->oid)
+            continue;
+        change.constraint_oid = t->constraints[i].oid;
+        t->constraints[i].is_unfinished = true;
+    }
     change.stage = STAGE_FILL;
     return begin(d, t, &change);
 }
@@ -176,24 +179,17 @@ static status claim_referenced(const struct ddl *d, const struct table_desc *t,
     return catalog_put_table(d->v, claimed);
 }
 
-static bool changes_rows(enum fk_action action)
-{
-    return action != FK_NO_ACTION && action != FK_RESTRICT;
-}
-
 static status begin_constraint(const struct ddl *d, struct table_desc *t, uint32_t oid)
 {
     struct constraint_desc *k = &t->constraints[table_constraint_by_oid(t, oid) - t->constraints];
     online_change           change = empty_change();
 
     change.keeps_constraint = table_constraint_by_oid(d->alteration->before, oid) != NULL;
-    if (k->kind == CONSTRAINT_FOREIGN && !change.keeps_constraint &&
-        (changes_rows(k->on_delete) || changes_rows(k->on_update)))
-        return STATUS_NO_DATA; /* a job that fails could not undo what the actions have done */
     TRY_RETURN(check_immutable(d, t, k));
     if (k->kind == CONSTRAINT_FOREIGN)
         TRY_RETURN(claim_referenced(d, t, k, &change));
     k->validated = false;
+    k->is_unfinished = !change.keeps_constraint;
     change.constraint_oid = oid;
     change.stage = STAGE_VALIDATE;
     return begin(d, t, &change);

@@ -149,8 +149,10 @@ static status release(struct online *o, uint32_t oid, bool succeeds)
 
     TRY_RETURN(draft(o, oid, &t));
     k = table_constraint_by_oid(t, change->constraint_oid);
-    if (k != NULL && succeeds)
+    if (k != NULL && succeeds) {
         t->constraints[k - t->constraints].validated = true;
+        t->constraints[k - t->constraints].is_unfinished = false;
+    }
     if (!succeeds && !change->keeps_constraint) {
         if (k != NULL)
             draft_remove_constraint(t, (size_t)(k - t->constraints));

@@ -650,6 +650,19 @@ static status act_on_row(struct write_session *s, struct write_target *child,
     return write_update(child, &old, &row);
 }
 
+/* The job that adds the foreign key may fail, and could not undo an action. The transaction cannot
+ * wait here: the job needs the row that it has locked. */
+static status give_way_to_job(struct sql_context *c, const struct fk_event *e)
+{
+    status st = status_new(ST_SERIALIZATION,
+                           "could not serialize access while foreign key \"%s\" is being added",
+                           e->constraint->name);
+
+    c->busy_table = e->child->oid;
+    return status_hint(st, "Try again when the job has ended: linera-admin job show %llu.",
+                       (unsigned long long)e->child->job);
+}
+
 static status act(struct write_session *s, struct write_target *child, const struct fk_event *e,
                   enum fk_action action)
 {
@@ -661,6 +674,8 @@ static status act(struct write_session *s, struct write_target *child, const str
         return status_new(ST_STATEMENT_TOO_COMPLEX,
                           "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
     TRY_RETURN(find_children(s, child, e, false, &rows));
+    if (rows.count > 0 && e->constraint->is_unfinished)
+        return give_way_to_job(s->c, e);
     a = arena_new(arena_heap(s->a), NULL);
     for (size_t i = 0; st_ok(st) && i < rows.count; i++) {
         arena_reset(a);

@@ -118,8 +118,11 @@ static inline status run_request(struct sql_session *s, struct request *q)
         st = q->attempt(s, q);
         if (st_ok(st))
             return st;
-        TRY_RETURN(q->is_alone ? restart(s, st, &retry, mark)
-                               : replay_retry(s, st, q->node, q->portal));
+        st = q->is_alone ? restart(s, st, &retry, mark) : replay_retry(s, st, q->node, q->portal);
+        if (!st_ok(st)) {
+            s->context.busy_table = 0; /* the client's next transaction may be another one */
+            return st;
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 /* The transaction of a session: PostgreSQL's blocks (15, chapter 55.2.3 and the notes of BEGIN) on
  * lib/txn. */
+#include "sql/catalog/change.h"
 #include "sql/exec/write.h"
 #include "sql/session/session_internal.h"
 
@@ -99,6 +100,17 @@ static void forget(struct sql_session *s)
     s->pipelined = s->commit_now = s->context.queried = false;
 }
 
+/* The attempt before this one gave way to a job. This one holds nothing yet, so it can wait. */
+static status await_busy_table(struct sql_session *s)
+{
+    uint32_t oid = s->context.busy_table;
+
+    s->context.busy_table = 0;
+    TRY_RETURN(catalog_await_job(s->view, oid));
+    catalog_view_step(s->view);
+    return STATUS_OK;
+}
+
 status transaction_begin_statement(struct sql_session *s)
 {
     bool replaying = replay_is_running(s); /* in the same time as before */
@@ -125,7 +137,8 @@ status transaction_begin_statement(struct sql_session *s)
             s->context.txn_start_us = s->context.statement_start_us;
             replay_new_transaction(s);
         }
-        return begin(s);
+        TRY_RETURN(begin(s));
+        return LIKELY(s->context.busy_table == 0) ? STATUS_OK : await_busy_table(s);
     }
     txn_step(s->txn);
     catalog_view_step(s->view);
