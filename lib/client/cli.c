@@ -247,6 +247,17 @@ static bool take_letters(struct parse *p, const char *letters)
     return true;
 }
 
+/* A program may give -h another meaning, as psql's host. Without a value it still asks for help. */
+static bool asks_for_help(const struct parse *p)
+{
+    const char *word = p->argv[p->at];
+    bool        has_value = p->at + 1 < p->argc && p->argv[p->at + 1][0] != '-';
+
+    if (strcmp(word, "-h") == 0)
+        return !has_value || find_letter(p->c, 'h') == NULL;
+    return strcmp(word, "--help") == 0;
+}
+
 bool cli_parse(const struct cli *c, int argc, char **argv, const char ***positional,
                size_t *positional_count, int *exit)
 {
@@ -259,7 +270,7 @@ bool cli_parse(const struct cli *c, int argc, char **argv, const char ***positio
 
         if (options && strcmp(word, "--") == 0) {
             options = false;
-        } else if (options && (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0)) {
+        } else if (options && asks_for_help(&p)) {
             print_help(c);
             *exit = cli_finish(c->program, CLI_DONE);
             return false;

@@ -5,18 +5,108 @@
 
 #include "base/buf.h"
 
-void connect_words(const char *flag, const char *program, const char *names[CONNECT_WORDS],
+#define HOST_DEFAULT     "127.0.0.1"
+#define DATABASE_DEFAULT "defaultdb"
+
+bool connect_is_url(const char *text)
+{
+    return strstr(text, "://") != NULL || strchr(text, '=') != NULL;
+}
+
+static const char *url_of(const struct connect_target *t)
+{
+    return t->url != NULL || t->host != NULL || t->port != NULL ? t->url : getenv("LINERA_URL");
+}
+
+static bool is_set(const char *value)
+{
+    return value != NULL && *value != '\0';
+}
+
+/* Whether the URL or libpq's variable for it gives the keyword a value. */
+static bool is_named(const char *url, const char *keyword)
+{
+    PQconninfoOption *options =
+        PQconninfoParse(url != NULL && connect_is_url(url) ? url : "", NULL);
+    bool found = false;
+
+    for (const PQconninfoOption *o = options; o != NULL && o->keyword != NULL; o++) {
+        if (strcmp(o->keyword, keyword) == 0)
+            found = is_set(o->val) || (o->envvar != NULL && is_set(getenv(o->envvar)));
+    }
+    PQconninfoFree(options);
+    return found;
+}
+
+static bool names_host(const struct connect_target *t)
+{
+    const char *url = url_of(t);
+
+    return is_set(t->host) || is_named(url, "host") || is_named(url, "hostaddr") ||
+           is_named(url, "service");
+}
+
+static bool names_database(const struct connect_target *t)
+{
+    const char *url = url_of(t);
+
+    return is_set(t->database) || (is_set(url) && !connect_is_url(url)) ||
+           is_named(url, "dbname") || is_named(url, "service");
+}
+
+void connect_words(const struct connect_target *t, const char *names[CONNECT_WORDS],
                    const char *values[CONNECT_WORDS])
 {
-    names[0] = "dbname";
-    values[0] = flag != NULL ? flag : getenv("LINERA_URL");
-    names[1] = "fallback_application_name";
-    values[1] = program;
-    names[2] = "connect_timeout";
-    values[2] = "10";
-    names[3] = NULL;
-    values[3] = NULL;
+    const char       *url = url_of(t);
+    /* Later words override earlier ones. Only the first dbname that is not NULL may be a URL. */
+    const char *const words[CONNECT_WORDS][2] = {
+        {"dbname", url != NULL ? url : ""},
+        {"host", names_host(t) ? t->host : HOST_DEFAULT},
+        {"port", t->port},
+        {"user", t->user},
+        {"dbname", t->database},
+        {"password", t->password},
+        {"fallback_application_name", t->program},
+        {"connect_timeout", "10"},
+        {NULL, NULL},
+    };
     _Static_assert(CONNECT_TIMEOUT_S == 10, "the text above says the same");
+
+    for (size_t i = 0; i < CONNECT_WORDS; i++) {
+        names[i] = words[i][0];
+        values[i] = words[i][1];
+    }
+}
+
+static PGconn *connect_once(const struct connect_target *t)
+{
+    const char *names[CONNECT_WORDS], *values[CONNECT_WORDS];
+
+    connect_words(t, names, values);
+    return PQconnectdbParams(names, values, 1);
+}
+
+/* libpq does not report the SQLSTATE of a refused connection, so the message has to tell. */
+static bool lacks_database(const PGconn *conn)
+{
+    SCOPED(buf) struct buf message = {0};
+
+    if (PQstatus(conn) == CONNECTION_OK || PQdb(conn) == NULL)
+        return false;
+    buf_printf(&message, "database \"%s\" does not exist", PQdb(conn));
+    return strstr(PQerrorMessage(conn), buf_cstr(&message)) != NULL;
+}
+
+PGconn *connect_attempt(const struct connect_target *t)
+{
+    struct connect_target fallback = *t;
+    PGconn               *conn = connect_once(t);
+
+    if (!lacks_database(conn) || names_database(t))
+        return conn;
+    PQfinish(conn);
+    fallback.database = DATABASE_DEFAULT;
+    return connect_once(&fallback);
 }
 
 /* libpq's messages end their lines; errors here are one line. */
@@ -56,12 +146,9 @@ status connect_failure(const PGconn *conn)
 
 status connect_open(const char *flag, const char *program, PGconn **out)
 {
-    const char *names[CONNECT_WORDS], *values[CONNECT_WORDS];
-    PGconn     *conn;
+    PGconn *conn = connect_attempt(&(struct connect_target){.program = program, .url = flag});
 
     *out = NULL;
-    connect_words(flag, program, names, values);
-    conn = PQconnectdbParams(names, values, 1);
     if (conn == NULL)
         return STATUS_OOM;
     if (PQstatus(conn) != CONNECTION_OK) {

@@ -1,6 +1,6 @@
 /* lib/client/connect.h: how programs reach a node over SQL: the flag --url, then LINERA_URL, then
  * libpq's own PG* variables and ~/.pgpass. A URL may name several hosts: the first that answers
- * serves. */
+ * serves. If nothing names a host, it is 127.0.0.1, where a node listens by default. */
 #ifndef LINERA_CLIENT_CONNECT_H
 #define LINERA_CLIENT_CONNECT_H
 
@@ -8,16 +8,31 @@
 
 #include "base/status.h"
 
-enum { CONNECT_WORDS = 4, CONNECT_TIMEOUT_S = 10 };
+enum { CONNECT_WORDS = 9, CONNECT_TIMEOUT_S = 10 };
 
-/* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. `flag` is the
- * value of --url or NULL. Both arrays borrow from the arguments and the environment. */
-void connect_words(const char *flag, const char *program, const char *names[CONNECT_WORDS],
+/* Where to connect, and as which role. All texts are borrowed; NULL means not given. */
+struct connect_target {
+    const char *program;
+    const char *url; /* NULL: LINERA_URL, unless `host` or `port` names another server */
+    const char *host, *port, *user, *database, *password; /* each overrides its part of the URL */
+};
+
+/* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. Both arrays
+ * borrow from the target and the environment. */
+void connect_words(const struct connect_target *t, const char *names[CONNECT_WORDS],
                    const char *values[CONNECT_WORDS]);
 
-/* Connect and wait for it. On success *out belongs to the caller, PQfinish() ends it; on error *out
- * is NULL. The code of the error leads cli_fail() to the exit code that fits. */
+/* Connect and wait. If nothing names a database, it is the one named like the role, or defaultdb
+ * where that is missing. The result may be a failed connection (PQstatus(), connect_failure()), or
+ * NULL without memory; the caller ends it with PQfinish(). */
+PGconn *connect_attempt(const struct connect_target *t);
+
+/* As connect_attempt(), with `flag` as the URL. On success *out belongs to the caller; on error
+ * *out is NULL. The code of the error leads cli_fail() to the exit code that fits. */
 status connect_open(const char *flag, const char *program, PGconn **out) MUST_CHECK;
+
+/* Whether `text` is a URL or a list of keyword=value, as opposed to the name of a database. */
+bool connect_is_url(const char *text);
 
 /* Why a connection failed; never STATUS_OK. */
 status connect_failure(const PGconn *conn) MUST_CHECK;

@@ -56,7 +56,8 @@ struct workload;
 struct bench {
     const struct options  *options;
     const struct workload *workload;
-    void                  *state; /* the workload's own */
+    void                  *state;        /* the workload's own */
+    char                   database[64]; /* where the first connection arrived */
     uint64_t               violations, violations_shown;
 };
 

@@ -68,6 +68,7 @@ static status prepare(struct run *run)
     if (o->compare_path != NULL)
         TRY_RETURN(compare_load(&run->bench, o->compare_path, &run->earlier));
     TRY_RETURN(connect_open(o->url, PROGRAM, &run->conn));
+    snprintf(run->bench.database, sizeof run->bench.database, "%s", PQdb(run->conn));
     TRY_RETURN(connect_query(run->conn, "select version()", &version));
     snprintf(run->result.server, sizeof run->result.server, "%s", PQgetvalue(version, 0, 0));
     run->result.server[strcspn(run->result.server, ",")] = '\0';

@@ -225,12 +225,14 @@ static bool take_results(struct session *s)
 
 enum session_event session_open(struct session *s)
 {
+    const struct connect_target target = {
+        .program = PROGRAM, .url = s->bench->options->url, .database = s->bench->database};
     const char *names[CONNECT_WORDS], *values[CONNECT_WORDS];
 
     ASSERT(s->state == SESSION_DOWN);
     s->error.sqlstate[0] = '\0';
     s->state = SESSION_CONNECTING;
-    connect_words(s->bench->options->url, PROGRAM, names, values);
+    connect_words(&target, names, values);
     s->conn = PQconnectStartParams(names, values, 1);
     if (s->conn == NULL || PQstatus(s->conn) == CONNECTION_BAD)
         return lost(s);
