@@ -261,13 +261,14 @@ struct listener {
 /* The common part of a connection. The flags say that trying may succeed: they are raised by the
  * world's events and lowered by a try that finds nothing (or, reading, less than asked for). */
 struct conn {
-    struct env     *env;
-    struct env_cond readable, writable;
-    bool            maybe_readable, maybe_writable, peer_gone, is_shut;
-    bool            is_one_too_many; /* see conn_is_one_too_many() */
-    unsigned        streak;          /* calls that succeeded without waiting */
-    uint16_t        peer_port, local_port;
-    char            peer[ADDRESS_SIZE], local[ADDRESS_SIZE];
+    struct env         *env;
+    struct tls_session *tls; /* NULL: plain */
+    struct env_cond     readable, writable;
+    bool                maybe_readable, maybe_writable, peer_gone, is_shut;
+    bool                is_one_too_many; /* see conn_is_one_too_many() */
+    unsigned            streak;          /* calls that succeeded without waiting */
+    uint16_t            peer_port, local_port;
+    char                peer[ADDRESS_SIZE], local[ADDRESS_SIZE];
 };
 
 void listener_init(struct listener *l, struct env *env);

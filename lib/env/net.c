@@ -3,11 +3,12 @@
  * to have emptied the socket, so that a request and its answer cost one recv and one send. */
 #include "env/net.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "env/env_internal.h"
+#include "env/tls_internal.h"
 
 enum {
     STREAK_MAX = 32,     /* calls without a wait before others have a turn */
@@ -145,14 +146,14 @@ static void note_success(struct conn *c)
     env_yield(c->env);
 }
 
-static status await_readable(struct conn *c, uint64_t deadline_us)
+status conn_await_readable(struct conn *c, uint64_t deadline_us)
 {
     c->streak = 0;
     c->env->ops->arm_read(c);
     return env_wait(c->env, &c->readable, deadline_us);
 }
 
-static ptrdiff_t try_read(struct conn *c, void *buf, size_t size)
+ptrdiff_t conn_read_raw(struct conn *c, void *buf, size_t size)
 {
     ptrdiff_t n;
 
@@ -166,7 +167,7 @@ static ptrdiff_t try_read(struct conn *c, void *buf, size_t size)
     return n;
 }
 
-static ptrdiff_t try_write(struct conn *c, const slice *parts, size_t count)
+ptrdiff_t conn_write_raw(struct conn *c, const slice *parts, size_t count)
 {
     ptrdiff_t n;
 
@@ -178,6 +179,11 @@ static ptrdiff_t try_write(struct conn *c, const slice *parts, size_t count)
     if (n == -EAGAIN)
         c->maybe_writable = false;
     return n;
+}
+
+static ptrdiff_t try_read(struct conn *c, void *buf, size_t size)
+{
+    return c->tls != NULL ? tls_session_read(c->tls, buf, size) : conn_read_raw(c, buf, size);
 }
 
 status conn_read(struct conn *c, void *buf, size_t size, uint64_t deadline_us, size_t *n)
@@ -194,21 +200,30 @@ status conn_read(struct conn *c, void *buf, size_t size, uint64_t deadline_us, s
             note_success(c);
             return STATUS_OK;
         }
+        if (c->tls != NULL && !st_ok(c->tls->failure))
+            return status_copy(c->tls->failure);
         if (got != -EAGAIN)
             return errno_status((int)got, "could not receive data from %s", c->peer);
-        TRY_RETURN(await_readable(c, deadline_us));
+        TRY_RETURN(conn_await_readable(c, deadline_us));
     }
+}
+
+static bool is_readable(struct conn *c)
+{
+    if (c->tls != NULL)
+        return tls_session_is_readable(c->tls);
+    return c->is_shut || (c->maybe_readable && c->env->ops->ready(c, false));
 }
 
 status conn_readable_wait(struct conn *c, uint64_t deadline_us)
 {
-    while (!c->is_shut && !(c->maybe_readable && c->env->ops->ready(c, false)))
-        TRY_RETURN(await_readable(c, deadline_us));
+    while (!is_readable(c))
+        TRY_RETURN(conn_await_readable(c, deadline_us));
     return STATUS_OK;
 }
 
 /* Not cancellable: see conn_write(). */
-static status await_writable(struct conn *c, uint64_t deadline_us)
+status conn_await_writable(struct conn *c, uint64_t deadline_us)
 {
     c->streak = 0;
     c->env->ops->arm_write(c);
@@ -230,7 +245,7 @@ static status write_some(struct conn *c, const slice *window, size_t count, uint
                          size_t *n)
 {
     for (;;) {
-        ptrdiff_t sent = try_write(c, window, count);
+        ptrdiff_t sent = conn_write_raw(c, window, count);
 
         if (sent >= 0) {
             *n = (size_t)sent;
@@ -238,16 +253,15 @@ static status write_some(struct conn *c, const slice *window, size_t count, uint
         }
         if (sent != -EAGAIN)
             return errno_status((int)sent, "could not send data to %s", c->peer);
-        TRY_RETURN(await_writable(c, deadline_us));
+        TRY_RETURN(conn_await_writable(c, deadline_us));
     }
 }
 
-status conn_write(struct conn *c, const slice *parts, size_t count, uint64_t deadline_us)
+static status write_plain(struct conn *c, const slice *parts, size_t count, uint64_t deadline_us)
 {
     slice  window[CONN_PARTS_MAX];
     size_t skip = 0, n = 0;
 
-    ASSERT(c->env->no_yield == 0);
     for (;;) {
         while (count > 0 && skip >= parts->size) {
             skip -= parts->size;
@@ -259,6 +273,14 @@ status conn_write(struct conn *c, const slice *parts, size_t count, uint64_t dea
         TRY_RETURN(write_some(c, window, window_fill(window, parts, count, skip), deadline_us, &n));
         skip += n;
     }
+    return STATUS_OK;
+}
+
+status conn_write(struct conn *c, const slice *parts, size_t count, uint64_t deadline_us)
+{
+    ASSERT(c->env->no_yield == 0);
+    TRY_RETURN(c->tls != NULL ? tls_session_write(c->tls, parts, count, deadline_us)
+                              : write_plain(c, parts, count, deadline_us));
     note_success(c);
     return STATUS_OK;
 }
@@ -295,6 +317,8 @@ void conn_set_keep_alive(struct conn *c, const struct conn_keep_alive *k)
 
 void conn_shutdown_send(struct conn *c)
 {
+    if (c->tls != NULL)
+        tls_session_finish(c->tls);
     c->env->ops->shutdown(c, false);
 }
 
@@ -302,6 +326,8 @@ void conn_close(struct conn *c)
 {
     if (c == NULL)
         return;
+    if (c->tls != NULL)
+        tls_session_close(c->tls);
     env_cond_deinit(&c->readable);
     env_cond_deinit(&c->writable);
     c->env->ops->conn_close(c);
@@ -340,4 +366,21 @@ const char *conn_local(const struct conn *c)
 uint16_t conn_local_port(const struct conn *c)
 {
     return c->local_port;
+}
+
+bool host_is_loopback(const char *host)
+{
+    struct in_addr  v4;
+    struct in6_addr v6;
+
+    if (inet_pton(AF_INET, host, &v4) == 1)
+        return ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET;
+    if (inet_pton(AF_INET6, host, &v6) == 1)
+        return IN6_IS_ADDR_LOOPBACK(&v6);
+    return strcmp(host, "localhost") == 0;
+}
+
+bool host_is_wildcard(const char *host)
+{
+    return strcmp(host, "*") == 0 || strspn(host, "0.:") == strlen(host);
 }

@@ -42,7 +42,7 @@ status MAY_YIELD conn_readable_wait(struct conn *c, uint64_t deadline_us) MUST_C
 status MAY_YIELD conn_write(struct conn *c, const slice *parts, size_t count, uint64_t deadline_us)
     MUST_CHECK;
 
-/* What is there now, without waiting, for protocol libraries that bring their own state (TLS).
+/* What is there now, without waiting.
  * Returns the size moved, CONN_WOULD_BLOCK, CONN_END (reading: the peer has finished), or
  * CONN_BROKEN. Follow up a CONN_WOULD_BLOCK with the matching wait. */
 enum { CONN_WOULD_BLOCK = -1, CONN_END = -2, CONN_BROKEN = -3 };
@@ -78,5 +78,10 @@ uint16_t    conn_peer_port(const struct conn *c);
 /* The address and port on this side. */
 const char *conn_local(const struct conn *c);
 uint16_t    conn_local_port(const struct conn *c);
+
+/* Whether `host` is "localhost" or a numeric loopback address. Other names are not looked up. */
+bool host_is_loopback(const char *host);
+/* Whether listening on `host` means all addresses of the machine. */
+bool host_is_wildcard(const char *host);
 
 #endif

@@ -75,7 +75,8 @@ struct node {
     hlc_ts              clock_bound_found;   /* of the node's last life */
     hlc_ts              clock_bound;         /* the largest that was asked for */
     hlc_ts              clock_bound_durable; /* the largest that was written */
-    struct rpc         *rpc;                 /* these three are NULL for a store in memory */
+    struct tls         *tls; /* of all three ports; NULL: the node has no certificates */
+    struct rpc         *rpc; /* these three are NULL for a store in memory */
     struct cluster     *cluster;
     struct store       *store;
     struct replicator  *local; /* instead of them */

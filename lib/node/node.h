@@ -40,6 +40,7 @@ struct node_options {
     unsigned              expect;    /* so many new stores found a cluster together; 0: none do */
     const char           *advertise; /* the name others reach this node by; NULL: rpc.host */
     const char           *locality;  /* "region=a,zone=b"; may be NULL */
+    bool                  insecure;  /* plain connections without passwords, from any address */
     struct engine_options engine;    /* its sizes (cache_size 0: an eighth of the machine's memory);
                                         the    rest is the node's to say */
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */

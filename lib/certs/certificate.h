@@ -1,0 +1,80 @@
+/* lib/certs/certificate.h: making and reading X.509 certificates. No I/O and no clock.
+ *
+ * Keys and certificates are PEM texts; results are in the arena. Times are seconds since 1970.
+ * Every function gives CONFIG_ERROR for a text that it cannot read. */
+#ifndef LINERA_CERTS_CERTIFICATE_H
+#define LINERA_CERTS_CERTIFICATE_H
+
+#include "base/arena.h"
+#include "env/tls.h"
+
+enum {
+    DAY_S = 24 * 60 * 60,
+    AUTHORITY_VALID_S = 3650 * DAY_S,
+    NODE_VALID_S = 90 * DAY_S,
+    CLIENT_VALID_S = 365 * DAY_S,
+    CERTIFICATE_HOSTS_MAX = 64,
+    FINGERPRINT_LENGTH = 64,
+};
+
+/* Names and numeric addresses, each once. The texts are borrowed. */
+struct host_names {
+    size_t      count;
+    const char *list[CERTIFICATE_HOSTS_MAX];
+};
+
+/* INVALID_PARAMETER_VALUE: not a host name or an address, or one too many. */
+status host_names_add(struct host_names *h, const char *host) MUST_CHECK;
+
+struct certificate {
+    const char         *pem; /* of this one alone */
+    struct tls_identity holder;
+    const char         *fingerprint; /* of its public key: it survives an extension */
+    bool                is_authority;
+    int64_t             not_before_s, not_after_s;
+    struct host_names   hosts;
+};
+
+/* All certificates of a text, at least one. `count` may be NULL. */
+status certificates_read(struct arena *a, const char *pem, struct certificate **out, size_t *count)
+    MUST_CHECK;
+/* These look at the first certificate of a text; false if it cannot be read. */
+bool certificate_has_key(const char *certificate, const char *key);
+bool certificate_is_signed_by(const char *certificate, const char *authority);
+bool certificate_has_hosts(const char *certificate, const struct host_names *hosts);
+
+/* SHA-256, in hexadecimal. */
+char *fingerprint_of(struct arena *a, slice bytes);
+
+/* A new ECDSA P-256 key. libpq cannot bind SCRAM to a certificate signed with Ed25519. */
+status key_generate(struct arena *a, const char **key, const char **public_key) MUST_CHECK;
+
+struct key_pair {
+    const char *certificate, *key;
+};
+
+/* A certificate is valid from an hour before `now_s`, for clocks that are behind. */
+struct validity {
+    int64_t now_s, duration_s;
+};
+
+struct certificate_request {
+    enum tls_kind            kind;
+    const char              *name; /* of the role; not used for a node */
+    const char              *public_key;
+    const struct host_names *hosts; /* of a node */
+    struct validity          validity;
+};
+
+status certificate_issue(struct arena *a, const struct key_pair *authority,
+                         const struct certificate_request *request, const char **out) MUST_CHECK;
+
+/* A new key with a self-signed certificate. */
+status authority_create(struct arena *a, struct validity validity, struct key_pair *out) MUST_CHECK;
+/* A certificate for the name and key of `authority`, signed by `signer`. Signed by the authority
+ * itself it extends its life. Signed by its predecessor it is a bridge: peers that trust only the
+ * predecessor accept what `authority` signs. */
+status authority_certify(struct arena *a, const struct key_pair *signer, const char *authority,
+                         struct validity validity, const char **out) MUST_CHECK;
+
+#endif

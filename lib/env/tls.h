@@ -1,0 +1,106 @@
+/* lib/env/tls.h: TLS over a connection of env/net.h, real or simulated.
+ *
+ * After a handshake, conn_read() and conn_write() move plain text and keep all their promises. There
+ * is no renegotiation and no resumption: every connection checks certificates. Validity is judged by
+ * env_wall_us(). OpenSSL has its own random numbers, so a simulation with TLS does not replay byte
+ * for byte. */
+#ifndef LINERA_ENV_TLS_H
+#define LINERA_ENV_TLS_H
+
+#include "base/buf.h"
+#include "env/net.h"
+
+/* ---- credentials ---- */
+
+struct tls;
+
+/* Texts are PEM. */
+struct tls_credentials {
+    slice              certificate; /* with its intermediates behind it; empty: none is shown */
+    slice              key;
+    slice              authorities; /* any number; empty: no certificate is accepted */
+    const char *const *revoked;     /* serial numbers, as in struct tls_identity */
+    size_t             revoked_count;
+};
+
+/* Without credentials: handshakes fail until tls_set(). */
+struct tls *tls_new(struct env *env);
+/* All its connections must be closed. Accepts NULL. */
+void        tls_free(struct tls *t);
+
+/* Copy the credentials and use them for all later handshakes. Open connections continue, unless the
+ * peer's certificate is revoked or has lost its authority: those are shut down.
+ * CONFIG_ERROR: they cannot be read, or the key does not fit; the old ones stay in use. */
+status tls_set(struct tls *t, const struct tls_credentials *credentials) MUST_CHECK;
+/* Whether a peer with the same authorities would accept them as a node's now. CONFIG_ERROR. */
+status tls_check_node(struct env *env, const struct tls_credentials *credentials) MUST_CHECK;
+/* Whether the own certificate is valid for a host name or a numeric address (without brackets). */
+bool   tls_has_name(const struct tls *t, const char *host);
+
+/* ---- handshakes ----
+ * INSUFFICIENT_PRIVILEGE: one side refused the other's certificate; in TLS 1.3 the side that connects
+ * learns this from its first read. PROTOCOL_VIOLATION: the peer speaks no acceptable TLS.
+ * CONNECTION_FAILURE, TIMED_OUT, CANCELLED. After an error the connection can only be closed. */
+
+enum tls_flags {
+    TLS_FOR_CLIENTS = 0,     /* TLS 1.2 and 1.3 */
+    TLS_FOR_NODES = BIT(0),  /* TLS 1.3 only */
+    TLS_UNVERIFIED = BIT(1), /* accept any certificate; the peer is TLS_ANONYMOUS */
+};
+
+/* The first byte that a TLS client sends. */
+enum { TLS_FIRST_BYTE = 0x16 };
+
+/* `first`: bytes of the handshake that the caller has read already. The peer need not show a
+ * certificate, but one that it shows must be valid. */
+status MAY_YIELD tls_accept(struct tls *t, struct conn *c, unsigned flags, slice first,
+                            uint64_t deadline_us) MUST_CHECK;
+/* The server's certificate must be valid; the caller checks its kind. Names are not compared. */
+status MAY_YIELD tls_connect(struct tls *t, struct conn *c, unsigned flags, uint64_t deadline_us)
+    MUST_CHECK;
+
+/* ---- what a handshake has established ---- */
+
+/* The organizational unit (OU) of a certificate's subject gives its kind. */
+#define TLS_UNIT_NODE  "linera-node"
+#define TLS_UNIT_ADMIN "linera-admin"
+
+enum tls_kind {
+    TLS_ANONYMOUS, /* no certificate */
+    TLS_CLIENT,
+    TLS_ADMIN, /* a client that may run the cluster when no account can be read */
+    TLS_NODE,
+};
+
+enum { TLS_NAME_SIZE = 256, TLS_SERIAL_SIZE = 48, TLS_END_POINT_MAX = 64 };
+
+/* A text that is missing, ambiguous, too long or holds a zero byte is empty. */
+struct tls_identity {
+    enum tls_kind kind;
+    char          name[TLS_NAME_SIZE];                           /* the common name (CN) */
+    char          subject[TLS_NAME_SIZE], issuer[TLS_NAME_SIZE]; /* RFC 2253 */
+    char          serial[TLS_SERIAL_SIZE];                       /* upper-case hexadecimal */
+};
+
+struct tls_info {
+    struct tls_identity peer;             /* verified */
+    const char         *version, *cipher; /* static: "TLSv1.3", "TLS_AES_128_GCM_SHA256" */
+    int                 bits;
+    /* RFC 5929, tls-server-end-point. Size 0: the certificate's algorithm has none (Ed25519). */
+    uint8_t             end_point[TLS_END_POINT_MAX];
+    size_t              end_point_size;
+};
+
+/* NULL: the connection is plain. Lives as long as the connection. */
+const struct tls_info *conn_tls(const struct conn *c);
+
+/* ---- connections that outlive a certificate ----
+ * A node with a new certificate claims its open connections over a new one, so that they survive
+ * when the old certificate is revoked. A claim is a secret derived from a connection's keys. */
+
+/* Append the claims of this side to all its connections with nodes. */
+void tls_put_claims(const struct tls *t, struct buf *out);
+/* Judge the claimed connections by the certificate of the peer of `c`, which is a node. */
+void tls_take_claims(const struct conn *c, slice claims);
+
+#endif

@@ -1,0 +1,64 @@
+/* lib/env/tls_internal.h: what credentials (tls.c), sessions (tls_session.c) and net.c share. */
+#ifndef LINERA_ENV_TLS_INTERNAL_H
+#define LINERA_ENV_TLS_INTERNAL_H
+
+#include <openssl/ssl.h>
+
+#include "env/env_internal.h"
+#include "env/x509.h"
+
+enum { TLS_CLAIM_SIZE = 16 };
+
+/* One set of credentials in OpenSSL's form. */
+struct tls_context {
+    struct heap_foreign foreign;
+    SSL_CTX            *ssl;
+    X509_STORE         *authorities;
+    x509_chain         *own; /* NULL: no certificate */
+    char (*revoked)[TLS_SERIAL_SIZE];
+    size_t revoked_count;
+};
+
+struct tls {
+    struct env         *env;
+    struct tls_context *context; /* NULL until tls_set() */
+    struct list         sessions;
+};
+
+struct tls_session {
+    struct heap_foreign foreign;
+    struct list         link; /* in tls->sessions */
+    struct tls         *tls;
+    struct conn        *conn;
+    SSL                *ssl;
+    BIO_METHOD         *method;
+    slice               first;      /* during the handshake: read before it began */
+    struct buf          out;        /* records that wait for the writing fiber */
+    ptrdiff_t           last_read;  /* of the socket: a size or a negated errno */
+    status              failure;    /* why the session is broken; NULL: it works */
+    x509_chain         *peer_chain; /* NULL: the peer is anonymous */
+    struct tls_info     info;
+    uint8_t             own_claim[TLS_CLAIM_SIZE], peer_claim[TLS_CLAIM_SIZE];
+};
+
+/* ---- tls_session.c, for net.c ---- */
+
+/* As conn_read_raw(). -EPROTO: see s->failure. */
+ptrdiff_t        tls_session_read(struct tls_session *s, void *buf, size_t size);
+/* Whether tls_session_read() would give something else than -EAGAIN. */
+bool             tls_session_is_readable(struct tls_session *s);
+status MAY_YIELD tls_session_write(struct tls_session *s, const slice *parts, size_t count,
+                                   uint64_t deadline_us) MUST_CHECK;
+/* Send close_notify, if that needs no wait. */
+void             tls_session_finish(struct tls_session *s);
+void             tls_session_close(struct tls_session *s);
+
+/* ---- net.c: the socket under a session ---- */
+
+/* Without waiting: the size moved (0: the peer has finished), or a negated errno. */
+ptrdiff_t        conn_read_raw(struct conn *c, void *buf, size_t size);
+ptrdiff_t        conn_write_raw(struct conn *c, const slice *parts, size_t count);
+status MAY_YIELD conn_await_readable(struct conn *c, uint64_t deadline_us) MUST_CHECK;
+status MAY_YIELD conn_await_writable(struct conn *c, uint64_t deadline_us) MUST_CHECK;
+
+#endif
