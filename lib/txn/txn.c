@@ -379,6 +379,27 @@ status txn_enter(struct txn *t)
     return t->must_confirm ? txn_confirm_locks(t) : txn_check(t);
 }
 
+/* The classes of cardinality violations, data exceptions and violated constraints. */
+static bool is_about_rows(status st)
+{
+    const char *sqlstate = status_sqlstate(st);
+
+    return sqlstate[0] == '2' && sqlstate[1] >= '1' && sqlstate[1] <= '3';
+}
+
+status txn_confirm_error(struct txn *t, status st)
+{
+    status loss;
+
+    if (st_ok(st) || t == NULL || t->state != TXN_ACTIVE || !is_about_rows(st))
+        return st;
+    loss = txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
+    if (st_ok(loss))
+        return st;
+    st_clear(st);
+    return loss;
+}
+
 status txn_confirm_absence(struct txn *t)
 {
     return txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));

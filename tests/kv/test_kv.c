@@ -344,6 +344,26 @@ static void absence_needs_locks(void **state)
     scene_close(&s);
 }
 
+static void violate(struct order *o)
+{
+    end(o, txn_confirm_error(o->txn, status_new(ST_UNIQUE_VIOLATION, "duplicate key")));
+}
+
+static void violation_needs_locks(void **state)
+{
+    struct scene s;
+    struct order o;
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    hold(&s, &o, 3, "row");
+    assert_int_equal(run(&s, &o, violate, NULL, NULL), ST_UNIQUE_VIOLATION);
+    sim_pause(o.n->machine, 3 * SECOND_US);
+    sim_run_us(s.sim, 3 * SECOND_US);
+    assert_int_equal(run(&s, &o, violate, NULL, NULL), ST_SERIALIZATION);
+    scene_close(&s);
+}
+
 static void distributed_deadlock(void **state)
 {
     static const char *const bounds[] = {"m"};
@@ -550,6 +570,7 @@ int main(void)
           released_before_the_move),
         T("a read that finds nothing fails if the transaction has lost a lock",
           absence_needs_locks),
+        T("a violated constraint is reported only if the locks have held", violation_needs_locks),
         T("a lost commit is unknown at once if it began before the leaseholder's memory, else "
           "certain",
           forgotten_commit),

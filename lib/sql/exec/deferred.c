@@ -141,5 +141,5 @@ status deferred_checks_run(struct sql_context *c, struct deferred_checks *d)
     write_session_close(s);
     arena_free(a);
     deferred_checks_cut(d, 0);
-    return st;
+    return txn_confirm_error(c->txn, st);
 }

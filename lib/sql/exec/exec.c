@@ -124,7 +124,7 @@ status execution_next(struct execution *x, size_t rows_max, const struct batch *
                                      x->row_count);
             x->done = true;
             x->pending = NULL;
-            return st;
+            return st == STATUS_NO_DATA ? st : txn_confirm_error(x->c->txn, st);
         }
         x->pending_at = 0;
         TRY_RETURN(sql_check_interrupts(x->c));

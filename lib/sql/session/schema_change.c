@@ -99,7 +99,7 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
     status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
 
     if (!txn_is_read_only(s->txn) || r->tag == NULL || strcmp(r->tag, "REINDEX") == 0)
-        return st;
+        return txn_confirm_error(s->txn, st);
     st_clear(st); /* whatever it has found and told: PostgreSQL refuses without a look */
     (void)s->sink->rewind(s->sink, mark);
     return status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",

@@ -118,7 +118,7 @@ static status attempt(void *arg)
 
     attempt_init(w);
     TRY(st, begin(w), out);
-    TRY(st, w->fn(&w->context, w->arena, w->arg), out);
+    TRY(st, txn_confirm_error(w->context.txn, w->fn(&w->context, w->arena, w->arg)), out);
     st = txn_commit(w->context.txn);
 out:
     attempt_deinit(w);
