@@ -44,7 +44,7 @@ status host_names_add(struct host_names *h, const char *host)
 
 /* ---- reading ---- */
 
-static const char *text_of(struct arena *a, BIO *bio)
+static char *text_of(struct arena *a, BIO *bio)
 {
     char *data;
     long  size = BIO_get_mem_data(bio, &data);
@@ -52,7 +52,7 @@ static const char *text_of(struct arena *a, BIO *bio)
     return arena_cstr(a, slice_make(data, size));
 }
 
-static status write_pem(struct arena *a, const X509 *x, const char **out)
+static status write_pem(struct arena *a, const X509 *x, char **out)
 {
     SCOPED(bio) BIO *bio = BIO_new(BIO_s_mem());
 
@@ -167,7 +167,7 @@ bool certificate_has_hosts(const char *certificate, const struct host_names *hos
 
 /* ---- making ---- */
 
-status key_generate(struct arena *a, const char **key_text, const char **public_key)
+status key_generate(struct arena *a, char **key_text, char **public_key)
 {
     SCOPED(x509_key) EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     SCOPED(bio) BIO           *secret = BIO_new(BIO_s_secmem());
@@ -222,7 +222,7 @@ static bool set_serial(X509 *x)
 }
 
 static status sign(struct arena *a, X509 *x, X509 *issuer, const char *issuer_key,
-                   struct validity v, const char **out)
+                   struct validity v, char **out)
 {
     SCOPED(x509_key) EVP_PKEY *key = NULL;
 
@@ -259,7 +259,7 @@ static bool describe_client(X509 *x, const struct certificate_request *r)
 }
 
 status certificate_issue(struct arena *a, const struct key_pair *authority,
-                         const struct certificate_request *r, const char **out)
+                         const struct certificate_request *r, char **out)
 {
     SCOPED(x509) X509 *issuer = read_first(authority->certificate);
     SCOPED(x509) X509 *x = X509_new();
@@ -276,7 +276,7 @@ status certificate_issue(struct arena *a, const struct key_pair *authority,
 status authority_create(struct arena *a, struct validity validity, struct key_pair *out)
 {
     SCOPED(x509) X509 *x = X509_new();
-    const char        *public_key, *name;
+    char              *public_key, *name;
 
     TRY_RETURN(key_generate(a, &out->key, &public_key));
     /* Some clients find an issuer by its name alone, so each authority has its own. */
@@ -290,7 +290,7 @@ status authority_create(struct arena *a, struct validity validity, struct key_pa
 }
 
 status authority_certify(struct arena *a, const struct key_pair *signer, const char *authority,
-                         struct validity validity, const char **out)
+                         struct validity validity, char **out)
 {
     SCOPED(x509) X509 *issuer = read_first(signer->certificate);
     SCOPED(x509) X509 *x = read_first(authority);

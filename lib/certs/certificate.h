@@ -1,4 +1,4 @@
-/* lib/certs/certificate.h: making and reading X.509 certificates. No I/O and no clock.
+/* lib/certs/certificate.h: making and reading X.509 certificates. No I/O.
  *
  * Keys and certificates are PEM texts; results are in the arena. Times are seconds since 1970.
  * Every function gives CONFIG_ERROR for a text that it cannot read. */
@@ -27,9 +27,9 @@ struct host_names {
 status host_names_add(struct host_names *h, const char *host) MUST_CHECK;
 
 struct certificate {
-    const char         *pem; /* of this one alone */
+    char               *pem; /* of this one alone */
     struct tls_identity holder;
-    const char         *fingerprint; /* of its public key: it survives an extension */
+    char               *fingerprint; /* of its public key: it survives an extension */
     bool                is_authority;
     int64_t             not_before_s, not_after_s;
     struct host_names   hosts;
@@ -47,10 +47,10 @@ bool certificate_has_hosts(const char *certificate, const struct host_names *hos
 char *fingerprint_of(struct arena *a, slice bytes);
 
 /* A new ECDSA P-256 key. libpq cannot bind SCRAM to a certificate signed with Ed25519. */
-status key_generate(struct arena *a, const char **key, const char **public_key) MUST_CHECK;
+status key_generate(struct arena *a, char **key, char **public_key) MUST_CHECK;
 
 struct key_pair {
-    const char *certificate, *key;
+    char *certificate, *key;
 };
 
 /* A certificate is valid from an hour before `now_s`, for clocks that are behind. */
@@ -58,16 +58,26 @@ struct validity {
     int64_t now_s, duration_s;
 };
 
+static inline int64_t wall_s(struct env *env)
+{
+    return (int64_t)(env_wall_us(env) / 1000000);
+}
+
+static inline struct validity valid_for(struct env *env, int64_t duration_s)
+{
+    return (struct validity){wall_s(env), duration_s};
+}
+
 struct certificate_request {
     enum tls_kind            kind;
     const char              *name; /* of the role; not used for a node */
-    const char              *public_key;
+    char                    *public_key;
     const struct host_names *hosts; /* of a node */
     struct validity          validity;
 };
 
 status certificate_issue(struct arena *a, const struct key_pair *authority,
-                         const struct certificate_request *request, const char **out) MUST_CHECK;
+                         const struct certificate_request *request, char **out) MUST_CHECK;
 
 /* A new key with a self-signed certificate. */
 status authority_create(struct arena *a, struct validity validity, struct key_pair *out) MUST_CHECK;
@@ -75,6 +85,6 @@ status authority_create(struct arena *a, struct validity validity, struct key_pa
  * itself it extends its life. Signed by its predecessor it is a bridge: peers that trust only the
  * predecessor accept what `authority` signs. */
 status authority_certify(struct arena *a, const struct key_pair *signer, const char *authority,
-                         struct validity validity, const char **out) MUST_CHECK;
+                         struct validity validity, char **out) MUST_CHECK;
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "cluster/address.h"
 #include "cluster/cluster.pb-c.h"
 #include "cluster/membership.h"
 
@@ -115,21 +116,6 @@ void             upgrade_announce(const struct cluster *c, Cluster__Node *self);
 rpc_call_fn      upgrade_serve;
 
 /* ---- join.c: from a store to a node ---- */
-
-struct address {
-    char     host[256];
-    uint16_t port;
-};
-
-enum { ADDRESSES_MAX = 64 };
-
-struct addresses {
-    size_t         count;
-    struct address list[ADDRESSES_MAX];
-};
-
-/* "host:port,..." */
-status parse_addresses(const char *text, struct addresses *out) MUST_CHECK;
 
 /* Returns when the store has an identity. */
 status MAY_YIELD join_or_found(struct cluster *c) MUST_CHECK;

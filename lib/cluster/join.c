@@ -9,74 +9,13 @@
  * So there is one founder. Two would have different views, and each must have been told of its own
  * by the other, in its last round. But a store keeps its view during a round, and after the one in
  * which it founds it is a node. Nothing of this has to be remembered over a restart. */
-#include <stdio.h>
-
 #include "cluster/cluster_internal.h"
 
 enum {
-    PORT_DEFAULT = 7432,
     ROUND_FIRST_US = 50 * 1000, /* between rounds; doubled while nothing changes */
     ROUND_MAX_US = 1000 * 1000,
     ANSWER_US = 5 * 1000 * 1000, /* a node must agree with others on a new number */
 };
-
-/* ---- addresses ---- */
-
-static bool parse_port(slice text, uint16_t *out)
-{
-    unsigned long port = 0;
-
-    if (text.size == 0 || text.size > 5)
-        return false;
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return false;
-        port = port * 10 + (unsigned long)(text.data[i] - '0');
-    }
-    *out = (uint16_t)port;
-    return port > 0 && port <= UINT16_MAX;
-}
-
-/* "host", "host:port", "[::1]" or "[::1]:port". */
-static bool parse_address(slice text, struct address *out)
-{
-    const char *end = memchr(text.data, text.data[0] == '[' ? ']' : ':', text.size);
-    slice       host = slice_make(text.data, end != NULL ? (size_t)(end - text.data) : text.size);
-    slice       rest = slice_from(text, host.size);
-
-    if (text.data[0] == '[') {
-        host = slice_from(host, 1);
-        rest = slice_from(rest, 1);
-    }
-    if (host.size == 0 || host.size >= sizeof out->host)
-        return false;
-    snprintf(out->host, sizeof out->host, "%.*s", SLICE_FMT(host));
-    out->port = PORT_DEFAULT;
-    return rest.size == 0 || (rest.data[0] == ':' && parse_port(slice_from(rest, 1), &out->port));
-}
-
-status parse_addresses(const char *text, struct addresses *out)
-{
-    slice left = slice_cstr(text);
-
-    out->count = 0;
-    while (left.size > 0) {
-        const char *comma = memchr(left.data, ',', left.size);
-        slice one = slice_make(left.data, comma != NULL ? (size_t)(comma - left.data) : left.size);
-
-        left = slice_from(left, one.size + 1);
-        if (one.size == 0)
-            continue;
-        if (out->count == ADDRESSES_MAX || !parse_address(one, &out->list[out->count]))
-            return status_new(ST_INVALID_PARAMETER_VALUE,
-                              "\"%.*s\" is not an address to join; it would be HOST:PORT",
-                              SLICE_FMT(one));
-        out->count++;
-    }
-    if (out->count == 0)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "there is no address to join");
-    return STATUS_OK;
-}
 
 /* ---- asking ---- */
 
@@ -127,9 +66,10 @@ void join_ask_again(struct cluster *c)
 struct round {
     size_t   count;
     uint8_t  ids[ADDRESSES_MAX + 1][CLUSTER_ID_SIZE];
-    uint64_t view;     /* what all of them say; */
-    bool     disagree; /* or they do not */
-    status   error;    /* of an address that did not answer: the last; NULL: all have */
+    uint64_t view;           /* what all of them say; */
+    bool     disagree;       /* or they do not */
+    status   error;          /* of an address that did not answer: the last; NULL: all have */
+    size_t   asked, refused; /* addresses; refused for a certificate, or for the lack of one */
 };
 
 static void newcomer_add(struct round *r, const uint8_t *id, uint64_t view)
@@ -184,6 +124,8 @@ static void ask_one(struct cluster *c, const struct address *a, struct round *r)
     Cluster__JoinAnswer        *answer;
     status                      st = ask(c, a, arena, &answer);
 
+    r->asked++;
+    r->refused += status_code(st) == ST_INSUFFICIENT_PRIVILEGE;
     if (!st_ok(st)) {
         st_clear(r->error);
         r->error = st;
@@ -216,6 +158,8 @@ static status run_round(struct cluster *c, const struct addresses *all, struct r
         if (!is_own(c, a))
             ask_one(c, a, r);
     }
+    if (r->refused > 0 && r->refused == r->asked)
+        return status_wrap(status_copy(r->error), "cannot join the cluster");
     if (c->node_id == 0)
         found_or_look(c, r);
     return STATUS_OK;

@@ -25,6 +25,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 2 };
     X(PRIVILEGES, 2, "privileges and membership in roles")                                         \
     X(ROW_SECURITY, 2, "row-level security")                                                       \
     X(AUTHENTICATION, 2, "passwords, tokens and rules for logins")                                 \
+    X(TLS_ONLY, 2, "the refusal of nodes without TLS")                                             \
     X(ROLE_LIMITS, 2, "limits of roles")                                                           \
     X(AUDIT, 2, "the audit log")
 

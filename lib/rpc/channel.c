@@ -748,6 +748,8 @@ status channel_run(struct channel *ch)
         st = channel_read(ch, 0, &f, &payload);
         if (st_ok(st))
             st = channel_check_version(ch);
+        if (st_ok(st) && UNLIKELY(ch->checked_for != ch->rpc->plain))
+            st = secure_check_peer(ch);
         if (st_ok(st) && !(may_fail(ch) && fault_drops_frame(ch))) {
             st = serve_frame(ch, &f, payload);
             let_others_run(ch, payload.size);

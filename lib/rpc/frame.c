@@ -38,6 +38,11 @@ void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *m
 
 /* ---- in ---- */
 
+bool frame_has_magic(const char header[FRAME_HEADER_SIZE])
+{
+    return get_u64le(header + 16) == FRAME_MAGIC;
+}
+
 void frame_reader_init(struct frame_reader *r, struct heap *heap, size_t payload_max)
 {
     *r = (struct frame_reader){.heap = heap, .payload_max = payload_max};

@@ -55,6 +55,9 @@ struct frame {
 /* Append the frame with `message`, or with an empty payload when it is NULL. */
 void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message);
 
+/* Whether these bytes are the header of a hello, by its call id alone. */
+bool frame_has_magic(const char header[FRAME_HEADER_SIZE]);
+
 /* Frames out of a stream that arrives in pieces. Memory grows with what has arrived, never with
  * what a header promises. */
 struct frame_reader {

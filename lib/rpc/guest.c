@@ -5,12 +5,17 @@ struct guest {
     struct list    link; /* in rpc->guests */
     struct channel channel;
     bool           is_link; /* the peer's one connection of its class */
+    bool           is_errand;
 };
 
 static void log_refused(struct rpc *r, const struct guest *g, status st)
 {
+    /* Connections that merely broke must not hide a refused certificate or token. */
+    struct log_limit *limit =
+        status_code(st) == ST_INSUFFICIENT_PRIVILEGE ? &r->denied_limit : &r->refused_limit;
+
     metric_add(&g->channel.metrics->refused, 1);
-    log_warn_limited(env_log(r->env), &r->refused_limit, "connection of a node refused",
+    log_warn_limited(env_log(r->env), limit, "connection of a node refused",
                      kv_str("peer", conn_peer(g->channel.stream.conn)), kv_status(st));
 }
 
@@ -54,13 +59,16 @@ static void replace_predecessor(struct rpc *r, const struct guest *g)
 static status guest_serve(struct rpc *r, struct guest *g)
 {
     struct channel *ch = &g->channel;
-    status          st;
+    uint64_t        deadline_us = env_deadline(r->env, r->options.connect_timeout_us);
+    status          st = secure_accept(ch, deadline_us, &g->is_errand);
 
-    st = hello_answer(ch, env_deadline(r->env, r->options.connect_timeout_us), &g->is_link);
-    if (!st_ok(st)) {
+    if (st_ok(st))
+        st = g->is_errand ? errand_serve(ch, deadline_us)
+                          : hello_answer(ch, deadline_us, &g->is_link);
+    if (!st_ok(st))
         log_refused(r, g, st);
+    if (!st_ok(st) || g->is_errand)
         return st;
-    }
     if (ch->is_question) {
         hello_welcome(ch);
         return channel_flush(ch, env_deadline(r->env, r->options.connect_timeout_us));
@@ -148,4 +156,18 @@ void guests_stop(struct rpc *r, uint64_t node_id, uint64_t incarnation)
             (g->channel.peer.node_id == node_id && g->channel.peer.incarnation < incarnation))
             channel_stop(&g->channel);
     }
+}
+
+bool guests_stop_errands(struct rpc *r)
+{
+    bool found = false;
+
+    LIST_FOR_EACH (it, &r->guests) {
+        struct guest *g = CONTAINER_OF(it, struct guest, link);
+
+        if (g->is_errand)
+            channel_stop(&g->channel);
+        found |= g->is_errand;
+    }
+    return found;
 }

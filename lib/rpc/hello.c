@@ -78,6 +78,9 @@ static status read_hello(struct channel *ch, uint64_t deadline_us, struct frame 
     if (status_code(st) == ST_CORRUPT || status_code(st) == ST_LIMIT_EXCEEDED ||
         (st_ok(st) && (f->kind != FRAME_HELLO || f->call != FRAME_MAGIC))) {
         st_clear(st);
+        if (ch->rpc->tls == NULL && ch->reader.data[0] == TLS_FIRST_BYTE)
+            return status_new(ST_PROTOCOL_VIOLATION,
+                              "the other side speaks TLS, and this node has no certificates");
         return status_new(ST_PROTOCOL_VIOLATION, "the other side is not a node of LineraDB");
     }
     TRY_RETURN(st);
@@ -93,6 +96,7 @@ status hello_ask(struct channel *ch, uint64_t to_node, uint64_t deadline_us)
     Rpc__Hello  *h;
     status       st;
 
+    TRY_RETURN(secure_connect(ch, deadline_us));
     hello_put(ch, to_node);
     TRY_RETURN(channel_flush(ch, deadline_us));
     st = read_hello(ch, deadline_us, &f, &h);
@@ -124,6 +128,7 @@ status hello_ask_admission(struct channel *ch, const uint8_t cluster_id[CLUSTER_
     h.incarnation = now->incarnation;
     h.recovered = now->found;
     h.is_question = true;
+    TRY_RETURN(secure_connect(ch, deadline_us));
     put(ch, &h);
     TRY_RETURN(channel_flush(ch, deadline_us));
     return read_hello(ch, deadline_us, &f, &answer);
@@ -141,6 +146,7 @@ status hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us)
     h.recovered = r->recovered;
     h.to_node = node_id;
     h.is_question = true;
+    TRY_RETURN(secure_connect(ch, deadline_us));
     put(ch, &h);
     TRY_RETURN(channel_flush(ch, deadline_us));
     return read_hello(ch, deadline_us, &f, &answer);
@@ -196,6 +202,7 @@ uint64_t rpc_foreign_caller(const struct rpc *r)
 static status check_hello(struct channel *ch, const struct frame *f, const Rpc__Hello *h,
                           uint64_t deadline_us)
 {
+    TRY_RETURN(secure_check_peer(ch));
     if (h->traffic >= RPC_CLASS_COUNT)
         return status_new(ST_PROTOCOL_VIOLATION, "class %u is not known", h->traffic);
     if (h->is_question)

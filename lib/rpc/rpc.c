@@ -9,6 +9,7 @@ enum {
     CONNECT_TIMEOUT_US = 1000 * 1000,
     RETRY_MAX_US = 1000 * 1000,
     LOG_INTERVAL_US = 10 * 1000 * 1000,
+    DENIED_INTERVAL_US = 1000 * 1000,
 };
 
 /* ---- the table of methods ---- */
@@ -74,6 +75,7 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
         .oldest = RPC_VERSION_MIN, .newest = RPC_VERSION_MAX, .active = RPC_VERSION_MAX};
     set_defaults(&r->options);
     r->refused_limit.interval_us = r->broken_limit.interval_us = LOG_INTERVAL_US;
+    r->denied_limit.interval_us = DENIED_INTERVAL_US;
     umap_init(&r->nodes, env_heap(env));
     list_init(&r->guests);
     list_init(&r->visits);

@@ -162,7 +162,8 @@ status MAY_YIELD rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_meth
                                   const ProtobufCMessageDescriptor *answer, ProtobufCMessage **out)
     MUST_CHECK;
 
-/* rpc_call() to an address, by a connection of its own: for nodes whose id is not known yet. */
+/* rpc_call() to an address, by a connection of its own: for nodes whose id is not known yet.
+ * INSUFFICIENT_PRIVILEGE: a certificate is missing or refused (secure.h). */
 status MAY_YIELD rpc_call_address(struct rpc *r, const char *host, uint16_t port,
                                   enum rpc_method method, const ProtobufCMessage *request,
                                   uint64_t deadline_us, struct arena *arena,

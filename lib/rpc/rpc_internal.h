@@ -15,6 +15,7 @@
 #include "rpc/message.h"
 #include "rpc/rpc.h"
 #include "rpc/rpc.pb-c.h"
+#include "rpc/secure.h"
 #include "rpc/version.h"
 
 enum {
@@ -57,6 +58,12 @@ struct handler {
     size_t                            running;
 };
 
+struct errand_handler {
+    const ProtobufCMessageDescriptor *type;
+    rpc_errand_fn                    *fn; /* NULL: errands are not served */
+    void                             *ctx;
+};
+
 /* What the table in method.h says. */
 struct method_info {
     const char *name; /* NULL: there is no such method */
@@ -82,6 +89,9 @@ struct rpc {
     char                  *host;
     struct listener       *listener;
     struct fiber          *acceptor;
+    struct tls            *tls; /* NULL: this node has no certificates */
+    enum rpc_plain         plain;
+    struct errand_handler  errands;
     uint8_t                cluster_id[16];
     struct rpc_peer        self;
     hlc_ts                 recovered;
@@ -105,12 +115,12 @@ struct rpc {
     struct env_cond        changed; /* a guest, a handler, a fiber or a user has ended */
     size_t                 users;   /* fibers in calls, links, guests and loops */
     bool                   stopping;
-    struct log_limit       refused_limit, broken_limit;
+    struct log_limit       refused_limit, denied_limit, broken_limit;
     struct metrics        *metrics;
     struct rpc_metrics     by_class[RPC_CLASS_COUNT];
 };
 
-/* ---- the stream below: the place where TLS belongs ---- */
+/* ---- the stream below ---- */
 
 struct stream {
     struct conn *conn; /* NULL: what is written is read again here */
@@ -152,6 +162,7 @@ struct channel {
     struct rpc_peer     peer;
     uint8_t             version;
     struct stream       stream;
+    enum rpc_plain      checked_for; /* the rule that the peer was last checked against */
     struct frame_reader reader;
     struct arena       *scratch; /* the message that is being served */
     struct fiber       *serving; /* the fiber in a handler of a message; else NULL */
@@ -212,6 +223,20 @@ struct request {
 
 /* Send the request and wait for the answer; errors as rpc_call(). */
 status MAY_YIELD channel_call(struct channel *ch, struct request *q) MUST_CHECK;
+
+/* ---- secure.c: before the hello ---- */
+
+/* Start TLS if this node has certificates, and check the peer. */
+status MAY_YIELD secure_connect(struct channel *ch, uint64_t deadline_us) MUST_CHECK;
+/* Start TLS if the peer does. The peer is not checked. */
+status MAY_YIELD secure_accept(struct channel *ch, uint64_t deadline_us, bool *is_errand)
+    MUST_CHECK;
+/* INSUFFICIENT_PRIVILEGE: the peer may not act as a node. */
+status           secure_check_peer(struct channel *ch) MUST_CHECK;
+status MAY_YIELD errand_ask(struct channel *ch, const struct rpc_errand *e, struct arena *arena,
+                            ProtobufCMessage **answer) MUST_CHECK;
+/* The peer has been told the error. */
+status MAY_YIELD errand_serve(struct channel *ch, uint64_t deadline_us) MUST_CHECK;
 
 /* ---- handshakes ---- */
 
@@ -303,6 +328,8 @@ status MAY_YIELD link_await(struct link *l, uint64_t deadline_us, struct channel
 void acceptor_main(struct env *env, void *arg);
 /* End those of earlier lives of a node; node 0: all. */
 void guests_stop(struct rpc *r, uint64_t node_id, uint64_t incarnation);
+/* False: no errand is being served. */
+bool guests_stop_errands(struct rpc *r);
 
 /* End what goes to addresses (visit.c). */
 void visits_stop(struct rpc *r);

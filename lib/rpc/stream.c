@@ -1,5 +1,4 @@
-/* The byte stream under the frames. Everything above sees only these calls, so that encryption has
- * one place to go to. */
+/* The byte stream under the frames. */
 #include "rpc/rpc_internal.h"
 
 status stream_dial(struct env *env, const char *host, uint16_t port, uint64_t deadline_us,

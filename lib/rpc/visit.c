@@ -17,6 +17,8 @@ static status visit_call(struct rpc *r, struct visit *v, struct request *q, uint
     struct fiber *reader;
     status        st = hello_ask(&v->channel, 0, connect_by_us);
 
+    if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+        return st;
     if (st_ok(st))
         st = env_spawn(r->env, "rpc visit", visit_main, &v->channel, &reader);
     if (!st_ok(st)) {
@@ -105,6 +107,22 @@ status rpc_ask_admission(struct rpc *r, const char *host, uint16_t port,
     st = visit_begin(r, &v, host, port, RPC_CLASS_KV, deadline_us);
     if (st_ok(st)) {
         st = hello_ask_admission(&v.channel, cluster_id, node_id, deadline_us);
+        visit_end(&v);
+    }
+    rpc_leave(r);
+    return st;
+}
+
+status rpc_run_errand(struct rpc *r, const struct rpc_errand *e, struct arena *arena,
+                      ProtobufCMessage **answer)
+{
+    struct visit v;
+    status       st;
+
+    rpc_enter(r);
+    st = visit_begin(r, &v, e->host, e->port, RPC_CLASS_KV, e->deadline_us);
+    if (st_ok(st)) {
+        st = errand_ask(&v.channel, e, arena, answer);
         visit_end(&v);
     }
     rpc_leave(r);

@@ -22,7 +22,7 @@ struct scene {
 
 static struct validity for_days(const struct scene *s, int days)
 {
-    return (struct validity){(int64_t)(env_wall_us(s->env) / SECOND_US), (int64_t)days * DAY_S};
+    return valid_for(s->env, (int64_t)days * DAY_S);
 }
 
 static void certify(struct scene *s, struct side *side, const struct key_pair *by,

@@ -1,0 +1,42 @@
+/* lib/certs/trust.h: what a cluster trusts: its authorities, revoked certificates and join tokens.
+ *
+ * Each node has a copy. Facts are only added, so copies merge in any order and without a quorum, and
+ * nothing that was revoked comes back. No I/O. Everything that is added must live as long as `a`,
+ * the arena of the copy. */
+#ifndef LINERA_CERTS_TRUST_H
+#define LINERA_CERTS_TRUST_H
+
+#include "certs/certificate.h"
+#include "certs/certs.pb-c.h"
+
+enum { TRUST_AUTHORITIES_MAX = 8, TRUST_REVOKED_MAX = 10000, TRUST_TOKENS_MAX = 256 };
+
+Certs__Trust *trust_new(struct arena *a);
+/* Copies what it takes of `from`. */
+void          trust_merge(struct arena *a, Certs__Trust *into, const Certs__Trust *from);
+Certs__Trust *trust_copy(struct arena *a, const Certs__Trust *t);
+/* Drop the tokens that expired more than a day ago. */
+void          trust_forget_tokens(Certs__Trust *t, int64_t now_s);
+
+/* NULL: unknown. */
+Certs__Authority *trust_authority(const Certs__Trust *t, const char *fingerprint);
+Certs__Token     *trust_token(const Certs__Trust *t, const char *hash);
+/* The authority that should sign. NULL: the operator keeps the authority. */
+Certs__Authority *trust_newest(const Certs__Trust *t);
+/* How many authorities that have signed are older than `of`, and not revoked. */
+size_t            trust_count_older(const Certs__Trust *t, const Certs__Authority *of);
+/* The certificates of all authorities that are not revoked, newest first. */
+char             *trust_bundle(struct arena *a, const Certs__Trust *t);
+/* The bridges from `signer` back to the oldest of them. */
+char *trust_bridges(struct arena *a, const Certs__Trust *t, const Certs__Authority *signer);
+
+/* These return the entry, which may have existed before. */
+Certs__Authority *trust_add_authority(struct arena *a, Certs__Trust *t,
+                                      const struct certificate *c);
+Certs__Token     *trust_add_token(struct arena *a, Certs__Trust *t, const Certs__Token *token);
+
+/* Sorted sets of texts; `text` is copied. */
+bool texts_have(char *const *set, size_t count, const char *text);
+void texts_add(struct arena *a, char ***set, size_t *count, const char *text);
+
+#endif
