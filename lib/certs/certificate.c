@@ -42,6 +42,13 @@ status host_names_add(struct host_names *h, const char *host)
     return STATUS_OK;
 }
 
+status host_names_add_loopback(struct host_names *h)
+{
+    TRY_RETURN(host_names_add(h, "localhost"));
+    TRY_RETURN(host_names_add(h, "127.0.0.1"));
+    return host_names_add(h, "::1");
+}
+
 /* ---- reading ---- */
 
 static char *text_of(struct arena *a, BIO *bio)

@@ -25,6 +25,8 @@ struct host_names {
 
 /* INVALID_PARAMETER_VALUE: not a host name or an address, or one too many. */
 status host_names_add(struct host_names *h, const char *host) MUST_CHECK;
+/* "localhost", "127.0.0.1" and "::1". */
+status host_names_add_loopback(struct host_names *h) MUST_CHECK;
 
 struct certificate {
     char               *pem; /* of this one alone */

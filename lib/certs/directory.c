@@ -134,6 +134,26 @@ bool cert_dir_exists(struct env *env, const char *path)
     return env_file_exists(env, arena_printf(a, "%s/ca.crt", path));
 }
 
+status cert_dir_copy(struct env *env, const char *from, const char *to)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    const char                **names;
+    size_t                      count;
+
+    if (!env_file_exists(env, from))
+        return STATUS_OK;
+    TRY_RETURN(env_list_dir(env, from, a, &names, &count));
+    TRY_RETURN(env_mkdir_all(env, to));
+    for (size_t i = 0; i < count; i++) {
+        slice content;
+
+        TRY_RETURN(env_file_read_all(env, arena_printf(a, "%s/%s", from, names[i]), FILE_MAX, a,
+                                     &content));
+        TRY_RETURN(env_file_replace(env, arena_printf(a, "%s/%s", to, names[i]), content));
+    }
+    return STATUS_OK;
+}
+
 uint64_t cert_dir_hash(struct env *env, const char *path)
 {
     static const char *const    names[] = {"ca.crt", "ca.key", "node.crt", "node.key", "trust"};

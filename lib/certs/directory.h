@@ -48,6 +48,8 @@ static inline void cert_dir_scoped_end(struct cert_dir *d)
 
 /* Whether the directory has the certificate of an authority. */
 bool     cert_dir_exists(struct env *env, const char *path);
+/* Copy all files, durably. Does nothing if `from` is missing. */
+status   cert_dir_copy(struct env *env, const char *from, const char *to) MUST_CHECK;
 /* A hash of the files that a node reads: a cheap way to notice a change. */
 uint64_t cert_dir_hash(struct env *env, const char *path);
 

@@ -22,6 +22,7 @@
 #include "kv/kv.h"
 #include "kv/replicator.h"
 #include "kv/store.h"
+#include "node/certificates.h"
 #include "node/control.h"
 #include "node/crashes.h"
 #include "node/faults.h"
@@ -76,6 +77,7 @@ struct node {
     hlc_ts              clock_bound;         /* the largest that was asked for */
     hlc_ts              clock_bound_durable; /* the largest that was written */
     struct tls         *tls; /* of all three ports; NULL: the node has no certificates */
+    struct certs       *certs;
     struct rpc         *rpc; /* these three are NULL for a store in memory */
     struct cluster     *cluster;
     struct store       *store;
@@ -463,6 +465,24 @@ static void on_expelled(void *ctx, status reason)
     n->options.on_expelled(n->options.on_store_stopped_ctx, reason);
 }
 
+/* Before any fiber serves a connection. */
+static status start_certificates(struct node *n)
+{
+    struct rpc          *rpc = is_in_memory(n) ? NULL : n->rpc;
+    struct certs_options o;
+
+    if (!certificates_are_wanted(n->env, &n->options)) {
+        if (rpc != NULL)
+            certificates_do_without(&n->options, rpc);
+        return STATUS_OK;
+    }
+    TRY_RETURN(certificates_options(n->env, &n->options, n->texts, &o));
+    o.tls = n->tls = tls_new(n->env);
+    o.rpc = rpc;
+    o.is_new = engine_identity(n->engine)->is_new && n->former.node_id == 0;
+    return certs_open(n->env, &o, &n->certs);
+}
+
 static status start_rpc(struct node *n)
 {
     const struct node_address *at = &n->options.rpc;
@@ -519,6 +539,7 @@ static status start_replication(struct node *n)
                                     .nodes_ctx = n};
 
     TRY_RETURN(start_rpc(n));
+    TRY_RETURN(start_certificates(n));
     c.rpc = s.rpc = n->rpc;
     TRY_RETURN(cluster_open(n->env, &c, &n->cluster));
     cluster_on_change(n->cluster, on_cluster_change, n);
@@ -540,6 +561,7 @@ static status start_transactions(struct node *n)
                            .damaged_ctx = n};
 
     if (is_in_memory(n)) {
+        TRY_RETURN(start_certificates(n));
         TRY_RETURN(replicator_local_new(n->env, n->engine, &n->local));
         o.replicator = n->local;
     } else {
@@ -573,6 +595,8 @@ static status look_after_cluster(struct node *n)
 
     if (n->cluster == NULL)
         return STATUS_OK;
+    if (n->certs != NULL)
+        certs_attach(n->certs, n->cluster, n->txns);
     cluster_take_in(n->cluster, allocate_node_id, n);
     n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store);
     n->control = (struct control){.env = n->env,
@@ -706,6 +730,11 @@ static status start_sql(struct node *n)
     return STATUS_OK;
 }
 
+static const char *reached_at(const struct node_options *o, const char *host)
+{
+    return host_is_wildcard(host) && o->advertise != NULL ? o->advertise : host;
+}
+
 static void tell_addresses(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
@@ -713,8 +742,10 @@ static void tell_addresses(struct node *n)
 
     if (n->cluster != NULL)
         cluster_set_addresses(
-            n->cluster, arena_printf(a, "%s:%u", o->sql.host, node_sql_port(n)),
-            n->http != NULL ? arena_printf(a, "%s:%u", o->http.host, node_http_port(n)) : "");
+            n->cluster, arena_printf(a, "%s:%u", reached_at(o, o->sql.host), node_sql_port(n)),
+            n->http != NULL
+                ? arena_printf(a, "%s:%u", reached_at(o, o->http.host), node_http_port(n))
+                : "");
 }
 
 /* New stores that were started together are ready when the data survives the loss of one of them. */
@@ -871,6 +902,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep goes on */
     refusals_part(n->refusals);
+    certs_close(n->certs);
     repair_stop(n->repair);
     recovery_stop(n->recovery);
     ranges_close(n->ranges);
@@ -886,6 +918,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     replicator_free(n->local);
     close_replication(n, grace_us > 0);
     rpc_stop(n->rpc);
+    tls_free(n->tls);
     if (n->upkeep != NULL) {
         fiber_cancel(n->upkeep);
         fiber_join(n->upkeep);
@@ -955,6 +988,11 @@ struct cluster *node_cluster(const struct node *n)
 struct kv *node_kv(const struct node *n)
 {
     return n->kv;
+}
+
+struct certs *node_certs(const struct node *n)
+{
+    return n->certs;
 }
 
 struct rpc *node_rpc(const struct node *n)

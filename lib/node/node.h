@@ -9,6 +9,7 @@
 #include "storage/engine.h"
 
 struct catalog;
+struct certs;
 struct cluster;
 struct env;
 struct http_cluster;
@@ -41,7 +42,12 @@ struct node_options {
     const char           *advertise; /* the name others reach this node by; NULL: rpc.host */
     const char           *locality;  /* "region=a,zone=b"; may be NULL */
     bool                  insecure;  /* plain connections without passwords, from any address */
-    struct engine_options engine;    /* its sizes (cache_size 0: an eighth of the machine's memory);
+    bool                  needs_tls; /* also without the next two */
+    const char           *certs;     /* directory; NULL: STORE/certs */
+    const char           *token;     /* a join token or "@FILE"; may be NULL */
+    const char *const    *machine_names; /* further names for the node's certificate */
+    size_t                machine_name_count;
+    struct engine_options engine; /* its sizes (cache_size 0: an eighth of the machine's memory);
                                         the    rest is the node's to say */
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
     uint64_t max_clock_offset_us;
@@ -90,6 +96,7 @@ struct cluster            *node_cluster(const struct node *n);
 struct kv                 *node_kv(const struct node *n);
 struct catalog            *node_catalog(const struct node *n);
 struct rpc                *node_rpc(const struct node *n);
+struct certs              *node_certs(const struct node *n); /* NULL: no TLS */
 struct txn_system         *node_txns(const struct node *n);
 /* What operators can ask of the node over HTTP. */
 const struct http_cluster *node_control(const struct node *n);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "certs/directory.h"
 #include "cluster/membership.h"
 #include "cluster/settings.h"
 #include "env/file.h"
@@ -144,6 +145,28 @@ static status read_former(struct env *env, const char *file, struct arena *a, sl
     return STATUS_OK;
 }
 
+const char *rebuild_peers(struct env *env, const char *path, struct arena *a)
+{
+    struct former written = {0};
+    slice         text;
+
+    st_clear(read_former(env, arena_printf(a, "%s/" PEERS_FILE, path), a, &text, &written));
+    return written.join;
+}
+
+static status remove_unfinished(struct env *env, const char *dir, struct arena *a)
+{
+    const char **names;
+    size_t       count;
+
+    if (!env_file_exists(env, dir))
+        return STATUS_OK;
+    TRY_RETURN(env_list_dir(env, dir, a, &names, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(env_unlink(env, arena_printf(a, "%s/%s", dir, names[i])));
+    return env_rmdir(env, dir);
+}
+
 /* Make names beside the store durable. */
 static status sync_beside(struct env *env, const char *path, struct arena *a)
 {
@@ -165,9 +188,11 @@ static status move_beside(struct env *env, const char *path, const char *name, s
 {
     const char *next = arena_printf(a, "%s" NEXT_SUFFIX, path);
     const char *former = arena_printf(a, "%s/" FORMER_FILE, next);
+    const char *certs = arena_printf(a, "%s/" CERT_DIR_NAME, next);
     status      st;
 
     TRY(st, env_mkdir_all(env, next), fail);
+    TRY(st, cert_dir_copy(env, arena_printf(a, "%s/" CERT_DIR_NAME, path), certs), fail);
     TRY(st, env_file_replace(env, former, peers), fail);
     TRY(st, sync_beside(env, path, a), fail);
     TRY(st, env_rename(env, path, arena_printf(a, "%s.%s", path, name)), fail);
@@ -175,6 +200,7 @@ static status move_beside(struct env *env, const char *path, const char *name, s
 
 fail:
     st_clear(env_unlink(env, former));
+    st_clear(remove_unfinished(env, certs, a));
     st_clear(env_rmdir(env, next));
     return st;
 }
@@ -262,19 +288,6 @@ void rebuild_succeed(struct env *env, const char *path, struct cluster *c, struc
 }
 
 /* ---- after an old copy was accepted ---- */
-
-static status remove_unfinished(struct env *env, const char *dir, struct arena *a)
-{
-    const char **names;
-    size_t       count;
-
-    if (!env_file_exists(env, dir))
-        return STATUS_OK;
-    TRY_RETURN(env_list_dir(env, dir, a, &names, &count));
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(env_unlink(env, arena_printf(a, "%s/%s", dir, names[i])));
-    return env_rmdir(env, dir);
-}
 
 status rebuild_keep_state(struct env *env, const char *path, const struct cluster *c,
                           struct engine *e)

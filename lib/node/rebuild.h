@@ -22,6 +22,8 @@ struct txn_system;
  */
 status         rebuild_note_peers(struct env *env, const char *path, const struct cluster *c,
                                   struct buf *written) MUST_CHECK;
+/* The addresses that were written down, as for --join; NULL: none. */
+const char    *rebuild_peers(struct env *env, const char *path, struct arena *a);
 /* Whether every range here has a quorum of replicas on other nodes that answer. */
 bool           rebuild_is_safe(struct store *s, uint64_t self);
 /* Hand the lease of a range to a node that serves clients. False: none has taken it. */

@@ -22,6 +22,7 @@
 #include "env/env.h"
 #include "env/file.h"
 #include "log_output.h"
+#include "network.h"
 #include "node/refusals.h"
 #include "report.h"
 #include "node/node.h"
@@ -36,7 +37,7 @@ enum { STOP_GRACE_US = 10 * 1000 * 1000, PRINT_RETRY_US = 100 * 1000 };
 struct arguments {
     const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
     const char *store_key, *old_store_key;
-    const char *rpc, *join, *advertise, *locality, *certs;
+    const char *rpc, *join, *advertise, *locality, *certs, *token;
     uint64_t    expect;
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
     uint64_t    max_offset_us;
@@ -54,16 +55,17 @@ struct ports {
 };
 
 struct server {
-    struct arguments args;
-    struct hosts     hosts;
-    struct ports     ports;
-    struct node     *node;
-    struct env      *env;
-    uint8_t          store_key[STORE_KEY_BYTES], old_store_key[STORE_KEY_BYTES];
-    char           **argv;
-    unsigned         restarts; /* in a row, after crashes */
-    bool             stopping;
-    int              exit;
+    struct arguments     args;
+    struct hosts         hosts;
+    struct machine_names names;
+    struct ports         ports;
+    struct node         *node;
+    struct env          *env;
+    uint8_t              store_key[STORE_KEY_BYTES], old_store_key[STORE_KEY_BYTES];
+    char               **argv;
+    unsigned             restarts; /* in a row, after crashes */
+    bool                 stopping;
+    int                  exit;
 };
 
 static bool split_address(const char *text, struct node_address *out, char *host, size_t host_size)
@@ -87,13 +89,6 @@ static bool split_address(const char *text, struct node_address *out, char *host
     host[n] = '\0';
     *out = (struct node_address){host, (uint16_t)port};
     return true;
-}
-
-/* Without certificates whoever reaches the port is let in: so only this machine may reach it. */
-static bool is_loopback(const char *host)
-{
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-           strcmp(host, "::1") == 0;
 }
 
 static const char *system_user(void)
@@ -254,18 +249,12 @@ static status read_keys(struct server *s, struct engine_options *o)
     return STATUS_OK;
 }
 
-/* An address of this machine: without certificates whoever reaches the port is let in. */
 static status take_address(const char *flag, const char *text, struct node_address *out,
                            char host[256])
 {
     if (!split_address(text, out, host, 256))
         return status_new(ST_CONFIG_ERROR, "--%s takes HOST:PORT, not \"%s\"", flag, text);
-    if (is_loopback(host))
-        return STATUS_OK;
-    return status_hint(
-        status_new(ST_FEATURE_NOT_SUPPORTED,
-                   "cannot listen on %s without certificates, and TLS is not supported yet", host),
-        "use an address of this machine, such as 127.0.0.1");
+    return STATUS_OK;
 }
 
 static status check_cluster_flags(const struct arguments *a)
@@ -335,6 +324,9 @@ static status start(struct server *s)
                                  .join = a->join,
                                  .expect = (unsigned)a->expect,
                                  .advertise = a->advertise,
+                                 .insecure = a->insecure,
+                                 .certs = a->certs,
+                                 .token = a->token,
                                  .locality = a->locality,
                                  .engine = {.cache_size = a->cache},
                                  .sql_memory = a->sql_memory,
@@ -355,6 +347,7 @@ static status start(struct server *s)
     TRY_RETURN(env_on_signal(s->env, SIGHUP, on_unused_signal, NULL));
     TRY_RETURN(env_on_signal(s->env, SIGUSR1, on_unused_signal, NULL));
     TRY_RETURN(env_on_signal(s->env, SIGUSR2, on_unused_signal, NULL));
+    network_complete(s->env, &o, &s->names);
     keep_ports(s, &o);
     TRY_RETURN(node_start(s->env, &o, &s->node));
     note_ports(s);
@@ -476,8 +469,8 @@ int main(int argc, char **argv)
          &a->connections},
         {"max-offset", 0, CLI_DURATION, "TIME",
          "largest clock difference between nodes (default 250ms)", NULL, &a->max_offset_us},
-        {"insecure", 0, CLI_FLAG, NULL, "serve without certificates, on loopback addresses only",
-         NULL, &a->insecure},
+        {"insecure", 0, CLI_FLAG, NULL,
+         "no TLS and no passwords, on any address: for trusted networks", NULL, &a->insecure},
         {"log-level", 0, CLI_CHOICE, "LEVEL", "what is logged on stderr", "debug|info|warn|error",
          &a->log_level},
         {"log-format", 0, CLI_CHOICE, "FORMAT", "how it is logged", "json|text", &a->log_format},
@@ -502,14 +495,17 @@ int main(int argc, char **argv)
         {"expect", 0, CLI_NUMBER, "N",
          "with --join, on new stores: found a cluster once N of them see each other", NULL,
          &a->expect},
-        {"advertise", 0, CLI_TEXT, "HOST", "name that other nodes reach this one by", NULL,
-         &a->advertise},
+        {"advertise", 0, CLI_TEXT, "HOST", "name that other nodes and clients reach this one by",
+         NULL, &a->advertise},
         {"locality", 0, CLI_TEXT, "KEY=VALUE,...", "where the node is: region=eu-west-1,zone=a",
          NULL, &a->locality},
         {"restart", 0, CLI_FLAG, NULL, "after a crash start again, as the same process", NULL,
          &a->restart},
         {"chaos", 0, CLI_FLAG, NULL, "take faults from linera-chaos, for trials", NULL, &a->chaos},
-        {"certs", 0, CLI_TEXT, "DIR", "certificates; TLS is not supported yet", NULL, &a->certs},
+        {"certs", 0, CLI_TEXT, "DIR", "directory of certificates (default: certs in the store)",
+         NULL, &a->certs},
+        {"token", 0, CLI_TEXT, "@FILE|TOKEN",
+         "with --join, once: the join token that gets this node its certificate", NULL, &a->token},
         {0},
     };
     const struct cli cli = {PROGRAM, "--store DIR [options]", "The LineraDB server.", options, 0};
@@ -522,10 +518,6 @@ int main(int argc, char **argv)
     cli_start();
     if (!cli_parse(&cli, argc, argv, &positional, &count, &s.exit))
         return s.exit;
-    if (a->certs != NULL)
-        return cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                                        "--certs is not supported yet"),
-                                             "see docs/limits.md"));
     if (a->stores > 1)
         return cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                                         "--stores above 1 is not supported yet"),
