@@ -1,5 +1,6 @@
 #include "cluster/ranges.h"
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/sort.h"
 #include "cluster/allocator.h"
@@ -144,12 +145,34 @@ static struct range_state *list_add(struct state_list *l)
     return &l->states[l->count++];
 }
 
+/* A store in memory has one range of all keys, and no Raft group. */
+static void describe_unreplicated(const struct ranges *r, struct range_state *out)
+{
+    struct cluster_node self;
+
+    if (!cluster_node(r->cluster, cluster_self(r->cluster), &self))
+        UNREACHABLE();
+    *out = (struct range_state){
+        .desc = {.id = RANGE_FIRST,
+                 .generation = 1,
+                 .replica_count = 1,
+                 .replicas = {{.node_id = self.id, .replica_id = 1, .type = REPLICA_VOTER}}},
+        .leaseholder = self.id,
+        .size = self.load.used};
+    out->match[0] = out->term = out->commit = out->applied = out->last = UINT64_MAX;
+    out->reads_per_s = out->writes_per_s = UINT64_MAX;
+}
+
 static void list_here(struct ranges *r, slice start, slice end, size_t limit, struct state_list *l)
 {
     SCOPED(buf) struct buf position = {0};
     struct range_info      info;
     size_t                 added = 0;
 
+    if (r->store == NULL) {
+        describe_unreplicated(r, list_add(l));
+        return;
+    }
     buf_init(&position, env_heap(r->env));
     while (added < limit && store_next_range(r->store, &position, &info)) {
         if (end.size > 0 && slice_cmp(info.desc->start, end) >= 0)
@@ -276,6 +299,10 @@ static bool get_here(struct ranges *r, struct arena *a, uint64_t range_id, struc
 {
     struct range_info info;
 
+    if (r->store == NULL) {
+        describe_unreplicated(r, out);
+        return range_id == RANGE_FIRST;
+    }
     if (!store_range(r->store, range_id, &info))
         return false;
     describe(r, a, &info, out);
@@ -445,6 +472,16 @@ static bool try_change(struct ranges *r, const Cluster__RangeRequest *q, status 
     return state.leaseholder != 0 && !is_passing(q, *out);
 }
 
+static status change_unreplicated(const struct ranges *r, const Cluster__RangeRequest *q)
+{
+    if (q->what_case == CLUSTER__RANGE_REQUEST__WHAT_SPLIT)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "a node by itself keeps all keys in one range");
+    if (q->what_case == CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO &&
+        q->lease_to == cluster_self(r->cluster))
+        return STATUS_OK;
+    return status_new(ST_WRONG_STATE, "the cluster has no other node");
+}
+
 /* Neither an election nor a change that the cluster makes by itself is a reason to fail; a range
  * that has just been split off begins with the one and soon has the other. */
 static status change(struct ranges *r, const Cluster__RangeRequest *q)
@@ -452,6 +489,8 @@ static status change(struct ranges *r, const Cluster__RangeRequest *q)
     uint64_t deadline_us = env_deadline(r->env, PATIENCE_US);
     status   st;
 
+    if (r->store == NULL)
+        return change_unreplicated(r, q);
     while (!try_change(r, q, &st) && env_mono_us(r->env) < deadline_us) {
         st_clear(st);
         TRY_RETURN(env_sleep_us(r->env, PAUSE_US));

@@ -14,7 +14,8 @@
 struct ranges;
 
 /* Serve RPC_RANGE_ADMIN. `rpc`, `cluster` and `store` are borrowed. On success *out belongs to the
- * caller. */
+ * caller. `store` is NULL for a node in memory: its one range cannot be changed or compared, and
+ * its figures of Raft and of load are UINT64_MAX. */
 struct ranges *ranges_open(struct env *env, struct rpc *rpc, struct cluster *cluster,
                            struct store *store);
 /* Accepts NULL. */

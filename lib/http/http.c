@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <microhttpd.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,20 @@
 
 #include "base/assert.h"
 #include "env/env.h"
-#include "http/http_internal.h"
+#include "base/list.h"
+#include "http/reply.h"
+
+struct http_server {
+    struct env         *env;
+    struct http_options options;
+    struct MHD_Daemon  *daemon;
+    uint16_t            port;
+    struct list         running;  /* requests that fibers of the worker answer */
+    _Atomic bool        stopping; /* http.c says what orders these three */
+    _Atomic unsigned    suspended, open;
+    struct list         silent; /* the HTTP thread's: connections without a request, oldest first */
+    size_t              silent_count;
+};
 
 enum { REPLY_GRACE_US = 1000 * 1000, REPLY_POLL_US = 1000 };
 enum { CONNECTIONS_MAX = 64, SILENT_MAX = CONNECTIONS_MAX / 2 };
@@ -50,7 +64,7 @@ static void answer_on_worker(struct env *env, void *arg)
     if (s->stopping)
         http_problem(&r->reply, MHD_HTTP_SERVICE_UNAVAILABLE, "stopping", "the node is stopping");
     else
-        http_page(s, &r->asked, &r->reply);
+        s->options.serve(s->options.ctx, &r->asked, &r->reply);
     list_remove(&r->link);
     r->answered = true;
     MHD_resume_connection(r->connection); /* from here on the request is the HTTP thread's */
@@ -142,6 +156,9 @@ static struct request *request_new(struct http_server *s, struct MHD_Connection 
     MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, keep_argument, &r->asked);
     key = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Idempotency-Key");
     r->asked.idempotency_key = key != NULL ? strdup(key) : NULL;
+    (void)getnameinfo(
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
+        sizeof(struct sockaddr_in6), r->asked.peer, sizeof r->asked.peer, NULL, 0, NI_NUMERICHOST);
     buf_init(&r->asked.body, NULL);
     buf_init(&r->reply.body, NULL);
     return r;
@@ -361,15 +378,6 @@ static status parse_address(const struct http_options *o, struct sockaddr_storag
     return status_new(ST_CONFIG_ERROR, "--http takes a numeric address, not \"%s\"", o->host);
 }
 
-static void free_server(struct http_server *s)
-{
-    idempotency_free(s->done);
-    heap_free((char *)(uintptr_t)s->options.host);
-    heap_free((char *)(uintptr_t)s->options.sql_host);
-    heap_free((char *)(uintptr_t)s->options.store);
-    heap_free(s);
-}
-
 /* 0: the library gives no reason, which it does for an address in use. */
 static status refused(const struct http_options *o, int error)
 {
@@ -384,8 +392,8 @@ static status refused(const struct http_options *o, int error)
                : st;
 }
 
-status http_server_start(struct env *env, struct metrics *metrics,
-                         const struct http_options *options, struct http_server **out)
+status http_server_start(struct env *env, const struct http_options *options,
+                         struct http_server **out)
 {
     struct http_server         *s;
     struct sockaddr_storage     address;
@@ -395,15 +403,9 @@ status http_server_start(struct env *env, struct metrics *metrics,
 
     TRY_RETURN(parse_address(options, &address, &v6));
     s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    *s = (struct http_server){.env = env, .metrics = metrics, .options = *options};
+    *s = (struct http_server){.env = env, .options = *options};
     list_init(&s->running);
     list_init(&s->silent);
-    s->done = idempotency_new(env_heap(env));
-    s->alone = http_cluster_alone(s);
-    s->cluster = options->cluster != NULL ? options->cluster : &s->alone;
-    s->options.host = heap_strdup(env_heap(env), options->host);
-    s->options.sql_host = heap_strdup(env_heap(env), options->sql_host);
-    s->options.store = heap_strdup(env_heap(env), options->store);
     errno = 0;
     s->daemon = MHD_start_daemon(
         MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME |
@@ -415,7 +417,7 @@ status http_server_start(struct env *env, struct metrics *metrics,
         30u, MHD_OPTION_THREAD_STACK_SIZE, (size_t)(128 * 1024), MHD_OPTION_END);
     failed = errno;
     if (s->daemon == NULL) {
-        free_server(s);
+        heap_free(s);
         return refused(options, failed);
     }
     info = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_BIND_PORT);
@@ -427,17 +429,6 @@ status http_server_start(struct env *env, struct metrics *metrics,
 uint16_t http_server_port(const struct http_server *s)
 {
     return s->port;
-}
-
-void http_server_drain(struct http_server *s)
-{
-    s->draining = true;
-}
-
-void http_server_set_sql(struct http_server *s, struct sql_server *sql, uint16_t port)
-{
-    s->sql = sql;
-    s->sql_port = port;
 }
 
 static void stop_daemon(void *arg)
@@ -470,5 +461,5 @@ void http_server_stop(struct http_server *s)
     env_offload(s->env, ENV_LANE_CPU, stop_daemon, s);
     if (listener != MHD_INVALID_SOCKET)
         close(listener);
-    free_server(s);
+    heap_free(s);
 }

@@ -1,51 +1,61 @@
-/* lib/http/http.h: the control plane: health, metrics and state of node and cluster over HTTP, and
- * what can be done to them, as docs/openapi.yaml says.
- *
- * libmicrohttpd serves the sockets on a thread of its own. A request is suspended there, handed to
- * the worker, which owns all state, answered in a fiber of it, and resumed. */
+/* lib/http/http.h: an HTTP server. It knows the protocol; its user answers the requests. */
 #ifndef LINERA_HTTP_HTTP_H
 #define LINERA_HTTP_HTTP_H
 
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "base/metrics.h"
 #include "base/status.h"
+#include "http/method.h"
 
-struct engine;
 struct env;
-struct http_cluster;
-struct http_faults;
-struct http_refusals;
 struct http_server;
-struct sql_server;
-struct txn_system;
 
-/* Texts are copied. */
-struct http_options {
-    const char                 *host;
-    uint16_t                    port;     /* 0: any free one */
-    const char                 *sql_host; /* where clients of SQL connect, for /api/v1/cluster */
-    const char                 *store;
-    uint64_t                    started_wall_us;
-    const struct http_cluster  *cluster; /* http/cluster.h; borrowed. NULL: the node stands alone */
-    const struct http_faults   *faults;  /* http/faults.h; borrowed. NULL: the node takes none */
-    const struct http_refusals *refusals; /* http/refusals.h; borrowed. NULL: there are none */
-    struct engine     *engine; /* of a node alone, for its store's state; borrowed, or NULL */
-    struct txn_system *txns;   /* for jobs and the check of indexes; borrowed, or NULL */
+enum {
+    HTTP_ARGUMENTS_MAX = 8,
+    HTTP_BODY_MAX = 64 << 10,
+    HTTP_KEY_MAX = 200,
+    HTTP_PATH_MAX = 4 << 10,
+    HTTP_HEADERS_MAX = 16 << 10
 };
 
-/* Listen and serve; `metrics` is borrowed until http_server_stop(). A node can be asked before it
- * has its part of the database, and is not ready. OBJECT_IN_USE: the port is taken. */
-status   http_server_start(struct env *env, struct metrics *metrics,
-                           const struct http_options *options, struct http_server **out) MUST_CHECK;
-uint16_t http_server_port(const struct http_server *s);
-/* From now on there is SQL, at that port; borrowed until http_server_stop(). */
-void     http_server_set_sql(struct http_server *s, struct sql_server *sql, uint16_t port);
-/* /ready answers 503 from now on: load balancers look elsewhere. */
-void     http_server_drain(struct http_server *s);
-/* Requests under way are answered first; those that wait for the cluster are cancelled. Accepts
- * NULL. MAY_YIELD. */
-void     http_server_stop(struct http_server *s);
+/* "/path?name=value", decoded. */
+struct http_request {
+    enum http_method method; /* 0: an unknown one */
+    char            *path;
+    size_t           argument_count;
+    struct http_argument {
+        char *name, *value;
+    } arguments[HTTP_ARGUMENTS_MAX];
+    struct buf body;
+    char      *idempotency_key; /* NULL: none */
+    char       peer[64];        /* the client's numeric address */
+};
+
+struct http_reply {
+    int         code;
+    const char *content_type;
+    unsigned    allowed; /* methods, with 405 */
+    bool        replayed;
+    struct buf  body;
+};
+
+/* Answer a request, in a fiber of the worker. */
+typedef void MAY_YIELD http_serve_fn(void *ctx, const struct http_request *r,
+                                     struct http_reply *out);
+
+struct http_options {
+    const char    *host;
+    uint16_t       port; /* 0: any free one */
+    http_serve_fn *serve;
+    void          *ctx;
+};
+
+/* Listen and serve. OBJECT_IN_USE: the port is taken. */
+status         http_server_start(struct env *env, const struct http_options *options,
+                                 struct http_server **out) MUST_CHECK;
+uint16_t       http_server_port(const struct http_server *s);
+/* Requests under way are cancelled, and their answers sent. Accepts NULL. */
+void MAY_YIELD http_server_stop(struct http_server *s);
 
 #endif

@@ -3,15 +3,18 @@
  *
  * Kept by the node that answered, in memory, for the last ENTRIES_MAX keys. Only what succeeded is
  * kept: what failed changed nothing and may be tried again under its key. */
+#include "http/idempotency.h"
+
 #include <string.h>
 
-#include "http/http_internal.h"
+#include "http/reply.h"
 #include "kv/hash.h"
 
 enum { ENTRIES_MAX = 256 };
 
 struct entry {
-    char       *key;     /* NULL: free */
+    char       *key; /* NULL: free */
+    char       *caller;
     uint64_t    request; /* hash of what was asked under it */
     int         code;    /* 0: under way */
     const char *content_type;
@@ -35,6 +38,7 @@ struct idempotency *idempotency_new(struct heap *heap)
 static void forget(struct entry *e)
 {
     heap_free(e->key);
+    heap_free(e->caller);
     buf_deinit(&e->body);
     *e = (struct entry){0};
 }
@@ -64,9 +68,9 @@ static struct entry *find(struct idempotency *d, const char *key)
     return NULL;
 }
 
-static void answer_again(const struct entry *e, uint64_t request, struct http_reply *out)
+static void answer_again(const struct entry *e, bool is_same, struct http_reply *out)
 {
-    if (e->request != request) {
+    if (!is_same) {
         http_problem(out, 422, "key used before",
                      "another request had this Idempotency-Key; each needs one of its own");
     } else if (e->code == 0) {
@@ -79,29 +83,33 @@ static void answer_again(const struct entry *e, uint64_t request, struct http_re
     }
 }
 
-bool idempotency_begin(struct idempotency *d, const struct http_request *r, struct http_reply *out)
+bool idempotency_begin(struct idempotency *d, const struct http_request *r, const char *caller,
+                       struct http_reply *out)
 {
     uint64_t      request = hash_request(r);
     struct entry *e = find(d, r->idempotency_key);
 
     if (e != NULL) {
-        answer_again(e, request, out);
+        answer_again(e, e->request == request && strcmp(e->caller, caller) == 0, out);
         return false;
     }
     e = &d->entries[d->next];
     d->next = (d->next + 1) % ENTRIES_MAX;
     forget(e);
-    *e = (struct entry){.key = heap_strdup(d->heap, r->idempotency_key), .request = request};
+    *e = (struct entry){.key = heap_strdup(d->heap, r->idempotency_key),
+                        .caller = heap_strdup(d->heap, caller),
+                        .request = request};
     buf_init(&e->body, d->heap);
     return true;
 }
 
-void idempotency_end(struct idempotency *d, const struct http_request *r,
+void idempotency_end(struct idempotency *d, const struct http_request *r, const char *caller,
                      const struct http_reply *reply)
 {
     struct entry *e = find(d, r->idempotency_key);
 
-    if (e == NULL) /* so many came behind it that its place was taken */
+    /* Later requests may have taken its place, and even its key. */
+    if (e == NULL || e->request != hash_request(r) || strcmp(e->caller, caller) != 0)
         return;
     if (reply->code >= 300) {
         forget(e);

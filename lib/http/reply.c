@@ -1,5 +1,5 @@
-/* What pages share: documents, problems, and the reading of what was asked. */
-#include <errno.h>
+#include "http/reply.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,9 +8,6 @@
 #include <time.h>
 
 #include "base/utf8.h"
-#include "http/http_internal.h"
-
-enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
 
 /* ---- documents ---- */
 
@@ -130,6 +127,7 @@ static const struct {
     {ST_OBJECT_IN_USE, 409, "not possible now"},
     {ST_SERIALIZATION, 409, "not possible now"},
     {ST_CANNOT_CHANGE_PARAMETER, 409, "not possible now"},
+    {ST_DUPLICATE_OBJECT, 409, "exists already"},
     {ST_FEATURE_NOT_SUPPORTED, 501, "not supported"},
     {ST_CONNECTION_FAILURE, 503, "unavailable"},
     {ST_CONNECTION_REFUSED, 503, "unavailable"},
@@ -158,208 +156,4 @@ void http_problem_of(struct http_reply *out, status st)
         cJSON_AddStringToObject(o, "hint", status_fields(st)->hint);
     st_clear(st);
     answer_problem(out, code, o);
-}
-
-status http_unsupported(const char *function)
-{
-    return status_new(ST_FEATURE_NOT_SUPPORTED, "\"%s\" is not supported yet", function);
-}
-
-/* ---- what was asked ---- */
-
-const char *http_argument(const struct http_request *r, const char *name)
-{
-    for (size_t i = 0; i < r->argument_count; i++) {
-        if (strcmp(r->arguments[i].name, name) == 0)
-            return r->arguments[i].value;
-    }
-    return NULL;
-}
-
-static bool parse_u64(const char *text, uint64_t *out)
-{
-    char *end;
-
-    if (text[0] < '0' || text[0] > '9')
-        return false;
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    return errno == 0 && *end == '\0';
-}
-
-bool http_parse_limit(const struct http_request *r, size_t *limit, struct http_reply *out)
-{
-    const char *text = http_argument(r, "limit");
-    uint64_t    n;
-
-    *limit = LIMIT_DEFAULT;
-    if (text == NULL)
-        return true;
-    if (!parse_u64(text, &n) || n < 1 || n > LIMIT_MAX) {
-        http_problem(out, 400, "invalid argument", "limit is a number from 1 to %d, not \"%.100s\"",
-                     LIMIT_MAX, text);
-        return false;
-    }
-    *limit = n;
-    return true;
-}
-
-bool http_parse_number(const struct http_request *r, const char *name, uint64_t fallback,
-                       uint64_t *number, struct http_reply *out)
-{
-    const char *text = http_argument(r, name);
-
-    *number = fallback;
-    if (text == NULL || parse_u64(text, number))
-        return true;
-    http_problem(out, 400, "invalid argument", "%s is a number, not \"%.100s\"", name, text);
-    return false;
-}
-
-bool http_parse_item(const struct http_request *r, const char *what, uint64_t *number,
-                     struct http_reply *out)
-{
-    if (parse_u64(r->item, number) && *number > 0)
-        return true;
-    http_problem(out, 404, "not found", "a %s has a number, not \"%.100s\"", what, r->item);
-    return false;
-}
-
-static const struct http_member *find_member(const struct http_member *members, size_t count,
-                                             const char *name)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(members[i].name, name) == 0)
-            return &members[i];
-    }
-    return NULL;
-}
-
-static bool take_integer(const cJSON *value, int64_t min, int64_t *out)
-{
-    double number = value->valuedouble;
-
-    if (!cJSON_IsNumber(value) || number < (double)min || number > 1e15 ||
-        (double)(int64_t)number != number)
-        return false;
-    *out = (int64_t)number;
-    return true;
-}
-
-static bool take_number(const cJSON *value, int64_t min, uint64_t *out)
-{
-    int64_t number;
-
-    if (!take_integer(value, min, &number))
-        return false;
-    *out = (uint64_t)number;
-    return true;
-}
-
-static bool take_numbers(const cJSON *value, struct http_numbers *out)
-{
-    const cJSON *item;
-
-    if (!cJSON_IsArray(value))
-        return false;
-    cJSON_ArrayForEach(item, value)
-    {
-        if (out->count == out->max || !take_number(item, 1, &out->at[out->count++]))
-            return false;
-    }
-    return true;
-}
-
-static bool take_texts(const cJSON *value, struct arena *a, struct http_texts *out)
-{
-    const cJSON *item;
-
-    if (!cJSON_IsArray(value))
-        return false;
-    cJSON_ArrayForEach(item, value)
-    {
-        if (out->count == out->max || !cJSON_IsString(item))
-            return false;
-        out->at[out->count++] = arena_strdup(a, item->valuestring);
-    }
-    return true;
-}
-
-/* False: it is of another kind. */
-static bool take_member(const struct http_member *m, struct arena *a, const cJSON *value)
-{
-    if (m->number != NULL)
-        return take_number(value, 1, m->number);
-    if (m->count != NULL)
-        return take_number(value, 0, m->count);
-    if (m->integer != NULL)
-        return take_integer(value, -(int64_t)1e15, m->integer);
-    if (m->numbers != NULL)
-        return take_numbers(value, m->numbers);
-    if (m->texts != NULL)
-        return take_texts(value, a, m->texts);
-    if (m->text != NULL) {
-        if (!cJSON_IsString(value))
-            return false;
-        *m->text = arena_strdup(a, value->valuestring);
-    } else {
-        if (!cJSON_IsBool(value))
-            return false;
-        *m->flag = cJSON_IsTrue(value);
-    }
-    return true;
-}
-
-static const char *kind_of(const struct http_member *m)
-{
-    return m->number != NULL                        ? "a number above 0"
-           : m->count != NULL || m->integer != NULL ? "a whole number"
-           : m->numbers != NULL                     ? "a list of some numbers above 0"
-           : m->texts != NULL                       ? "a list of some texts"
-           : m->text != NULL                        ? "a text"
-                                                    : "true or false";
-}
-
-static bool take_members(const cJSON *body, struct arena *a, const struct http_member *members,
-                         size_t count, struct http_reply *out)
-{
-    const cJSON *value;
-
-    cJSON_ArrayForEach(value, body)
-    {
-        const struct http_member *m = find_member(members, count, value->string);
-
-        if (m == NULL) {
-            http_problem(out, 400, "invalid body", "there is no member \"%.100s\"", value->string);
-            return false;
-        }
-        if (!take_member(m, a, value)) {
-            http_problem(out, 400, "invalid body", "\"%s\" is %s", m->name, kind_of(m));
-            return false;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (!members[i].optional &&
-            cJSON_GetObjectItemCaseSensitive(body, members[i].name) == NULL) {
-            http_problem(out, 400, "invalid body", "\"%s\" is missing: %s", members[i].name,
-                         kind_of(&members[i]));
-            return false;
-        }
-    }
-    return true;
-}
-
-bool http_parse_body(const struct http_request *r, struct arena *a,
-                     const struct http_member *members, size_t count, struct http_reply *out)
-{
-    slice  text = r->body.size > 0 ? buf_slice(&r->body) : SLICE_LIT("{}");
-    cJSON *body = cJSON_ParseWithLength(text.data, text.size);
-    bool   good = cJSON_IsObject(body);
-
-    if (good)
-        good = take_members(body, a, members, count, out);
-    else
-        http_problem(out, 400, "invalid body", "the body is not a JSON object");
-    cJSON_Delete(body);
-    return good;
 }

@@ -5,7 +5,7 @@
 
 #include "cluster/membership.h"
 #include "env/env.h"
-#include "node/refusals.h"
+#include "control/refusals.h"
 #include "sql/session/session.h"
 
 enum { HEAVY_LEAST = 64 << 20 }; /* bytes of a statement that is worth a note */

@@ -12,23 +12,22 @@
 #include "cluster/membership.h"
 #include "cluster/recovery.h"
 #include "cluster/repair.h"
+#include "control/faults.h"
+#include "control/plane.h"
+#include "control/refusals.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "env/memory.h"
 #include "env/slices.h"
 #include "hlc/hlc.h"
-#include "http/http.h"
 #include "kv/keys.h"
 #include "kv/kv.h"
 #include "kv/replicator.h"
 #include "kv/store.h"
 #include "node/certificates.h"
-#include "node/control.h"
 #include "node/crashes.h"
-#include "node/faults.h"
 #include "env/system_memory.h"
 #include "node/rebuild.h"
-#include "node/refusals.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
@@ -54,46 +53,45 @@ enum {
 
 /* The layers in the order in which they start; they stop in reverse. */
 struct node {
-    struct env         *env;
-    struct node_options options;
-    struct metrics     *metrics;
-    struct engine      *engine;
-    struct hlc         *clock;
-    struct fiber       *upkeep;
-    uint64_t            disk_free;        /* bytes, as of late */
-    uint64_t            clock_stopped_us; /* since when, as far as was seen; 0: it goes */
-    struct buf          peers;            /* that are written down */
-    bool                peers_are_stale;
-    struct log_limit    shed_limit;
-    struct env_cond     upkeep_wake;
-    bool                is_started;
-    bool                is_damaged; /* and that was told */
-    uint64_t            corrupt_us; /* since when the store stands still for damage; 0: it runs */
-    uint64_t            passed_range, passed_us; /* the last lease that was passed on for damage */
-    struct former       former;                  /* whom it replaces; in `texts` */
-    struct arena       *texts;
-    struct fiber       *successor;           /* tells the others of it */
-    hlc_ts              clock_bound_found;   /* of the node's last life */
-    hlc_ts              clock_bound;         /* the largest that was asked for */
-    hlc_ts              clock_bound_durable; /* the largest that was written */
-    struct tls         *tls; /* of all three ports; NULL: the node has no certificates */
-    struct certs       *certs;
-    struct rpc         *rpc; /* these three are NULL for a store in memory */
-    struct cluster     *cluster;
-    struct store       *store;
-    struct replicator  *local; /* instead of them */
-    struct kv          *kv;
-    struct txn_system  *txns;
-    struct repair      *repair;
-    struct recovery    *recovery;
-    struct ranges      *ranges;
-    struct control      control;
-    struct http_cluster control_table; /* over `control` */
-    struct faults      *faults;        /* NULL: it takes none */
-    struct refusals    *refusals;
-    struct crash_record last_life; /* of the process before this one */
-    struct catalog     *catalog;
-    struct sql_server  *sql;
+    struct env          *env;
+    struct node_options  options;
+    struct metrics      *metrics;
+    struct engine       *engine;
+    struct hlc          *clock;
+    struct fiber        *upkeep;
+    uint64_t             disk_free;        /* bytes, as of late */
+    uint64_t             clock_stopped_us; /* since when, as far as was seen; 0: it goes */
+    struct buf           peers;            /* that are written down */
+    bool                 peers_are_stale;
+    struct log_limit     shed_limit;
+    struct env_cond      upkeep_wake;
+    bool                 is_started;
+    bool                 is_damaged; /* and that was told */
+    uint64_t             corrupt_us; /* since when the store stands still for damage; 0: it runs */
+    uint64_t             passed_range, passed_us; /* the last lease that was passed on for damage */
+    struct former        former;                  /* whom it replaces; in `texts` */
+    struct arena        *texts;
+    struct fiber        *successor;           /* tells the others of it */
+    hlc_ts               clock_bound_found;   /* of the node's last life */
+    hlc_ts               clock_bound;         /* the largest that was asked for */
+    hlc_ts               clock_bound_durable; /* the largest that was written */
+    struct tls          *tls; /* of all three ports; NULL: the node has no certificates */
+    struct certs        *certs;
+    struct rpc          *rpc; /* does not listen for a store in memory */
+    struct cluster      *cluster;
+    struct store        *store;
+    struct replicator   *local; /* instead of `store`, in memory */
+    struct kv           *kv;
+    struct txn_system   *txns;
+    struct repair       *repair;
+    struct recovery     *recovery;
+    struct ranges       *ranges;
+    struct control_plane control;
+    struct faults       *faults; /* NULL: it takes none */
+    struct refusals     *refusals;
+    struct crash_record  last_life; /* of the process before this one */
+    struct catalog      *catalog;
+    struct sql_server   *sql;
     struct pgwire_server *pgwire;
     struct http_server   *http;
 };
@@ -192,7 +190,7 @@ static void look_at_disk(struct node *n)
 /* The next start may find the store damaged, and will have nothing else to go by. */
 static void note_peers(struct node *n)
 {
-    status st = n->cluster != NULL
+    status st = n->cluster != NULL && !is_in_memory(n)
                     ? rebuild_note_peers(n->env, n->options.store, n->cluster, &n->peers)
                     : STATUS_OK;
 
@@ -203,7 +201,7 @@ static void note_peers(struct node *n)
 
 static void keep_state(struct node *n)
 {
-    status st = n->cluster != NULL
+    status st = n->cluster != NULL && !is_in_memory(n)
                     ? rebuild_keep_state(n->env, n->options.store, n->cluster, n->engine)
                     : STATUS_OK;
 
@@ -445,6 +443,8 @@ static void tell_load(void *ctx, struct cluster_load *out)
     if (n->store != NULL) {
         out->ranges = store_range_count(n->store);
         out->leases = store_lease_count(n->store);
+    } else if (is_in_memory(n)) {
+        *out = (struct cluster_load){.used = stats.memory_size, .ranges = 1, .leases = 1};
     }
 }
 
@@ -550,6 +550,24 @@ static status start_replication(struct node *n)
     return STATUS_OK;
 }
 
+/* A node in memory is a cluster of one that nobody can join. So it needs no Raft. */
+static status start_alone(struct node *n)
+{
+    struct cluster_options c = {.engine = n->engine,
+                                .host = "",
+                                .locality = n->options.locality,
+                                .version = LINERA_VERSION,
+                                .load = tell_load,
+                                .ctx = n};
+
+    TRY_RETURN(rpc_start(n->env, &(struct rpc_options){.clock = n->clock}, &n->rpc));
+    TRY_RETURN(start_certificates(n));
+    c.rpc = n->rpc;
+    TRY_RETURN(cluster_open(n->env, &c, &n->cluster));
+    cluster_put_setting(n->cluster, "range.replicas", "1", 0);
+    return replicator_local_new(n->env, n->engine, &n->local);
+}
+
 static status start_transactions(struct node *n)
 {
     struct kv_options o = {.clock = n->clock,
@@ -561,8 +579,7 @@ static status start_transactions(struct node *n)
                            .damaged_ctx = n};
 
     if (is_in_memory(n)) {
-        TRY_RETURN(start_certificates(n));
-        TRY_RETURN(replicator_local_new(n->env, n->engine, &n->local));
+        TRY_RETURN(start_alone(n));
         o.replicator = n->local;
     } else {
         TRY_RETURN(start_replication(n));
@@ -593,49 +610,48 @@ static status look_after_cluster(struct node *n)
 {
     struct repair_options o = {.store = n->store, .cluster = n->cluster};
 
-    if (n->cluster == NULL)
+    n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store);
+    if (is_in_memory(n))
         return STATUS_OK;
     if (n->certs != NULL)
         certs_attach(n->certs, n->cluster, n->txns);
     cluster_take_in(n->cluster, allocate_node_id, n);
-    n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store);
-    n->control = (struct control){.env = n->env,
-                                  .clock = n->clock,
-                                  .engine = n->engine,
-                                  .rpc = n->rpc,
-                                  .cluster = n->cluster,
-                                  .store = n->store,
-                                  .txns = n->txns,
-                                  .ranges = n->ranges,
-                                  .path = n->options.store};
-    n->control_table = control_table(&n->control);
     o.ranges = n->ranges;
     o.txns = n->txns;
     TRY_RETURN(recovery_start(n->env, n->cluster, n->store, n->ranges, &n->recovery));
     return repair_start(n->env, &o, &n->repair);
 }
 
-/* Before there is SQL: a node that waits for others can say for whom. */
 static status start_http(struct node *n)
 {
     struct http_options o = {.host = n->options.http.host,
                              .port = n->options.http.port,
-                             .sql_host = n->options.sql.host,
-                             .store = n->options.store,
-                             .engine = n->engine,
-                             .txns = n->txns,
-                             .started_wall_us = env_wall_us(n->env),
-                             .cluster = n->cluster != NULL ? &n->control_table : NULL};
+                             .serve = control_plane_serve,
+                             .ctx = &n->control};
 
-    if (n->cluster != NULL)
-        refusals_join(n->refusals, n->cluster);
+    n->control.metrics = n->metrics;
+    n->control.clock = n->clock;
+    n->control.engine = n->engine;
+    n->control.refusals = n->refusals;
+    n->control.certs = n->certs;
+    n->control.path = n->options.store;
+    return o.host != NULL ? http_server_start(n->env, &o, &n->http) : STATUS_OK;
+}
+
+/* Before there is SQL: a node that waits for others can say for whom. */
+static status start_control(struct node *n)
+{
+    refusals_join(n->refusals, n->cluster);
     refusals_learn(n->refusals, &n->last_life, node_id(n));
-    o.refusals = refusals_table(n->refusals);
-    if (n->options.chaos) {
+    if (n->options.chaos)
         TRY_RETURN(faults_start(n->env, n->rpc, &n->faults));
-        o.faults = faults_table(n->faults);
-    }
-    return o.host != NULL ? http_server_start(n->env, n->metrics, &o, &n->http) : STATUS_OK;
+    n->control.rpc = n->rpc;
+    n->control.cluster = n->cluster;
+    n->control.ranges = n->ranges;
+    n->control.txns = n->txns;
+    n->control.store = n->store;
+    n->control.faults = n->faults;
+    return start_http(n);
 }
 
 static void on_system_write(void *ctx, slice key)
@@ -654,7 +670,7 @@ static bool is_own_damage(const struct node *n, status st)
 static bool may_pass(const struct node *n, status st)
 {
     return status_code(st) == ST_CONNECTION_FAILURE ||
-           (n->cluster != NULL && status_code(st) == ST_CORRUPT && !is_own_damage(n, st));
+           (!is_in_memory(n) && status_code(st) == ST_CORRUPT && !is_own_damage(n, st));
 }
 
 static status open_catalog(struct node *n)
@@ -674,7 +690,7 @@ static status open_catalog(struct node *n)
 static status start_catalog(struct node *n)
 {
     TRY_RETURN(open_catalog(n));
-    if (n->cluster == NULL)
+    if (is_in_memory(n))
         return STATUS_OK;
     catalog_share(n->catalog);
     if ((n->options.bugs & NODE_BUG_STALE_CATALOG) != 0)
@@ -725,8 +741,8 @@ static status start_sql(struct node *n)
         store_on_hand_over(n->store, sequences_on_hand_over, n->catalog);
     refusals_guard(n->refusals, n->sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
-    if (n->http != NULL)
-        http_server_set_sql(n->http, n->sql, pgwire_server_port(n->pgwire));
+    n->control.catalog = n->catalog;
+    n->control.sql = n->sql;
     return STATUS_OK;
 }
 
@@ -740,12 +756,10 @@ static void tell_addresses(struct node *n)
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
     const struct node_options  *o = &n->options;
 
-    if (n->cluster != NULL)
-        cluster_set_addresses(
-            n->cluster, arena_printf(a, "%s:%u", reached_at(o, o->sql.host), node_sql_port(n)),
-            n->http != NULL
-                ? arena_printf(a, "%s:%u", reached_at(o, o->http.host), node_http_port(n))
-                : "");
+    cluster_set_addresses(
+        n->cluster, arena_printf(a, "%s:%u", reached_at(o, o->sql.host), node_sql_port(n)),
+        n->http != NULL ? arena_printf(a, "%s:%u", reached_at(o, o->http.host), node_http_port(n))
+                        : "");
 }
 
 /* New stores that were started together are ready when the data survives the loss of one of them. */
@@ -754,7 +768,7 @@ static status await_copies(struct node *n)
     struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
     status           st;
 
-    if (n->ranges == NULL || n->options.expect == 0 || !engine_identity(n->engine)->is_new)
+    if (is_in_memory(n) || n->options.expect == 0 || !engine_identity(n->engine)->is_new)
         return STATUS_OK;
     while (!st_ok(st = ranges_check_copies(n->ranges, n->options.expect))) {
         log_warn_limited(env_log(n->env), &limit, "the data waits for its copies", kv_status(st));
@@ -773,6 +787,7 @@ static struct node *node_new(struct env *env, const struct node_options *options
     n->metrics = metrics_new(env_heap(env));
     n->texts = arena_new(env_heap(env), NULL);
     n->refusals = refusals_new(env);
+    control_plane_init(&n->control, env);
     buf_init(&n->peers, env_heap(env));
     env_cond_init(&n->upkeep_wake);
     n->shed_limit.interval_us = LOG_INTERVAL_US;
@@ -786,7 +801,7 @@ static status start_layers(struct node *n)
     TRY_RETURN(start_storage(n));
     TRY_RETURN(start_transactions(n));
     TRY_RETURN(look_after_cluster(n));
-    TRY_RETURN(start_http(n));
+    TRY_RETURN(start_control(n));
     TRY_RETURN(start_catalog(n));
     TRY_RETURN(start_sql(n));
     tell_addresses(n);
@@ -890,8 +905,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     }
     if (n->cluster != NULL)
         cluster_set_draining(n->cluster, true);
-    if (n->http != NULL)
-        http_server_drain(n->http);
+    n->control.is_stopping = true;
     if (n->sql != NULL)
         sql_server_drain(n->sql);
     if (n->pgwire != NULL)
@@ -934,6 +948,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     buf_deinit(&n->peers);
     env_cond_deinit(&n->upkeep_wake);
     arena_free(n->texts);
+    control_plane_deinit(&n->control);
     refusals_free(n->refusals);
     crash_unwatch();
     log_info(env_log(n->env), "node stopped");
@@ -962,12 +977,12 @@ uint16_t node_http_port(const struct node *n)
 
 uint16_t node_rpc_port(const struct node *n)
 {
-    return n->rpc != NULL ? rpc_port(n->rpc) : 0;
+    return rpc_port(n->rpc);
 }
 
 uint64_t node_id(const struct node *n)
 {
-    return n->cluster != NULL ? cluster_self(n->cluster) : 1;
+    return cluster_self(n->cluster);
 }
 
 struct engine *node_engine(const struct node *n)
@@ -1005,7 +1020,7 @@ struct txn_system *node_txns(const struct node *n)
     return n->txns;
 }
 
-const struct http_cluster *node_control(const struct node *n)
+struct control_plane *node_control(struct node *n)
 {
-    return &n->control_table;
+    return &n->control;
 }

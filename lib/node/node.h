@@ -11,8 +11,8 @@
 struct catalog;
 struct certs;
 struct cluster;
+struct control_plane;
 struct env;
-struct http_cluster;
 struct kv;
 struct node;
 struct rpc;
@@ -88,17 +88,17 @@ uint16_t           node_rpc_port(const struct node *n);
 /* From 1; also of a node that is alone. */
 uint64_t           node_id(const struct node *n);
 
-/* For who looks inside, as simulations do; they live until node_stop(). The store and what the node
- * knows of the cluster are NULL for a store in memory. */
-struct engine             *node_engine(const struct node *n);
-struct store              *node_store(const struct node *n);
-struct cluster            *node_cluster(const struct node *n);
-struct kv                 *node_kv(const struct node *n);
-struct catalog            *node_catalog(const struct node *n);
-struct rpc                *node_rpc(const struct node *n);
-struct certs              *node_certs(const struct node *n); /* NULL: no TLS */
-struct txn_system         *node_txns(const struct node *n);
+/* For who looks inside, as simulations do; they live until node_stop(). A node in memory has
+ * no store of replicas: NULL. */
+struct engine        *node_engine(const struct node *n);
+struct store         *node_store(const struct node *n);
+struct cluster       *node_cluster(const struct node *n);
+struct kv            *node_kv(const struct node *n);
+struct catalog       *node_catalog(const struct node *n);
+struct rpc           *node_rpc(const struct node *n);
+struct certs         *node_certs(const struct node *n); /* NULL: no TLS */
+struct txn_system    *node_txns(const struct node *n);
 /* What operators can ask of the node over HTTP. */
-const struct http_cluster *node_control(const struct node *n);
+struct control_plane *node_control(struct node *n);
 
 #endif

@@ -103,8 +103,10 @@ status rpc_start(struct env *env, const struct rpc_options *options, struct rpc 
     struct rpc *r = rpc_new(env, options);
     status      st;
 
-    TRY(st, env_listen(env, options->host, options->port, &r->listener), fail);
-    TRY(st, env_spawn(env, "rpc acceptor", acceptor_main, r, &r->acceptor), fail);
+    if (options->host != NULL) {
+        TRY(st, env_listen(env, options->host, options->port, &r->listener), fail);
+        TRY(st, env_spawn(env, "rpc acceptor", acceptor_main, r, &r->acceptor), fail);
+    }
     *out = r;
     return STATUS_OK;
 
@@ -132,8 +134,10 @@ void rpc_stop(struct rpc *r)
         return;
     r->stopping = true;
     env_broadcast(r->env, &r->changed);
-    fiber_cancel(r->acceptor);
-    fiber_join(r->acceptor);
+    if (r->acceptor != NULL) {
+        fiber_cancel(r->acceptor);
+        fiber_join(r->acceptor);
+    }
     guests_stop(r, 0, 0);
     visits_stop(r);
     for (int i = 0; i < RPC_CLASS_COUNT; i++) {
@@ -151,7 +155,7 @@ void rpc_stop(struct rpc *r)
 
 uint16_t rpc_port(const struct rpc *r)
 {
-    return listener_port(r->listener);
+    return r->listener != NULL ? listener_port(r->listener) : 0;
 }
 
 struct hlc *rpc_clock(const struct rpc *r)

@@ -30,7 +30,7 @@ enum {
 /* Zeroes mean the default. */
 struct rpc_options {
     struct hlc *clock;              /* borrowed */
-    const char *host;               /* to listen on */
+    const char *host;               /* to listen on; NULL: do not listen */
     uint16_t    port;               /* 0: any free one */
     size_t      queue_max;          /* bytes waiting for one connection (64 MiB) */
     uint64_t    connect_timeout_us; /* (1 s) */

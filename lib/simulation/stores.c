@@ -8,7 +8,7 @@
 
 #include "cluster/allocator.h"
 #include "cluster/membership.h"
-#include "http/cluster.h"
+#include "control/decommission.h"
 #include "kv/store.h"
 #include "simulation/simulation_internal.h"
 #include "storage/store_files.h"
@@ -248,9 +248,8 @@ void store_copy(struct simulation *s)
 
 static void give_up_main(struct env *env, void *arg)
 {
-    struct order              *o = arg;
-    const struct http_cluster *c = node_control(o->m->node);
-    status                     st = c->change_node(c->ctx, o->id, HTTP_NODE_GIVE_UP, false);
+    struct order *o = arg;
+    status        st = cluster_give_up_node(node_cluster(o->m->node), o->id);
 
     (void)env;
     simulation_say(o->m->s, "%s on giving up node %llu: %s", member_name(o->m),
@@ -375,9 +374,8 @@ void store_leave(struct simulation *s)
 
 static void decommission_main(struct env *env, void *arg)
 {
-    struct order              *o = arg;
-    const struct http_cluster *c = node_control(o->m->node);
-    status                     st = c->change_node(c->ctx, o->id, HTTP_NODE_DECOMMISSION, false);
+    struct order *o = arg;
+    status        st = decommission_begin(node_control(o->m->node), o->id, false);
 
     (void)env;
     simulation_say(o->m->s, "%s on decommissioning node %llu: %s", member_name(o->m),

@@ -8,47 +8,78 @@
 #include "client/cli.h"
 #include "client/control.h"
 #include "client/table.h"
+#include "control/operation.h"
 
-#define PROGRAM   "linera-admin"
-#define NOT_GIVEN UINT64_MAX
+#define PROGRAM "linera-admin"
 
 enum { ASK_TIMEOUT_US = 10 * 1000 * 1000 }; /* for what no node has to do anything */
 
+/* Those of all verbs. */
 struct options {
-    const char       *http, *table;
-    uint64_t          from, to;   /* nodes */
+    const char       *http;
+    const char       *format_name;
     uint64_t          timeout_us; /* for what is to be done */
-    bool              hot, follow, yes, dry_run, allow_underreplicated;
+    bool              no_header, wide;
     enum table_format format;
     bool              header;
 };
 
 struct admin {
-    struct options  options;
-    const char    **words; /* the verb's arguments */
-    size_t          word_count;
-    struct control *control;
-    struct arena   *arena;
+    struct options          options;
+    const struct operation *operation;
+    cJSON                  *values;  /* its parameters that were given, by name */
+    struct control         *control; /* connects when it is first asked */
+    struct arena           *arena;
 };
 
 /* Does it and prints; *exit is 0 unless it sets it. */
 typedef status verb_fn(struct admin *a, int *exit);
 
-verb_fn verb_init, verb_status, verb_doctor, verb_events, verb_settings, verb_settings_get,
-    verb_settings_set, verb_settings_reset, verb_version; /* cluster.c */
-verb_fn verb_node_list, verb_node_show, verb_node_drain, verb_node_undrain, verb_node_decommission,
-    verb_node_recommission; /* node.c */
-verb_fn verb_range_list, verb_range_show, verb_range_split, verb_range_move, verb_range_lease,
-    verb_range_scatter; /* range.c */
-verb_fn verb_job_list, verb_job_show, verb_job_pause, verb_job_resume, verb_job_cancel; /* job.c */
-verb_fn verb_range_check;                          /* check.c */
-verb_fn verb_statement_list, verb_statement_allow; /* statement.c */
-verb_fn verb_recover;                              /* recover.c */
+#define OPERATION(handler, ...)
+#define OPERATION_WITH(handler, verb, ...) verb_fn verb;
+#define LOCAL_VERB(verb, ...)              verb_fn verb;
+#include "control/operations.def"
+#undef OPERATION
+#undef OPERATION_WITH
+#undef LOCAL_VERB
 
 /* This machine may reach nodes that the asked node cannot reach. Turn their findings "node-down"
  * into "cut-off", and withdraw the advice to recover (recover.c). */
-status  correct_findings(struct admin *a, const cJSON *findings) MUST_CHECK;
-verb_fn verb_top; /* top.c */
+status correct_findings(struct admin *a, const cJSON *findings) MUST_CHECK;
+
+/* ---- command.c ---- */
+
+/* Set the operation, its values and the options. False: the program ends with *exit. */
+bool               parse_command(struct admin *a, int argc, char **argv, int *exit);
+/* Print and free an error; returns the exit code. SYNTAX_ERROR is wrong usage. */
+int                report_error(status st);
+/* The options of all verbs and those of `o`, which may be NULL; up to one without a name. */
+struct cli_option *list_options(struct admin *a, const struct operation *o);
+/* "dry-run" */
+const char        *option_name(struct arena *a, const struct parameter *p);
+
+/* ---- help.c ---- */
+
+/* "range move R --from N --to N" */
+const char *describe_usage(struct arena *a, const struct operation *o);
+/* The text of --help: of a verb; without one, of the verbs of a group, or of all if that is NULL. */
+const char *describe_command(struct arena *a, const struct operation *o, const char *group);
+/* Whether the verb has two words, and `group` is the first. */
+bool        is_in_group(const struct operation *o, const char *group);
+
+/* ---- input.c ---- */
+
+/* The text of a file; "-" is standard input. */
+status read_input(struct arena *a, const char *path, char **out) MUST_CHECK;
+/* The first line of a file. Without a `path`, ask for it twice on the terminal, unseen. */
+status read_secret(struct arena *a, const char *name, const char *path, char **out) MUST_CHECK;
+
+/* ---- request.c ---- */
+
+/* Send the operation's request with its values. *out is the caller's. */
+status  send_request(struct admin *a, cJSON **out) MUST_CHECK;
+/* What a verb without a function of its own does: ask the user, send, print. */
+verb_fn verb_plain;
 
 /* ---- ask.c ---- */
 
@@ -62,9 +93,6 @@ status      ask_all(struct admin *a, const char *path, const char *arguments, co
                     cJSON **out) MUST_CHECK;
 /* `text` as a part of a path or an argument. */
 const char *escaped(struct admin *a, const char *text);
-/* A word that is the number of something. SYNTAX_ERROR, which main() takes for wrong
- * usage: it is none. */
-status      parse_id(const char *what, const char *word, uint64_t *out) MUST_CHECK;
 
 /* The monotonic clock. */
 uint64_t now_us(void);
@@ -75,36 +103,20 @@ void     confirm(int *exit);
 /* Members of a document; NULL and 0 where it has none. */
 const char *text_of(const cJSON *o, const char *name);
 double      number_of(const cJSON *o, const char *name);
+bool        flag_of(const cJSON *o, const char *name);
 
 /* ---- print.c ---- */
 
-enum column_kind {
-    COLUMN_TEXT,
-    COLUMN_NUMBER,
-    COLUMN_BYTES,
-    COLUMN_US,
-    COLUMN_BOOLEAN,
-    COLUMN_LIST
-};
-
-/* A member of a document and how people call it. For programs names and numbers are the document's
- * own, for eyes they have units. */
-struct column {
-    const char      *title, *field;
-    enum column_kind kind;
-};
-
+/* Print an answer as the operation's entry says; *exit tells of a violation. */
+void print_answer(struct admin *a, const cJSON *document, int *exit);
 /* The list of that name in a document; with json the document itself, with ndjson its items. */
 void print_list(struct admin *a, const cJSON *document, const char *name,
-                const struct column *columns, size_t count);
+                const struct answer_column *columns);
 /* The object of that name, a member a line. */
 void print_object(struct admin *a, const cJSON *document, const char *name,
-                  const struct column *columns, size_t count);
+                  const struct answer_column *columns);
 void print_json(const cJSON *document);
 /* Whether the output is for eyes. */
 bool is_for_eyes(const struct admin *a);
-
-extern const struct column node_columns[], range_columns[];
-extern const size_t        node_column_count, range_column_count;
 
 #endif

@@ -1,5 +1,4 @@
 /* Questions to the control plane. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,24 +82,13 @@ const char *escaped(struct admin *a, const char *text)
     char *out = arena_alloc(a->arena, 3 * strlen(text) + 1), *at = out;
 
     for (; *text != '\0'; text++) {
-        if (strchr("/ ?&#%+\"<>", *text) != NULL || (unsigned char)*text >= 0x7f || *text < ' ')
+        if (strchr("/ .?&#%+\"<>", *text) != NULL || (unsigned char)*text >= 0x7f || *text < ' ')
             at += sprintf(at, "%%%02X", (unsigned char)*text);
         else
             *at++ = *text;
     }
     *at = '\0';
     return out;
-}
-
-status parse_id(const char *what, const char *word, uint64_t *out)
-{
-    char *end;
-
-    errno = 0;
-    *out = strtoull(word, &end, 10);
-    if (word[0] >= '0' && word[0] <= '9' && *end == '\0' && errno == 0 && *out > 0)
-        return STATUS_OK;
-    return status_new(ST_SYNTAX_ERROR, "a %s is a number, not \"%s\"", what, word);
 }
 
 const char *text_of(const cJSON *o, const char *name)
@@ -113,6 +101,11 @@ double number_of(const cJSON *o, const char *name)
     const cJSON *n = cJSON_GetObjectItemCaseSensitive(o, name);
 
     return cJSON_IsNumber(n) ? n->valuedouble : 0;
+}
+
+bool flag_of(const cJSON *o, const char *name)
+{
+    return cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(o, name));
 }
 
 uint64_t now_us(void)

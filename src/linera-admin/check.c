@@ -6,11 +6,11 @@
 
 enum { FINDINGS_MAX = 10000 };
 
-static const struct column columns[] = {
-    {"Problem", "problem", COLUMN_TEXT}, {"Range", "range", COLUMN_NUMBER},
-    {"Node", "node", COLUMN_NUMBER},     {"Table", "table", COLUMN_TEXT},
-    {"Index", "index", COLUMN_TEXT},     {"Key", "key", COLUMN_TEXT},
-    {"What", "what", COLUMN_TEXT},
+static const struct answer_column columns[] = {
+    COLUMN("Problem", "problem", TEXT), COLUMN("Range", "range", NUMBER),
+    COLUMN("Node", "node", NUMBER),     COLUMN("Table", "table", TEXT),
+    COLUMN("Index", "index", TEXT),     COLUMN("Key", "key", TEXT),
+    COLUMN("What", "what", TEXT),       {0},
 };
 
 static const struct {
@@ -75,8 +75,8 @@ static status run_steps(struct admin *a, uint64_t range_id, struct total *t)
         cJSON *body = cJSON_CreateObject(), *step;
         status st;
 
-        if (a->options.table != NULL)
-            cJSON_AddStringToObject(body, "table", a->options.table);
+        if (text_of(a->values, "table") != NULL)
+            cJSON_AddStringToObject(body, "table", text_of(a->values, "table"));
         if (range_id != 0)
             cJSON_AddNumberToObject(body, "range", (double)range_id);
         if (cursor != NULL)
@@ -103,7 +103,7 @@ static void print_total(struct admin *a, const struct total *t)
     for (size_t i = 0; i < ARRAY_LEN(counters); i++)
         cJSON_AddNumberToObject(t->document, counters[i].field, t->counts[i]);
     if (t->findings->child != NULL || !is_for_eyes(a))
-        print_list(a, t->document, "findings", columns, ARRAY_LEN(columns));
+        print_list(a, t->document, "findings", columns);
     fflush(stdout);
     print_counts(t);
     if (t->differences == 0)
@@ -119,19 +119,19 @@ static void print_total(struct admin *a, const struct total *t)
 
 status verb_range_check(struct admin *a, int *exit)
 {
-    uint64_t    *ids = ARENA_ARRAY(a->arena, uint64_t, a->word_count + 1);
+    const cJSON *range = cJSON_GetArrayItem(cJSON_GetObjectItem(a->values, "ranges"), 0);
     struct total t = {0};
     status       st = STATUS_OK;
 
-    if (a->word_count > 0 && a->options.table != NULL)
+    if (range != NULL && text_of(a->values, "table") != NULL)
         return status_new(ST_SYNTAX_ERROR, "\"range check\" takes ranges or --table, not both");
-    for (size_t i = 0; i < a->word_count; i++)
-        TRY_RETURN(parse_id("range", a->words[i], &ids[i]));
     t.document = cJSON_CreateObject();
     cJSON_AddNumberToObject(t.document, "version", 1);
     t.findings = cJSON_AddArrayToObject(t.document, "findings");
-    for (size_t i = 0; st_ok(st) && i < MAX(a->word_count, (size_t)1); i++)
-        st = run_steps(a, ids[i], &t);
+    if (range == NULL)
+        st = run_steps(a, 0, &t);
+    for (; st_ok(st) && range != NULL; range = range->next)
+        st = run_steps(a, (uint64_t)range->valuedouble, &t);
     if (st_ok(st) || t.findings->child != NULL)
         print_total(a, &t);
     cJSON_Delete(t.document);

@@ -1,6 +1,8 @@
 /* Documents of the control plane in every --format. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "admin.h"
 #include "base/format.h"
@@ -27,8 +29,13 @@ static const char *join(struct arena *a, const cJSON *list)
     const char  *text = "";
     const cJSON *item;
 
-    cJSON_ArrayForEach(item, list) text =
-        arena_printf(a, "%s%s%.0f", text, text[0] != '\0' ? " " : "", item->valuedouble);
+    cJSON_ArrayForEach(item, list)
+    {
+        const char *word =
+            cJSON_IsString(item) ? item->valuestring : arena_printf(a, "%.0f", item->valuedouble);
+
+        text = arena_printf(a, "%s%s%s", text, item != list->child ? " " : "", word);
+    }
     return text;
 }
 
@@ -46,7 +53,7 @@ static const char *number_for_eyes(struct arena *a, enum column_kind kind, doubl
 }
 
 /* NULL: null. */
-static const char *cell_text(struct admin *a, const struct column *c, const cJSON *value)
+static const char *cell_text(struct admin *a, const struct answer_column *c, const cJSON *value)
 {
     bool eyes = is_for_eyes(a);
 
@@ -67,29 +74,32 @@ static const char *cell_text(struct admin *a, const struct column *c, const cJSO
 /* ---- lists ---- */
 
 struct source {
-    struct admin        *a;
-    const struct column *columns;
-    size_t               column_count;
-    const char         **cells;
+    struct admin               *a;
+    const struct answer_column *columns;
+    size_t                      column_count;
+    const char                **cells;
+    size_t                     *shown; /* positions in `columns` */
 };
 
 static const char *list_name(const void *source, int column)
 {
     const struct source *s = source;
 
-    return is_for_eyes(s->a) ? s->columns[column].title : s->columns[column].field;
+    return is_for_eyes(s->a) ? s->columns[s->shown[column]].title
+                             : s->columns[s->shown[column]].field;
 }
 
 static const char *list_cell(const void *source, int row, int column)
 {
     const struct source *s = source;
 
-    return s->cells[(size_t)row * s->column_count + (size_t)column];
+    return s->cells[(size_t)row * s->column_count + s->shown[column]];
 }
 
 static enum table_kind list_kind(const void *source, int column)
 {
-    enum column_kind kind = ((const struct source *)source)->columns[column].kind;
+    const struct source *s = source;
+    enum column_kind     kind = s->columns[s->shown[column]].kind;
 
     return kind == COLUMN_TEXT || kind == COLUMN_LIST ? TABLE_TEXT
            : kind == COLUMN_BOOLEAN                   ? TABLE_BOOLEAN
@@ -98,38 +108,103 @@ static enum table_kind list_kind(const void *source, int column)
 
 static struct table_style style_of(const struct admin *a)
 {
-    return (struct table_style){
-        .format = a->options.format, .header = a->options.header, .uncounted = true, .out = stdout};
+    return (struct table_style){.format = a->options.format,
+                                .header = a->options.header,
+                                .uncounted = true,
+                                .out = stdout,
+                                .terminal = isatty(STDOUT_FILENO)};
 }
 
-void print_list(struct admin *a, const cJSON *document, const char *name,
-                const struct column *columns, size_t count)
+static size_t count_columns(const struct answer_column *columns)
 {
-    const cJSON  *list = cJSON_GetObjectItemCaseSensitive(document, name), *item;
-    size_t        rows = (size_t)cJSON_GetArraySize(list), at = 0;
-    struct source s = {a, columns, count, ARENA_ARRAY(a->arena, const char *, rows *count + 1)};
-    struct table  t = {.source = &s,
-                       .columns = (int)count,
-                       .rows = (int)rows,
-                       .name = list_name,
-                       .cell = list_cell,
-                       .kind = list_kind};
-    struct table_style style = style_of(a);
+    size_t count = 0;
 
-    if (a->options.format == TABLE_FORMAT_JSON) {
-        print_json(document);
-        return;
+    while (columns[count].title != NULL)
+        count++;
+    return count;
+}
+
+/* 0: no limit. */
+static int width_allowed(const struct admin *a)
+{
+    struct winsize size;
+
+    if (a->options.wide || a->options.format != TABLE_FORMAT_TABLE ||
+        ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0)
+        return 0;
+    return size.ws_col;
+}
+
+/* Leave minor columns out, from the right, until the table fits. */
+static void fit_terminal(struct source *s, struct table *t, const struct table_style *style)
+{
+    int width = width_allowed(s->a);
+
+    for (int c = t->columns - 1; width > 0 && c >= 0; c--) {
+        if (!s->columns[c].minor || table_width(t, style) <= width)
+            continue;
+        t->columns--;
+        memmove(&s->shown[c], &s->shown[c + 1], (t->columns - c) * sizeof *s->shown);
     }
-    cJSON_ArrayForEach(item, list)
-    {
-        if (a->options.format == TABLE_FORMAT_NDJSON)
-            print_json(item);
+}
+
+static struct source source_new(struct admin *a, const struct answer_column *columns,
+                                const cJSON *item, int rows)
+{
+    size_t        count = count_columns(columns), at = 0;
+    struct source s = {.a = a,
+                       .columns = columns,
+                       .column_count = count,
+                       .cells = ARENA_ARRAY(a->arena, const char *, (count * rows) + 1),
+                       .shown = ARENA_ARRAY(a->arena, size_t, count)};
+
+    for (size_t c = 0; c < count; c++)
+        s.shown[c] = c;
+    for (int row = 0; row < rows && item != NULL; row++, item = item->next) {
         for (size_t c = 0; c < count; c++)
             s.cells[at++] =
                 cell_text(a, &columns[c], cJSON_GetObjectItemCaseSensitive(item, columns[c].field));
     }
-    if (a->options.format != TABLE_FORMAT_NDJSON)
+    return s;
+}
+
+/* `rows` objects of the document, from `first` on. */
+static void print_rows(struct admin *a, const cJSON *document, const cJSON *first, int rows,
+                       const struct answer_column *columns)
+{
+    struct source      s = source_new(a, columns, first, rows);
+    struct table       t = {.source = &s,
+                            .columns = (int)s.column_count,
+                            .rows = rows,
+                            .name = list_name,
+                            .cell = list_cell,
+                            .kind = list_kind};
+    struct table_style style = style_of(a);
+
+    if (a->options.format == TABLE_FORMAT_JSON) {
+        print_json(document);
+    } else if (a->options.format == TABLE_FORMAT_NDJSON) {
+        for (const cJSON *item = first; rows-- > 0; item = item->next)
+            print_json(item);
+    } else {
+        fit_terminal(&s, &t, &style);
         table_print(&t, &style);
+        if (t.columns < (int)s.column_count)
+            fprintf(stderr, "(--wide shows all %zu columns)\n", s.column_count);
+    }
+}
+
+static const cJSON *member_of(const cJSON *document, const char *name)
+{
+    return name != NULL ? cJSON_GetObjectItemCaseSensitive(document, name) : document;
+}
+
+void print_list(struct admin *a, const cJSON *document, const char *name,
+                const struct answer_column *columns)
+{
+    const cJSON *list = member_of(document, name);
+
+    print_rows(a, document, cJSON_GetArrayItem(list, 0), cJSON_GetArraySize(list), columns);
 }
 
 /* ---- objects ---- */
@@ -154,24 +229,59 @@ static enum table_kind pair_kind(const void *source, int column)
 }
 
 void print_object(struct admin *a, const cJSON *document, const char *name,
-                  const struct column *columns, size_t count)
+                  const struct answer_column *columns)
 {
-    const cJSON  *o = name != NULL ? cJSON_GetObjectItemCaseSensitive(document, name) : document;
-    struct source s = {a, columns, count, ARENA_ARRAY(a->arena, const char *, count)};
-    struct table  t = {.source = &s,
-                       .columns = 2,
-                       .rows = (int)count,
-                       .name = pair_name,
-                       .cell = pair_cell,
-                       .kind = pair_kind};
+    const cJSON       *o = member_of(document, name);
+    struct source      s = source_new(a, columns, o, 1);
+    struct table       t = {.source = &s,
+                            .columns = 2,
+                            .rows = (int)s.column_count,
+                            .name = pair_name,
+                            .cell = pair_cell,
+                            .kind = pair_kind};
     struct table_style style = style_of(a);
 
     if (a->options.format == TABLE_FORMAT_JSON || a->options.format == TABLE_FORMAT_NDJSON) {
         print_json(a->options.format == TABLE_FORMAT_JSON ? document : o);
         return;
     }
-    for (size_t i = 0; i < count; i++)
-        s.cells[i] =
-            cell_text(a, &columns[i], cJSON_GetObjectItemCaseSensitive(o, columns[i].field));
     table_print(&t, &style);
+}
+
+/* ---- answers ---- */
+
+/* The bare value, which is what scripts want; in JSON its whole object. */
+static void print_value(struct admin *a, const cJSON *document, const struct operation *o)
+{
+    const char *text = source_new(a, o->columns, member_of(document, o->member), 1).cells[0];
+
+    if (a->options.format == TABLE_FORMAT_JSON || a->options.format == TABLE_FORMAT_NDJSON)
+        print_object(a, document, o->member, o->columns);
+    else
+        printf("%s\n", text != NULL ? text : "");
+}
+
+void print_answer(struct admin *a, const cJSON *document, int *exit)
+{
+    const struct operation *o = a->operation;
+    const cJSON            *member = member_of(document, o->member);
+
+    switch (o->show) {
+    case SHOW_NOTHING:
+        break;
+    case SHOW_LIST:
+        print_list(a, document, o->member, o->columns);
+        break;
+    case SHOW_OBJECT:
+        print_object(a, document, o->member, o->columns);
+        break;
+    case SHOW_ROW:
+        print_rows(a, document, member, member != NULL, o->columns);
+        break;
+    case SHOW_VALUE:
+        print_value(a, document, o);
+        break;
+    }
+    if (o->violation != NULL && cJSON_GetArraySize(member_of(document, o->violation)) > 0)
+        *exit = CLI_VIOLATION;
 }

@@ -6,10 +6,10 @@
 
 #include "admin.h"
 
-static const struct column loss_columns[] = {
-    {"Range", "id", COLUMN_NUMBER},   {"From", "start_key", COLUMN_TEXT},
-    {"To", "end_key", COLUMN_TEXT},   {"Table", "table", COLUMN_TEXT},
-    {"Left on", "left", COLUMN_LIST},
+static const struct answer_column loss_columns[] = {
+    COLUMN("Range", "id", NUMBER),   COLUMN("From", "start_key", TEXT),
+    COLUMN("To", "end_key", TEXT),   COLUMN("Table", "table", TEXT),
+    COLUMN("Left on", "left", LIST), {0},
 };
 
 /* ---- what is lost ---- */
@@ -262,30 +262,28 @@ static status is_given_up(struct admin *a, double id, bool *out)
 /* Whoever gives nodes up has looked at which. *exit: the numbers are missing, or others. */
 static status check_numbers(struct admin *a, const cJSON *nodes, int *exit)
 {
-    const cJSON *node;
-    size_t       named = 0, before = 0;
+    const cJSON *given = cJSON_GetObjectItem(a->values, "node"), *node, *id;
+    int          named = 0, before = 0;
 
-    for (size_t i = 0; i < a->word_count; i++) {
-        uint64_t id;
-        bool     is_done = false;
+    cJSON_ArrayForEach(id, given)
+    {
+        bool is_done = false;
 
-        TRY_RETURN(parse_id("node", a->words[i], &id));
-        TRY_RETURN(is_given_up(a, (double)id, &is_done));
+        TRY_RETURN(is_given_up(a, id->valuedouble, &is_done));
         before += is_done;
     }
     cJSON_ArrayForEach(node, nodes)
     {
         bool is_named = false;
 
-        for (size_t i = 0; i < a->word_count; i++)
-            is_named |= strtod(a->words[i], NULL) == node->valuedouble;
+        cJSON_ArrayForEach(id, given) is_named |= id->valuedouble == node->valuedouble;
         named += is_named;
     }
-    if (named == (size_t)cJSON_GetArraySize(nodes) && named + before == a->word_count)
+    if (named == cJSON_GetArraySize(nodes) && named + before == cJSON_GetArraySize(given))
         return STATUS_OK;
     fprintf(stderr, "\n%s: %s: %s recover", PROGRAM,
-            a->word_count == 0 ? "to give them up, name them"
-                               : "these are the nodes that do not answer",
+            cJSON_GetArraySize(given) == 0 ? "to give them up, name them"
+                                           : "these are the nodes that do not answer",
             PROGRAM);
     cJSON_ArrayForEach(node, nodes) fprintf(stderr, " %.0f", node->valuedouble);
     fprintf(stderr, "\n");
@@ -359,7 +357,7 @@ static status await_ranges(struct admin *a, struct losses *l)
 
 static void show(struct admin *a, const struct losses *l)
 {
-    print_list(a, l->ranges, "ranges", loss_columns, ARRAY_LEN(loss_columns));
+    print_list(a, l->ranges, "ranges", loss_columns);
 }
 
 static status recover(struct admin *a, struct losses *l, int *exit)
@@ -370,15 +368,15 @@ static status recover(struct admin *a, struct losses *l, int *exit)
     TRY_RETURN(check_lost(a));
     show(a, l);
     announce(l);
-    if (!a->options.dry_run)
+    if (!flag_of(a->values, "dry_run"))
         TRY_RETURN(check_numbers(a, l->nodes, exit));
     if (*exit != CLI_DONE)
         return STATUS_OK;
-    if (a->options.yes || a->options.dry_run)
+    if (flag_of(a->values, "yes") || flag_of(a->values, "dry_run"))
         fprintf(stderr, "\n");
     else
         confirm(exit);
-    if (a->options.dry_run || *exit != CLI_DONE)
+    if (flag_of(a->values, "dry_run") || *exit != CLI_DONE)
         return STATUS_OK;
     TRY_RETURN(give_up(a, l->nodes));
     return await_ranges(a, l);

@@ -46,21 +46,22 @@ struct samples {
     size_t         count;
 };
 
-static const struct column columns[] = {
-    {"Node", "id", COLUMN_NUMBER},
-    {"State", "state", COLUMN_TEXT},
-    {"Live", "live", COLUMN_BOOLEAN},
-    {"Sessions", "sessions", COLUMN_NUMBER},
-    {"Statements/s", "statements_per_second", COLUMN_NUMBER},
-    {"Errors/s", "errors_per_second", COLUMN_NUMBER},
-    {"Rows/s", "rows_per_second", COLUMN_NUMBER},
-    {"Writes/s", "writes_per_second", COLUMN_NUMBER},
-    {"Log/s", "log_bytes_per_second", COLUMN_BYTES},
-    {"Sync", "sync_us", COLUMN_US},
-    {"SQL memory", "sql_memory_bytes", COLUMN_BYTES},
-    {"Ranges", "ranges", COLUMN_NUMBER},
-    {"Leases", "leases", COLUMN_NUMBER},
-    {"Disk used", "disk_used_bytes", COLUMN_BYTES},
+static const struct answer_column columns[] = {
+    COLUMN("Node", "id", NUMBER),
+    MINOR_COLUMN("State", "state", TEXT),
+    COLUMN("Live", "live", BOOLEAN),
+    COLUMN("Sessions", "sessions", NUMBER),
+    MINOR_COLUMN("Statements/s", "statements_per_second", NUMBER),
+    COLUMN("Errors/s", "errors_per_second", NUMBER),
+    MINOR_COLUMN("Rows/s", "rows_per_second", NUMBER),
+    COLUMN("Writes/s", "writes_per_second", NUMBER),
+    MINOR_COLUMN("Log/s", "log_bytes_per_second", BYTES),
+    COLUMN("Sync", "sync_us", US),
+    MINOR_COLUMN("SQL memory", "sql_memory_bytes", BYTES),
+    MINOR_COLUMN("Ranges", "ranges", NUMBER),
+    MINOR_COLUMN("Leases", "leases", NUMBER),
+    MINOR_COLUMN("Disk used", "disk_used_bytes", BYTES),
+    {0},
 };
 
 /* ---- samples ---- */
@@ -162,7 +163,7 @@ static status show_interval(struct admin *a, struct samples *before)
         if (from != NULL && to != NULL)
             add_rates(node, from, to);
     }
-    print_list(a, document, "nodes", columns, ARRAY_LEN(columns));
+    print_list(a, document, "nodes", columns);
     cJSON_Delete(document);
     heap_free(before->list);
     *before = now;

@@ -19,11 +19,11 @@
 #include "base/log.h"
 #include "client/cli.h"
 #include "client/store_key.h"
+#include "control/refusals.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "log_output.h"
 #include "network.h"
-#include "node/refusals.h"
 #include "report.h"
 #include "node/node.h"
 

@@ -1,5 +1,5 @@
 /* What is run is known by its text while it runs, for the report of a crash; and a statement
- * that has crashed a node is refused (lib/node/refusals.h). */
+ * that has crashed a node is refused (lib/control/refusals.h). */
 #include <string.h>
 
 #include "env/env.h"

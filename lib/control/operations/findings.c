@@ -1,0 +1,623 @@
+/* What is wrong with the cluster, and what to do about it: one table of rules, over what the node
+ * that is asked knows. "linera-admin doctor" prints it. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/sort.h"
+#include "cluster/allocator.h"
+#include "cluster/settings.h"
+#include "control/call.h"
+#include "control/refusals.h"
+#include "control/state.h"
+
+enum {
+    RANGES_A_STEP = 500,
+    RANGES_SHOWN = 20,            /* of each rule; the others are counted */
+    STATEMENT_SHOWN = 200,        /* bytes; "linera-admin statement list" has all of it */
+    CLOCK_PERCENT = 80,           /* of what clocks may differ by: a node beyond it stops serving */
+    DISK_FREE_PERCENT = 10,       /* compactions need room to write tables anew */
+    DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
+    ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
+    ACQUAINTED_POLL_US = 50000,
+};
+
+/* What the rules look at. */
+struct scene {
+    struct arena               *a; /* of what is found */
+    const struct control_plane *plane;
+    struct cluster             *cluster;
+    uint64_t                    self, replicas_wanted;
+    struct cluster_node        *nodes;
+    enum rpc_presence          *found; /* of each: who is there, if it is silent */
+    size_t                      node_count;
+    struct refusal             *refusals;
+    size_t                      refusal_count;
+    bool                        has_gap;      /* between the ranges that were found */
+    bool                        lacks_quorum; /* one of them does */
+};
+
+struct finding {
+    size_t      rule;
+    uint64_t    node, range; /* whom it concerns; 0: nobody */
+    const char *what, *advice;
+};
+
+typedef bool cluster_rule(const struct scene *s, struct finding *out);
+typedef bool node_rule(const struct scene *s, const struct cluster_node *n, struct finding *out);
+typedef bool store_rule(const struct scene *s, const struct cluster_node *n,
+                        const struct store_state *x, struct finding *out);
+typedef bool statement_rule(const struct scene *s, const struct refusal *x, struct finding *out);
+typedef bool range_rule(const struct scene *s, const struct range_state *r, struct finding *out);
+
+/* ---- cluster and nodes ---- */
+
+static bool is_waiting(const struct scene *s, struct finding *out)
+{
+    out->what = arena_printf(s->a, "the cluster is not founded: %zu nodes wait", s->node_count);
+    out->advice = "when all are there: linera-admin init";
+    return s->cluster == NULL;
+}
+
+static bool is_silent(const struct cluster_node *n)
+{
+    return !n->live && n->state < NODE_LOST;
+}
+
+/* "2, 3": the silent nodes at whose addresses that was found. */
+static const char *list_found(const struct scene *s, enum rpc_presence what)
+{
+    const char *text = "";
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i]) && s->found[i] == what)
+            text = arena_printf(s->a, "%s%s%" PRIu64, text, text[0] != '\0' ? ", " : "",
+                                s->nodes[i].id);
+    }
+    return text;
+}
+
+/* Most often the directory of a node was emptied, and the node started without --join. No node can
+ * tell which cluster the operator wants, so the advice deletes nothing. */
+static bool is_displaced(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_FOREIGN)
+        return false;
+    out->what = arena_printf(
+        s->a, "a node of another cluster answers at %s, where node %" PRIu64 " of this cluster was",
+        state_rpc_address(s->a, n), n->id);
+    out->advice = arena_printf(s->a,
+                               "if this cluster has your data, stop the process at %s and start it "
+                               "with the store of node %" PRIu64
+                               ", or with a new directory and --join; keep all directories",
+                               state_rpc_address(s->a, n), n->id);
+    return true;
+}
+
+/* The same, seen from the other side. */
+static bool is_expected_elsewhere(const struct scene *s, struct finding *out)
+{
+    out->what =
+        arena_printf(s->a,
+                     "node %" PRIu64
+                     " of another cluster expects one of its nodes at the address of node %" PRIu64,
+                     rpc_foreign_caller(s->plane->rpc), s->self);
+    out->advice = "if this node has founded a cluster by mistake, start it with a new directory "
+                  "and --join; otherwise stop the other cluster's node; keep all directories";
+    return rpc_foreign_caller(s->plane->rpc) != 0;
+}
+
+static bool has_gap(const struct scene *s, struct finding *out)
+{
+    out->what = "some keys have no replica on any node that answers";
+    out->advice = "start the nodes that are down again, with their stores: they have the only "
+                  "copies; linera-admin recover --dry-run lists the keys";
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i])) /* otherwise a gap is a split that is under way */
+            return s->has_gap;
+    }
+    return false;
+}
+
+static bool was_copied(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!cluster_has_accepted_copy(s->cluster, n->id) || n->state >= NODE_LOST)
+        return false;
+    out->what = arena_printf(s->a,
+                             "an old copy of the store of node %" PRIu64
+                             " has taken part: commits may be missing, and replicas may differ",
+                             n->id);
+    out->advice =
+        arena_printf(s->a,
+                     "stop the clients; each node keeps its state in the directory kept-%" PRIu64
+                     " of its store; see \"An old copy was accepted\" in the runbook",
+                     n->id);
+    return true;
+}
+
+static bool is_cut_off(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_PRESENT)
+        return false;
+    out->what = arena_printf(s->a,
+                             "node %" PRIu64 " is cut off from node %" PRIu64
+                             ", or stands still: something listens at %s, and does not answer",
+                             n->id, s->self, state_rpc_address(s->a, n));
+    out->advice = "mend the connection between the nodes, or resume the process; it is not lost";
+    return true;
+}
+
+static bool is_down(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_ABSENT)
+        return false;
+    out->what = n->silence_us != HTTP_UNKNOWN
+                    ? arena_printf(s->a, "node %" PRIu64 " has been silent for %" PRIu64 " s",
+                                   n->id, n->silence_us / 1000000)
+                    : arena_printf(s->a, "node %" PRIu64 " has not been heard", n->id);
+    if (s->has_gap || s->lacks_quorum)
+        out->advice = "start it again, with its store: it may have commits that no other node has";
+    else
+        out->advice = arena_printf(s->a,
+                                   "start it again; if it is lost for good: linera-admin node "
+                                   "decommission %" PRIu64,
+                                   n->id);
+    return true;
+}
+
+static bool is_off_the_clock(const struct scene *s, const struct cluster_node *n,
+                             struct finding *out)
+{
+    uint64_t max_us = hlc_max_offset_us(s->plane->clock), round_trip_us, off;
+    int64_t  offset_us;
+
+    if (!n->live || n->id == s->self ||
+        !rpc_measured(s->plane->rpc, n->id, &round_trip_us, &offset_us))
+        return false;
+    off = (uint64_t)llabs(offset_us);
+    if (off <= max_us / 100 * CLOCK_PERCENT)
+        return false;
+    out->what = arena_printf(
+        s->a,
+        "the clock of node %" PRIu64 " is %" PRIu64 " ms %s that of node %" PRIu64
+        "; more than %" PRIu64 " ms stops a node",
+        n->id, off / 1000, offset_us > 0 ? "ahead of" : "behind", s->self, max_us / 1000);
+    out->advice = "look after the time service (chronyc tracking) on both machines";
+    return true;
+}
+
+static const struct cluster_node *asked_node(const struct scene *s)
+{
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i].id == s->self)
+            return &s->nodes[i];
+    }
+    return NULL;
+}
+
+static bool is_of_another_version(const struct scene *s, const struct cluster_node *n,
+                                  struct finding *out)
+{
+    const struct cluster_node *asked = asked_node(s);
+    const char                *own = asked != NULL ? asked->version : NULL;
+
+    if (!n->live || own == NULL || n->version[0] == '\0' || strcmp(own, n->version) == 0)
+        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
+                             n->version, s->self, own);
+    out->advice = "finish the upgrade: restart the older ones with the new program, one by one";
+    return true;
+}
+
+/* ---- stores ---- */
+
+static bool has_stopped(const struct scene *s, const struct cluster_node *n,
+                        const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "store %" PRIu64 " of node %" PRIu64 " has stopped: its disk failed", n->id, n->id);
+    out->advice = "see the node's log; restart the node when the disk is sound, else replace it";
+    return x->state == ENGINE_STOPPED;
+}
+
+static bool is_read_only(const struct scene *s, const struct cluster_node *n,
+                         const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "store %" PRIu64 " of node %" PRIu64 " takes no writes: its disk is full", n->id,
+        n->id);
+    out->advice = "make room on the disk, or delete rows; writes resume by themselves";
+    return x->state == ENGINE_READ_ONLY;
+}
+
+static bool cannot_flush(const struct scene *s, const struct cluster_node *n,
+                         const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(s->a,
+                             "store %" PRIu64 " of node %" PRIu64
+                             " could not write a table: its log and its memory grow",
+                             n->id, n->id);
+    out->advice = "see the node's log; make room on the disk, or raise the limit of file sizes";
+    return n->load.cannot_flush && x->state == ENGINE_RUNNING;
+}
+
+static bool is_nearly_full(const struct scene *s, const struct cluster_node *n,
+                           const struct store_state *x, struct finding *out)
+{
+    if (x->state != ENGINE_RUNNING || x->available == HTTP_UNKNOWN ||
+        (x->available >= DISK_FREE_LEAST &&
+         x->available / DISK_FREE_PERCENT >= (x->used + x->available) / 100))
+        return false;
+    out->what = arena_printf(s->a,
+                             "store %" PRIu64 " of node %" PRIu64 " has %" PRIu64
+                             " MiB left on its disk and uses %" PRIu64,
+                             n->id, n->id, x->available >> 20, x->used >> 20);
+    out->advice = "make room on the disk, or add a node";
+    return true;
+}
+
+/* ---- ranges ---- */
+
+/* "2, 3": the nodes of the replicas that are live, or are not. */
+static const char *list_nodes(const struct scene *s, const struct range_state *r, bool live)
+{
+    const char *text = "";
+
+    for (size_t i = 0; i < r->desc.replica_count; i++) {
+        if (state_is_live(s->cluster, r->desc.replicas[i].node_id) == live)
+            text = arena_printf(s->a, "%s%s%" PRIu64, text, text[0] != '\0' ? ", " : "",
+                                r->desc.replicas[i].node_id);
+    }
+    return text;
+}
+
+/* To give up a node that is there costs what it has acknowledged. */
+static const char *advise_on_quorum(const struct scene *s, const struct range_state *r)
+{
+    const char *missing = list_nodes(s, r, false), *cut_off = list_found(s, RPC_PRESENT);
+
+    if (cut_off[0] != '\0')
+        return arena_printf(
+            s->a, "these nodes are cut off, not lost: %s; mend the connection to them", cut_off);
+    if (list_found(s, RPC_FOREIGN)[0] != '\0')
+        return arena_printf(s->a, "these nodes are not where they were: %s", missing);
+    return arena_printf(s->a,
+                        "start these nodes again, with their stores: %s; if those are lost "
+                        "for good: linera-admin recover",
+                        missing);
+}
+
+static bool has_lost_quorum(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    struct voters v = state_count_voters(s->cluster, &r->desc, REPLICA_INCOMING);
+
+    if (state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " serves nothing: %zu of its %zu voters live",
+                             r->desc.id, v.live, v.all);
+    out->advice = advise_on_quorum(s, r);
+    return true;
+}
+
+static bool has_no_leader(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    if (r->leaseholder != 0 || !state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " has no leader", r->desc.id);
+    out->advice = arena_printf(s->a,
+                               "an election takes less than a second: look again; if it stays so, "
+                               "see the logs of nodes %s",
+                               list_nodes(s, r, true));
+    return true;
+}
+
+static size_t member_nodes(const struct scene *s)
+{
+    size_t nodes = 0;
+
+    for (size_t i = 0; i < s->node_count; i++)
+        nodes += s->nodes[i].state <= NODE_DRAINING;
+    return nodes;
+}
+
+/* What the allocator aims at: a cluster of few nodes has as many as make sense. */
+static size_t voters_wanted(const struct scene *s)
+{
+    return allocator_voters(s->replicas_wanted, member_nodes(s));
+}
+
+/* One finding for all ranges: none of them can have its replicas. */
+static bool has_few_nodes(const struct scene *s, struct finding *out)
+{
+    size_t copies = voters_wanted(s), nodes = member_nodes(s);
+
+    if (copies >= s->replicas_wanted)
+        return false;
+    out->what =
+        arena_printf(s->a, "the data has %zu cop%s instead of %" PRIu64 ": there %s %zu node%s",
+                     copies, copies == 1 ? "y" : "ies", s->replicas_wanted,
+                     nodes == 1 ? "is" : "are", nodes, nodes == 1 ? "" : "s");
+    out->advice =
+        arena_printf(s->a,
+                     "add %" PRIu64 " with linera-node --join; if that is meant to be so: "
+                     "linera-admin settings set range.replicas %zu",
+                     s->replicas_wanted - nodes, copies);
+    return true;
+}
+static size_t live_nodes(const struct scene *s)
+{
+    size_t live = 0;
+
+    for (size_t i = 0; i < s->node_count; i++)
+        live += s->nodes[i].live && s->nodes[i].state <= NODE_DRAINING;
+    return live;
+}
+
+static bool lacks_replicas(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    struct voters v = state_count_voters(s->cluster, &r->desc, REPLICA_INCOMING);
+    size_t        wanted = voters_wanted(s);
+
+    if (v.live >= wanted || !state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " has %zu live replicas instead of %zu",
+                             r->desc.id, v.live, wanted);
+    out->advice = live_nodes(s) > v.live ? "another is made by itself; linera-admin events tells"
+                                         : "start the nodes that are down again, or add one";
+    return true;
+}
+
+/* ---- statements ---- */
+
+static bool has_crashed(const struct scene *s, const struct refusal *x, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "statement %s has crashed node %" PRIu64 ", and all nodes refuse it: %.*s", x->id,
+        x->node_id, STATEMENT_SHOWN, x->text);
+    out->advice =
+        arena_printf(s->a,
+                     "the report is in the directory \"crashes\" of that node's store; to "
+                     "have it run again: linera-admin statement allow %s",
+                     x->id);
+    return x->state == REFUSAL_REFUSED;
+}
+
+static bool is_suspected(const struct scene *s, const struct refusal *x, struct finding *out)
+{
+    out->what =
+        arena_printf(s->a, "node %" PRIu64 " crashed while only statement %s ran, elsewhere: %.*s",
+                     x->node_id, x->id, STATEMENT_SHOWN, x->text);
+    out->advice = arena_printf(s->a,
+                               "nothing yet: it is refused if that happens again; to forget this: "
+                               "linera-admin statement allow %s",
+                               x->id);
+    return x->state == REFUSAL_SUSPECTED;
+}
+
+static bool was_heavy(const struct scene *s, const struct refusal *x, struct finding *out)
+{
+    out->what = arena_printf(s->a,
+                             "node %" PRIu64 " was killed when the machine had no memory left; "
+                             "statement %s held %" PRIu64 " MiB: %.*s",
+                             x->node_id, x->id, x->bytes >> 20, STATEMENT_SHOWN, x->text);
+    out->advice = arena_printf(s->a,
+                               "lower --sql-memory or --cache, or add memory; to forget this: "
+                               "linera-admin statement allow %s",
+                               x->id);
+    return x->state == REFUSAL_HEAVY;
+}
+
+/* ---- the table ---- */
+
+/* The worst first: this is the order of the answer. */
+static const struct rule {
+    const char     *name, *severity;
+    cluster_rule   *of_cluster;
+    node_rule      *of_node;
+    store_rule     *of_store;
+    range_rule     *of_range;
+    statement_rule *of_statement;
+} rules[] = {
+    {"cluster-waiting", "error", .of_cluster = is_waiting},
+    {"old-copy", "error", .of_node = was_copied},
+    {"other-cluster", "error", .of_cluster = is_expected_elsewhere, .of_node = is_displaced},
+    {"no-replica", "error", .of_cluster = has_gap},
+    {"quorum-lost", "error", .of_range = has_lost_quorum},
+    {"cut-off", "error", .of_node = is_cut_off},
+    {"node-down", "error", .of_node = is_down},
+    {"store-stopped", "error", .of_store = has_stopped},
+    {"store-read-only", "error", .of_store = is_read_only},
+    {"flush-failed", "error", .of_store = cannot_flush},
+    {"no-leader", "error", .of_range = has_no_leader},
+    {"clock-skew", "error", .of_node = is_off_the_clock},
+    {"statement-refused", "error", .of_statement = has_crashed},
+    {"statement-suspected", "warning", .of_statement = is_suspected},
+    {"out-of-memory", "warning", .of_statement = was_heavy},
+    {"under-replicated", "warning", .of_cluster = has_few_nodes, .of_range = lacks_replicas},
+    {"disk-nearly-full", "warning", .of_store = is_nearly_full},
+    {"version-mismatch", "warning", .of_node = is_of_another_version},
+};
+
+struct findings {
+    struct scene    scene;
+    struct finding *list; /* on the heap of the arena */
+    size_t          count, capacity;
+    uint64_t        ranges[ARRAY_LEN(rules)]; /* found by each rule */
+};
+
+static void keep(struct findings *f, const struct finding *found)
+{
+    ARENA_GROW(f->scene.a, f->list, f->count, f->capacity);
+    f->list[f->count++] = *found;
+}
+
+static void examine_node(struct findings *f, size_t rule, const struct cluster_node *n)
+{
+    const struct rule *r = &rules[rule];
+    struct finding     found = {.rule = rule, .node = n->id};
+
+    if (r->of_node != NULL && r->of_node(&f->scene, n, &found))
+        keep(f, &found);
+    if (r->of_store != NULL && n->live) {
+        struct store_state store = state_of_store(f->scene.plane, n);
+
+        if (r->of_store(&f->scene, n, &store, &found))
+            keep(f, &found);
+    }
+}
+
+static void examine_range(struct findings *f, const struct range_state *range)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
+        struct finding found = {.rule = i, .range = range->desc.id};
+
+        if (rules[i].of_range != NULL && rules[i].of_range(&f->scene, range, &found) &&
+            f->ranges[i]++ < RANGES_SHOWN)
+            keep(f, &found);
+    }
+}
+
+static status examine_ranges(struct findings *f)
+{
+    SCOPED(arena) struct arena *step = arena_new(env_heap(f->scene.plane->env), NULL);
+    SCOPED(buf) struct buf      from = {0};
+    struct range_state         *ranges;
+    size_t                      count;
+
+    do {
+        arena_reset(step);
+        TRY_RETURN(ranges_list(f->scene.plane->ranges, step, buf_slice(&from), SLICE_EMPTY,
+                               RANGES_A_STEP, &ranges, &count));
+        for (size_t i = 0; i < count; i++) {
+            examine_range(f, &ranges[i]);
+            f->scene.lacks_quorum |= !state_has_quorum(f->scene.cluster, &ranges[i].desc);
+            f->scene.has_gap |= slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0;
+            buf_reset(&from);
+            buf_append_slice(&from, ranges[i].desc.end);
+        }
+        env_yield(f->scene.plane->env);
+    } while (count == RANGES_A_STEP && from.size > 0);
+    f->scene.has_gap |= count == 0 || from.size > 0;
+    return STATUS_OK;
+}
+
+static void count_the_rest(struct findings *f)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
+        struct finding rest = {.rule = i, .advice = "the same"};
+
+        if (f->ranges[i] <= RANGES_SHOWN)
+            continue;
+        rest.what =
+            arena_printf(f->scene.a, "%" PRIu64 " more ranges", f->ranges[i] - RANGES_SHOWN);
+        keep(f, &rest);
+    }
+}
+
+static int compare_findings(const void *a, const void *b, void *ctx)
+{
+    const struct finding *x = a, *y = b;
+
+    (void)ctx;
+    return (x->rule > y->rule) - (x->rule < y->rule);
+}
+
+/* Whether the node that is asked has just started and has not heard all others yet. */
+static bool is_new_here(const struct scene *s, uint64_t now_us)
+{
+    const struct cluster_node *asked = asked_node(s);
+
+    if (asked == NULL || now_us - asked->started_us > ACQUAINTED_US)
+        return false;
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (!s->nodes[i].live && s->nodes[i].silence_us == HTTP_UNKNOWN)
+            return true;
+    }
+    return false;
+}
+
+/* A node that has just started would take whom it has not heard yet for down, and advise to
+ * decommission him. */
+static status look_around(struct scene *scene)
+{
+    scene->cluster = scene->plane->cluster;
+    scene->self = cluster_self(scene->cluster);
+    scene->replicas_wanted = cluster_setting_number(scene->cluster, "range.replicas");
+    scene->nodes = state_list_nodes(scene->plane, scene->a, &scene->node_count);
+    while (is_new_here(scene, env_wall_us(scene->plane->env))) {
+        TRY_RETURN(env_sleep_us(scene->plane->env, ACQUAINTED_POLL_US));
+        scene->nodes = state_list_nodes(scene->plane, scene->a, &scene->node_count);
+    }
+    return STATUS_OK;
+}
+
+/* At most some seconds: a machine that is off does not even refuse. */
+static void look_for_silent(struct scene *scene)
+{
+    enum { ASKED_MAX = 8 };
+    size_t asked = 0;
+
+    scene->found = ARENA_ARRAY(scene->a, enum rpc_presence, scene->node_count + 1);
+    for (size_t i = 0; i < scene->node_count; i++) {
+        if (is_silent(&scene->nodes[i]) && asked++ < ASKED_MAX)
+            scene->found[i] = cluster_look_for(scene->cluster, scene->nodes[i].id);
+    }
+}
+
+static void examine_statements(struct findings *f, size_t rule)
+{
+    for (size_t i = 0; rules[rule].of_statement != NULL && i < f->scene.refusal_count; i++) {
+        const struct refusal *x = &f->scene.refusals[i];
+        struct finding        found = {.rule = rule, .node = x->node_id};
+
+        if (rules[rule].of_statement(&f->scene, x, &found))
+            keep(f, &found);
+    }
+}
+
+static status examine(struct findings *f)
+{
+    struct scene *scene = &f->scene;
+
+    TRY_RETURN(look_around(scene));
+    look_for_silent(scene);
+    TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
+    refusals_list(scene->plane->refusals, scene->a, &scene->refusals, &scene->refusal_count);
+    for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
+        struct finding found = {.rule = i};
+
+        if (rules[i].of_cluster != NULL && rules[i].of_cluster(scene, &found))
+            keep(f, &found);
+        for (size_t k = 0; k < scene->node_count; k++)
+            examine_node(f, i, &scene->nodes[k]);
+        examine_statements(f, i);
+    }
+    count_the_rest(f);
+    sort_stable(arena_heap(scene->a), f->list, f->count, sizeof *f->list, compare_findings, NULL);
+    return STATUS_OK;
+}
+
+/* ---- the page ---- */
+
+static cJSON *describe_finding(const struct finding *f)
+{
+    cJSON *o = cJSON_CreateObject();
+
+    cJSON_AddStringToObject(o, "severity", rules[f->rule].severity);
+    cJSON_AddStringToObject(o, "rule", rules[f->rule].name);
+    http_add_number(o, "node", f->node > 0 ? f->node : HTTP_UNKNOWN);
+    http_add_number(o, "range", f->range > 0 ? f->range : HTTP_UNKNOWN);
+    cJSON_AddStringToObject(o, "what", f->what);
+    cJSON_AddStringToObject(o, "advice", f->advice);
+    return o;
+}
+
+status serve_findings(struct call *c)
+{
+    struct findings f = {.scene = {.a = c->arena, .plane = c->plane}};
+    cJSON          *list = cJSON_AddArrayToObject(c->answer, "findings");
+
+    TRY_RETURN(examine(&f));
+    for (size_t i = 0; i < f.count; i++)
+        cJSON_AddItemToArray(list, describe_finding(&f.list[i]));
+    return STATUS_OK;
+}

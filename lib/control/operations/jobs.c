@@ -1,0 +1,71 @@
+/* The pages of jobs. */
+#include "control/call.h"
+#include "jobs/job.h"
+
+static cJSON *describe(const job_record *j)
+{
+    cJSON *o = cJSON_CreateObject();
+    status error = job_error(j);
+
+    http_add_number(o, "id", j->id);
+    http_add_text(o, "kind", j->kind);
+    http_add_text(o, "state", job_state_name(j));
+    http_add_number(o, "node", j->node != 0 ? j->node : HTTP_UNKNOWN);
+    http_add_text(o, "phase", j->phase[0] != '\0' ? j->phase : NULL);
+    http_add_number(o, "rows_done", j->done);
+    http_add_number(o, "rows_total", j->total != 0 ? j->total : HTTP_UNKNOWN);
+    http_add_time(o, "created", j->created_us);
+    http_add_time(o, "updated", j->updated_us);
+    http_add_text(o, "statement", j->description);
+    http_add_text(o, "sqlstate", st_ok(error) ? NULL : status_sqlstate(error));
+    http_add_text(o, "error", st_ok(error) ? NULL : status_message(error));
+    http_add_text(o, "detail", st_ok(error) ? NULL : status_fields(error)->detail);
+    st_clear(error);
+    return o;
+}
+
+status serve_jobs(struct call *c)
+{
+    cJSON       *list = cJSON_AddArrayToObject(c->answer, "jobs");
+    job_record **jobs;
+    size_t       count;
+
+    TRY_RETURN(job_list(c->plane->txns, true, c->arena, &jobs, &count));
+    for (size_t i = 0; i < count; i++)
+        cJSON_AddItemToArray(list, describe(jobs[i]));
+    return STATUS_OK;
+}
+
+status serve_job(struct call *c)
+{
+    job_record *j;
+
+    TRY_RETURN(job_get(c->plane->txns, call_number(c, "job", 0), c->arena, &j));
+    cJSON_AddItemToObject(c->answer, "job", describe(j));
+    return STATUS_OK;
+}
+
+static status give_order(struct call *c, enum job_order order)
+{
+    job_record *j;
+
+    TRY_RETURN(
+        job_order(c->plane->env, c->plane->txns, call_number(c, "job", 0), order, c->arena, &j));
+    cJSON_AddItemToObject(c->answer, "job", describe(j));
+    return STATUS_OK;
+}
+
+status serve_job_pause(struct call *c)
+{
+    return give_order(c, JOB_PAUSE);
+}
+
+status serve_job_resume(struct call *c)
+{
+    return give_order(c, JOB_RESUME);
+}
+
+status serve_job_cancel(struct call *c)
+{
+    return give_order(c, JOB_CANCEL);
+}

@@ -1,0 +1,196 @@
+/* The ranges that the keys are divided into. A change answers with the range as it is afterwards. */
+#include "control/call.h"
+#include "control/cursor.h"
+#include "control/state.h"
+#include "control/tables.h"
+#include "kv/keys.h"
+#include "txn/txn.h"
+
+/* In the order of enum replica_type. */
+static const char *const replica_types[] = {"voter", "learner", "incoming", "outgoing"};
+
+/* ---- one range ---- */
+
+static void add_replicas(cJSON *o, const struct cluster *cluster, const struct range_state *r)
+{
+    cJSON *nodes = cJSON_AddArrayToObject(o, "nodes"),
+          *list = cJSON_AddArrayToObject(o, "replicas");
+
+    for (size_t i = 0; i < r->desc.replica_count; i++) {
+        const struct replica_desc *d = &r->desc.replicas[i];
+        cJSON                     *replica = cJSON_CreateObject();
+
+        cJSON_AddItemToArray(nodes, cJSON_CreateNumber((double)d->node_id));
+        http_add_number(replica, "node", d->node_id);
+        http_add_number(replica, "id", d->replica_id);
+        cJSON_AddStringToObject(replica, "type", replica_types[d->type]);
+        http_add_number(replica, "match", r->match[i]);
+        cJSON_AddBoolToObject(replica, "live", state_is_live(cluster, d->node_id));
+        cJSON_AddItemToArray(list, replica);
+    }
+}
+
+static cJSON *describe_range(const struct call *c, const struct tables *t,
+                             const struct range_state *r)
+{
+    const struct range_desc *d = &r->desc;
+    cJSON                   *o = cJSON_CreateObject();
+
+    http_add_number(o, "id", d->id);
+    http_add_text(o, "start_key", d->start.size > 0 ? key_print(c->arena, d->start) : NULL);
+    http_add_text(o, "end_key", d->end.size > 0 ? key_print(c->arena, d->end) : NULL);
+    http_add_text(o, "table", tables_name_at(t, c->arena, d->start));
+    http_add_number(o, "generation", d->generation);
+    http_add_number(o, "leaseholder", r->leaseholder > 0 ? r->leaseholder : HTTP_UNKNOWN);
+    cJSON_AddBoolToObject(o, "quorum", state_has_quorum(c->plane->cluster, d));
+    add_replicas(o, c->plane->cluster, r);
+    http_add_number(o, "term", r->term);
+    http_add_number(o, "commit", r->commit);
+    http_add_number(o, "applied", r->applied);
+    http_add_number(o, "last", r->last);
+    http_add_number(o, "size_bytes", r->size);
+    http_add_number(o, "reads_per_second", r->reads_per_s);
+    http_add_number(o, "writes_per_second", r->writes_per_s);
+    return o;
+}
+
+static status answer_range(struct call *c, uint64_t id)
+{
+    struct range_state range;
+    struct tables     *t;
+
+    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, id, &range));
+    t = tables_open(c->plane->catalog, c->arena);
+    cJSON_AddItemToObject(c->answer, "range", describe_range(c, t, &range));
+    tables_close(t);
+    return STATUS_OK;
+}
+
+static uint64_t range_of(const struct call *c)
+{
+    return call_number(c, "range", 0);
+}
+
+status serve_range(struct call *c)
+{
+    return answer_range(c, range_of(c));
+}
+
+/* ---- the list ---- */
+
+/* The keys whose ranges are asked for; an empty `end`: to the end. */
+static status parse_span(const struct call *c, slice *start, slice *end)
+{
+    const char *table = call_text(c, "table"), *key = call_text(c, "key"),
+               *cursor = call_text(c, "cursor");
+
+    *start = *end = SLICE_EMPTY;
+    if (table != NULL && key != NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "table and key exclude each other");
+    if (table != NULL)
+        TRY_RETURN(tables_find_newest(c->plane->catalog, c->arena, table, start, end));
+    if (key != NULL) {
+        TRY_RETURN(key_parse(c->arena, key, start));
+        *end = key_next(c->arena, *start);
+    }
+    return cursor != NULL ? cursor_parse_key(c->arena, cursor, start) : STATUS_OK;
+}
+
+/* One more than asked for tells whether there is a next page. */
+status serve_ranges(struct call *c)
+{
+    cJSON              *list = cJSON_AddArrayToObject(c->answer, "ranges");
+    size_t              limit = call_limit(c), count;
+    struct range_state *ranges;
+    struct tables      *t;
+    slice               start, end;
+
+    TRY_RETURN(parse_span(c, &start, &end));
+    TRY_RETURN(ranges_list(c->plane->ranges, c->arena, start, end, limit + 1, &ranges, &count));
+    t = tables_open(c->plane->catalog, c->arena);
+    for (size_t i = 0; i < MIN(count, limit); i++)
+        cJSON_AddItemToArray(list, describe_range(c, t, &ranges[i]));
+    tables_close(t);
+    http_add_cursor(c->answer,
+                    count > limit ? cursor_of_key(c->arena, ranges[limit].desc.start) : NULL);
+    return STATUS_OK;
+}
+
+/* ---- changes ---- */
+
+/* Answers with the new range. The counter under /system has how many ranges followed the first. */
+static status split(struct call *c, uint64_t range_id, slice key)
+{
+    SCOPED(buf) struct buf counter = {0};
+    int64_t                count;
+
+    key_append_system(&counter);
+    buf_append_cstr(&counter, "ranges");
+    TRY_RETURN(txn_system_increment(c->plane->txns, buf_slice(&counter), 1, &count));
+    TRY_RETURN(ranges_split(c->plane->ranges, range_id, key, RANGE_FIRST + count));
+    return answer_range(c, RANGE_FIRST + count);
+}
+
+status serve_range_split(struct call *c)
+{
+    slice key;
+
+    TRY_RETURN(key_parse(c->arena, call_text(c, "key"), &key));
+    return split(c, range_of(c), key);
+}
+
+static status find_row(const struct call *c, slice *key)
+{
+    const cJSON   *given = call_value(c, "values"), *value;
+    const char   **values = ARENA_ARRAY(c->arena, const char *, cJSON_GetArraySize(given) + 1);
+    size_t         count = 0;
+    struct tables *t;
+    status         st;
+
+    cJSON_ArrayForEach(value, given) values[count++] = value->valuestring;
+    TRY_RETURN(tables_open_newest(c->plane->catalog, c->arena, &t));
+    st = tables_find_row(t, c->plane->env, c->arena, call_text(c, "table"), values, count, key);
+    tables_close(t);
+    return st;
+}
+
+status serve_table_split(struct call *c)
+{
+    struct range_state *range;
+    size_t              count;
+    slice               key;
+
+    TRY_RETURN(find_row(c, &key));
+    TRY_RETURN(
+        ranges_list(c->plane->ranges, c->arena, key, key_next(c->arena, key), 1, &range, &count));
+    if (count == 0)
+        return status_new(ST_WRONG_STATE, "no range answers for that key");
+    if (slice_eq(range->desc.start, key))
+        return status_new(ST_WRONG_STATE, "a range begins there already");
+    return split(c, range->desc.id, key);
+}
+
+status serve_range_move(struct call *c)
+{
+    TRY_RETURN(ranges_move(c->plane->ranges, range_of(c), call_number(c, "from", 0),
+                           call_number(c, "to", 0)));
+    return serve_range(c);
+}
+
+status serve_range_lease(struct call *c)
+{
+    TRY_RETURN(ranges_transfer_lease(c->plane->ranges, range_of(c), call_number(c, "to", 0)));
+    return serve_range(c);
+}
+
+status serve_range_scatter(struct call *c)
+{
+    uint64_t moves;
+    slice    start, end;
+
+    TRY_RETURN(
+        tables_find_newest(c->plane->catalog, c->arena, call_text(c, "table"), &start, &end));
+    TRY_RETURN(ranges_scatter(c->plane->ranges, start, end, &moves));
+    http_add_number(c->answer, "moves", moves);
+    return STATUS_OK;
+}

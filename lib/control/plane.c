@@ -1,0 +1,96 @@
+#include "control/plane.h"
+
+#include "control/call.h"
+#include "env/env.h"
+#include "http/idempotency.h"
+
+void control_plane_init(struct control_plane *p, struct env *env)
+{
+    *p = (struct control_plane){.env = env, .done = idempotency_new(env_heap(env))};
+}
+
+void control_plane_deinit(struct control_plane *p)
+{
+    idempotency_free(p->done);
+}
+
+/* The first entry that fits. NULL: `out` says that none does. */
+static const struct operation *find_route(const struct http_request *r, struct http_reply *out)
+{
+    unsigned allowed = 0;
+
+    for (size_t i = 0; i < control_operation_count; i++) {
+        const struct operation *o = &control_operations[i];
+
+        if (!call_matches(o, r->path))
+            continue;
+        if (o->method == r->method)
+            return o;
+        allowed |= o->method;
+    }
+    if (allowed == 0)
+        http_problem(out, 404, "not found", "there is no such page; docs/openapi.yaml lists them");
+    else
+        http_problem(out, 405, "method not allowed", "%s does not take this method", r->path);
+    out->allowed = allowed;
+    return NULL;
+}
+
+static status check_need(const struct control_plane *p, enum operation_need need)
+{
+    if ((need == NEEDS_CLUSTER && p->cluster == NULL) || (need == NEEDS_SQL && p->sql == NULL))
+        return status_new(ST_CANNOT_CONNECT_NOW, "the node waits for its cluster");
+    return STATUS_OK;
+}
+
+static void run(struct call *c)
+{
+    status st;
+
+    if (!call_read_parameters(c))
+        return;
+    st = check_need(c->plane, c->operation->need);
+    if (st_ok(st))
+        st = call_handler_of(c->operation)(c);
+    if (!st_ok(st)) {
+        http_problem_of(c->reply, st);
+    } else if (c->reply->code == 0) {
+        http_json(c->reply, c->answer);
+        c->answer = NULL;
+        if (c->operation->code != 0)
+            c->reply->code = c->operation->code;
+    }
+}
+
+/* A write that arrives again under its Idempotency-Key gets the first answer. */
+static void run_once(struct call *c)
+{
+    const struct http_request *r = c->request;
+    const char                *caller = c->role != NULL ? c->role : "";
+
+    if (r->method == HTTP_GET || r->idempotency_key == NULL) {
+        run(c);
+    } else if (strlen(r->idempotency_key) > HTTP_KEY_MAX) {
+        http_problem(c->reply, 400, "invalid key", "an Idempotency-Key has %d characters at most",
+                     HTTP_KEY_MAX);
+    } else if (idempotency_begin(c->plane->done, r, caller, c->reply)) {
+        run(c);
+        idempotency_end(c->plane->done, r, caller, c->reply);
+    }
+}
+
+void control_plane_serve(void *ctx, const struct http_request *r, struct http_reply *out)
+{
+    struct call c = {.plane = ctx, .operation = find_route(r, out), .request = r, .reply = out};
+
+    if (c.operation == NULL)
+        return;
+    out->code = 0;
+    c.arena = arena_new(env_heap(c.plane->env), NULL);
+    c.values = cJSON_CreateObject();
+    c.answer = http_document();
+    run_once(&c);
+    cJSON_Delete(c.answer);
+    cJSON_Delete(c.values);
+    arena_free(c.arena);
+}

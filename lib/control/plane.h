@@ -1,0 +1,42 @@
+/* lib/control/plane.h: the control plane of one node: what its operations work on, and the one
+ * function through which every request passes. Belongs to the node's worker. */
+#ifndef LINERA_CONTROL_PLANE_H
+#define LINERA_CONTROL_PLANE_H
+
+#include "http/http.h"
+
+/* The node sets each part when it has started it. Everything is borrowed. */
+struct control_plane {
+    struct env      *env;
+    struct metrics  *metrics;
+    struct hlc      *clock;
+    struct engine   *engine;
+    struct refusals *refusals;
+    struct certs    *certs; /* NULL: no TLS */
+    const char      *path;  /* of the store */
+
+    /* NEEDS_CLUSTER: NULL while the node waits for a cluster. */
+    struct rpc        *rpc;
+    struct cluster    *cluster;
+    struct ranges     *ranges;
+    struct txn_system *txns;
+    struct store      *store;  /* stays NULL for a store in memory, which has no Raft groups */
+    struct faults     *faults; /* stays NULL without --chaos */
+
+    /* NEEDS_SQL: NULL until the node has read the catalog, which takes a quorum. */
+    struct catalog    *catalog;
+    struct sql_server *sql;
+
+    bool                is_stopping; /* /ready answers 503, so that load balancers look elsewhere */
+    bool                had_copies;  /* every range has had its replicas */
+    struct idempotency *done;        /* owned */
+};
+
+void control_plane_init(struct control_plane *p, struct env *env);
+/* No request may be under way. */
+void control_plane_deinit(struct control_plane *p);
+
+/* Answer a request; `ctx` is the plane. Needs no socket, so simulations can call it too. */
+http_serve_fn control_plane_serve;
+
+#endif

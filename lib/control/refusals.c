@@ -1,0 +1,311 @@
+#include "control/refusals.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/hmap.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "env/env.h"
+#include "sql/parse/fingerprint.h"
+#include "sql/session/session.h"
+
+#define PREFIX "statement."
+
+enum {
+    ENTRIES_MAX = 1000, /* each has cost a node's life; beyond it the oldest are forgotten here */
+    TEXT_SIZE_MAX = CRASH_TASK_SIZE - 16,
+    TEXT_SHARED = 1000,     /* bytes that nodes tell each other; the id says the rest */
+    HEAVY_LEAST = 64 << 20, /* bytes; less is not what a machine runs out of memory for */
+};
+
+struct refusals {
+    struct env        *env;
+    struct cluster    *cluster; /* NULL: nobody to tell */
+    struct sql_server *sql;
+    struct refusal    *entries; /* texts are the heap's; in the order in which they were heard */
+    size_t             count, capacity;
+    size_t             refused_count;
+    struct buf         scratch;
+};
+
+const char *refusal_state_name(enum refusal_state state)
+{
+    static const char *const names[] = {
+#define X(state, name) [REFUSAL_##state] = name,
+        REFUSAL_STATES(X)
+#undef X
+    };
+
+    return names[state];
+}
+
+void refusal_describe(slice statement, struct buf *out)
+{
+    buf_reset(out);
+    fingerprint(statement, TEXT_SIZE_MAX, out);
+}
+
+static void print_id(slice text, char id[17])
+{
+    snprintf(id, 17, "%016" PRIx64, hash_bytes(text.data, text.size, 0));
+}
+
+static struct refusal *find(struct refusals *r, const char *id)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (strcmp(r->entries[i].id, id) == 0)
+            return &r->entries[i];
+    }
+    return NULL;
+}
+
+/* ---- the guard ---- */
+
+static status refuses(void *ctx, slice statement)
+{
+    struct refusals      *r = ctx;
+    const struct refusal *x;
+    char                  id[17];
+
+    refusal_describe(statement, &r->scratch);
+    print_id(buf_slice(&r->scratch), id);
+    x = find(r, id);
+    if (x == NULL || x->state != REFUSAL_REFUSED)
+        return STATUS_OK;
+    return status_hint(status_detail(status_new(ST_INTERNAL, "the statement is refused: it has "
+                                                             "crashed a node"),
+                                     "It crashed node %" PRIu64 ". Its id is %s.", x->node_id, id),
+                       "Have it run again with: linera-admin statement allow %s", id);
+}
+
+/* While nothing is refused, statements do not pay for the question. */
+static void update_guard(struct refusals *r)
+{
+    struct statement_guard guard = {0};
+
+    r->refused_count = 0;
+    for (size_t i = 0; i < r->count; i++)
+        r->refused_count += r->entries[i].state == REFUSAL_REFUSED;
+    if (r->refused_count > 0)
+        guard = (struct statement_guard){refuses, r};
+    if (r->sql != NULL)
+        sql_server_set_guard(r->sql, &guard);
+}
+
+void refusals_guard(struct refusals *r, struct sql_server *sql)
+{
+    r->sql = sql;
+    update_guard(r);
+}
+
+/* ---- entries ---- */
+
+static void remove_at(struct refusals *r, size_t i)
+{
+    heap_free((void *)(uintptr_t)r->entries[i].text);
+    r->count--;
+    memmove(&r->entries[i], &r->entries[i + 1], (r->count - i) * sizeof *r->entries);
+}
+
+/* Takes the place of what was known of that statement. */
+static void keep(struct refusals *r, const struct refusal *x)
+{
+    struct refusal *old = find(r, x->id);
+
+    if (old != NULL)
+        remove_at(r, (size_t)(old - r->entries));
+    else if (r->count == ENTRIES_MAX)
+        remove_at(r, 0);
+    HEAP_GROW(env_heap(r->env), r->entries, r->count, r->capacity);
+    r->entries[r->count] = *x;
+    r->entries[r->count++].text = heap_strdup(env_heap(r->env), x->text);
+    update_guard(r);
+}
+
+/* ---- the cluster: "STATE NODE BYTES TEXT" ---- */
+
+static bool parse_value(const char *value, struct refusal *out)
+{
+    size_t word = strcspn(value, " ");
+    char  *end;
+
+    for (int s = 0; s < REFUSAL_STATE_COUNT; s++) {
+        const char *name = refusal_state_name((enum refusal_state)s);
+
+        if (strlen(name) != word || memcmp(name, value, word) != 0 || value[word] != ' ')
+            continue;
+        out->state = (enum refusal_state)s;
+        out->node_id = strtoull(value + word + 1, &end, 10);
+        out->bytes = strtoull(end, &end, 10);
+        out->text = end + (*end == ' ');
+        return true;
+    }
+    return false; /* of a later version */
+}
+
+static void hear(struct refusals *r, const char *name)
+{
+    struct refusal x = {0};
+    const char    *value = cluster_setting(r->cluster, name, &x.wall_us);
+
+    snprintf(x.id, sizeof x.id, "%s", name + strlen(PREFIX));
+    if (value != NULL && parse_value(value, &x))
+        keep(r, &x);
+}
+
+static void on_change(void *ctx, uint64_t node_id, const char *setting)
+{
+    (void)node_id;
+    if (setting != NULL && strncmp(setting, PREFIX, strlen(PREFIX)) == 0)
+        hear(ctx, setting);
+}
+
+void refusals_join(struct refusals *r, struct cluster *c)
+{
+    r->cluster = c;
+    cluster_on_change(c, on_change, r);
+    for (const char *name = PREFIX; (name = cluster_next_setting(c, name)) != NULL &&
+                                    strncmp(name, PREFIX, strlen(PREFIX)) == 0;)
+        hear(r, name);
+}
+
+void refusals_part(struct refusals *r)
+{
+    if (r->cluster != NULL)
+        cluster_off_change(r->cluster, r);
+    r->cluster = NULL;
+}
+
+/* Whole characters. */
+static int shared_size(const char *text)
+{
+    size_t size = strlen(text);
+
+    if (size <= TEXT_SHARED)
+        return (int)size;
+    for (size = TEXT_SHARED; size > 0 && ((unsigned char)text[size] & 0xc0) == 0x80;)
+        size--;
+    return (int)size;
+}
+
+/* A later word counts, whatever the clocks of those who say it. */
+static void tell(struct refusals *r, struct refusal *x)
+{
+    const struct refusal  *old = find(r, x->id);
+    SCOPED(buf) struct buf name = {0}, value = {0};
+
+    if (old != NULL)
+        x->wall_us = MAX(x->wall_us, old->wall_us + 1);
+    if (r->cluster == NULL) {
+        keep(r, x);
+        return;
+    }
+    buf_printf(&name, PREFIX "%s", x->id);
+    buf_printf(&value, "%s %" PRIu64 " %" PRIu64 " %.*s", refusal_state_name(x->state), x->node_id,
+               x->bytes, shared_size(x->text), x->text);
+    cluster_put_setting(r->cluster, buf_cstr(&name), buf_cstr(&value), x->wall_us);
+}
+
+/* ---- what happens ---- */
+
+void refusals_add(struct refusals *r, const struct refusal *given)
+{
+    struct refusal        x = *given;
+    const struct refusal *old;
+
+    if (x.text[0] == '\0')
+        return;
+    print_id(slice_cstr(x.text), x.id);
+    old = find(r, x.id);
+    /* The same word comes from the reporter of the crash and from the node that is back. */
+    if (old != NULL && old->wall_us >= x.wall_us)
+        return;
+    if (old != NULL && x.state != REFUSAL_REFUSED && old->state == REFUSAL_REFUSED)
+        return;
+    if (old != NULL && x.state == REFUSAL_SUSPECTED && old->state == REFUSAL_SUSPECTED)
+        x.state = REFUSAL_REFUSED;
+    log_warn(env_log(r->env), "a statement has cost a node", kv_str("id", x.id),
+             kv_str("state", refusal_state_name(x.state)), kv_u64("of_node", x.node_id),
+             kv_str("statement", x.text));
+    tell(r, &x);
+}
+
+status refusals_allow(struct refusals *r, const char *id)
+{
+    const struct refusal *old = find(r, id);
+    struct refusal        x;
+    char                 *text;
+
+    if (old == NULL || old->state == REFUSAL_ALLOWED)
+        return status_new(ST_UNDEFINED_OBJECT, "no statement with id \"%.32s\" is refused", id);
+    x = *old;
+    x.state = REFUSAL_ALLOWED;
+    x.wall_us = env_wall_us(r->env);
+    x.text = text = heap_strdup(env_heap(r->env), old->text); /* the entry gives way to this one */
+    tell(r, &x);
+    heap_free(text);
+    return STATUS_OK;
+}
+
+void refusals_list(const struct refusals *r, struct arena *a, struct refusal **out, size_t *count)
+{
+    *out = ARENA_ARRAY(a, struct refusal, r->count + 1);
+    *count = 0;
+    for (size_t i = r->count; i-- > 0;) {
+        struct refusal *x = &(*out)[*count];
+
+        if (r->entries[i].state == REFUSAL_ALLOWED)
+            continue;
+        *x = r->entries[i];
+        x->text = arena_strdup(a, x->text);
+        (*count)++;
+    }
+}
+
+void refusals_learn(struct refusals *r, const struct crash_record *former, uint64_t node_id)
+{
+    struct refusal x = {.node_id = former->node_id != 0 ? former->node_id : node_id,
+                        /* Exactly what the reporter has told the others. */
+                        .wall_us = former->crashed_us / 1000 * 1000,
+                        .text = former->task};
+
+    if (former->state == CRASH_SIGNAL && former->blame != CRASH_BLAMES_NOBODY) {
+        x.state = former->blame == CRASH_BLAMES_TASK ? REFUSAL_REFUSED : REFUSAL_SUSPECTED;
+        refusals_add(r, &x);
+    }
+    /* Killed, and the system has killed for want of memory since: who held the most is no proof. */
+    if (former->state == CRASH_NONE && former->heavy_bytes >= HEAVY_LEAST &&
+        strcmp(former->boot, crash_record()->boot) == 0 && crash_oom_kills() != former->oom_kills) {
+        x.state = REFUSAL_HEAVY;
+        x.bytes = former->heavy_bytes;
+        x.text = former->heavy;
+        x.wall_us = env_wall_us(r->env);
+        refusals_add(r, &x);
+    }
+}
+
+/* ---- life ---- */
+
+struct refusals *refusals_new(struct env *env)
+{
+    struct refusals *r = heap_must_alloc(env_heap(env), 1, sizeof *r);
+
+    *r = (struct refusals){.env = env};
+    buf_init(&r->scratch, env_heap(env));
+    return r;
+}
+
+void refusals_free(struct refusals *r)
+{
+    if (r == NULL)
+        return;
+    while (r->count > 0)
+        remove_at(r, r->count - 1);
+    heap_free(r->entries);
+    buf_deinit(&r->scratch);
+    heap_free(r);
+}

@@ -1,0 +1,68 @@
+/* lib/control/refusals.h: statements that have crashed a node. Every node refuses them, so that a
+ * client that tries again at the next host does not end the cluster node by node.
+ *
+ * A cluster tells them as settings "statement.ID": ID is a hash of the statement without its
+ * literals, the value says what is known of it, the version is a time. docs/design/23-crashes.md
+ * has the reasons. */
+#ifndef LINERA_CONTROL_REFUSALS_H
+#define LINERA_CONTROL_REFUSALS_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "env/crash.h"
+
+/*  state     its name   what it means */
+#define REFUSAL_STATES(X)                                                                          \
+    X(REFUSED, "refused")     /* it crashed a node: all nodes refuse it */                         \
+    X(SUSPECTED, "suspected") /* it was the only one when a node crashed elsewhere */              \
+    X(HEAVY, "heavy")         /* it held the most when a node was killed for want of memory */     \
+    X(ALLOWED, "allowed")     /* an operator has said so */
+
+enum refusal_state {
+#define X(state, name) REFUSAL_##state,
+    REFUSAL_STATES(X)
+#undef X
+        REFUSAL_STATE_COUNT,
+};
+
+const char *refusal_state_name(enum refusal_state state);
+
+struct refusal {
+    char               id[17]; /* 16 hexadecimal digits */
+    enum refusal_state state;
+    uint64_t           node_id; /* that it happened to; 0: not known */
+    uint64_t           wall_us; /* when */
+    uint64_t           bytes;   /* HEAVY: what it held */
+    const char        *text;    /* of the statement, without its literals */
+};
+
+struct cluster;
+struct env;
+struct refusals;
+struct sql_server;
+
+struct refusals *refusals_new(struct env *env);
+/* Accepts NULL. */
+void             refusals_free(struct refusals *r);
+
+/* Share them with the cluster from now on; borrowed until refusals_part(). */
+void refusals_join(struct refusals *r, struct cluster *c);
+void refusals_part(struct refusals *r);
+/* Have `sql` refuse them; NULL: nobody. Borrowed. */
+void refusals_guard(struct refusals *r, struct sql_server *sql);
+
+/* What the record of this node's former life says: a crash, or a kill for want of memory. */
+void refusals_learn(struct refusals *r, const struct crash_record *former, uint64_t node_id);
+
+/* Those that are not allowed, the newest first; in the arena. */
+void refusals_list(const struct refusals *r, struct arena *a, struct refusal **out, size_t *count);
+/* Tell all nodes; `id` is found from the text. SUSPECTED for the second time is REFUSED. */
+void refusals_add(struct refusals *r, const struct refusal *given);
+/* UNDEFINED_OBJECT: no such statement is refused. */
+status refusals_allow(struct refusals *r, const char *id) MUST_CHECK;
+
+/* A statement as it may be written down: without its literals. Allocates nothing when `out` has
+ * room for CRASH_TASK_SIZE bytes. */
+void refusal_describe(slice statement, struct buf *out);
+
+#endif

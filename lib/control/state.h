@@ -1,0 +1,37 @@
+/* lib/control/state.h: facts about nodes, stores and ranges that several operations need. */
+#ifndef LINERA_CONTROL_STATE_H
+#define LINERA_CONTROL_STATE_H
+
+#include "cluster/ranges.h"
+#include "control/plane.h"
+
+/* A node has one store, whose id is the node's. */
+struct store_state {
+    const char       *path; /* NULL: not known */
+    enum engine_state state;
+    uint64_t          used, available; /* bytes; UINT64_MAX: it has no disk */
+};
+
+/* Exact for this node's store; for another one, what its node has told. */
+struct store_state MAY_YIELD state_of_store(const struct control_plane *p,
+                                            const struct cluster_node  *n);
+
+/* All nodes in order of id. Their texts are copied, so the caller may yield. Empty while the node
+ * waits for a cluster. */
+struct cluster_node *state_list_nodes(const struct control_plane *p, struct arena *a,
+                                      size_t *count);
+/* "HOST:PORT" for other nodes; NULL: it does not listen. */
+const char          *state_rpc_address(struct arena *a, const struct cluster_node *n);
+
+/* Whether the replicas on that node count for a quorum. */
+bool state_is_live(const struct cluster *c, uint64_t node_id);
+
+struct voters {
+    size_t live, all;
+};
+/* The voters of the configuration that is or comes (REPLICA_INCOMING), or that is being left. */
+struct voters state_count_voters(const struct cluster *c, const struct range_desc *d,
+                                 enum replica_type half);
+bool          state_has_quorum(const struct cluster *c, const struct range_desc *d);
+
+#endif

@@ -1,0 +1,296 @@
+#include "control/tables.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/sort.h"
+#include "kv/keys.h"
+#include "sql/catalog/catalog.h"
+#include "sql/context.h"
+#include "sql/exec/table.h"
+
+struct tables {
+    struct catalog_view         *view;
+    const struct table_desc    **list; /* with rows of their own, in order of storage id */
+    size_t                       count;
+    const struct schema_desc   **schemas;
+    size_t                       schema_count;
+    const struct database_desc **databases;
+    size_t                       database_count;
+};
+
+static int compare_storage(const void *a, const void *b, void *ctx)
+{
+    const struct table_desc *const *x = a, *const *y = b;
+
+    (void)ctx;
+    return ((*x)->storage_id > (*y)->storage_id) - ((*x)->storage_id < (*y)->storage_id);
+}
+
+static int compare_to_id(const void *element, const void *key, void *ctx)
+{
+    const struct table_desc *const *t = element;
+    uint64_t                        id = *(const uint64_t *)key;
+
+    (void)ctx;
+    return ((*t)->storage_id > id) - ((*t)->storage_id < id);
+}
+
+static status list_all(struct tables *t, struct arena *a)
+{
+    const struct table_desc **all;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(t->view, a, &all, &count));
+    TRY_RETURN(catalog_list_schemas(t->view, a, &t->schemas, &t->schema_count));
+    TRY_RETURN(catalog_list_databases(t->view, a, &t->databases, &t->database_count));
+    t->list = ARENA_ARRAY(a, const struct table_desc *, count + 1);
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->kind == RELATION_TABLE && all[i]->virtual_table == NULL)
+            t->list[t->count++] = all[i];
+    }
+    sort_stable(arena_heap(a), t->list, t->count, sizeof *t->list, compare_storage, NULL);
+    return STATUS_OK;
+}
+
+struct tables *tables_open(struct catalog *c, struct arena *a)
+{
+    struct tables *t = ARENA_NEW(a, struct tables);
+    status         st;
+
+    if (c == NULL)
+        return t;
+    st = catalog_view_open_cached(c, &t->view);
+    if (st_ok(st))
+        st = list_all(t, a);
+    st_clear(st); /* names are a courtesy: without them the answer is still one */
+    return t;
+}
+
+status tables_open_newest(struct catalog *c, struct arena *a, struct tables **out)
+{
+    struct tables *t = ARENA_NEW(a, struct tables);
+    status         st = STATUS_OK;
+
+    if (c != NULL)
+        TRY_RETURN(catalog_view_open(c, NULL, 0, &t->view));
+    if (c != NULL)
+        st = list_all(t, a);
+    if (st_ok(st))
+        *out = t;
+    else
+        tables_close(t);
+    return st;
+}
+
+void tables_close(struct tables *t)
+{
+    catalog_view_close(t->view);
+}
+
+/* ---- names ---- */
+
+static const char *schema_name(const struct tables *t, uint32_t oid)
+{
+    for (size_t i = 0; i < t->schema_count; i++) {
+        if (t->schemas[i]->oid == oid)
+            return t->schemas[i]->name;
+    }
+    return "";
+}
+
+static const char *database_name(const struct tables *t, uint32_t oid)
+{
+    for (size_t i = 0; i < t->database_count; i++) {
+        if (t->databases[i]->oid == oid)
+            return t->databases[i]->name;
+    }
+    return "";
+}
+
+static const char *full_name(const struct tables *t, struct arena *a, const struct table_desc *d)
+{
+    return arena_printf(a, "%s.%s.%s", database_name(t, d->database_oid),
+                        schema_name(t, d->schema_oid), d->name);
+}
+
+const char *tables_name_at(const struct tables *t, struct arena *a, slice key)
+{
+    slice    rest = slice_from(key, 1);
+    uint64_t id;
+    size_t   at;
+
+    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE || !key_take_ordered_u64(&rest, &id))
+        return NULL;
+    at = sort_lower_bound(t->list, t->count, sizeof *t->list, &id, compare_to_id, NULL);
+    return at < t->count && t->list[at]->storage_id == id ? full_name(t, a, t->list[at]) : NULL;
+}
+
+/* ---- finding ---- */
+
+struct place {
+    const struct table_desc *table;
+    const struct index_desc *index; /* NULL: the whole table */
+};
+
+/* Whether `name` is the end of the full name, from one of its parts on. */
+static bool is_called(const struct tables *t, const struct table_desc *d, const char *relation,
+                      const char *name)
+{
+    const char *parts[] = {relation, schema_name(t, d->schema_oid),
+                           database_name(t, d->database_oid)};
+    size_t      rest = strlen(name);
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        size_t n = strlen(parts[i]);
+
+        if (rest < n || memcmp(name + rest - n, parts[i], n) != 0)
+            return false;
+        rest -= n;
+        if (rest == 0)
+            return true;
+        if (name[--rest] != '.')
+            return false;
+    }
+    return false;
+}
+
+static bool is_meant(const struct tables *t, const struct table_desc *d, uint32_t relation_oid,
+                     const char *relation, uint64_t oid, const char *name)
+{
+    return oid != 0 ? relation_oid == oid : relation != NULL && is_called(t, d, relation, name);
+}
+
+/* How many places the name fits; *out is the last of them. */
+static size_t find_places(const struct tables *t, const char *name, struct place *out)
+{
+    char    *end;
+    uint64_t oid = strtoull(name, &end, 10);
+    size_t   found = 0;
+
+    if (*end != '\0')
+        oid = 0;
+    for (size_t i = 0; i < t->count; i++) {
+        const struct table_desc *d = t->list[i];
+
+        if (is_meant(t, d, d->oid, d->name, oid, name)) {
+            *out = (struct place){d, NULL};
+            found++;
+        }
+        for (size_t k = 0; k < d->index_count; k++) {
+            const struct index_desc *x = &d->indexes[k];
+
+            if (x->oid != 0 && is_meant(t, d, x->oid, x->name, oid, name)) {
+                *out = (struct place){d, x};
+                found++;
+            }
+        }
+    }
+    return found;
+}
+
+static status find_place(const struct tables *t, struct arena *a, const char *name,
+                         struct place *at)
+{
+    size_t found = find_places(t, name, at);
+
+    if (found == 0)
+        return status_new(ST_UNDEFINED_TABLE, "there is no table \"%.100s\"", name);
+    if (found > 1)
+        return status_hint(
+            status_new(ST_AMBIGUOUS_ALIAS, "%zu tables are called \"%.100s\"", found, name),
+            "one of them is %s", full_name(t, a, at->table));
+    return STATUS_OK;
+}
+
+status tables_find(const struct tables *t, struct arena *a, const char *name, slice *start,
+                   slice *end)
+{
+    SCOPED(buf) struct buf prefix = {0};
+    struct place           at;
+
+    TRY_RETURN(find_place(t, a, name, &at));
+    if (at.index != NULL)
+        key_append_index(&prefix, at.table->storage_id, at.index->key_id);
+    else
+        key_append_table(&prefix, at.table->storage_id);
+    *start = arena_copy(a, buf_slice(&prefix));
+    *end = key_prefix_end(a, buf_slice(&prefix));
+    return STATUS_OK;
+}
+
+status tables_next_indexed(const struct tables *t, struct arena *a, const char *name,
+                           uint64_t oid_min, struct indexed_table *out)
+{
+    struct place at = {0};
+
+    if (name != NULL)
+        TRY_RETURN(find_place(t, a, name, &at));
+    for (size_t i = 0; name == NULL && i < t->count; i++) {
+        const struct table_desc *d = t->list[i];
+
+        if (d->index_count > 1 && d->oid >= oid_min && (at.table == NULL || d->oid < at.table->oid))
+            at.table = d;
+    }
+    *out = (struct indexed_table){0};
+    if (at.table != NULL)
+        *out = (struct indexed_table){.oid = at.table->oid,
+                                      .database_oid = at.table->database_oid,
+                                      .index_oid = at.index != NULL ? at.index->oid : 0,
+                                      .name = full_name(t, a, at.table)};
+    return STATUS_OK;
+}
+
+/* ---- rows ---- */
+
+/* A value as the key has it. */
+static status append_part(const struct index_desc *x, size_t at, struct sql_context *c,
+                          struct arena *a, const char *text, struct buf *key)
+{
+    const struct index_part *part = &x->parts[at];
+    struct layout_part       p = {.column = part->column,
+                                  .descending = part->descending,
+                                  .nulls_first = part->nulls_first,
+                                  .type = type_by_oid(part->type)};
+    datum                    value;
+
+    TRY_RETURN(p.type->input(c, a, p.type, slice_cstr(text), -1, &value));
+    table_encode_part(&p, x->primary, value, false, key, NULL);
+    return STATUS_OK;
+}
+
+status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
+                       const char *const *values, size_t count, slice *key)
+{
+    SCOPED(buf) struct buf   bytes = {0};
+    struct sql_context       c = {.env = env, .catalog = t->view};
+    const struct index_desc *x;
+    struct place             at;
+
+    TRY_RETURN(find_place(t, a, name, &at));
+    x = at.index != NULL ? at.index : &at.table->indexes[0];
+    if (count > x->part_count)
+        return status_new(ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu", name,
+                          x->part_count, count);
+    if (at.index == NULL && count == 0)
+        key_append_table(&bytes, at.table->storage_id);
+    else
+        key_append_index(&bytes, at.table->storage_id, x->key_id);
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(append_part(x, i, &c, a, values[i], &bytes));
+    *key = arena_copy(a, buf_slice(&bytes));
+    return STATUS_OK;
+}
+
+status tables_find_newest(struct catalog *c, struct arena *a, const char *name, slice *start,
+                          slice *end)
+{
+    struct tables *t;
+    status         st;
+
+    TRY_RETURN(tables_open_newest(c, a, &t));
+    st = tables_find(t, a, name, start, end);
+    tables_close(t);
+    return st;
+}

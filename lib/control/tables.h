@@ -1,0 +1,49 @@
+/* lib/control/tables.h: which table lies where in the key space.
+ *
+ * From the catalog's cache: it needs no transaction, so that the control plane can tell even when
+ * the ranges that hold the catalog have no leader. */
+#ifndef LINERA_CONTROL_TABLES_H
+#define LINERA_CONTROL_TABLES_H
+
+#include "base/arena.h"
+#include "base/slice.h"
+
+struct catalog;
+struct env;
+struct tables;
+
+/* As the cache has them: what was made on another node a moment ago may be missing. Never yields;
+ * `c` NULL: there are none. In `a`, but tables_close() must follow. */
+struct tables *tables_open(struct catalog *c, struct arena *a);
+/* As they are now; asks other nodes. On success as above; on error there is nothing to close. */
+status tables_open_newest(struct catalog *c, struct arena *a, struct tables **out) MUST_CHECK;
+void   tables_close(struct tables *t);
+
+/* "database.schema.table" of the table that the key belongs to; NULL: none. */
+const char *tables_name_at(const struct tables *t, struct arena *a, slice key);
+
+/* The keys of a table or index, named "t", "schema.t", "database.schema.t" or by its OID in
+ * pg_class. UNDEFINED_TABLE; AMBIGUOUS_ALIAS when the name fits several. */
+status tables_find(const struct tables *t, struct arena *a, const char *name, slice *start,
+                   slice *end) MUST_CHECK;
+/* The same in the tables as they are now. */
+status MAY_YIELD tables_find_newest(struct catalog *c, struct arena *a, const char *name,
+                                    slice *start, slice *end) MUST_CHECK;
+
+struct indexed_table {
+    uint32_t    oid, database_oid;
+    uint32_t    index_oid; /* of the index that was named; else 0 */
+    const char *name;      /* "database.schema.table" */
+};
+/* The table with secondary indexes that has the lowest OID from `oid_min` on; out->oid is 0 if none
+ * is left. With a `name`: that table, or that index's; errors as tables_find(). */
+status tables_next_indexed(const struct tables *t, struct arena *a, const char *name,
+                           uint64_t oid_min, struct indexed_table *out) MUST_CHECK;
+
+/* The first key of the rows, or of an index's entries, whose key begins with these values, as
+ * texts; without values that of the table or index. Errors as tables_find(), and those of the
+ * values' types. SYNTAX_ERROR: there are more values than the key has columns. */
+status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
+                       const char *const *values, size_t count, slice *key) MUST_CHECK;
+
+#endif

@@ -1,0 +1,30 @@
+/* lib/http/reply.h: replies in JSON. */
+#ifndef LINERA_HTTP_REPLY_H
+#define LINERA_HTTP_REPLY_H
+
+#include <cjson/cJSON.h>
+
+#include "http/http.h"
+
+/* A number that is not known. */
+#define HTTP_UNKNOWN UINT64_MAX
+
+/* An RFC 9457 problem document. */
+void http_problem(struct http_reply *out, int code, const char *title, const char *fmt, ...)
+    PRINTF(4, 5);
+/* The problem that an error is; frees it. */
+void http_problem_of(struct http_reply *out, status st);
+/* Answer with a document, which is freed. */
+void http_json(struct http_reply *out, cJSON *document);
+
+/* An empty document: with its version. */
+cJSON *http_document(void);
+/* HTTP_UNKNOWN is null, as is a NULL text, a time of 0. */
+void   http_add_number(cJSON *o, const char *name, uint64_t number);
+void   http_add_text(cJSON *o, const char *name, const char *text);
+/* RFC 3339 in UTC, from microseconds since 1970. */
+void   http_add_time(cJSON *o, const char *name, uint64_t wall_us);
+/* NULL: there is no further page. */
+void   http_add_cursor(cJSON *o, const char *cursor);
+
+#endif

@@ -1,0 +1,52 @@
+/* Values that do not stand on the command line: files and secrets. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.h"
+
+enum { INPUT_MAX = 64 << 10 };
+
+status read_input(struct arena *a, const char *path, char **out)
+{
+    FILE  *f = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    size_t size;
+    int    error;
+
+    if (f == NULL)
+        return status_new(ST_UNDEFINED_FILE, "could not open \"%s\": %s", path, strerror(errno));
+    *out = arena_zalloc(a, INPUT_MAX + 2, 1);
+    size = fread(*out, 1, INPUT_MAX + 1, f);
+    error = ferror(f) ? errno : 0;
+    if (f != stdin)
+        fclose(f);
+    if (error != 0)
+        return status_new(ST_IO_ERROR, "could not read \"%s\": %s", path, strerror(error));
+    if (size > INPUT_MAX || strlen(*out) != size)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" is not a text of at most %d bytes",
+                          path, INPUT_MAX);
+    return STATUS_OK;
+}
+
+static status ask_twice(struct arena *a, const char *name, char **out)
+{
+    const char *again;
+
+    if (!isatty(STDIN_FILENO))
+        return status_new(ST_SYNTAX_ERROR, "cannot ask for the %s without a terminal; name a file",
+                          name);
+    *out = arena_strdup(a, getpass(arena_printf(a, "Enter the %s: ", name)));
+    again = getpass("Enter it again: ");
+    if (*out == NULL || again == NULL || strcmp(*out, again) != 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "the two entries differ");
+    return STATUS_OK;
+}
+
+status read_secret(struct arena *a, const char *name, const char *path, char **out)
+{
+    TRY_RETURN(path != NULL ? read_input(a, path, out) : ask_twice(a, name, out));
+    (*out)[strcspn(*out, "\r\n")] = '\0';
+    if (**out == '\0')
+        return status_new(ST_INVALID_PARAMETER_VALUE, "the %s is empty", name);
+    return STATUS_OK;
+}
