@@ -182,7 +182,7 @@ static const char *tls_only_file(const struct certs *c, struct arena *a)
 
 static status refuse_plain(struct certs *c, struct arena *a)
 {
-    TRY_RETURN(env_mkdir_all(c->env, c->store_dir));
+    TRY_RETURN(cert_dir_make(c->env, c->store_dir));
     TRY_RETURN(env_file_replace(c->env, tls_only_file(c, a), SLICE_EMPTY));
     set_plain(c, false);
     log_info(env_log(c->env), "nodes without TLS are refused from now on");

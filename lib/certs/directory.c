@@ -1,5 +1,7 @@
 #include "certs/directory.h"
 
+#include <libgen.h>
+
 #include "base/crc32c.h"
 #include "base/hmap.h"
 #include "env/file.h"
@@ -65,7 +67,8 @@ static status stage_key(const struct cert_dir *d, const char *file, const char *
 
 static status commit_key(const struct cert_dir *d, const char *file)
 {
-    return env_rename(d->env, arena_printf(d->arena, "%s.next", file), file);
+    TRY_RETURN(env_rename(d->env, arena_printf(d->arena, "%s.next", file), file));
+    return env_sync_dir(d->env, dirname(arena_strdup(d->arena, file)), ENV_INLINE);
 }
 
 /* Completes a replacement that a crash has interrupted. */
@@ -87,9 +90,7 @@ static status write_pair(const struct cert_dir *d, const char *dir, const char *
     TRY_RETURN(stage_key(d, key_file, pair->key, &is_staged));
     TRY_RETURN(write_if_changed(d, arena_printf(d->arena, "%s/%s.crt", dir, name),
                                 slice_cstr(pair->certificate)));
-    if (is_staged)
-        TRY_RETURN(commit_key(d, key_file));
-    return env_sync_dir(d->env, dir, ENV_INLINE);
+    return is_staged ? commit_key(d, key_file) : STATUS_OK;
 }
 
 static status read_trust(struct cert_dir *d, const char *dir)
@@ -123,8 +124,22 @@ static status write_trust(const struct cert_dir *d, const char *dir)
     buf_put_u32le(&content, TRUST_FORMAT);
     buf_put_u32le(&content, crc32c(0, packed.data, packed.size));
     buf_append_slice(&content, packed);
-    TRY_RETURN(env_mkdir_all(d->env, dir));
+    TRY_RETURN(cert_dir_make(d->env, dir));
     return write_if_changed(d, file_in(d, dir, "trust"), buf_slice(&content));
+}
+
+status cert_dir_make(struct env *env, const char *path)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    const char                 *above = dirname(arena_strdup(a, path));
+
+    if (path[0] == '\0')
+        return status_new(ST_CONFIG_ERROR, "the name of the directory of certificates is empty");
+    if (env_file_exists(env, path) || strcmp(above, path) == 0)
+        return STATUS_OK;
+    TRY_RETURN(cert_dir_make(env, above));
+    TRY_RETURN(env_mkdir_all(env, path));
+    return env_sync_dir(env, above, ENV_INLINE);
 }
 
 bool cert_dir_exists(struct env *env, const char *path)
@@ -143,7 +158,7 @@ status cert_dir_copy(struct env *env, const char *from, const char *to)
     if (!env_file_exists(env, from))
         return STATUS_OK;
     TRY_RETURN(env_list_dir(env, from, a, &names, &count));
-    TRY_RETURN(env_mkdir_all(env, to));
+    TRY_RETURN(cert_dir_make(env, to));
     for (size_t i = 0; i < count; i++) {
         slice content;
 
@@ -245,8 +260,7 @@ status cert_dir_open(struct cert_dir *d, struct env *env, const char *path, cons
                            .path = path,
                            .spare_path = spare_path != NULL ? spare_path : path};
     d->trust = trust_new(d->arena);
-    if (!env_file_exists(env, path))
-        TRY_RETURN(env_mkdir_all(env, path));
+    TRY_RETURN(cert_dir_make(env, path));
     TRY_RETURN(lock(d));
     TRY_RETURN(read_trust(d, path));
     if (strcmp(d->spare_path, path) != 0)
@@ -405,7 +419,7 @@ static status issue_files(struct cert_dir *d, struct certificate_request request
         name = arena_printf(d->arena, "client.%s", request.name);
     }
     TRY_RETURN(cert_dir_issue(d, request, &pair));
-    TRY_RETURN(env_mkdir_all(d->env, to));
+    TRY_RETURN(cert_dir_make(d->env, to));
     return write_pair(d, to, name, &pair);
 }
 

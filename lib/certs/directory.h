@@ -46,6 +46,8 @@ static inline void cert_dir_scoped_end(struct cert_dir *d)
     cert_dir_close(d);
 }
 
+/* Create it and those above it, durably, as far as they are missing. */
+status   cert_dir_make(struct env *env, const char *path) MUST_CHECK;
 /* Whether the directory has the certificate of an authority. */
 bool     cert_dir_exists(struct env *env, const char *path);
 /* Copy all files, durably. Does nothing if `from` is missing. */

@@ -12,7 +12,6 @@
 
 enum {
     JOIN_TOKEN_ID_LENGTH = 12, /* operators name a token by the start of its hash */
-    JOIN_TOKEN_USES_MAX = 100,
     JOIN_TOKEN_VALID_S = 60 * 60,
     FIRST_TOKEN_USES = 4, /* enough for a cluster of five */
     FIRST_TOKEN_VALID_S = DAY_S,

@@ -73,6 +73,9 @@ int cli_fail(const char *program, status st);
 /* One line for a usage error, and "try --help"; returns CLI_USAGE. */
 int cli_usage_error(const char *program, const char *fmt, ...) PRINTF(2, 3);
 
+/* The name of the operating system's user. Not for threads. */
+const char *cli_system_user(void);
+
 /* SIGPIPE ends the program silently; call first. */
 void cli_start(void);
 /* Text is UTF-8 and takes the columns that the locale knows, also where that has another encoding,

@@ -65,7 +65,13 @@ public final class Jdbc {
         Map<String, String> env = System.getenv();
         return "jdbc:postgresql://" + env.getOrDefault("PGHOST", "127.0.0.1") + ":" + env.getOrDefault("PGPORT", "5432")
             + "/" + env.getOrDefault("PGDATABASE", "postgres") + "?user=" + env.getOrDefault("PGUSER", "postgres")
+            + option("password", "PGPASSWORD") + option("sslmode", "PGSSLMODE") + option("sslrootcert", "PGSSLROOTCERT")
             + "&" + options;
+    }
+
+    static String option(String name, String variable) {
+        String value = System.getenv(variable);
+        return value == null ? "" : "&" + name + "=" + java.net.URLEncoder.encode(value, StandardCharsets.UTF_8);
     }
 
     static void exec(Connection c, String sql) throws SQLException {

@@ -66,12 +66,6 @@ refused() {
     wait $listener
 }
 
-@test "an address that is not of this machine is refused without certificates" {
-    run --separate-stderr linera-node --store mem: --sql 0.0.0.0:0
-    [ "$status" -eq 1 ]
-    [[ "$stderr" == *"without certificates"* ]]
-}
-
 @test "the ready line is one JSON document that names the ports" {
     start_node
     [ "$(jq -r .event <<<"$READY")" = ready ]

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/sort.h"
+#include "certs/certs.h"
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "control/call.h"
@@ -19,6 +20,8 @@ enum {
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
+    NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
+    AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
 
 /* What the rules look at. */
@@ -32,6 +35,7 @@ struct scene {
     size_t                      node_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
+    struct certs_survey         certificates; /* empty without TLS */
     bool                        has_gap;      /* between the ranges that were found */
     bool                        lacks_quorum; /* one of them does */
 };
@@ -406,6 +410,81 @@ static bool was_heavy(const struct scene *s, const struct refusal *x, struct fin
     return x->state == REFUSAL_HEAVY;
 }
 
+/* ---- certificates ---- */
+
+/* NULL: the node did not answer over TLS. */
+static const struct node_certificate *certificate_of(const struct scene *s, uint64_t node_id)
+{
+    for (size_t i = 0; i < s->certificates.count; i++) {
+        const struct node_certificate *x = &s->certificates.nodes[i];
+
+        if (x->node_id == node_id && x->certificate != NULL)
+            return x;
+    }
+    return NULL;
+}
+
+static bool expires_within(const struct scene *s, const struct certificate *x, int64_t limit_s,
+                           const char *holder, struct finding *out)
+{
+    int64_t left_s = x->not_after_s - wall_s(s->plane->env);
+
+    out->what = arena_printf(
+        s->a, "the certificate of %s %s", holder,
+        left_s <= 0 ? "has expired"
+                    : arena_printf(s->a, "expires in %.1f days", (double)left_s / DAY_S));
+    return left_s < limit_s;
+}
+
+static bool authority_expires(const struct scene *s, struct finding *out)
+{
+    struct certificate *all = NULL;
+    size_t              count = 0;
+
+    if (s->plane->certs != NULL)
+        st_clear(certificates_read(s->a, certs_authorities(s->plane->certs), &all, &count));
+    out->advice = "replace it (linera-admin cert rotate --authority), give clients the new ca.crt, "
+                  "then revoke it";
+    for (size_t i = 0; i < count; i++)
+        if (expires_within(s, &all[i], AUTHORITY_EXPIRY_S,
+                           arena_printf(s->a, "authority %s", all[i].holder.serial), out))
+            return true;
+    return false;
+}
+
+static bool certificate_expires(const struct scene *s, const struct cluster_node *n,
+                                struct finding *out)
+{
+    const struct node_certificate *x = certificate_of(s, n->id);
+
+    out->advice = "replace its node.crt and node.key; the node reads them without a restart";
+    return x != NULL && expires_within(s, x->certificate, NODE_EXPIRY_S,
+                                       arena_printf(s->a, "node %" PRIu64, n->id), out);
+}
+
+static bool has_broken_certificate(const struct scene *s, const struct cluster_node *n,
+                                   struct finding *out)
+{
+    const struct node_certificate *x = certificate_of(s, n->id);
+
+    if (x == NULL || x->problem == NULL)
+        return false;
+    out->what =
+        arena_printf(s->a, "node %" PRIu64 " keeps its old certificates: %s", n->id, x->problem);
+    out->advice = "correct the files before the node restarts";
+    return true;
+}
+
+static bool accepts_plain_peers(const struct scene *s, const struct cluster_node *n,
+                                struct finding *out)
+{
+    const struct node_certificate *x = certificate_of(s, n->id);
+
+    out->what = arena_printf(s->a, "node %" PRIu64 " still accepts nodes without TLS", n->id);
+    out->advice = "restart the remaining nodes with --token, and finalize a pending upgrade";
+    return x != NULL && x->accepts_plain;
+}
+
 /* ---- the table ---- */
 
 /* The worst first: this is the order of the answer. */
@@ -433,6 +512,10 @@ static const struct rule {
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
     {"under-replicated", "warning", .of_cluster = has_few_nodes, .of_range = lacks_replicas},
+    {"certificate-expires", "warning", .of_cluster = authority_expires,
+     .of_node = certificate_expires},
+    {"certificate-files", "warning", .of_node = has_broken_certificate},
+    {"plain-peers", "warning", .of_node = accepts_plain_peers},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
     {"version-mismatch", "warning", .of_node = is_of_another_version},
 };
@@ -580,6 +663,8 @@ static status examine(struct findings *f)
 
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
+    if (scene->plane->certs != NULL)
+        scene->certificates = certs_list(scene->plane->certs, scene->a);
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
     refusals_list(scene->plane->refusals, scene->a, &scene->refusals, &scene->refusal_count);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
