@@ -7,391 +7,69 @@ info:
     Errors are RFC 9457 problem documents, with the SQLSTATE and, where one helps, a hint beside their detail.
     A request that is not valid HTTP, such as one with a malformed Content-Length, gets an error in HTML from the HTTP library.
     Every document has a version; fields may be added to it. What a node does not know is null.
+# Made by scripts/admin-reference from lib/control/operations.def; do not edit.
 paths:
   /health:
     get:
-      summary: The process is alive.
+      summary: "The process is alive."
+      description: "Needs no credentials."
       responses:
-        "200": {description: Alive., content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /ready:
     get:
-      summary: The node takes clients, and the data has its copies.
-      description: >
-        Once the data had them, replicas that are missing are told by the findings alone.
+      summary: "The node takes clients, and the data has its copies."
+      description: "503 while the node stops, or waits for its cluster or for copies. Once the data had its copies, only the findings report missing
+        replicas. Needs no credentials."
       parameters:
-        - name: nodes
-          in: query
-          description: How many nodes the cluster will have. Without it, the data has the copies that the nodes allow which are there.
-          schema: {type: integer, minimum: 1}
+        - {name: nodes, in: query, description: "How many nodes the cluster will have; default: those it has.", schema: {type: integer, minimum: 0}}
       responses:
-        "200": {description: Ready., content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
-        "503":
-          description: The node is stopping, or waits for its cluster, or for copies of the data.
-          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /metrics:
     get:
-      summary: Prometheus text format 0.0.4.
-      responses:
-        "200": {description: Metrics., content: {text/plain: {schema: {type: string}}}}
+      summary: "Metrics in Prometheus' text format 0.0.4."
+      description: "For superusers and members of pg_monitor."
+      responses: {"200": {$ref: "#/components/responses/Metrics"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/cluster:
-    get:
-      summary: The cluster and its nodes.
-      responses:
-        "200": {$ref: "#/components/responses/Cluster"}
     post:
-      summary: Found a cluster of the nodes that wait for one and see each other.
-      parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
+      summary: "Found a cluster with the nodes that wait for one."
+      description: "For superusers. Command: linera-admin init."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses:
-        "200": {$ref: "#/components/responses/Cluster"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: "The cluster and its nodes."
+      description: "For superusers and members of pg_monitor. Command: linera-admin status."
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/findings:
     get:
-      summary: What is wrong, and what to do about it, the worst first. Empty for a healthy cluster.
-      description: >
-        As far as the node that is asked can tell. Of ranges with the same fault twenty are listed and the others counted.
+      summary: "Find problems and say what to do."
+      description: "The worst come first. Of ranges with the same fault, twenty are listed and the others counted. linera-admin also asks at the HTTP
+        address of each node that seems down. For superusers and members of pg_monitor. Command: linera-admin doctor."
       responses:
         "200":
-          description: Findings.
+          description: "Done."
           content:
             application/json:
               schema:
                 type: object
                 required: [version, findings]
-                properties:
-                  version: {type: integer}
-                  findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
-  /api/v1/nodes:
-    get:
-      summary: The nodes, in order of id.
-      responses:
-        "200":
-          description: Nodes.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, nodes]
-                properties:
-                  version: {type: integer}
-                  nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
-  /api/v1/nodes/{node}:
-    get:
-      summary: One node.
-      parameters:
-        - $ref: "#/components/parameters/Node"
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "404": {$ref: "#/components/responses/NotFound"}
-  /api/v1/nodes/{node}/drain:
-    post:
-      summary: "Have a node give its leases to others and take no new clients: before it is stopped for a while."
-      parameters:
-        - $ref: "#/components/parameters/Node"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody: {$ref: "#/components/requestBodies/NodeChange"}
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/nodes/{node}/undrain:
-    post:
-      summary: Have a drained node serve again.
-      parameters:
-        - $ref: "#/components/parameters/Node"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody: {$ref: "#/components/requestBodies/NodeChange"}
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/nodes/{node}/decommission:
-    post:
-      summary: Have a node give all its replicas away; then it is forgotten for good.
-      parameters:
-        - $ref: "#/components/parameters/Node"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody: {$ref: "#/components/requestBodies/NodeChange"}
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/nodes/{node}/recommission:
-    post:
-      summary: Keep a node whose decommissioning has not ended.
-      parameters:
-        - $ref: "#/components/parameters/Node"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody: {$ref: "#/components/requestBodies/NodeChange"}
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/nodes/{node}/give-up:
-    post:
-      summary: >
-        A node is lost for good, with its disk. Ranges that have no quorum without it go on with what is left of them, once all nodes that are down were
-        given up. It cannot be taken back: commits that only lost nodes had are gone, and the node is refused if it comes back.
-      parameters:
-        - $ref: "#/components/parameters/Node"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      responses:
-        "200": {$ref: "#/components/responses/Node"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/stores:
-    get:
-      summary: The stores of all nodes.
-      responses:
-        "200":
-          description: Stores.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, stores]
-                properties:
-                  version: {type: integer}
-                  stores: {type: array, items: {$ref: "#/components/schemas/Store"}}
-  /api/v1/ranges:
-    get:
-      summary: The ranges that the keys are divided into, in order of key. A cluster of one has one.
-      parameters:
-        - $ref: "#/components/parameters/Limit"
-        - $ref: "#/components/parameters/Cursor"
-        - name: table
-          in: query
-          description: "Only the ranges that hold this table or index: table, schema.table, database.schema.table, or its OID in pg_class."
-          schema: {type: string}
-        - name: key
-          in: query
-          description: Only the range that holds this key.
-          schema: {$ref: "#/components/schemas/Key"}
-      responses:
-        "200":
-          description: Ranges.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, ranges, next_cursor]
-                properties:
-                  version: {type: integer}
-                  ranges: {type: array, items: {$ref: "#/components/schemas/Range"}}
-                  next_cursor: {$ref: "#/components/schemas/NextCursor"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "404": {$ref: "#/components/responses/NotFound"}
-  /api/v1/ranges/{range}:
-    get:
-      summary: One range.
-      parameters:
-        - $ref: "#/components/parameters/Range"
-      responses:
-        "200": {$ref: "#/components/responses/Range"}
-        "404": {$ref: "#/components/responses/NotFound"}
-  /api/v1/ranges/{range}/split:
-    post:
-      summary: Cut a range in two; answers with the new one, which begins at the key.
-      parameters:
-        - $ref: "#/components/parameters/Range"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {type: object, required: [key], properties: {key: {$ref: "#/components/schemas/Key"}}}
-      responses:
-        "200": {$ref: "#/components/responses/Range"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-        "504": {$ref: "#/components/responses/TimedOut"}
-  /api/v1/ranges/{range}/move:
-    post:
-      summary: Move a replica from one node to another. Answers when it is done.
-      parameters:
-        - $ref: "#/components/parameters/Range"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {type: object, required: [from, to], properties: {from: {type: integer, minimum: 1}, to: {type: integer, minimum: 1}}}
-      responses:
-        "200": {$ref: "#/components/responses/Range"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-        "504": {$ref: "#/components/responses/TimedOut"}
-  /api/v1/ranges/{range}/lease:
-    post:
-      summary: Give the lease, and leadership, to the replica on another node.
-      parameters:
-        - $ref: "#/components/parameters/Range"
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {type: object, required: [to], properties: {to: {type: integer, minimum: 1}}}
-      responses:
-        "200": {$ref: "#/components/responses/Range"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-        "504": {$ref: "#/components/responses/TimedOut"}
-  /api/v1/ranges/split:
-    post:
-      summary: Cut the range of a table in two where a row begins. Answers with the new range.
-      parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [table]
-              properties:
-                table: {type: string, description: "A table or index: name, schema.name or OID."}
-                values: {type: array, maxItems: 32, items: {type: string}, description: "The first columns of its key; none: before its first row."}
-      responses:
-        "200": {$ref: "#/components/responses/Range"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
-        "504": {$ref: "#/components/responses/TimedOut"}
-  /api/v1/ranges/check:
-    post:
-      summary: One step of a check that compares replicas with each other, and indexes with their tables.
-      description: Repeat the request with the next_cursor of each answer until that is null. Any node can make any step. No data is changed.
-      parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        content:
-          application/json:
-            schema:
-              type: object
-              properties:
-                table: {type: string, description: Only this table or index.}
-                range: {type: integer, description: Only the replicas of this range.}
-                cursor: {type: string}
-      responses:
-        "200":
-          description: What this step has checked and found.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, findings, truncated, ranges, keys, indexes, rows, next_cursor]
-                properties:
-                  version: {type: integer}
-                  findings:
-                    type: array
-                    items:
-                      type: object
-                      required: [problem, range, node, table, index, key, what]
-                      properties:
-                        problem: {type: string, enum: [missing, surplus, wrong, damaged, unchecked]}
-                        range: {type: [integer, "null"], description: Null in the check of indexes.}
-                        node: {type: [integer, "null"]}
-                        table: {type: [string, "null"]}
-                        index: {type: [string, "null"]}
-                        key: {type: [string, "null"]}
-                        what: {type: string}
-                  truncated: {type: boolean, description: The rest of the range or table was skipped after 100 differences.}
-                  ranges: {type: integer, description: Ranges that this step has finished.}
-                  keys: {type: integer}
-                  indexes: {type: integer}
-                  rows: {type: integer}
-                  next_cursor: {type: [string, "null"]}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/ranges/scatter:
-    post:
-      summary: Strew the replicas and leases of a table's ranges over the nodes.
-      parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {type: object, required: [table], properties: {table: {type: string}}}
-      responses:
-        "200":
-          description: How many changes that takes; they are done in the background.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, moves]
-                properties: {version: {type: integer}, moves: {type: integer}}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "501": {$ref: "#/components/responses/NotSupported"}
-        "503": {$ref: "#/components/responses/Busy"}
+                properties: {version: {type: integer}, findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/events:
     get:
-      summary: What happened to the cluster, the oldest first.
+      summary: "Events of the cluster, the oldest first."
+      description: "For superusers and members of pg_monitor. Command: linera-admin events."
       parameters:
-        - $ref: "#/components/parameters/Limit"
-        - name: cursor
-          in: query
-          description: The id of an event; those behind it are wanted.
-          schema: {type: integer}
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "Only events with a higher id.", schema: {type: integer, minimum: 0}}
       responses:
         "200":
-          description: Events.
+          description: "Done."
           content:
             application/json:
               schema:
@@ -401,64 +79,473 @@ paths:
                   version: {type: integer}
                   events: {type: array, items: {$ref: "#/components/schemas/Event"}}
                   next_cursor: {$ref: "#/components/schemas/NextCursor"}
-        "400": {$ref: "#/components/responses/BadRequest"}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/settings:
     get:
-      summary: The settings of the cluster.
+      summary: "All settings."
+      description: "For superusers and members of pg_monitor. Command: linera-admin settings."
       responses:
         "200":
-          description: Settings.
+          description: "Done."
           content:
             application/json:
               schema:
                 type: object
                 required: [version, settings]
-                properties:
-                  version: {type: integer}
-                  settings: {type: array, items: {$ref: "#/components/schemas/Setting"}}
-  /api/v1/settings/{setting}:
-    parameters:
-      - {name: setting, in: path, required: true, schema: {type: string}, example: gc.ttl}
+                properties: {version: {type: integer}, settings: {type: array, items: {$ref: "#/components/schemas/Setting"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/settings/{setting}":
     get:
-      summary: One setting.
+      summary: "Show the value of a setting."
+      description: "For superusers and members of pg_monitor. Command: linera-admin settings get."
+      parameters: [{name: setting, in: path, required: true, description: "A setting.", schema: {type: string}, example: "range.replicas"}]
       responses:
-        "200": {$ref: "#/components/responses/Setting"}
-        "404": {$ref: "#/components/responses/NotFound"}
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, setting]
+                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/Setting"}}
+        default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Change it, on all nodes.
+      summary: "Change a setting for all nodes."
+      description: "For superusers. Command: linera-admin settings set."
       parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
+        - {name: setting, in: path, required: true, description: "A setting.", schema: {type: string}, example: "range.replicas"}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [value], properties: {value: {type: string, description: "Its new value."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, setting]
+                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/Setting"}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: "Return a setting to its default."
+      description: "For superusers. Command: linera-admin settings reset."
+      parameters:
+        - {name: setting, in: path, required: true, description: "A setting.", schema: {type: string}, example: "range.replicas"}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, setting]
+                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/Setting"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/nodes:
+    get:
+      summary: "The nodes."
+      description: "For superusers and members of pg_monitor. Command: linera-admin node list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, nodes]
+                properties: {version: {type: integer}, nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}":
+    get:
+      summary: "Details of a node."
+      description: "For superusers and members of pg_monitor. Command: linera-admin node show."
+      parameters: [{name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}/drain":
+    post:
+      summary: "Move a node's leases to others before it stops."
+      description: "linera-admin returns when the node has no leases left. For superusers. Command: linera-admin node drain."
+      parameters:
+        - {name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Even if ranges will have too few replicas."}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}/undrain":
+    post:
+      summary: "Let a drained node take leases again."
+      description: "For superusers. Command: linera-admin node undrain."
+      parameters:
+        - {name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Has no effect."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}/decommission":
+    post:
+      summary: "Move all data off a node and remove it from the cluster."
+      description: "The node can never come back. This also removes a node that is lost. It is refused if ranges would be left with too few replicas.
+        linera-admin asks first, and returns when the replicas are copied. For superusers. Command: linera-admin node decommission."
+      parameters:
+        - {name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Even if ranges will have too few replicas."}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}/recommission":
+    post:
+      summary: "Cancel a decommission that has not ended."
+      description: "For superusers. Command: linera-admin node recommission."
+      parameters:
+        - {name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Has no effect."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/nodes/{node}/give-up":
+    post:
+      summary: "Declare a node and its disk permanently lost."
+      description: "Once all nodes that are down are given up, ranges without a quorum continue with the replicas that are left. This cannot be
+        undone: commits that only lost nodes had are gone, and the node is refused if it comes back. For superusers."
+      parameters:
+        - {name: node, in: path, required: true, description: "The number of a node.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/stores:
+    get:
+      summary: "The stores of all nodes."
+      description: "For superusers and members of pg_monitor."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, stores]
+                properties: {version: {type: integer}, stores: {type: array, items: {$ref: "#/components/schemas/Store"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/refusals:
+    get:
+      summary: "Statements that have crashed a node."
+      description: "They are shown without their literals. Those in the state \"refused\" fail on all nodes with SQLSTATE XX000. For superusers and
+        members of pg_monitor. Command: linera-admin statement list."
+      responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
+    post:
+      summary: "Tell all nodes that a statement has crashed one."
+      description: "A crashing node does this by itself. For superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
         content:
           application/json:
-            schema: {type: object, required: [value], properties: {value: {type: string}}}
-      responses:
-        "200": {$ref: "#/components/responses/Setting"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
+            schema:
+              type: object
+              required: [statement, node, time_ms]
+              properties:
+                statement: {type: string, description: "Without its literals."}
+                node: {type: integer, minimum: 0, description: "The node that crashed; 0: not known."}
+                time_ms: {type: integer, minimum: 1, description: "When, in milliseconds since 1970."}
+                suspected: {type: boolean, description: "Only this statement ran, but the crash was elsewhere."}
+      responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/refusals/{id}":
     delete:
-      summary: Give it its default.
+      summary: "Allow such a statement again, on all nodes."
+      description: "For superusers. Command: linera-admin statement allow."
       parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
-      responses:
-        "200": {$ref: "#/components/responses/Setting"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/sessions:
+        - {name: id, in: path, required: true, description: "The id of a statement.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/ranges:
     get:
-      summary: Client connections and what they run, in the order in which they were opened.
+      summary: "The ranges, in order of key."
+      description: "For superusers and members of pg_monitor. Command: linera-admin range list."
       parameters:
-        - $ref: "#/components/parameters/Limit"
-        - $ref: "#/components/parameters/Cursor"
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the page before.", schema: {type: string}}
+        - {name: table, in: query, description: "Only this table or index: [[database.]schema.]name or OID.", schema: {type: string}}
+        - {name: key, in: query, description: "Only the range that holds this key.", schema: {type: string}}
       responses:
         "200":
-          description: Sessions.
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, ranges, next_cursor]
+                properties:
+                  version: {type: integer}
+                  ranges: {type: array, items: {$ref: "#/components/schemas/Range"}}
+                  next_cursor: {$ref: "#/components/schemas/NextCursor"}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}":
+    get:
+      summary: "Details of a range and its replicas."
+      description: "For superusers and members of pg_monitor. Command: linera-admin range show."
+      parameters: [{name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/ranges/split:
+    post:
+      summary: "Split a table's range at the beginning of a row."
+      description: "The answer is the new range. In place of the table, linera-admin takes a key as \"range list\" prints it. For superusers. Command:
+        linera-admin range split."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [table]
+              properties:
+                table: {type: string, description: "A table or index: [[database.]schema.]name or OID."}
+                values: {type: array, items: {type: string}, maxItems: 32, description: "The first columns of the row's key; default: the first row."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}/split":
+    post:
+      summary: "Split a range at a key; the answer is the new range."
+      description: "For superusers."
+      parameters:
+        - {name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [key]
+              properties: {key: {type: string, description: "/table/STORAGE/INDEX/COLUMNS, the columns in hexadecimal."}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}/move":
+    post:
+      summary: "Move a replica to another node."
+      description: "Returns when it is done. For superusers. Command: linera-admin range move."
+      parameters:
+        - {name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [from, to]
+              properties:
+                from: {type: integer, minimum: 1, description: "The node that gives the replica."}
+                to: {type: integer, minimum: 1, description: "The node that gets it."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}/lease":
+    post:
+      summary: "Move a range's lease to another node."
+      description: "For superusers. Command: linera-admin range lease."
+      parameters:
+        - {name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, required: [to], properties: {to: {type: integer, minimum: 1, description: "The node that gets it."}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/ranges/scatter:
+    post:
+      summary: "Spread a table's ranges over the nodes."
+      description: "Replicas and leases move in the background. The answer counts the changes. For superusers. Command: linera-admin range scatter."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [table]
+              properties: {table: {type: string, description: "A table or index: [[database.]schema.]name or OID."}}
+      responses:
+        "200":
+          description: "Done."
+          content: {application/json: {schema: {type: object, additionalProperties: true, properties: {moves: {type: [number, "null"]}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/ranges/check:
+    post:
+      summary: "Compare replicas and indexes."
+      description: "Compares the replicas of each range with each other, and each index with its table, while clients work. Indexes that are being
+        built or dropped are left out. A replica is measured against most of the others; without a majority, against the leaseholder.\nA key or index
+        entry is missing, surplus or wrong; data that cannot be read is damaged; a replica or table that cannot be reached is unchecked, which alone
+        is exit 1.\nA request makes one step: one table, or about a second of one range. The next request carries its next_cursor, to any node. A step
+        leaves its range or table after 100 findings. linera-admin makes all steps, limits each by --timeout, and sums up on standard error. For
+        superusers. Command: linera-admin range check."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                table: {type: string, description: "Only this table or index: [[database.]schema.]name or OID."}
+                range: {type: integer, minimum: 1, description: "Only the replicas of this range."}
+                cursor: {type: string, description: "The next_cursor of the page before."}
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/CheckStep"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/jobs:
+    get:
+      summary: "Schema changes and other long work, open ones first."
+      description: "The last 1,000 jobs that have ended follow. The state is running, paused, reverting, succeeded, failed or cancelled. Another node
+        continues a job whose node has stopped. For superusers and members of pg_monitor. Command: linera-admin job list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, jobs]
+                properties: {version: {type: integer}, jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/jobs/{job}":
+    get:
+      summary: "Details of a job."
+      description: "For superusers and members of pg_monitor. Command: linera-admin job show."
+      parameters: [{name: job, in: path, required: true, description: "The number of a job.", schema: {type: integer, minimum: 1}, example: 1}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/jobs/{job}/pause":
+    post:
+      summary: "Stop a job after its current step."
+      description: "Its statement, and other schema changes of its table, keep waiting. For superusers. Command: linera-admin job pause."
+      parameters:
+        - {name: job, in: path, required: true, description: "The number of a job.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/jobs/{job}/resume":
+    post:
+      summary: "Continue a paused job."
+      description: "For superusers. Command: linera-admin job resume."
+      parameters:
+        - {name: job, in: path, required: true, description: "The number of a job.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/jobs/{job}/cancel":
+    post:
+      summary: "End a job and undo its work."
+      description: "Its statement fails with 57014. A job that has succeeded or failed cannot be cancelled. For superusers. Command: linera-admin job
+        cancel."
+      parameters:
+        - {name: job, in: path, required: true, description: "The number of a job.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/sessions:
+    get:
+      summary: "Client connections and what they run, the oldest first."
+      description: "For superusers and members of pg_monitor."
+      parameters:
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the page before.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200":
+          description: "Done."
           content:
             application/json:
               schema:
@@ -468,179 +555,72 @@ paths:
                   version: {type: integer}
                   sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
                   next_cursor: {$ref: "#/components/schemas/NextCursor"}
-        "400": {$ref: "#/components/responses/BadRequest"}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/statements:
     get:
-      summary: What statements have cost since the node started, those alike but for their literals together.
-      description: >
-        The node keeps 1000 kinds of statements; the one that was not run for longest makes room for a new one.
-        Statements that do not parse are not among them. Numbers change while pages are read: a statement that
-        overtakes others meanwhile may be seen twice or not at all.
+      summary: "What statements have cost since the node started."
+      description: "Statements that differ only in their literals count together; those that do not parse are left out. The node keeps 1,000 kinds and
+        evicts the least recently run. A statement that overtakes others while pages are read may be seen twice or not at all. For superusers and
+        members of pg_monitor."
       parameters:
-        - $ref: "#/components/parameters/Limit"
-        - $ref: "#/components/parameters/Cursor"
-        - name: sort
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the page before.", schema: {type: string}}
+        -
+          name: sort
           in: query
-          description: What to sort by, largest first.
-          schema: {type: string, enum: [total_us, mean_us, calls, last_seen], default: total_us}
+          description: "What to sort by, largest first; default total_us."
+          schema: {type: string, enum: [total_us, mean_us, calls, last_seen]}
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/StatementPage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/faults:
+    get:
+      summary: "The faults that this node suffers, the oldest first."
+      description: "404 unless the node was started with --chaos. For superusers and members of pg_monitor."
       responses:
         "200":
-          description: Statements.
+          description: "Done."
           content:
             application/json:
               schema:
                 type: object
-                required: [version, statements, evicted, next_cursor]
-                properties:
-                  version: {type: integer}
-                  statements: {type: array, items: {$ref: "#/components/schemas/Statement"}}
-                  evicted: {type: integer, description: Kinds of statements that made room for others.}
-                  next_cursor: {$ref: "#/components/schemas/NextCursor"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-  /api/v1/jobs:
-    get:
-      summary: "The jobs of the cluster: the open ones, then the last 1,000 that have ended."
-      responses:
-        "200":
-          description: Jobs.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, jobs]
-                properties:
-                  version: {type: integer}
-                  jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/jobs/{job}:
-    get:
-      summary: One job.
-      parameters: [{$ref: "#/components/parameters/Job"}]
-      responses:
-        "200": {$ref: "#/components/responses/Job"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/jobs/{job}/pause:
+                required: [version, faults]
+                properties: {version: {type: integer}, faults: {type: array, items: {$ref: "#/components/schemas/Fault"}}}
+        default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Stop a job after its current step.
-      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
-      responses:
-        "200": {$ref: "#/components/responses/Job"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/jobs/{job}/resume:
-    post:
-      summary: Continue a paused job.
-      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
-      responses:
-        "200": {$ref: "#/components/responses/Job"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/jobs/{job}/cancel:
-    post:
-      summary: End a job and undo its work.
-      parameters: [{$ref: "#/components/parameters/Job"}, {$ref: "#/components/parameters/IdempotencyKey"}]
-      responses:
-        "200": {$ref: "#/components/responses/Job"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/NotNow"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/refusals:
-    get:
-      summary: Statements that have crashed a node, or may have.
-      responses:
-        "200": {$ref: "#/components/responses/Refusals"}
-    post:
-      summary: Tell all nodes that a statement has crashed one. A crashing node does that by itself.
+      summary: "Add a fault."
+      description: "404 unless the node was started with --chaos. For superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [statement, node, time_ms]
+              required: [kind]
               properties:
-                statement: {type: string, description: Without its literals.}
-                node: {type: integer, minimum: 0, description: "That crashed; 0: not known."}
-                time_ms: {type: integer, minimum: 1, description: When it did; milliseconds since 1970.}
-                suspected: {type: boolean, default: false, description: "It was the only one that ran, but the crash was elsewhere."}
+                kind: {type: string, description: "One of the kinds of the schema Fault."}
+                peers:
+                  type: array
+                  items: {type: integer, minimum: 1}
+                  maxItems: 64
+                  description: "Partition, delay, loss: other nodes; default: all."
+                direction: {type: string, description: "Partition: both, in or out, as this node sees it."}
+                ms: {type: integer, description: "Delay, clock-skew, disk-slow: by how much."}
+                jitter_ms: {type: integer, minimum: 0, description: "Delay: up to so much more."}
+                percent: {type: integer, minimum: 0, description: "Loss: how many messages."}
+                for_ms: {type: integer, minimum: 1, description: "The fault ends by itself after so long; default: never."}
       responses:
-        "200": {$ref: "#/components/responses/Refusals"}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/refusals/{id}:
-    parameters:
-      - {name: id, in: path, required: true, schema: {type: string}, example: 00000000deadbeef}
+        "201": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Fault"}}}}
+        default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: No longer refuse the statement, on all nodes.
+      summary: "End all faults of this node."
+      description: "404 unless the node was started with --chaos. For superusers."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
-      responses:
-        "200": {$ref: "#/components/responses/Refusals"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NotFound"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-  /api/v1/faults:
-    description: "What the node is told to suffer, so that others can see how the cluster bears it. Only with --chaos; without it there is no such page (404)."
-    get:
-      summary: The faults that are in force.
-      responses:
-        "200":
-          description: Faults, oldest first.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, faults]
-                properties:
-                  version: {type: integer}
-                  faults: {type: array, items: {$ref: "#/components/schemas/Fault"}}
-        "404": {$ref: "#/components/responses/NoChaos"}
-    post:
-      summary: Add a fault to those in force.
-      requestBody:
-        required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/Fault"}}}
-      responses:
-        "201": {description: It is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Fault"}}}}
-        "400": {$ref: "#/components/responses/BadRequest"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NoChaos"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
-    delete:
-      summary: End all faults of this node.
-      responses:
-        "204": {description: There are none any more.}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "404": {$ref: "#/components/responses/NoChaos"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "503": {$ref: "#/components/responses/Busy"}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+# End of what is made.
 components:
   parameters:
-    Limit:
-      name: limit
-      in: query
-      description: Entries of a page.
-      schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
-    Cursor:
-      name: cursor
-      in: query
-      description: The next_cursor of the page before.
-      schema: {type: string}
-    Node: {name: node, in: path, required: true, schema: {type: integer}, example: 1}
-    Job: {name: job, in: path, required: true, schema: {type: integer}, example: 1}
-    Range: {name: range, in: path, required: true, schema: {type: integer}, example: 1}
     IdempotencyKey:
       name: Idempotency-Key
       in: header
@@ -649,58 +629,7 @@ components:
         (with the header Idempotency-Replayed) and has no second effect. The node that answered remembers the last 256 that succeeded;
         409 while the first is under way, 422 when the key was another request's.
       schema: {type: string, maxLength: 200}
-  requestBodies:
-    NodeChange:
-      content:
-        application/json:
-          schema:
-            type: object
-            properties:
-              allow_underreplicated:
-                type: boolean
-                default: false
-                description: Although ranges will have fewer replicas than they should.
   responses:
-    Job:
-      description: The job as it is now.
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [version, job]
-            properties:
-              version: {type: integer}
-              job: {$ref: "#/components/schemas/Job"}
-    Node:
-      description: The node; what follows from a change goes on.
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [version, node]
-            properties:
-              version: {type: integer}
-              node: {$ref: "#/components/schemas/Node"}
-    Range:
-      description: The range.
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [version, range]
-            properties:
-              version: {type: integer}
-              range: {$ref: "#/components/schemas/Range"}
-    Setting:
-      description: The setting.
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [version, setting]
-            properties:
-              version: {type: integer}
-              setting: {$ref: "#/components/schemas/Setting"}
     Refusals:
       description: Those that are not allowed, the newest first.
       content:
@@ -711,37 +640,52 @@ components:
             properties:
               version: {type: integer}
               refusals: {type: array, items: {$ref: "#/components/schemas/Refusal"}}
-    Cluster:
-      description: The cluster.
-      content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
-    BadRequest:
-      description: An argument that is not known or has no such value.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    NotFound:
-      description: There is no such thing.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Forbidden:
-      description: A page of another site may not change anything here.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    TooLarge:
-      description: The body is larger than 64 KiB.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Busy:
-      description: The node is stopping, or too busy to answer.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    NotNow:
-      description: It cannot be done as things are; the hint says what would help.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    NotSupported:
-      description: This is not there yet.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    TimedOut:
-      description: Nobody knows whether it was done.
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    NoChaos:
-      description: The node was started without --chaos.
+    Metrics: {description: Metrics., content: {text/plain: {schema: {type: string}}}}
+    Problem:
+      description: |
+        400: a parameter is unknown, missing or not valid.
+        401: credentials are missing or wrong.
+        403: the caller lacks the privilege, or the request comes from a page of another site.
+        404: the object does not exist.
+        409: it cannot be done now; the hint says what would help.
+        413: the body is larger than 64 KiB.
+        501: not supported.
+        503: the node waits for its cluster, stops, or is too busy.
+        504: the outcome is not known.
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   schemas:
+    CheckStep:
+      type: object
+      required: [version, findings, truncated, ranges, keys, indexes, rows, next_cursor]
+      properties:
+        version: {type: integer}
+        findings:
+          type: array
+          items:
+            type: object
+            required: [problem, range, node, table, index, key, what]
+            properties:
+              problem: {type: string, enum: [missing, surplus, wrong, damaged, unchecked]}
+              range: {type: [integer, "null"], description: Null in the check of indexes.}
+              node: {type: [integer, "null"]}
+              table: {type: [string, "null"]}
+              index: {type: [string, "null"]}
+              key: {type: [string, "null"]}
+              what: {type: string}
+        truncated: {type: boolean, description: The rest of the range or table was skipped after 100 differences.}
+        ranges: {type: integer, description: Ranges that this step has finished.}
+        keys: {type: integer}
+        indexes: {type: integer}
+        rows: {type: integer}
+        next_cursor: {type: [string, "null"]}
+    StatementPage:
+      type: object
+      required: [version, statements, evicted, next_cursor]
+      properties:
+        version: {type: integer}
+        statements: {type: array, items: {$ref: "#/components/schemas/Statement"}}
+        evicted: {type: integer, description: Kinds of statements that made room for others.}
+        next_cursor: {$ref: "#/components/schemas/NextCursor"}
     Job:
       type: object
       required: [id, kind, state, node, phase, rows_done, rows_total, created, updated, statement, sqlstate, error, detail]
@@ -799,7 +743,6 @@ components:
       example: {kind: partition, peers: [2, 3], direction: both}
     NextCursor: {type: [string, "null"], description: Asks for the next page; null on the last.}
     Time: {type: [string, "null"], format: date-time, description: RFC 3339 in UTC.}
-    Key: {type: [string, "null"], description: "/table/STORAGE/INDEX/COLUMNS, the columns in hexadecimal; /table/STORAGE; /system/HEX."}
     Cluster:
       type: object
       properties:
@@ -809,14 +752,14 @@ components:
         node: {type: [integer, "null"], description: "The one that answers."}
         software: {type: string}
         postgresql: {type: string, description: "The PostgreSQL version that is spoken."}
-        replicas_wanted: {type: integer, description: "Of each range."}
+        replicas_wanted: {type: [integer, "null"], description: "Of each range."}
         max_clock_offset_us: {type: integer, description: "What the nodes' clocks may differ by."}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
     Node:
       type: object
       properties:
-        id: {type: [integer, "null"], description: "null while it waits for a cluster"}
-        state: {type: string, enum: [active, draining, decommissioning, lost, decommissioned, waiting]}
+        id: {type: integer}
+        state: {type: string, enum: [active, draining, decommissioning, lost, decommissioned]}
         live: {type: boolean, description: "Whether it answers."}
         sql: {type: [string, "null"], description: "HOST:PORT for clients of SQL."}
         rpc: {type: [string, "null"], description: "HOST:PORT for other nodes."}

@@ -1,23 +1,61 @@
-complete -c linera-admin -f
-complete -c linera-admin -n '__fish_is_nth_token 1' -a 'init status doctor recover top events settings version node range statement job'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from settings' -a 'get set reset'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from node' -a 'list show drain undrain decommission recommission'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from range' -a 'list show split move lease scatter check'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from statement' -a 'list allow'
-complete -c linera-admin -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from job' -a 'list show pause resume cancel'
-complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from statement' -a '(linera-admin statement list --no-header 2>/dev/null | cut -f 1)'
-complete -c linera-admin -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from node' -a '(linera-admin node list --no-header 2>/dev/null | cut -f 1)'
-complete -c linera-admin -l http -x -d 'a control plane; several by commas'
-complete -c linera-admin -s F -l format -x -a 'table csv tsv json ndjson markdown vertical unaligned html' -d 'how to print'
-complete -c linera-admin -l no-header -d 'leave column names out'
-complete -c linera-admin -l timeout -x -d 'how long to wait until it is done'
-complete -c linera-admin -s y -l yes -d 'do it without asking'
-complete -c linera-admin -s n -l dry-run -d 'recover: only say what would happen'
-complete -c linera-admin -l allow-underreplicated -d 'although ranges will have fewer replicas'
-complete -c linera-admin -s f -l follow -d 'events: go on with what comes'
-complete -c linera-admin -s t -l table -x -d 'range list: only its ranges'
-complete -c linera-admin -l hot -d 'range list: the busiest first'
-complete -c linera-admin -l from -x -d 'the node that gives the replica'
-complete -c linera-admin -l to -x -d 'the node that gets it'
-complete -c linera-admin -s h -l help -d help
-complete -c linera-admin -l version -d version
+# Made by scripts/admin-reference from lib/control/operations.def; do not edit.
+function __linera_admin_words
+    set -l current (commandline -ct)
+    set -l place ''
+    set -l option ''
+    set -l found ''
+    for word in (commandline -opc)[2..]
+        if test -n "$option"
+            set option ''
+        else if contains -- $word --format --from --http --table --timeout --to -F -t
+            set option $word
+        else if not string match -q -- '-*' $word
+            set place $place(string replace -a -- / . $word)/
+        end
+    end
+    test -z "$option"; and string match -q -- '-*' "$current"; and set option -
+    switch "$place$option"
+        case ''; set found 'init status doctor recover top events version operations settings node statement range job'
+        case 'settings/'; set found 'get set reset'
+        case 'node/'; set found 'list show drain undrain decommission recommission'
+        case 'statement/'; set found 'list allow'
+        case 'range/'; set found 'list show split move lease scatter check'
+        case 'job/'; set found 'list show pause resume cancel'
+        case 'settings/get/'; set found ':settings'
+        case 'settings/set/*/'; set found ''
+        case 'settings/set/'; set found ':settings'
+        case 'settings/reset/'; set found ':settings'
+        case 'node/show/'; set found ':node list'
+        case 'node/drain/*-'; set found '--allow-underreplicated'
+        case 'node/drain/'; set found ':node list'
+        case 'node/undrain/'; set found ':node list'
+        case 'node/decommission/*-'; set found '--allow-underreplicated --yes'
+        case 'node/decommission/'; set found ':node list'
+        case 'node/recommission/'; set found ':node list'
+        case 'statement/allow/'; set found ':statement list'
+        case 'range/list/*-'; set found '--table --hot'
+        case 'range/show/'; set found ':range list'
+        case 'range/move/*--from'; set found ':node list'
+        case 'range/move/*--to'; set found ':node list'
+        case 'range/move/*-'; set found '--from --to'
+        case 'range/move/'; set found ':range list'
+        case 'range/lease/*--to'; set found ':node list'
+        case 'range/lease/*-'; set found '--to'
+        case 'range/lease/'; set found ':range list'
+        case 'range/check/*-'; set found '--table'
+        case 'job/show/'; set found ':job list'
+        case 'job/pause/'; set found ':job list'
+        case 'job/resume/'; set found ':job list'
+        case 'job/cancel/'; set found ':job list'
+        case 'recover/*-'; set found '--dry-run --yes'
+        case 'events/*-'; set found '--follow'
+        case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
+    end
+    test "$option" = -; and set found "--http --format --no-header --wide --timeout --help --version $found"
+    switch "$found"
+        case :files; __fish_complete_path "$current"
+        case ':*'; linera-admin --format tsv --no-header (string sub -s 2 $found | string split ' ') 2>/dev/null | cut -f 1
+        case '*'; string split -n -- ' ' $found
+    end
+end
+complete -c linera-admin -f -a '(__linera_admin_words)'
