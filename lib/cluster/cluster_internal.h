@@ -36,8 +36,7 @@ struct change_listener {
 /* The versions as the identity keeps them. They take effect in rpc once they are durable. */
 struct upgrade {
     uint32_t        fence, active;
-    bool            is_saving;
-    struct env_cond saved;
+    struct env_mutex lock; /* one step at a time */
 };
 
 struct cluster {

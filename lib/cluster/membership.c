@@ -40,7 +40,7 @@ static struct cluster *cluster_new(struct env *env, const struct cluster_options
     c->allocator = (ProtobufCAllocator){allocator_alloc, allocator_free, env_heap(env)};
     memcpy(c->store_id, engine_identity(options->engine)->incarnation, sizeof c->store_id);
     env_cond_init(&c->news);
-    env_cond_init(&c->upgrade.saved);
+    env_mutex_init(&c->upgrade.lock);
     list_init(&c->listeners);
     c->events = events_new(env, EVENTS_MAX);
     c->waiting_limit.interval_us = LOG_INTERVAL_US;
@@ -121,7 +121,7 @@ void cluster_close(struct cluster *c)
     heap_free(c->former_host);
     heap_free(c->refused);
     env_cond_deinit(&c->news);
-    env_cond_deinit(&c->upgrade.saved);
+    env_mutex_deinit(&c->upgrade.lock);
     heap_free(c);
 }
 

@@ -55,17 +55,13 @@ static bool is_open(const struct cluster *c)
 /* A step includes those before it. */
 static status take_step(struct cluster *c, upgrade_step step)
 {
-    struct upgrade *u = &c->upgrade;
-    status          st;
+    status st;
 
-    while (u->is_saving)
-        TRY_RETURN(env_wait(c->env, &u->saved, 0));
     if (step == STEP(ASK) || is_open(c))
         return STATUS_OK;
-    u->is_saving = true;
+    TRY_RETURN(env_mutex_lock(c->env, &c->upgrade.lock, 0));
     st = save_step(c, step);
-    u->is_saving = false;
-    env_broadcast(c->env, &u->saved);
+    env_mutex_unlock(c->env, &c->upgrade.lock);
     if (c->is_node)
         gossip_put_self(c);
     return st;

@@ -405,6 +405,21 @@ status durable_write_raft(struct durable *d, void (*compose)(void *ctx, struct b
     return st;
 }
 
+status durable_end_segment(struct durable *d)
+{
+    status st = STATUS_OK;
+
+    durable_pause(d);
+    while (d->is_preparing)
+        env_wait_uncancelled(d->env, &d->idle);
+    d->is_preparing = true;
+    if (d->e->state == ENGINE_RUNNING)
+        st = log_end_segment(d);
+    preparing_end(d);
+    durable_resume(d);
+    return st;
+}
+
 status durable_reserve(struct durable *d, uint64_t bytes, bool may_use_rest)
 {
     status st = STATUS_OK;

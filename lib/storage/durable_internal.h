@@ -56,12 +56,14 @@ struct durable {
     uint64_t                segment_size;
     uint64_t                checkpoint_bytes;
     struct keyring         *keyring; /* NULL: the store is not encrypted */
+    uint64_t new_key_from; /* segments of lower numbers may have an old data key */
     void (*on_stop)(void *ctx, status reason);
     void *on_stop_ctx;
 
     /* the log */
     struct open_segment current;
     bool                has_current;
+    bool is_ended; /* it takes no further record */
     uint64_t            offset;       /* of the next record in it */
     uint64_t            written_back; /* up to there the disk was told to begin, or it is durable */
     bool                is_writing_back;
@@ -154,6 +156,10 @@ void             log_free_before(struct durable *d, uint64_t sequence);
 /* The segment that has the record, or would get it; NULL: it was freed. Until the next write. */
 const struct old_segment *log_segment_of(const struct durable *d, uint64_t sequence);
 void log_note_old(struct durable *d, uint64_t number, uint64_t first_sequence, bool ours);
+/* Delete the files that wait to be used again. */
+void log_drop_recycled(struct durable *d);
+/* Have the next record begin a segment. No other fiber may write or make segments meanwhile. */
+status MAY_YIELD log_end_segment(struct durable *d) MUST_CHECK;
 /* Before closing: delete segments that a closed store does not need. */
 void log_trim(struct durable *d);
 void log_close(struct durable *d);

@@ -34,6 +34,7 @@ struct keyring {
     uint8_t          incarnation[16];
     struct data_key *keys; /* the last one is for new files */
     size_t           count;
+    char fingerprint[FINGERPRINT_SIZE]; /* of the store key */
 };
 
 /* ---- the bytes of the file ---- */
@@ -184,6 +185,7 @@ status keyring_create(struct env *env, const char *dir, const uint8_t incarnatio
     status          st;
 
     add_data_key(k, env);
+    fingerprint(store_key, k->fingerprint);
     st = write_file(env, dir, k, store_key);
     if (st_ok(st))
         *out = k;
@@ -234,16 +236,35 @@ static bool take_keys(struct keyring *k, slice bytes, const uint8_t *store_key)
     return true;
 }
 
-/* What is written from now on has a key that the old store key never wrapped. */
-static status rotate(struct env *env, const char *dir, struct keyring *k, const uint8_t *store_key)
+/* No file may get the new data key before it is durable, so a second keyring is written first. */
+status keyring_rotate(struct keyring *k, struct env *env, const char *dir, const uint8_t store_key[STORE_KEY_SIZE])
 {
+    struct keyring *next, before = *k;
+    status          st;
+
     if (k->count >= KEYS_MAX)
-        return status_new(ST_LIMIT_EXCEEDED, "store \"%s\" has had %zu keys, which is the limit",
-                          dir, k->count);
-    add_data_key(k, env);
-    TRY_RETURN(write_file(env, dir, k, store_key));
-    log_info(env_log(env), "the store key was replaced", kv_u64("data_keys", k->count));
-    return STATUS_OK;
+        return status_hint(status_new(ST_LIMIT_EXCEEDED, "store \"%s\" has had %zu keys, which is the limit",
+                          dir, k->count), "Replace the node by one with a new store.");
+    next = keyring_new(env, k->incarnation, k->count);
+    memcpy(next->keys, k->keys, k->count * sizeof *k->keys);
+    next->count = k->count;
+    add_data_key(next, env);
+    fingerprint(store_key, next->fingerprint);
+    st = write_file(env, dir, next, store_key);
+    if (st_ok(st)) {
+        *k = *next;
+        *next = before;
+        log_info(env_log(env), memcmp(k->fingerprint, before.fingerprint, FINGERPRINT_SIZE) != 0 ? "the store key was replaced" : "the data key was replaced", kv_u64("data_keys", k->count));
+    }
+    keyring_free(next);
+    return st;
+}
+
+struct keyring_info keyring_newest(const struct keyring *k)
+{
+    const struct data_key *key = &k->keys[k->count - 1];
+
+    return (struct keyring_info){.id = key->id, .created_us = key->created_us, .fingerprint = get_u64be(k->fingerprint)};
 }
 
 static status open_bytes(struct env *env, const char *dir, slice bytes, const uint8_t *store_key,
@@ -258,7 +279,8 @@ static status open_bytes(struct env *env, const char *dir, slice bytes, const ui
     if (!take_keys(k, bytes, is_ours ? store_key : old_key))
         return status_new(ST_CORRUPT, "store \"%s\": a data key in its file \"keys\" was changed",
                           dir);
-    return is_ours ? STATUS_OK : rotate(env, dir, k, store_key);
+    memcpy(k->fingerprint, bytes.data + 24, FINGERPRINT_SIZE);
+    return is_ours ? STATUS_OK : keyring_rotate(k, env, dir, store_key);
 }
 
 status keyring_open(struct env *env, const char *dir, const uint8_t incarnation[16],

@@ -4,8 +4,8 @@
  * "keys" of the store (XChaCha20-Poly1305, docs/formats.md). Each file of the store has a key of
  * its own: BLAKE2b of a data key, a random salt and the file's header. So no pair of key and nonce
  * comes twice, whatever crashes and recycling do, and a header that was changed opens nothing. A
- * new store key wraps the same data keys again, and adds one for later files: no data is written
- * again (the file is replaced as a whole, and data keys are never dropped).
+ * new store key wraps the same data keys again, and adds one for later files (the file is
+ * replaced as a whole, and data keys are never dropped).
  *
  * A store is encrypted from its making on, in all its files, or not at all: were some allowed to be
  * plain, a forged plain file would pass. */
@@ -38,6 +38,19 @@ status MAY_YIELD keyring_open(struct env *env, const char *dir, const uint8_t in
                               struct keyring **out) MUST_CHECK;
 /* Wipes the keys. Accepts NULL. */
 void             keyring_free(struct keyring *k);
+
+/* Replace the file durably by one that `store_key` wraps, with one more data key. Files get that key
+ * from the return on. After an error `k` is unchanged, and the file is the old or the new one. One
+ * call at a time. */
+status MAY_YIELD keyring_rotate(struct keyring *k, struct env *env, const char *dir, const uint8_t store_key[STORE_KEY_SIZE]) MUST_CHECK;
+
+/* Nothing in it is secret. */
+struct keyring_info {
+    uint64_t id, created_us; /* of the data key that new files get */
+    uint64_t fingerprint;    /* of the store key */
+};
+
+struct keyring_info keyring_newest(const struct keyring *k);
 
 /* Which key a file has; not secret. */
 struct file_seal {

@@ -349,7 +349,7 @@ void log_free_before(struct durable *d, uint64_t sequence)
 
         if (d->old[freed + 1].first_sequence > sequence)
             break;
-        if (s->is_ours && d->recycles && d->recycled_count < RECYCLED_MAX) {
+        if (s->is_ours && s->number >= d->new_key_from && d->recycles && d->recycled_count < RECYCLED_MAX) {
             d->recycled[d->recycled_count++] = s->number;
         } else {
             unlink_segment(d, s->number);
@@ -361,11 +361,28 @@ void log_free_before(struct durable *d, uint64_t sequence)
         memmove(d->old, d->old + freed, d->old_count * sizeof d->old[0]);
 }
 
+void log_drop_recycled(struct durable *d)
+{
+    while (d->recycled_count > 0)
+        unlink_segment(d, d->recycled[--d->recycled_count]);
+}
+
+/* The rest of the segment may have been promised (durable_reserve()), so another one replaces it. */
+status log_end_segment(struct durable *d)
+{
+    if (!d->has_current || d->is_ended)
+        return STATUS_OK;
+    if (d->ready_count < READY_MAX)
+        TRY_RETURN(add_ready(d));
+    d->is_ended = true;
+    return STATUS_OK;
+}
+
 /* ---- writing ---- */
 
 static uint64_t room(const struct durable *d)
 {
-    return d->has_current ? d->current.size - d->offset : 0;
+    return d->has_current && !d->is_ended ? d->current.size - d->offset : 0;
 }
 
 /* What a batch may fill of a segment that nothing was written to yet. */
@@ -585,6 +602,7 @@ static status begin_next(struct durable *d)
     d->ready_count--;
     memmove(d->ready, d->ready + 1, d->ready_count * sizeof d->ready[0]);
     d->has_current = true;
+    d->is_ended = false;
     d->current.generation = log_generation(d->e->identity.incarnation, d->current.number);
     d->offset = d->written_back = 0;
     h.segment = d->current.number;
@@ -771,8 +789,7 @@ void log_trim(struct durable *d)
         unlink_segment(d, s->number);
         close_segment(s);
     }
-    while (d->recycled_count > 0)
-        unlink_segment(d, d->recycled[--d->recycled_count]);
+    log_drop_recycled(d);
     if (d->has_current)
         st_clear(env_file_truncate(d->current.file, d->offset));
 }

@@ -215,14 +215,15 @@ static status move_segment(struct raft_log *l)
 }
 
 /* Only what a range has keeps the oldest segment, and less than half of the log counts: then
- * moving frees more than it writes. */
+ * moving frees more than it writes. A segment with an old key goes at any price. */
 static bool is_worth_moving(const struct raft_log *l)
 {
     const struct durable *d = l->d;
+    bool is_sparse = d->old_count > SEGMENTS_KEPT && l->stats.live_size < (d->old_count - 1) * d->segment_size / 2;
+    bool has_old_key = d->old_count > 1 && d->old[0].number < d->new_key_from;
 
-    return d->old_count > SEGMENTS_KEPT && l->floor >= d->old[1].first_sequence &&
-           raft_log_oldest(l) < d->old[1].first_sequence &&
-           l->stats.live_size < (d->old_count - 1) * d->segment_size / 2;
+    return (is_sparse || has_old_key) && l->floor >= d->old[1].first_sequence &&
+           raft_log_oldest(l) < d->old[1].first_sequence;
 }
 
 /* ---- freeing ---- */

@@ -369,15 +369,18 @@ struct task {
     uint64_t     drops; /* the engine's, when the pick was made */
 };
 
-/* Garbage and small tables are for idle times: one at a time, and when nothing else is under way.
- */
+/* Garbage, small tables and old keys are for idle times: one at a time, and when nothing else is
+ * under way. */
 static struct pick *next_pick(struct lsm *l)
 {
     struct pick *p = picker_pick(&l->picker, l->set.current, l->picks, l->pick_count);
 
     if (p != NULL || l->pick_count > 0)
         return p;
-    return picker_pick_garbage(&l->picker, l->set.current, NULL, 0);
+    p = picker_pick_garbage(&l->picker, l->set.current, NULL, 0);
+    if (p != NULL || l->new_key_from == 0 || l->base.state != ENGINE_RUNNING)
+        return p;
+    return picker_pick_older(&l->picker, l->set.current, l->new_key_from, NULL, 0);
 }
 
 static void add_pick(struct lsm *l, struct pick *p)
@@ -402,12 +405,10 @@ static void remove_pick(struct lsm *l, struct pick *p)
     pick_free(p);
 }
 
-/* What failed would fail again at once. Its tables stay taken meanwhile, and others have their
- * turn. */
-static void await_retry(struct lsm *l)
+void lsm_pause(struct lsm *l, uint64_t us)
 {
     struct env *env = l->base.env;
-    uint64_t    until_us = env_mono_us(env) + RETRY_US;
+    uint64_t    until_us = env_mono_us(env) + us;
     status      st = STATUS_OK;
 
     while (st_ok(st) && !l->is_closing && l->base.state != ENGINE_STOPPED)
@@ -431,7 +432,8 @@ static void compaction_fiber(struct env *env, void *arg)
             metric_add(&l->metrics.corrupt_reads, 1);
         env_broadcast(env, &l->idle);
         log_error(env_log(env), "a compaction failed", kv_status(st));
-        await_retry(l);
+        /* It would fail again at once. Its tables stay taken, so others have their turn. */
+        lsm_pause(l, RETRY_US);
     }
     st_clear(st);
     remove_pick(l, task.pick);

@@ -86,12 +86,15 @@ status lsm_copy(struct engine *e, const char *dir)
      * engine. So write that checkpoint's data to tables first. */
     if (durable_has_foreign_checkpoint(l->log))
         TRY_RETURN(lsm_flush(l));
+    /* The copy's manifest must get a data key that the copy's keyring has. */
+    TRY_RETURN(env_mutex_lock(e->env, &l->keys_lock, 0));
     version_set_init(&c.set, l->heap, NULL, NULL);
     durable_pause(l->log);
     st = take_state(&c);
     durable_resume(l->log);
     if (st_ok(st))
         st = write_copy(&c);
+    env_mutex_unlock(e->env, &l->keys_lock);
     version_unref(c.version);
     version_set_deinit(&c.set, NULL);
     return st;

@@ -686,7 +686,7 @@ static void lsm_close(struct engine *e)
     l->is_closing = true;
     env_broadcast(e->env, &l->idle);
     lsm_scrub_stop(l);
-    while (l->is_flushing || l->pick_count > 0 || l->is_deleting || l->is_resting)
+    while (l->is_flushing || l->pick_count > 0 || l->is_deleting || l->is_resting || l->is_rekeying)
         env_wait_uncancelled(e->env, &l->idle);
     durable_close(l->log);
     manifest_close(l->manifest);
@@ -704,6 +704,7 @@ static void lsm_close(struct engine *e)
     block_codec_free(l->codec);
     env_cond_deinit(&l->idle);
     env_mutex_deinit(&l->ingest_lock);
+    env_mutex_deinit(&l->keys_lock);
     st_clear(l->flush_error);
     buf_deinit(&l->copy);
     heap_free(l->path);
@@ -767,6 +768,7 @@ static struct lsm *lsm_new(struct env *env, const struct engine_options *o)
     l->picks = heap_must_alloc(heap, l->compactions_max, sizeof *l->picks);
     env_cond_init(&l->idle);
     env_mutex_init(&l->ingest_lock);
+    env_mutex_init(&l->keys_lock);
     buf_init(&l->copy, heap);
     engine_new_identity(&l->base, o);
     l->scrub_rate = o->scrub_rate;
@@ -790,6 +792,7 @@ status lsm_engine_open(struct env *env, const struct engine_options *options, st
     group_applied(&l->base); /* much may have come from the log */
     durable_note_opened(l->log);
     lsm_start_compaction(l);
+    TRY(st, lsm_rekey_resume(l), fail);
     TRY(st, lsm_scrub_start(l), fail);
     *out = &l->base;
     return STATUS_OK;

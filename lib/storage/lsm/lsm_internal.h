@@ -66,6 +66,9 @@ struct lsm {
     size_t          readers;
     uint64_t        scrub_rate, scrub_interval_us;
     struct fiber   *scrubber; /* NULL: there is none */
+    struct env_mutex keys_lock; /* one rotation or copy at a time */
+    uint64_t new_key_from; /* tables and manifests of lower numbers have an old data key */
+    bool is_rekeying;
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -189,6 +192,12 @@ void MAY_YIELD lsm_scrub_stop(struct lsm *l);
 /* compact.c */
 /* Start compactions, a fiber each, as far as there is something to do and room for them. */
 void lsm_start_compaction(struct lsm *l);
+/* Sleep, but no longer than the store runs. */
+void MAY_YIELD lsm_pause(struct lsm *l, uint64_t us);
+
+/* rekey.c */
+/* At the opening: continue to replace files that have an old key. */
+status lsm_rekey_resume(struct lsm *l) MUST_CHECK;
 
 /* pace.c */
 /* Wait as long as a commit of `size` bytes has to, for the background to keep up. A full disk, or a

@@ -32,6 +32,7 @@ struct manifest {
     const struct keyring *keyring; /* NULL: the store is not encrypted */
     struct env_file      *file;
     struct cipher        *cipher; /* of the file */
+    uint64_t key_id; /* of the data key behind it */
     uint64_t              number;
     uint64_t              size;      /* what counts; the next record goes here */
     uint64_t              allocated; /* size of the file: zeros from `size` on */
@@ -86,6 +87,7 @@ static status fail(struct manifest *m, status st)
 
 /* A manifest on the way to its file. */
 struct writer {
+    uint64_t key_id;
     struct manifest *m;
     uint64_t         number, edit, size;
     uint32_t         crc;
@@ -141,6 +143,7 @@ static status encode_state(struct writer *w)
     memcpy(h.incarnation, w->m->incarnation, sizeof h.incarnation);
     if (h.is_sealed)
         h.seal = keyring_new_seal(w->m->keyring, w->m->env);
+    w->key_id = h.seal.key_id;
     manifest_header_put(&w->bytes, &h);
     w->crc = h.crc;
     if (h.is_sealed)
@@ -220,6 +223,7 @@ static void adopt(struct manifest *m, struct writer *w, struct env_file *file)
     m->cipher = w->cipher;
     w->cipher = NULL;
     m->number = w->number;
+    m->key_id = w->key_id;
     m->size = w->size;
     m->allocated = w->size + AHEAD_SIZE;
     m->edit = m->synced = w->edit;
@@ -491,6 +495,7 @@ static status read_whole(struct manifest *m, const char *path, struct manifest_s
         return status_new(ST_CORRUPT, "file \"%s\": it is of another store or number", path);
     m->cipher = scan->cipher;
     scan->cipher = NULL;
+    m->key_id = scan->header.seal.key_id;
     m->size = scan->end;
     m->allocated = size;
     m->edit = scan->edit;
@@ -615,6 +620,16 @@ uint64_t manifest_size(const struct manifest *m)
 uint64_t manifest_number(const struct manifest *m)
 {
     return m->number;
+}
+
+uint64_t manifest_key_id(const struct manifest *m)
+{
+    return m->key_id;
+}
+
+void manifest_rewrite_soon(struct manifest *m)
+{
+    m->rewrite_at = 0;
 }
 
 bool manifest_has_failed(const struct manifest *m)

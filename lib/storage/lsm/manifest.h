@@ -66,6 +66,10 @@ void MAY_YIELD manifest_close(struct manifest *m);
 uint64_t manifest_size(const struct manifest *m);
 /* Number of its file. */
 uint64_t manifest_number(const struct manifest *m);
+/* The data key of its file, in an encrypted store. */
+uint64_t manifest_key_id(const struct manifest *m);
+/* Have the next append begin a new file, if the disk has room. */
+void manifest_rewrite_soon(struct manifest *m);
 /* Whether an append failed for good. */
 bool     manifest_has_failed(const struct manifest *m);
 

@@ -583,6 +583,25 @@ struct pick *picker_pick_level0(struct picker *p, struct version *v, struct pick
     return pk;
 }
 
+struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound, struct pick *const *running, size_t running_count)
+{
+    struct pick_context c;
+    struct pick        *pk = NULL;
+
+    context_init(&c, p, v, running, running_count);
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        for (size_t i = 0; i < v->levels[level].count && pk == NULL; i++) {
+            struct version_table *t = v->levels[level].tables[i];
+
+            if (t->meta.number < bound && !pick_is_busy(&c, t))
+                pk = level > 0 ? pick_make(&c, PICK_OLD_KEY, level, level, &t, 1)
+                               : pick_level0_table(&c, PICK_OLD_KEY, &t->meta);
+        }
+    }
+    context_deinit(&c);
+    return pk;
+}
+
 /* ---- spans ---- */
 
 /* Up to SPAN_TABLES_MAX free tables in a row of the level, one level down. */

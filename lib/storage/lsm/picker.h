@@ -43,6 +43,7 @@ enum pick_reason {
     PICK_GARBAGE, /* a table has many entries that no read can see */
     PICK_SMALL,   /* neighbours are far smaller than a table should be */
     PICK_SPAN,    /* asked for */
+    PICK_OLD_KEY, /* a table has a data key that was replaced */
 };
 
 /* A sorted list of bounds of tables. Plain memory, pinned by the pick: any thread may read it. */
@@ -87,6 +88,9 @@ struct pick *picker_pick(struct picker *p, struct version *v, struct pick *const
  * outputs to version_set_gc_least() of the pick's span as it was when the merge began. */
 struct pick *picker_pick_garbage(struct picker *p, struct version *v, struct pick *const *running,
                                  size_t running_count);
+
+/* Rewrites a table whose number is below `bound`. NULL: none is left, or they are running. */
+struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound, struct pick *const *running, size_t running_count);
 
 /* For idle times: the oldest tables of level 0, however few there are. NULL: there are none, or
  * they are running. */
