@@ -12,6 +12,7 @@
 #include "kv/hash.h"
 #include "kv/keys.h"
 #include "kv/kv_locks.h"
+#include "rpc/version.h"
 
 enum {
     MS = 1000,
@@ -644,10 +645,14 @@ static status commit_in_pieces(struct kv *kv, struct kv_txn *t, struct kv_commit
 
 /* ---- tables ---- */
 
+enum { VERSION_STAMPED_TABLES = 2 }; /* an older program cannot read their manifest */
+
 status kv_open_runs(struct kv *kv, struct engine_runs **out)
 {
     if (!replicator_may_ingest(kv->replicator))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "other nodes have replicas of this data");
+    if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
     return engine_runs_open(kv->options.engine, out);
 }
 

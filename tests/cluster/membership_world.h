@@ -5,7 +5,9 @@
 
 #include "base/codec.h"
 #include "cluster/membership.h"
+#include "cluster/version.h"
 #include "env/sim.h"
+#include "storage/store_format.h"
 #include "tests/env/sim_fixture.h"
 
 enum { NODES_MAX = 6, PORT = 7432, BOUND_AHEAD_US = 10 * 1000 };
@@ -18,6 +20,7 @@ struct node {
     const char      *join;
     unsigned         expect;
     uint16_t         port;
+    uint32_t         program_version; /* 0: the newest */
 
     /* Of this life. */
     struct engine  *engine;
@@ -158,6 +161,7 @@ static inline void node_main(struct env *env, void *arg)
                                 .sql_address = "sql",
                                 .locality = "region=x",
                                 .version = "1",
+                                .program_version = n->program_version,
                                 .load = load,
                                 .expelled = on_expelled,
                                 .ctx = n};
@@ -166,6 +170,10 @@ static inline void node_main(struct env *env, void *arg)
 
     n->cluster = NULL;
     assert_st_ok(engine_open(env, &engine, &n->engine));
+    if (n->program_version == CLUSTER_VERSION_OLDEST && engine_format_is_pinned(n->engine)) {
+        n->refused = ST_CONFIG_ERROR; /* as the first release does */
+        return;
+    }
     o.clock_bound = n->bound = n->bound_asked = read_bound(n);
     start_clock(env, n);
     rpc.clock = n->clock;

@@ -1,5 +1,6 @@
 /* The head: one row that every commit of descriptors writes. It tells other nodes whether their
  * cache is current, and what to read if it is not. Its lock orders commits and leases. */
+#include "cluster/version.h"
 #include "rpc/message.h"
 #include "sql/catalog/head.h"
 
@@ -39,9 +40,14 @@ status head_write(struct txn *t, struct arena *a, const catalog_head *h)
     return txn_overwrite(t, catalog_key_head(), message_pack(&h->base, a));
 }
 
+bool head_may_be_completed(const struct catalog *c, const catalog_head *h)
+{
+    return !h->complete && gate_is_open(c->txns, GATE_CATALOG_HEAD);
+}
+
 status head_complete(struct catalog *c, struct txn *t, catalog_head *h)
 {
-    if (h->complete || !lease_all_nodes_answer(c))
+    if (!head_may_be_completed(c, h))
         return STATUS_OK;
     TRY_RETURN(catalog_follow_older_nodes(c));
     TRY_RETURN(names_store_all(c, t));
@@ -81,7 +87,7 @@ status head_advance(struct catalog_view *v)
     TRY_RETURN(head_lock(v->txn, LOCK_UPDATE, LOCK_WAIT, a, &h));
     if (h->version != c->head_version)
         TRY_RETURN(catalog_refresh(c));
-    h->complete |= v->is_first;
+    h->complete |= v->is_first && head_may_be_completed(c, h);
     TRY_RETURN(head_complete(c, v->txn, h));
     if (h->complete && !names_first)
         TRY_RETURN(names_store_changes(v));

@@ -21,8 +21,9 @@ status MAY_YIELD head_read(struct txn *t, struct arena *a, catalog_head **out) M
 status MAY_YIELD head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait,
                            struct arena *a, catalog_head **out) MUST_CHECK;
 status MAY_YIELD head_write(struct txn *t, struct arena *a, const catalog_head *h) MUST_CHECK;
-/* Finish an upgrade, if no node of an older version is left: store all names and mark `h`. The
- * caller holds the head exclusively, and writes it. */
+/* Whether the upgrade is finalized, and the head does not say so yet. */
+bool             head_may_be_completed(const struct catalog *c, const catalog_head *h);
+/* If so, store all names and mark the locked head complete. */
 status MAY_YIELD head_complete(struct catalog *c, struct txn *t, catalog_head *h) MUST_CHECK;
 /* The last step of a transaction that has changed descriptors. */
 status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
@@ -31,8 +32,6 @@ status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
 
 /* End all leases, under the head's exclusive lock. Nodes that do not answer leave h->lessees. */
 status MAY_YIELD lease_revoke_all(struct catalog *c, catalog_head *h) MUST_CHECK;
-/* Whether every node of the cluster answers a call that older versions do not know. */
-bool MAY_YIELD   lease_all_nodes_answer(struct catalog *c);
 
 /* ---- names.c ---- */
 

@@ -11,7 +11,6 @@ enum {
     LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
     ENROL_PAUSE_US = 1000 * 1000,
     FAILURE_SHARED_US = 5 * 1000 * 1000,
-    NODES_MAX = 4096,
 };
 
 static struct kv *kv_of(const struct catalog *c)
@@ -103,31 +102,28 @@ status lease_revoke_all(struct catalog *c, catalog_head *h)
                                                      : STATUS_OK;
 }
 
-bool lease_all_nodes_answer(struct catalog *c)
-{
-    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
-    uint64_t                   *nodes = ARENA_ARRAY(a, uint64_t, NODES_MAX);
-    size_t                      count = kv_nodes(kv_of(c), nodes, NODES_MAX);
-
-    return revoke_at(c, nodes, count, env_deadline(c->env, LEASE_US)) == count;
-}
-
 /* ---- joining the lessees ---- */
+
+static void add_this_node(const struct catalog *c, struct arena *a, catalog_head *h)
+{
+    uint64_t *lessees = ARENA_ARRAY(a, uint64_t, h->n_lessees + 1);
+
+    for (size_t i = 0; i < h->n_lessees; i++)
+        lessees[i] = h->lessees[i];
+    lessees[h->n_lessees++] = kv_node_id(kv_of(c));
+    h->lessees = lessees;
+}
 
 static status enrol(struct catalog *c, struct txn *t)
 {
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
     catalog_head               *h;
-    uint64_t                   *lessees;
 
     TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
-    if (lists_this_node(c, h))
+    if (!lists_this_node(c, h))
+        add_this_node(c, a, h);
+    else if (!head_may_be_completed(c, h))
         return STATUS_OK;
-    lessees = ARENA_ARRAY(a, uint64_t, h->n_lessees + 1);
-    for (size_t i = 0; i < h->n_lessees; i++)
-        lessees[i] = h->lessees[i];
-    lessees[h->n_lessees++] = kv_node_id(kv_of(c));
-    h->lessees = lessees;
     TRY_RETURN(head_complete(c, t, h));
     TRY_RETURN(head_write(t, a, h));
     return txn_commit(t);
@@ -182,7 +178,7 @@ static status look(struct catalog *c)
         TRY_RETURN(catalog_refresh(c));
     if (h == NULL)
         return STATUS_OK;
-    if (!lists_this_node(c, h))
+    if (!lists_this_node(c, h) || head_may_be_completed(c, h))
         start_enrolling(c);
     else if (revocations == c->lease.revocations && c->noted == c->refreshed)
         c->lease.end_us = began_us + LEASE_US;
