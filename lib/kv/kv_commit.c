@@ -19,7 +19,7 @@ enum {
     COMMIT_US = 2000 * MS, /* for one attempt, and more for each MiB */
     COMMIT_MIB_US = 100 * MS,
     CHECK_US = 500 * MS,    /* to ask whether locks are there still */
-    CUTS_MAX = 10,          /* times that bounds may change under a commit */
+    CUTS_MAX = 10,          /* times that bounds may change under one part */
     PROOFS_MAX = 5,         /* times that the stamps of its locks may change */
     YIELD_EVERY = 4096,     /* operations */
     PIECE_SIZE = 512 << 10, /* of a write set that is sent in pieces */
@@ -372,6 +372,7 @@ struct part {
     struct engine_batch batch;
     struct latch        latch;
     slice               key;
+    bool                has_latch;
 };
 
 struct parts {
@@ -379,6 +380,8 @@ struct parts {
     struct arena *arena;
     struct part **parts; /* in order of key */
     size_t        count, capacity;
+    size_t        prepared; /* the last so many have a record, or may have one */
+    slice         anchor;   /* the first key */
 };
 
 static void parts_free(struct parts *p)
@@ -388,7 +391,8 @@ static void parts_free(struct parts *p)
     p->count = 0;
 }
 
-/* The part of the range that has the key, made if need be. */
+/* The part of the range that has the key, made if need be. Bounds may be older than a split, so a
+ * new part ends at its neighbours. Ranges do not merge: no two parts lie in one range. */
 static status part_of(struct parts *p, slice key, struct part **out)
 {
     struct kv_span range;
@@ -401,6 +405,10 @@ static status part_of(struct parts *p, slice key, struct part **out)
             return STATUS_OK;
     }
     TRY_RETURN(range_bounds(p->kv, key, p->arena, &range));
+    if (at > 0 && slice_cmp(range.start, p->parts[at - 1]->end) < 0)
+        range.start = p->parts[at - 1]->end;
+    if (at < p->count && (range.end.size == 0 || slice_cmp(range.end, p->parts[at]->start) > 0))
+        range.end = p->parts[at]->start;
     ARENA_GROW(p->arena, p->parts, p->count, p->capacity);
     new = ARENA_NEW(p->arena, struct part);
     new->env = p->kv->env;
@@ -449,11 +457,30 @@ static status cut(struct parts *p, slice encoded)
     }
     for (size_t i = 0; i < p->count; i++) {
         part = p->parts[i];
+        if (part->has_latch)
+            continue;
+        part->has_latch = true;
         TRY_RETURN(
             batch_latch(p->kv->env, engine_batch_encoded(&part->batch), p->arena, &part->latch));
         part->key = latch_first_key(&part->latch);
     }
     return STATUS_OK;
+}
+
+/* A store has refused the last unprepared part, because its range was split. The first key of all
+ * stays the first, so the prepared parts still name the right anchor. */
+static status cut_again(struct parts *p)
+{
+    size_t       at = p->count - 1 - p->prepared;
+    struct part *old = p->parts[at];
+    status       st;
+
+    memmove(&p->parts[at], &p->parts[at + 1], p->prepared * sizeof(struct part *));
+    p->count--;
+    route_forget(p->kv, old->key);
+    st = cut(p, engine_batch_encoded(&old->batch));
+    engine_batch_deinit(&old->batch);
+    return st;
 }
 
 /* ---- in several ranges ---- */
@@ -498,23 +525,21 @@ static status prepare(struct kv *kv, struct kv_txn *t, const struct part *part, 
     return STATUS_OK;
 }
 
-/* Prepare all parts but the first. *ts becomes the lowest timestamp that suits all parts, *prepared
- * the number of parts that have a record, or may have one. */
-static status prepare_parts(struct kv *kv, struct kv_txn *t, const struct parts *p, hlc_ts *ts,
-                            size_t *prepared, enum verdict *verdict)
+/* Prepare the last unprepared part. *ts becomes the lowest timestamp that suits all so far. */
+static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc_ts *ts,
+                           enum verdict *verdict)
 {
-    *verdict = DONE;
-    for (size_t i = p->count - 1; i > 0; i--) {
-        hlc_ts own = *ts;
-        status st = prepare(kv, t, p->parts[i], p->parts[0]->key, &own, verdict);
+    hlc_ts own = *ts;
+    status st = prepare(kv, t, p->parts[p->count - 1 - p->prepared], p->anchor, &own, verdict);
 
-        if (st_ok(st) && *verdict != DONE)
-            return STATUS_OK;
-        ++*prepared;
-        TRY_RETURN(st);
-        *ts = MAX(*ts, own);
-    }
-    return STATUS_OK;
+    if (st_ok(st) && *verdict != DONE)
+        return STATUS_OK;
+    p->prepared++;
+    *ts = MAX(*ts, own);
+    if (status_code(st) != ST_OUTCOME_UNKNOWN)
+        return st;
+    st_clear(st); /* the part may be prepared, but nothing is decided */
+    return lost_on_the_way();
 }
 
 static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
@@ -577,70 +602,59 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
 }
 
 /* The commit timestamp; 0: it has not committed. */
-static void tell_parts(struct kv *kv, const struct kv_txn *t, const struct parts *p,
-                       size_t prepared, hlc_ts ts)
+static void tell_parts(struct kv *kv, const struct kv_txn *t, const struct parts *p, hlc_ts ts)
 {
-    slice *keys = ARENA_ARRAY(p->arena, slice, prepared);
+    slice *keys = ARENA_ARRAY(p->arena, slice, p->prepared);
 
-    for (size_t i = 0; i < prepared; i++)
+    for (size_t i = 0; i < p->prepared; i++)
         keys[i] = p->parts[p->count - 1 - i]->key;
-    resolve_later(kv, t->owner.id, ts, p->parts[0]->key, keys, prepared);
+    resolve_later(kv, t->owner.id, ts, p->anchor, keys, p->prepared);
 }
 
-/* One attempt with the bounds of ranges as they are known. */
-static status commit_parts(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
-                           const struct parts *p, enum verdict *verdict)
+static status commit_parts(struct kv *kv, struct kv_txn *t, struct kv_commit *c, struct parts *p)
 {
     hlc_ts ts = c->ts, begun;
-    size_t prepared = 0;
-    status st;
 
     TRY_RETURN(hlc_now(kv->options.clock, &begun));
-    st = prepare_parts(kv, t, p, &ts, &prepared, verdict);
-    if (status_code(st) == ST_OUTCOME_UNKNOWN) {
-        st_clear(st); /* a part may be prepared, but nothing is decided */
-        st = lost_on_the_way();
-    } else if (st_ok(st) && *verdict == DONE) {
-        st = decide(kv, t, c, p, begun, ts, verdict);
-        if (status_code(st) == ST_OUTCOME_UNKNOWN && p->count > 1)
-            st = settle_decision(kv, t, c, p->parts[0]->key, begun, st);
+    p->anchor = arena_copy(p->arena, p->parts[0]->key);
+    for (int cuts = 0; cuts < CUTS_MAX;) {
+        enum verdict verdict;
+
+        if (p->prepared + 1 < p->count) {
+            TRY_RETURN(prepare_next(kv, t, p, &ts, &verdict));
+        } else {
+            ASSERT(slice_eq(p->anchor, p->parts[0]->key));
+            status st = decide(kv, t, c, p, begun, ts, &verdict);
+
+            if (status_code(st) == ST_OUTCOME_UNKNOWN && p->count > 1)
+                return settle_decision(kv, t, c, p->anchor, begun, st);
+            if (!st_ok(st) || verdict == DONE)
+                return st;
+        }
+        cuts = verdict == DONE ? 0 : cuts + 1;
+        if (verdict != DONE)
+            TRY_RETURN(cut_again(p));
     }
-    if (prepared == 0)
-        return st;
-    /* Do not repeat the commit under the same id: the messages that end the prepared parts may
-     * arrive late. */
-    if (st_ok(st) && *verdict != DONE)
-        st = lost_on_the_way();
-    *verdict = DONE;
-    if (status_code(st) != ST_OUTCOME_UNKNOWN) /* else the parts ask for themselves */
-        tell_parts(kv, t, p, prepared, st_ok(st) ? c->ts : 0);
-    return st;
+    return status_new(ST_SERIALIZATION, "could not commit: the ranges of the data keep changing");
 }
 
 static status commit_in_pieces(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    enum verdict                verdict = IN_PIECES;
+    struct parts                p = {.kv = kv, .arena = a};
     struct engine_batch         writes;
     status                      st;
 
     engine_batch_init(&writes, env_heap(kv->env));
-    st = c->encode(c->encode_arg, 0, &writes);
-    for (int i = 0; st_ok(st) && verdict != DONE && i < CUTS_MAX; i++) {
-        struct parts p = {.kv = kv, .arena = a};
-
-        st = cut(&p, engine_batch_encoded(&writes));
-
-        if (st_ok(st))
-            st = commit_parts(kv, t, c, &p, &verdict);
-        for (size_t at = 0; at < p.count && verdict == IN_PIECES; at++)
-            route_forget(kv, p.parts[at]->key);
-        parts_free(&p);
-    }
+    TRY(st, c->encode(c->encode_arg, 0, &writes), done);
+    TRY(st, cut(&p, engine_batch_encoded(&writes)), done);
+    st = commit_parts(kv, t, c, &p);
+    if (p.prepared > 0 && status_code(st) != ST_OUTCOME_UNKNOWN) /* else they ask for themselves */
+        tell_parts(kv, t, &p, st_ok(st) ? c->ts : 0);
+done:
+    parts_free(&p);
     engine_batch_deinit(&writes);
-    if (!st_ok(st) || verdict == DONE)
-        return st;
-    return status_new(ST_SERIALIZATION, "could not commit: the ranges of the data keep changing");
+    return st;
 }
 
 /* ---- tables ---- */
