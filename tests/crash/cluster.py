@@ -91,6 +91,15 @@ class Cluster:
             if r["leaseholder"] != self.nodes[k]["id"]:
                 self.admin("range", "lease", str(r["id"]), "--to", str(self.nodes[k]["id"]))
 
+    def await_caught_up(self):
+        """Until every replica has all that was in the log when this began."""
+        goal = None
+        while True:
+            ranges = self.ranges(1)
+            goal = goal or (ranges and {r["id"]: r["last"] for r in ranges})
+            if ranges and all(p["match"] >= goal[r["id"]] for r in ranges for p in r["replicas"]):
+                return
+
     def ranges(self, k):
         """As their leaseholders see them, who alone know how far the other replicas are; None while one has none."""
         leaders = {r["id"]: r["leaseholder"] for r in self.ask(k, "ranges?limit=1000")["ranges"]}
