@@ -550,11 +550,6 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
                                                        : note_read_elsewhere(kv, t, l, ts);
 }
 
-void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash)
-{
-    lock_release(eval_locks(kv->evaluator), &t->owner, key, hash);
-}
-
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
     ASSERT(stage < t->owner.stage);

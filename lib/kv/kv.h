@@ -180,10 +180,6 @@ bool kv_is_lock_loss(status st);
 /* The memory that this node needs to remember the transaction's locks at other stores. */
 size_t kv_claims_size(const struct kv_txn *t);
 
-/* Give back a lock that was just taken, where this store has granted it; another's stays until
- * kv_end(). */
-void kv_unlock(struct kv *kv, struct kv_txn *t, slice key, uint64_t hash);
-
 /* Take back the locks from `stage` on, everywhere: see lock_undo_some(). The transaction has begun
  * a new stage. A store that misses the message keeps the locks until kv_end(). */
 void MAY_YIELD kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage);

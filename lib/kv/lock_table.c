@@ -564,19 +564,6 @@ static void release_at(struct lock_table *t, struct lock_hold **at)
     serve(t, l);
 }
 
-void lock_release(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash)
-{
-    struct lock       *l = lock_find(t, key, hash);
-    struct lock_hold  *h = l != NULL ? hold_of(l, o) : NULL;
-    struct lock_hold **at = &o->holds;
-
-    if (h == NULL)
-        return;
-    while (*at != h) /* the first, as a rule */
-        at = &(*at)->owner_next;
-    release_at(t, at);
-}
-
 bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max)
 {
     if (UNLIKELY(!list_empty(&t->spans))) /* first, or they would come back as row locks */

@@ -92,8 +92,6 @@ struct lock_walk {
 };
 bool lock_walk_next(struct lock_walk *w, slice *key);
 
-/* Release the lock that `o` has just taken on `key`, if it has one there. */
-void lock_release(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash);
 /* Release at most `max` locks of `o`, handing them to waiters; true when there are more. */
 bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max);
 /* Take back what `o` was granted from `stage` on: new locks go, and locks that became stronger get

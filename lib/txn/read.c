@@ -175,11 +175,15 @@ static void give_own(const struct txn *t, const struct own_write *own, struct ar
     give_own_value(own, a, &out->value, &out->found);
 }
 
-void txn_unlock_absent(struct txn *t, slice key)
+uint32_t txn_lock_mark(struct txn *t)
 {
-    if (t->isolation == TXN_READ_COMMITTED && t->state == TXN_ACTIVE && t->spilled == NULL &&
-        buffer_newest(keymap_find(&t->buffer.map, key)) == NULL)
-        kv_unlock(t->system->kv, &t->kv, key, key_hash(key));
+    return ++t->kv.owner.stage;
+}
+
+void txn_unlock_since(struct txn *t, uint32_t mark)
+{
+    t->undone_stage = ++t->kv.owner.stage;
+    kv_undo_locks(t->system->kv, &t->kv, mark);
 }
 
 status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,

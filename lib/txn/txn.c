@@ -522,8 +522,7 @@ status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
     t->privates = s->privates;
     t->savepoint = s;
     run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
-    t->undone_stage = ++t->kv.owner.stage;
-    kv_undo_locks(t->system->kv, &t->kv, savepoint);
+    txn_unlock_since(t, savepoint);
     txn_step(t);
     return STATUS_OK;
 }

@@ -181,9 +181,10 @@ struct txn_row {
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;
 
-/* After txn_get_for() has found no row: at READ COMMITTED give the lock back, unless the
- * transaction has written the key. PostgreSQL locks rows, not keys, so others may insert there. */
-void txn_unlock_absent(struct txn *t, slice key);
+/* For a lock that may turn out to be needless: txn_unlock_since() gives back all that were taken
+ * after the mark. No write and no savepoint may lie between the two. What was read still counts. */
+uint32_t       txn_lock_mark(struct txn *t);
+void MAY_YIELD txn_unlock_since(struct txn *t, uint32_t mark);
 
 /* Only the lock, on any key, read or not: what catalog holds and advisory locks are made of.
  * *skipped (may be NULL unless wait is LOCK_SKIP) tells that it was not granted. Held until the end

@@ -73,7 +73,7 @@ struct txn {
     hlc_ts             floor_ts; /* the commit must be at or above: newer than what it overwrites */
     hlc_ts             commit_ts;    /* 0 until committed */
     uint32_t           seq;          /* of the running statement, from 1 */
-    uint32_t           undone_stage; /* of locks, begun by the last rollback to a savepoint */
+    uint32_t           undone_stage; /* of locks, begun when some were last given back */
     struct savepoint  *savepoint;    /* innermost */
     struct kv_txn      kv;
     struct arena      *arena; /* buffer, savepoints, hooks */

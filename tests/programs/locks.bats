@@ -106,3 +106,38 @@ has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
     [ "$(free 2 update)" = 1 ]
     for node in 2 3 4 5; do say "s$node" commit; done
 }
+
+@test "DO NOTHING and an UPDATE that finds no row keep no lock, at whichever node" {
+    three_nodes
+    lease_to 1
+    for node in 1 2; do
+        connect a "$node"
+        say a 'begin isolation level read committed; select k from t where k = 1 for share' 1
+        say a 'insert into t values (1), (2) on conflict do nothing; update t set k = 0 where k = 500'
+        on 3 'begin; select from t where k <= 2 for share; insert into t values (500); rollback'
+        [ "$(free 3 update)" = '2 3 4 5' ]
+        disconnect_all
+    done
+}
+
+@test "a commit over several ranges succeeds at once, although its node remembers bounds from before a split" {
+    three_nodes
+    on 1 'create table u (k int primary key)'
+    admin range split u 0
+    connect a 2
+    for k in 20 40 60; do
+        lease_to 1
+        say a "begin isolation level read committed; update t set k = k; insert into u values ($k); commit"
+        admin range split t "$k"
+    done
+    say a 'truncate t, u; create table v (k int); insert into v values (1); select count(*) from t' 0
+}
+
+@test "the first query of a block takes the snapshot, also if it reads no table" {
+    three_nodes
+    lease_to 1
+    connect a 1
+    say a 'begin isolation level repeatable read; select 1' 1
+    on 1 'delete from t'
+    say a 'select count(*) from t' 100
+}

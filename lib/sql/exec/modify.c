@@ -223,14 +223,17 @@ static status insert_or_resolve(struct modify_op *o)
 
     do {
         struct table_conflict conflict;
+        uint32_t              mark = txn_lock_mark(o->op.x->c->txn);
 
         again = false;
         TRY_RETURN(write_insert_or_find(o->target, &o->row, k->arbiters, k->arbiter_count,
                                         o->op.rows, &conflict));
         if (!conflict.found)
             return keep_returning(o, &o->row);
-        if (k->action == CONFLICT_NOTHING)
+        if (k->action == CONFLICT_NOTHING) {
+            txn_unlock_since(o->op.x->c->txn, mark); /* the row that was there stays free */
             return STATUS_OK;
+        }
         if (conflict.own_command)
             return cannot_affect_twice();
         TRY_RETURN(conflict_update(o, conflict.row_key, &again));

@@ -58,6 +58,9 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
 
 static status statement_ended(struct sql_session *s, status st)
 {
+    /* As in PostgreSQL, a block's first query takes the snapshot even if it reads no row. */
+    if (s->txn != NULL && s->block != BLOCK_IMPLICIT && s->context.queried)
+        (void)txn_read_ts(s->txn);
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
     s->server->statements_total++;
