@@ -176,8 +176,7 @@ status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint
         tscache_add_point(e->tscache, hash, read->ts, read->txn_id);
     do {
         limit = uncertainty_limit(e, read);
-        if (!read->untracked)
-            TRY_RETURN(latches_wait_point(&e->latches, key, hash, limit));
+        TRY_RETURN(latches_wait_point(&e->latches, key, hash, limit));
     } while (limit < uncertainty_limit(e, read)); /* the awaited write may have raised it */
     return engine_get(e->engine, NULL, key, limit, out);
 }
@@ -281,8 +280,7 @@ static status scan_guarded(struct evaluator *e, const struct kv_read *read, stru
 
     do {
         options.ts = uncertainty_limit(e, read);
-        if (!read->untracked)
-            TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, options.ts));
+        TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, options.ts));
     } while (options.ts < uncertainty_limit(e, read));
     /* With an uncertainty interval the newest version up to its top matters, tombstones too. */
     options.mode = options.ts > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;

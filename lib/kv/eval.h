@@ -61,8 +61,9 @@ struct kv_read {
     /* A time that this store's clock had not reached when `ts` was taken; 0 for a reader whose `ts`
      * comes from this clock. What was written here above it cannot precede the read. */
     hlc_ts   observed;
-    bool     untracked; /* keys that nobody else can write */
-    bool     as_of;     /* the user gave the time, so another attempt is useless */
+    /* Nobody else can write the keys any longer. An earlier commit may still have their latches. */
+    bool     untracked;
+    bool     as_of; /* the user gave the time, so another attempt is useless */
 };
 
 /* The newest version of `key` at or below read->limit. When out->ts is above read->ts it is

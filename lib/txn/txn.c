@@ -358,6 +358,8 @@ status txn_check(const struct txn *t)
     if (LIKELY(t->state == TXN_ACTIVE))
         return STATUS_OK;
     ASSERT(t->state == TXN_DOOMED); /* using an ended transaction is the caller's mistake */
+    if (!st_ok(t->lock_loss))
+        return status_copy(t->lock_loss);
     return status_new(ST_IN_FAILED_TRANSACTION, "current transaction is aborted, commands ignored "
                                                 "until end of transaction block");
 }
@@ -428,6 +430,8 @@ status txn_fail(struct txn *t, status st)
         t->system->stats.deadlocks++;
     else
         t->system->stats.serialization++;
+    if (st_ok(t->lock_loss) && kv_is_lock_loss(st))
+        t->lock_loss = status_copy(st);
     if (t->state == TXN_ACTIVE) {
         t->state = TXN_DOOMED;
         if (t->savepoint == NULL)
@@ -683,6 +687,8 @@ void txn_free(struct txn *t)
     s = t->system;
     txn_rollback(t);
     ASSERT(t->state == TXN_ENDED);
+    st_clear(t->lock_loss);
+    t->lock_loss = STATUS_OK;
     if (t->charged > 0)
         mem_account_release(t->account, t->charged);
     if (s->pool_count >= POOL_MAX || arena_size(t->arena) > POOL_ARENA_MAX ||

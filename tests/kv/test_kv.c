@@ -361,6 +361,37 @@ static void violation_needs_locks(void **state)
     sim_pause(o.n->machine, 3 * SECOND_US);
     sim_run_us(s.sim, 3 * SECOND_US);
     assert_int_equal(run(&s, &o, violate, NULL, NULL), ST_SERIALIZATION);
+    assert_int_equal(run(&s, &o, get, "row", NULL), ST_SERIALIZATION); /* and again */
+    scene_close(&s);
+}
+
+/* As two steps of a job. The last part of the first is still prepared when the second reads it. */
+static void read_own_storage(struct order *o)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(o->n->env), NULL);
+    slice                       value;
+    bool                        found;
+
+    begin(o);
+    assert_st_ok(txn_put(o->txn, SLICE_LIT("a"), SLICE_LIT("checkpoint")));
+    assert_st_ok(txn_put(o->txn, SLICE_LIT("x"), SLICE_LIT("entry")));
+    commit(o);
+    begin(o);
+    assert_st_ok(txn_mark_private(o->txn, SLICE_LIT("m"), SLICE_LIT("z")));
+    assert_st_ok(txn_get(o->txn, SLICE_LIT("x"), a, &value, &found));
+    assert_true(found);
+    commit(o);
+}
+
+static void private_reads_wait(void **state)
+{
+    static const char *const bounds[] = {"m"};
+    struct scene             s;
+    struct order             o = {.n = &s.w.nodes[1]};
+
+    (void)state;
+    scene_open(&s, bounds, ARRAY_LEN(bounds));
+    assert_int_equal(run(&s, &o, read_own_storage, NULL, NULL), ST_SUCCESS);
     scene_close(&s);
 }
 
@@ -571,6 +602,8 @@ int main(void)
         T("a read that finds nothing fails if the transaction has lost a lock",
           absence_needs_locks),
         T("a violated constraint is reported only if the locks have held", violation_needs_locks),
+        T("a read of private storage sees a commit whose parts are still prepared",
+          private_reads_wait),
         T("a lost commit is unknown at once if it began before the leaseholder's memory, else "
           "certain",
           forgotten_commit),
