@@ -3,6 +3,7 @@
 #include "kv/keys.h"
 #include "simulation/schema.h"
 #include "sql/catalog/change.h"
+#include "sql/session/session.h"
 
 enum { JOBS_END_US = 60 * SECOND_US, LOOK_US = 100 * MS };
 
@@ -88,6 +89,22 @@ done:
     return st;
 }
 
+/* The statement of a client that has given up may still wait, and begin a job later. */
+static bool runs_statements(const struct simulation *s, struct arena *a)
+{
+    for (size_t m = 0; m < s->member_count; m++) {
+        const struct session_info *sessions = NULL;
+        size_t                     count = 0;
+
+        if (s->members[m].node != NULL)
+            sessions = sql_server_sessions(node_sql(s->members[m].node), a, &count);
+        for (size_t i = 0; i < count; i++)
+            if (strcmp(sessions[i].state, "active") == 0)
+                return true;
+    }
+    return false;
+}
+
 static status inspect(struct env *env, struct inspection *x)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
@@ -96,6 +113,8 @@ static status inspect(struct env *env, struct inspection *x)
     size_t                      count;
     status                      st;
 
+    if (runs_statements(x->s, a))
+        return status_new(ST_WRONG_STATE, "a statement is still running");
     TRY_RETURN(job_list(node_txns(x->node), true, a, &jobs, &count));
     if (count > 0 && !job_has_ended(jobs[0]))
         return status_new(ST_WRONG_STATE, "job \"%s\" is %s: %s", jobs[0]->description,
