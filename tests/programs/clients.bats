@@ -2,6 +2,8 @@
 # Client drivers as Debian and npm ship them, each with its own program in tests/clients/ against a node of its own.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
+load dialogue
 
 CLIENTS=$ROOT/tests/clients
 BUILT=$ROOT/build/clients # what compilers and npm make; never in the tree
@@ -41,7 +43,7 @@ passes() { # COMMAND...: runs against a fresh node; what it prints is shown when
 install_node_modules() {
     local dir=$BUILT/node
     mkdir -p "$dir"
-    cp "$CLIENTS"/node/client.js "$CLIENTS"/node/package.json "$CLIENTS"/node/package-lock.json "$dir"
+    cp "$CLIENTS"/node/*.js "$CLIENTS"/node/package.json "$CLIENTS"/node/package-lock.json "$dir"
     cmp -s "$dir/package-lock.json" "$dir/node_modules/installed-lock.json" && return
     npm ci --prefix "$dir" --no-audit --no-fund --prefer-offline --loglevel error || {
         echo "npm could not install tests/clients/node/package-lock.json: is a registry within reach?"
@@ -53,4 +55,14 @@ install_node_modules() {
 @test "a JavaScript program with node-postgres: text and binary, portals, COPY streams, pools" {
     install_node_modules
     TZ=UTC passes node "$BUILT/node/client.js"
+}
+
+@test "twenty instances run knex's migrations at once through three nodes, and there is one schema" {
+    install_node_modules
+    three_nodes
+    local urls=()
+    for n in 1 2 3; do urls+=("postgresql://postgres@$(field_of "$n" sql)/defaultdb"); done
+    run timeout 120 node "$BUILT/node/migrate.js" "${urls[@]}"
+    linera-cluster stop --dir "$LINERA_CLUSTER"
+    [ "$status" -eq 0 ] || { echo "$output"; return 1; }
 }
