@@ -34,8 +34,15 @@ paths:
   /api/v1/cluster:
     post:
       summary: "Found a cluster with the nodes that wait for one."
-      description: "For superusers. Command: linera-admin init."
+      description: "New stores that were started with --join and without --expect wait for this. The node that is asked founds the cluster, and those
+        whose --join leads to it follow. It refuses while an address of its own --join does not answer: a cluster may exist there. For superusers.
+        Command: linera-admin init."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {type: object, properties: {force: {type: boolean, description: "Even if an address of the node's --join does not answer."}}}
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -535,6 +542,195 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/certificates:
+    get:
+      summary: "Authorities, the certificates of nodes, and revoked ones."
+      description: "For superusers and members of pg_monitor. Command: linera-admin cert list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, certificates]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  certificates:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        kind: {type: [string, "null"]}
+                        node: {type: [number, "null"]}
+                        serial: {type: [string, "null"]}
+                        expires: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        issuer: {type: [string, "null"]}
+                        hosts: {type: [array, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/certificates/rotate:
+    post:
+      summary: "Give every node a new key and certificate."
+      description: "Open connections continue. A node that does not answer keeps its certificate.\nWith --authority a new authority signs them, and
+        absent nodes follow when they are back. Clients with the old ca.crt or an old certificate work until the old authority is revoked. For
+        superusers. Command: linera-admin cert rotate."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {authority: {type: boolean, description: "Replace the authority too."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, certificates]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  certificates:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        kind: {type: [string, "null"]}
+                        node: {type: [number, "null"]}
+                        serial: {type: [string, "null"]}
+                        expires: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        issuer: {type: [string, "null"]}
+                        hosts: {type: [array, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/certificates/{serial}/revoke":
+    post:
+      summary: "Refuse a certificate or an old authority on all nodes."
+      description: "Connections that rest on it end. It is refused while a node depends on it: rotate first. Before you revoke an authority, give all
+        clients the new ca.crt and new certificates. For superusers. Command: linera-admin cert revoke."
+      parameters:
+        - {name: serial, in: path, required: true, description: "Its serial number, in hexadecimal.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {type: object, properties: {force: {type: boolean, description: "Revoke an authority although a node does not answer."}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, certificates]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  certificates:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        kind: {type: [string, "null"]}
+                        node: {type: [number, "null"]}
+                        serial: {type: [string, "null"]}
+                        expires: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        issuer: {type: [string, "null"]}
+                        hosts: {type: [array, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/join-tokens":
+    post:
+      summary: "Make a token that gets a new node its certificate."
+      description: "The token is shown only once. Keep it secret: a node can read and change all data. For superusers. Command: linera-admin
+        join-token create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                uses: {type: integer, minimum: 1, maximum: 100, description: "Nodes that it lets in; default 1."}
+                valid_us: {type: integer, format: microseconds, minimum: 0, maximum: 3153600000000000, description: "Its lifetime; default 1h."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, join_token]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  join_token:
+                    type: object
+                    additionalProperties: true
+                    properties: {token: {type: [string, "null"]}, id: {type: [string, "null"]}, expires: {type: [string, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: "Join tokens, without their secrets."
+      description: "For superusers. Command: linera-admin join-token list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, join_tokens]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  join_tokens:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        id: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        used: {type: [number, "null"]}
+                        uses: {type: [number, "null"]}
+                        expires: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/join-tokens/{id}":
+    delete:
+      summary: "Refuse a join token from now on."
+      description: "Nodes that have joined with it stay. For superusers. Command: linera-admin join-token revoke."
+      parameters:
+        - {name: id, in: path, required: true, description: "The id of a token.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, join_tokens]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  join_tokens:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        id: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        used: {type: [number, "null"]}
+                        uses: {type: [number, "null"]}
+                        expires: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/sessions:
     get:

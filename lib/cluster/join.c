@@ -8,13 +8,21 @@
  *
  * So there is one founder. Two would have different views, and each must have been told of its own
  * by the other, in its last round. But a store keeps its view during a round, and after the one in
- * which it founds it is a node. Nothing of this has to be remembered over a restart. */
+ * which it founds it is a node. Nothing of this has to be remembered over a restart.
+ *
+ * An operator's order (founding.h) takes one round. The store tells the view VIEW_ORDERED from
+ * before that round on, and founds if every other store tells the view 0. Of two stores that ask
+ * each other, the one that asks last sees the other's view, so they never both found. */
+#include <stdio.h>
+
 #include "cluster/cluster_internal.h"
+#include "cluster/founding.h"
 
 enum {
     ROUND_FIRST_US = 50 * 1000, /* between rounds; doubled while nothing changes */
     ROUND_MAX_US = 1000 * 1000,
     ANSWER_US = 5 * 1000 * 1000, /* a node must agree with others on a new number */
+    VIEW_ORDERED = 1,
 };
 
 /* ---- asking ---- */
@@ -70,6 +78,7 @@ struct round {
     bool     disagree;       /* or they do not */
     status   error;          /* of an address that did not answer: the last; NULL: all have */
     size_t   asked, refused; /* addresses; refused for a certificate, or for the lack of one */
+    bool     has_rival;      /* another store may found, or something has answered with an error */
 };
 
 static void newcomer_add(struct round *r, const uint8_t *id, uint64_t view)
@@ -115,7 +124,34 @@ static void found_or_look(struct cluster *c, const struct round *r)
         found(c);
 }
 
+static void found_by_order(struct cluster *c, const struct round *r)
+{
+    struct founding *f = c->options.founding;
+
+    if (!r->has_rival && (st_ok(r->error) || f->force)) {
+        found(c);
+        f->state = FOUNDING_FOUNDED;
+        return;
+    }
+    if (r->has_rival)
+        snprintf(f->refusal, sizeof f->refusal,
+                 "another node is founding a cluster, or is in one; see linera-admin status");
+    else
+        snprintf(f->refusal, sizeof f->refusal,
+                 "an address of --join does not answer, and may belong to a cluster (%.250s); "
+                 "start its node, or use --force",
+                 status_message(r->error));
+    f->state = FOUNDING_WAITING;
+    c->view = 0;
+}
+
 /* ---- rounds ---- */
+
+static bool is_silence(status st)
+{
+    return status_code(st) == ST_CONNECTION_REFUSED || status_code(st) == ST_CONNECTION_FAILURE ||
+           status_code(st) == ST_TIMED_OUT;
+}
 
 /* A node takes this store in, or another new store shows itself. */
 static void ask_one(struct cluster *c, const struct address *a, struct round *r)
@@ -127,11 +163,14 @@ static void ask_one(struct cluster *c, const struct address *a, struct round *r)
     r->asked++;
     r->refused += status_code(st) == ST_INSUFFICIENT_PRIVILEGE;
     if (!st_ok(st)) {
+        r->has_rival |= !is_silence(st);
         st_clear(r->error);
         r->error = st;
         return;
     }
     if (answer->cluster_id.len != CLUSTER_ID_SIZE || answer->node_id == 0) {
+        r->has_rival |=
+            answer->view != 0 && memcmp(answer->store_id.data, c->store_id, CLUSTER_ID_SIZE) != 0;
         newcomer_add(r, answer->store_id.data, answer->view);
         return;
     }
@@ -148,7 +187,10 @@ static bool is_own(const struct cluster *c, const struct address *a)
 static status run_round(struct cluster *c, const struct addresses *all, struct round *r)
 {
     size_t start = env_rand_below(c->env, all->count);
+    bool is_ordered = c->options.founding != NULL && c->options.founding->state == FOUNDING_ORDERED;
 
+    if (is_ordered)
+        c->view = VIEW_ORDERED;
     newcomer_add(r, c->store_id, c->view);
     for (size_t i = 0; i < all->count && c->node_id == 0; i++) {
         const struct address *a = &all->list[(start + i) % all->count];
@@ -160,16 +202,22 @@ static status run_round(struct cluster *c, const struct addresses *all, struct r
     }
     if (r->refused > 0 && r->refused == r->asked)
         return status_wrap(status_copy(r->error), "cannot join the cluster");
-    if (c->node_id == 0)
+    if (c->node_id == 0 && is_ordered)
+        found_by_order(c, r);
+    else if (c->node_id == 0)
         found_or_look(c, r);
     return STATUS_OK;
 }
 
-static void log_waiting(struct cluster *c, const struct round *r)
+static status tell_waiting(struct cluster *c, const struct round *r)
 {
     log_warn_limited(env_log(c->env), &c->waiting_limit, "waiting for a cluster to join",
                      kv_str("join", c->options.join), kv_u64("new_stores", r->count),
                      kv_u64("expected", c->options.expect), kv_status(r->error));
+    if (c->options.founding == NULL)
+        return STATUS_OK;
+    c->options.founding->stores = r->count;
+    return c->options.waiting(c->options.ctx);
 }
 
 static status join_in_rounds(struct cluster *c, const struct addresses *all, struct round *r)
@@ -183,7 +231,7 @@ static status join_in_rounds(struct cluster *c, const struct addresses *all, str
         *r = (struct round){0};
         st = run_round(c, all, r);
         if (st_ok(st) && c->node_id == 0)
-            log_waiting(c, r);
+            st = tell_waiting(c, r);
         st_clear(r->error);
         if (!st_ok(st) || c->node_id != 0)
             return st;
@@ -213,6 +261,8 @@ status join_or_found(struct cluster *c)
                         c->options.expect, all->count);
     if (st_ok(st))
         st = join_in_rounds(c, all, r);
+    if (st_ok(st) && c->options.founding != NULL && c->options.founding->state != FOUNDING_FOUNDED)
+        c->options.founding->state = FOUNDING_JOINED;
     heap_free(r);
     heap_free(all);
     return st;

@@ -11,6 +11,7 @@
 #include "storage/engine.h"
 
 struct cluster;
+struct founding;
 
 /* What a node says of its store, about once a second. */
 struct cluster_load {
@@ -39,9 +40,13 @@ struct cluster_options {
     hlc_ts               clock_bound;
     cluster_load_fn     *load;     /* must not yield; may be NULL */
     cluster_expelled_fn *expelled; /* may be NULL */
-    void                *ctx;
-    uint64_t             gossip_us;       /* how often nodes talk; 0: 1 s */
-    uint32_t             program_version; /* for tests that play an older release; 0: the newest */
+    /* Both or neither: lets an operator found the cluster. `waiting` is called after each round
+ * that leaves the store without a cluster; its error ends the wait. */
+    struct founding     *founding;
+    status (*waiting)(void *ctx);
+    void    *ctx;
+    uint64_t gossip_us;       /* how often nodes talk; 0: 1 s */
+    uint32_t program_version; /* for tests that play an older release; 0: the newest */
 };
 
 /* A start raises the clock's bound before it records its life. If it ended between the two, an old

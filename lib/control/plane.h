@@ -3,6 +3,7 @@
 #ifndef LINERA_CONTROL_PLANE_H
 #define LINERA_CONTROL_PLANE_H
 
+#include "cluster/founding.h"
 #include "http/http.h"
 
 /* The node sets each part when it has started it. Everything is borrowed. */
@@ -29,6 +30,7 @@ struct control_plane {
 
     bool                is_stopping; /* /ready answers 503, so that load balancers look elsewhere */
     bool                had_copies;  /* every range has had its replicas */
+    struct founding     founding;    /* while the node waits for a cluster */
     struct idempotency *done;        /* owned */
 };
 

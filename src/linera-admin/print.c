@@ -76,7 +76,7 @@ static const char *cell_text(struct admin *a, const struct answer_column *c, con
 struct source {
     struct admin               *a;
     const struct answer_column *columns;
-    size_t                      column_count;
+    size_t                      column_count, cell_count;
     const char                **cells;
     size_t                     *shown; /* positions in `columns` */
 };
@@ -135,8 +135,51 @@ static int width_allowed(const struct admin *a)
     return size.ws_col;
 }
 
+/* Lines of at most `limit` bytes; a longer word is broken only if `breaks_words`. */
+static const char *wrap(struct arena *a, const char *text, size_t limit, bool breaks_words)
+{
+    SCOPED(buf) struct buf lines = {0};
+
+    if (text == NULL || strlen(text) <= limit)
+        return text;
+    while (strnlen(text, limit + 1) > limit) {
+        const char *blank = memrchr(text, ' ', limit + 1);
+        size_t      size = blank != NULL  ? (size_t)(blank - text)
+                           : breaks_words ? limit
+                                          : strcspn(text, " ");
+
+        while (size > 1 && ((unsigned char)text[size] & 0xc0) == 0x80) /* within a character */
+            size--;
+        if (text[size] == '\0')
+            break;
+        buf_printf(&lines, "%.*s\n", (int)size, text);
+        text += size + (text[size] == ' ');
+    }
+    return arena_printf(a, "%s%s", buf_cstr(&lines), text);
+}
+
+/* Break long cells into ever shorter lines until the table fits; between words if that is enough. */
+static void wrap_cells(struct source *s, const struct table *t, const struct table_style *style)
+{
+    enum { LINE_MIN = 12 };
+    const char **whole = s->cells;
+    int          width = width_allowed(s->a);
+
+    if (width <= LINE_MIN || table_width(t, style) <= width)
+        return;
+    s->cells = ARENA_ARRAY(s->a->arena, const char *, s->cell_count + 1);
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t limit = width; limit >= LINE_MIN; limit -= limit / 8) {
+            for (size_t i = 0; i < s->cell_count; i++)
+                s->cells[i] = wrap(s->a->arena, whole[i], limit, pass == 1);
+            if (table_width(t, style) <= width)
+                return;
+        }
+    }
+}
+
 /* Leave minor columns out, from the right, until the table fits. */
-static void fit_terminal(struct source *s, struct table *t, const struct table_style *style)
+static void drop_columns(struct source *s, struct table *t, const struct table_style *style)
 {
     int width = width_allowed(s->a);
 
@@ -155,6 +198,7 @@ static struct source source_new(struct admin *a, const struct answer_column *col
     struct source s = {.a = a,
                        .columns = columns,
                        .column_count = count,
+                       .cell_count = count * rows,
                        .cells = ARENA_ARRAY(a->arena, const char *, (count * rows) + 1),
                        .shown = ARENA_ARRAY(a->arena, size_t, count)};
 
@@ -187,7 +231,8 @@ static void print_rows(struct admin *a, const cJSON *document, const cJSON *firs
         for (const cJSON *item = first; rows-- > 0; item = item->next)
             print_json(item);
     } else {
-        fit_terminal(&s, &t, &style);
+        drop_columns(&s, &t, &style);
+        wrap_cells(&s, &t, &style);
         table_print(&t, &style);
         if (t.columns < (int)s.column_count)
             fprintf(stderr, "(--wide shows all %zu columns)\n", s.column_count);
@@ -245,6 +290,7 @@ void print_object(struct admin *a, const cJSON *document, const char *name,
         print_json(a->options.format == TABLE_FORMAT_JSON ? document : o);
         return;
     }
+    wrap_cells(&s, &t, &style);
     table_print(&t, &style);
 }
 

@@ -4,6 +4,7 @@
 #define LINERA_TESTS_CLUSTER_MEMBERSHIP_WORLD_H
 
 #include "base/codec.h"
+#include "cluster/founding.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
 #include "env/sim.h"
@@ -20,6 +21,7 @@ struct node {
     const char      *join;
     unsigned         expect;
     uint16_t         port;
+    struct founding  founding;
     uint32_t         program_version; /* 0: the newest */
 
     /* Of this life. */
@@ -150,6 +152,12 @@ static inline void note_node(struct node *n)
     cluster_take_in(n->cluster, allocate, n);
 }
 
+static inline status keep_waiting(void *ctx)
+{
+    (void)ctx;
+    return STATUS_OK;
+}
+
 static inline void node_main(struct env *env, void *arg)
 {
     struct node           *n = arg;
@@ -164,6 +172,8 @@ static inline void node_main(struct env *env, void *arg)
                                 .program_version = n->program_version,
                                 .load = load,
                                 .expelled = on_expelled,
+                                .founding = &n->founding,
+                                .waiting = keep_waiting,
                                 .ctx = n};
     struct cluster        *c;
     status                 st;

@@ -484,12 +484,42 @@ static void one_cluster_is_founded(void **state)
     assert_int_equal(run_founding(to), hash);
 }
 
+static void keep_ordering(struct env *env, void *arg)
+{
+    struct node *n = arg;
+
+    st_clear(env_sleep_us(env, env_rand_below(env, SECOND_US / 2)));
+    while (n->founding.state == FOUNDING_WAITING)
+        st_clear(founding_order(env, &n->founding, false));
+}
+
+/* Slow links make the rounds overlap. With odd seeds the stores also try to found by themselves. */
+static void orders_found_one_cluster(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct world w;
+
+        world_init(&w, seed, &(struct sim_options){.latency_max_us = 20 * 1000});
+        for (size_t i = 0; i < 3; i++)
+            add(&w, "n1,n2,n3", seed % 2 == 1 ? 3 : 0);
+        sim_run_us(w.s, 1);
+        for (size_t i = 0; i < 3; i++)
+            assert_st_ok(env_spawn(sim_node_env(w.nodes[i].machine), "order", keep_ordering,
+                                   &w.nodes[i], NULL));
+        await_one_cluster(&w, 120 * SECOND_US);
+        sim_run_us(w.s, SECOND_US);
+        world_free(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a new store on its own is a cluster at once, and the same one after a restart",
           a_store_alone),
         T("a new store joins the first cluster that answers", stores_join),
+        T("stores that are all ordered to found make one cluster", orders_found_one_cluster),
         T("stores that join together know each other at once", newcomers_meet_at_once),
         T("nodes that have moved are found again", moved_nodes_are_found),
         T("a wiped store comes back as a new node", wiped_stores_are_new),

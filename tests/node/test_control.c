@@ -1,5 +1,5 @@
 /* What can be asked of two real nodes, and done to them, over their control planes. The pages
- * themselves are tested with a made-up cluster (tests/http), many nodes by tests/programs. */
+ * themselves are tested with simulated clusters (tests/control), linera-admin by tests/programs. */
 #include <stdlib.h>
 #include <string.h>
 

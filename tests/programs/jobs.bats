@@ -54,6 +54,7 @@ stalled() {
     admin job pause "$(job id)"
     say a commit
     job_is state paused
+    [[ "$(admin doctor)" == *job-paused*"job resume $(job id)"* ]]
     linera-chaos inject kill 2
     until_true 60 admin job resume "$(job id)"
     until_true 120 job_is state succeeded

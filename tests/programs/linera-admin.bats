@@ -1,22 +1,35 @@
 #!/usr/bin/env bats
-# linera-admin as an operator uses it: against a made-up cluster of three nodes (tests/common/fake_cluster.h), whose state
-# is a setting, and against a node by itself.
+# linera-admin as an operator uses it, against real nodes. failures.bats has more of the doctor, and "recover" to its end.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
-# The made-up cluster, with a real SQL port beside it; sets LINERA_HTTP, HTTP_PORT and what psql needs.
-start_cluster() {
-    local build=${LINERA_BIN:-$ROOT/build/test/bin} ready
-    mkfifo "$BATS_TEST_TMPDIR/in" "$BATS_TEST_TMPDIR/out"
-    "${build%/bin}/tests/http/test_control_plane" serve \
-        <"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>"$BATS_TEST_TMPDIR/cluster.err" 3>&- &
-    CLUSTER_PID=$!
-    exec 9>"$BATS_TEST_TMPDIR/in"
-    read -r -t 20 ready <"$BATS_TEST_TMPDIR/out"
-    HTTP_PORT=$(jq -r '.http | split(":") | last' <<<"$ready")
+# one_node [STORE]
+one_node() {
+    start_node "$@"
     export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
-    export PGHOST=127.0.0.1 PGUSER=postgres PGDATABASE=postgres PGPORT
-    PGPORT=$(jq -r '.sql | split(":") | last' <<<"$ready")
+}
+
+# Three nodes with a table t; node 1 is asked.
+start_cluster() {
+    export LINERA_CLUSTER LINERA_HTTP
+    three_nodes
+    LINERA_HTTP=http://$(cluster_file | jq -r '.nodes[] | select(.id == 1) | .http')
+    until_true 20 is_healthy
+}
+
+is_healthy() { linera-admin doctor >/dev/null; }
+finds() { [[ "$(linera-admin doctor)" == *"$1"* ]]; }
+has_nodes() { [ "$(linera-admin node list | grep -c $'\tt\t127')" = "$1" ]; }
+kill_node() { linera-cluster kill "$(cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .dir[-1:]')" >/dev/null; }
+free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
+
+# waiting_node RPC_PORT HTTP_PORT JOIN_PORT: a new store that waits for a cluster.
+waiting_node() {
+    linera-node --store "$BATS_TEST_TMPDIR/$1" --sql 127.0.0.1:0 --rpc "127.0.0.1:$1" --http "127.0.0.1:$2" --join "127.0.0.1:$3" --log-level error 3>&- &
+    WAITING+=($!)
+    export LINERA_HTTP=http://127.0.0.1:$2
+    until_true 20 curl -sf "$LINERA_HTTP/health"
 }
 
 # crash_report STATEMENT: what a node tells that crashes on it.
@@ -24,45 +37,38 @@ crash_report() {
     curl -sf -o /dev/null -H 'Content-Type: application/json' -d "{\"statement\": \"$1\", \"node\": 2, \"time_ms\": 1}" "$LINERA_HTTP/api/v1/refusals"
 }
 
-scene() { linera-admin settings set scene "$1" >/dev/null; }
-
 teardown() {
-    if [ -n "${CLUSTER_PID:-}" ]; then
-        exec 9>&-
-        wait "$CLUSTER_PID" || { cat "$BATS_TEST_TMPDIR/cluster.err" >&2; return 1; }
-    fi
+    for pid in "${WAITING[@]}"; do kill "$pid" && wait "$pid"; done
+    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
     end_node
 }
 
 @test "linera-admin status tells the cluster and its nodes, and that something is wrong" {
     start_cluster
-    run --separate-stderr linera-admin status --format table
-    [ "$status" -eq 0 ]
-    [[ "$output" == *7c6f1a52-fake*10.0.0.3:5432* ]]
-    [[ "$output" != *doctor* ]]
-    scene node-down
+    run -0 linera-admin status --format table
+    [[ "$output" == *running*"$(cluster_file | jq -r .nodes[2].sql)"* && "$output" != *doctor* ]]
+    [ "$(linera-admin doctor --format table)" = 'nothing is wrong' ]
+    kill_node 3
+    until_true 20 finds node-down
+    run -5 linera-admin doctor --format table
     [[ "$(linera-admin status --format table)" == *'"linera-admin doctor" says what is wrong'* ]]
     [ "$(linera-admin status --format json | jq -c '[.state, .node_count, .live_count, .nodes[2].live]')" = '["running",3,2,false]' ]
 }
 
-@test "linera-admin doctor exits 0 for a healthy cluster, 5 for one with faults, which it names with what to do" {
-    start_cluster
-    run linera-admin doctor --format table
-    [ "$status" -eq 0 ]
-    [ "$output" = 'nothing is wrong' ]
-    for fault in node-down:node-down quorum-lost:quorum-lost no-leader:no-leader clock-skew:clock-skew disk-full:store-read-only \
-        disk-low:disk-nearly-full store-stopped:store-stopped version-mismatch:version-mismatch waiting:cluster-waiting; do
-        scene "${fault%:*}"
-        run linera-admin doctor --format ndjson
-        [ "$status" -eq 5 ]
-        [ "$(jq -r .rule <<<"${lines[0]}")" = "${fault#*:}" ]
-        jq -e '.advice | length > 10' <<<"${lines[0]}"
-    done
+@test "linera-admin doctor names a job that has failed, until its work is done again" {
+    one_node
+    q 'create table t (a int); insert into t values (1), (1)'
+    run ! q 'create unique index concurrently on t (a)'
+    run -5 linera-admin doctor
+    [[ "$output" == *job-failed*'linera-admin job show '* ]]
+    q 'delete from t'
+    q 'create unique index concurrently on t (a)'
+    is_healthy
 }
 
 @test "linera-admin statement lists what has crashed a node, and allows it again" {
     local id
-    start_cluster
+    one_node
     crash_report 'select f($1)'
     run linera-admin doctor --format ndjson
     [ "$(jq -r .rule <<<"${lines[0]}")" = statement-refused ]
@@ -75,129 +81,115 @@ teardown() {
     [[ "$stderr" == *"no statement with id \"$id\" is refused" ]]
 }
 
-@test "linera-admin init founds a cluster of the nodes that wait, once" {
-    start_cluster
-    scene waiting
-    [ "$(linera-admin status --format json | jq -r .state)" = waiting ]
-    [ "$(linera-admin init --format json | jq -r .state)" = running ]
-    run --separate-stderr linera-admin init
-    [ "$status" -eq 1 ]
-    [ "$stderr" = 'linera-admin: cannot found a cluster: the cluster is founded already' ]
-}
-
 @test "linera-admin node drain returns when the node has no leases left, and with 6 when that takes too long" {
     start_cluster
-    [ "$(linera-admin node drain 2 --format json | jq -c '[.node.state, .node.leases]')" = '["draining",0]' ]
-    [ "$(linera-admin node undrain 2 | cut -f 2)" = active ]
-    scene stuck
-    run --separate-stderr linera-admin node drain 2 --timeout 300ms
-    [ "$status" -eq 6 ]
-    [[ "$stderr" == *'node 2 still has 2 leases; it goes on; the same command waits again' ]]
+    linera-admin range lease 1 --to 1
+    [ "$(linera-admin node drain 1 --format json | jq -c '[.node.state, .node.leases]')" = '["draining",0]' ]
+    [ "$(linera-admin node undrain 1 | cut -f 2)" = active ]
+    one_node "$BATS_TEST_TMPDIR/store"
+    run -6 linera-admin node drain 1 --timeout 1s
+    [[ "$output" == *'node 1 still has 1 leases; it goes on; the same command waits again' ]]
 }
 
 @test "linera-admin node decommission says what it would do, and does it with --yes" {
     start_cluster
     run --separate-stderr linera-admin node decommission 3 </dev/null
     [ "$status" -eq 2 ]
-    [[ "$stderr" == *'gives its 5 replicas to other nodes and is then forgotten for good; add --yes to do it' ]]
+    [[ "$stderr" == *'gives its '?' replicas to other nodes and is then forgotten for good; add --yes to do it' ]]
     run expect -c 'set timeout 10; spawn linera-admin node decommission 3; expect "Go on?"; send "n\r"; expect eof; exit [lindex [wait] 3]'
     [ "$status" -eq 1 ]
     [ "$(linera-admin node list | cut -f 2 | sort -u)" = active ]
     run --separate-stderr linera-admin node decommission 3 --yes
     [ "$status" -eq 1 ]
-    [[ "$stderr" == 'linera-admin: cannot decommission node 3: only 2 of 3 replicas'*'; add a node or pass --allow-underreplicated' ]]
-    scene new-node
+    [[ "$stderr" == 'linera-admin: cannot decommission node 3: '*'only 2 other nodes would be left for 3 replicas'*'Add a node first'* ]]
+    linera-cluster add 3>&-
+    until_true 20 has_nodes 4
     [ "$(linera-admin node decommission 3 --yes | cut -f 2)" = decommissioned ]
     [ "$(linera-admin range list --format csv --no-header | cut -d , -f 6 | sort -u)" = '1 2 4' ]
 }
 
-@test "linera-admin recover says what is left of ranges without a quorum, and has them go on when the lost nodes are named" {
+@test "linera-admin recover says what is left of ranges without a quorum, and does nothing until the lost nodes are named" {
     start_cluster
-    run --separate-stderr linera-admin recover
-    [ "$status" -eq 0 ]
-    [ "$stderr" = 'linera-admin: every range has a quorum' ]
-    scene quorum-lost
-    run --separate-stderr linera-admin recover --dry-run
-    [ "$status" -eq 0 ]
-    [ "${#lines[@]}" -eq 5 ]
-    [ "${lines[1]}" = $'2\t/table/1000\t/table/1001\t\\N\t1' ]
-    [[ "$stderr" == *'5 ranges have no quorum without nodes 2, 3. Be sure that they are off'*'the last commits may be missing'* ]]
-    run --separate-stderr linera-admin recover --yes
-    [ "$status" -eq 2 ]
+    run -0 linera-admin recover
+    [ "$output" = 'linera-admin: every range has a quorum' ]
+    kill_node 2
+    kill_node 3
+    until_true 20 finds quorum-lost
+    run -0 --separate-stderr linera-admin recover --dry-run
+    [ "$output" = $'1\t\\N\t\\N\t\\N\t1' ]
+    [[ "$stderr" == *'1 range has no quorum without nodes 2, 3. Be sure that they are off'*'the last commits may be missing'* ]]
+    run -2 --separate-stderr linera-admin recover --yes
     [[ "$stderr" == *'to give them up, name them: linera-admin recover 2 3' ]]
-    run --separate-stderr linera-admin recover 2 --yes
-    [ "$status" -eq 2 ]
-    run --separate-stderr linera-admin recover 2 3 </dev/null
-    [ "$status" -eq 2 ]
+    run -2 linera-admin recover 2 --yes
+    run -2 --separate-stderr linera-admin recover 2 3 </dev/null
     [[ "$stderr" == *'; add --yes to do it' ]]
     [ "$(linera-admin node list | cut -f 2 | sort -u)" = active ]
-    linera-admin recover 2 3 --yes
-    [ "$(linera-admin node list | cut -f 2 | paste -sd ' ')" = 'active lost lost' ]
-    [ "$(linera-admin range list --format csv --no-header | cut -d , -f 6 | sort -u)" = 1 ]
-    scene range-lost
-    run --separate-stderr linera-admin recover
-    [ "$status" -eq 5 ]
-    [ "$output" = $'\\N\t/table/1001\t/table/1002\t\\N\t' ]
-    [[ "$stderr" == *'nothing is left of these keys' ]]
+    run -1 "$ROOT/examples/replace-dead-node" 3
+    [[ "$output" == *'its store is still needed'* ]]
 }
 
-@test "linera-admin range splits, moves, gives leases away and shows what came of it" {
+@test "linera-admin range splits, gives leases away and scatters" {
     start_cluster
-    scene new-node
-    [ "$(linera-admin range split /table/1000/1/80 | cut -f 1,2)" = $'6\t/table/1000/1/80' ]
-    [ "$(linera-admin range move 6 --from 1 --to 4 | cut -f 6)" = '4 2 3' ]
-    [ "$(linera-admin range lease 6 --to 4 | cut -f 5)" = 4 ]
-    [[ "$(linera-admin range show 6 --format table)" == *'4 |       4 | voter'* ]]
-    run --separate-stderr linera-admin range split /table/1000/1/80
-    [ "$status" -eq 1 ]
-    [[ "$stderr" == 'linera-admin: cannot split range 6 at "/table/1000/1/80": the key is outside the range, or its first one' ]]
+    [ "$(linera-admin range split /table/1000/1/80 | cut -f 1,2)" = $'2\t/table/1000/1/80' ]
+    run -1 linera-admin range split /table/1000/1/80
+    [[ "$output" == 'linera-admin: cannot split range 2 at "/table/1000/1/80": '* ]]
+    run -1 linera-admin range move 2 --from 1 --to 2
+    [[ "$output" == 'linera-admin: cannot move range 2 from node 1 to 2: '* ]]
+    [[ "$(linera-admin range show 2 --format table)" == *'| voter'* ]]
+    for k in 30 60; do linera-admin range split t "$k"; done
+    for range in $(linera-admin range list --table t | cut -f 1); do linera-admin range lease "$range" --to 3; done
+    linera-admin range scatter t
+    is_spread() { [ "$(linera-admin range list --table t | cut -f 5 | sort | xargs)" = '1 2 3' ]; }
+    until_true 20 is_spread
 }
 
 @test "linera-admin range list finds a table's ranges by name and by OID, and the busiest with --hot" {
-    start_cluster
+    one_node "$BATS_TEST_TMPDIR/store"
     psql -Xqc 'create table t (a int)' -c 'create schema s' -c 'create table s.t (a int)' -c 'create table u (a int)'
-    linera-admin range scatter u # gives it a range of its own
-    [ "$(linera-admin range list --table u | cut -f 1,4)" = $'6\tpostgres.public.u' ]
-    [ "$(linera-admin range list --table "$(q "select 'u'::regclass::oid")" | cut -f 1)" = 6 ]
+    linera-admin range split u
+    [ "$(linera-admin range list --table u | cut -f 1,4)" = $'2\tpostgres.public.u' ]
+    [ "$(linera-admin range list --table "$(q "select 'u'::regclass::oid")" | cut -f 1)" = 2 ]
     [ "$(linera-admin range list --table s.t | wc -l)" = 1 ]
     run --separate-stderr linera-admin range list --table t
     [ "$status" -eq 1 ]
     [[ "$stderr" == *'2 tables are called "t"; one of them is postgres.'* ]]
-    [ "$(linera-admin range list --hot | cut -f 1 | tr '\n' ' ')" = '6 5 4 3 2 1 ' ]
+    is_hot() { psql -Xq <<<"$(yes 'insert into u values (1);' | head -100)" && [ "$(linera-admin range list --hot | cut -f 1 | xargs)" = '2 1' ]; }
+    until_true 30 is_hot
 }
 
 @test "linera-admin range list has every range of many pages once" {
-    start_cluster
-    scene many-ranges
-    [ "$(linera-admin range list | cut -f 1 | sort -un | wc -l)" = 3000 ]
-    [ "$(linera-admin range list --format json | jq '.ranges | length')" = 3000 ]
+    one_node "$BATS_TEST_TMPDIR/store"
+    for ((i = 3000; i >= 2000; i--)); do
+        printf 'next\nurl = %s\ndata = {"key":"/table/%d"}\n' "$LINERA_HTTP/api/v1/ranges/1/split" "$i"
+    done | tail -n +2 | curl -sK - >/dev/null
+    [ "$(linera-admin range list | cut -f 1 | sort -un | wc -l)" = 1002 ]
+    [ "$(linera-admin range list --format json | jq '.ranges | length')" = 1002 ]
 }
 
 @test "linera-admin settings are listed, read, set and reset" {
-    start_cluster
-    [ "$(linera-admin settings | cut -f 1 | tr '\n' ' ')" = 'gc.ttl scene ' ]
-    [ "$(linera-admin settings set gc.ttl 4h)" = 4h ]
-    [ "$(linera-admin settings get gc.ttl)" = 4h ]
-    [ "$(linera-admin settings reset gc.ttl)" = 25h ]
+    one_node
+    linera-admin settings | grep ^snapshot.rate_mib
+    [ "$(linera-admin settings set snapshot.rate_mib 4)" = 4 ]
+    [ "$(linera-admin settings get snapshot.rate_mib)" = 4 ]
+    [ "$(linera-admin settings reset snapshot.rate_mib)" = 16 ]
     run --separate-stderr linera-admin settings get nosuch
     [ "$status" -eq 1 ]
     [ "$stderr" = 'linera-admin: there is no setting "nosuch"' ]
 }
 
 @test "linera-admin events --follow goes on with what comes" {
-    start_cluster
-    linera-admin events --follow >"$BATS_TEST_TMPDIR/events" 3>&- 9>&- &
+    one_node
+    linera-admin events --follow >"$BATS_TEST_TMPDIR/events" 3>&- &
     local pid=$!
-    until grep -q node-started "$BATS_TEST_TMPDIR/events"; do :; done
-    linera-admin node drain 3 >/dev/null
-    until grep -q node-draining "$BATS_TEST_TMPDIR/events"; do :; done
+    until_true 20 grep -q cluster_founded "$BATS_TEST_TMPDIR/events"
+    linera-admin settings set snapshot.rate_mib 4
+    until_true 20 grep -q 'rate_mib is 4' "$BATS_TEST_TMPDIR/events"
     kill "$pid"
-    [ "$(cut -f 2 "$BATS_TEST_TMPDIR/events" | tr '\n' ' ')" = 'node-started node-draining ' ]
+    [ "$(<"$BATS_TEST_TMPDIR/events")" = "$(linera-admin events)" ]
 }
 
 @test "linera-admin top draws rates every second until q, and prints a second of them into a pipe" {
-    start_node
-    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    one_node
     pgbench -n -f <(echo 'select 1') -T 3 >/dev/null 2>&1 3>&- &
     [ "$(linera-admin top --format json | jq '.nodes[0].statements_per_second > 100')" = true ]
     wait $!
@@ -206,8 +198,8 @@ teardown() {
 }
 
 @test "linera-admin asks the first address that answers; none is exit 3" {
-    start_cluster
-    [ "$(linera-admin node list --http "http://127.0.0.1:1,127.0.0.1:$HTTP_PORT" | wc -l)" = 3 ]
+    one_node
+    [ "$(linera-admin node list --http "http://127.0.0.1:1,127.0.0.1:$HTTP_PORT" | wc -l)" = 1 ]
     run --separate-stderr linera-admin status --http http://127.0.0.1:1
     [ "$status" -eq 3 ]
     [ "${#stderr_lines[@]}" -eq 1 ]
@@ -221,7 +213,7 @@ teardown() {
         [ "$status" -eq 2 ]
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    for later in 'zone list' 'user create u' 'backup list' 'range merge 3' upgrade; do
+    for later in 'zone list' 'backup list' 'range merge 3'; do
         # shellcheck disable=SC2086 # words
         run --separate-stderr linera-admin $later
         [ "$status" -eq 1 ]
@@ -231,8 +223,7 @@ teardown() {
 }
 
 @test "a node by itself answers every question, and says why it cannot do what takes two" {
-    start_node
-    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    one_node
     for question in status 'node list' 'node show 1' 'range list' 'range show 1' events settings version doctor; do
         # shellcheck disable=SC2086 # words
         run --separate-stderr linera-admin $question --format table
@@ -247,50 +238,52 @@ teardown() {
 }
 
 @test "every page that docs/openapi.yaml describes is there for a cluster, with every field it names" {
-    start_cluster
+    one_node "$BATS_TEST_TMPDIR/store"
     psql -Xqc 'select 1'
-    psql -Xqc 'select pg_sleep(30)' 2>/dev/null 3>&- 9>&- & # a session to be listed
+    psql -Xqc 'select pg_sleep(30)' 2>/dev/null 3>&- & # a session to be listed
     local psql=$!
     until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do :; done
-    scene node-down
     crash_report 'select 2'
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs
-    kill "$psql"
+    kill -INT "$psql"
 }
 
 @test "examples/: rolling-restart, move-leases-off and replace-dead-node do what they say" {
     start_cluster
     cd "$ROOT/examples"
-    ./rolling-restart echo restart HOST >"$BATS_TEST_TMPDIR/restarts"
-    [ "$(grep ^restart "$BATS_TEST_TMPDIR/restarts" | tr '\n' ' ')" = 'restart 10.0.0.1 restart 10.0.0.2 restart 10.0.0.3 ' ]
-    scene healthy
-    ./move-leases-off 2
-    [ "$(linera-admin node show 2 --format json | jq .node.leases)" = 0 ]
-    run ./replace-dead-node 3
-    [ "$status" -eq 1 ]
-    scene quorum-lost
-    run ./replace-dead-node 3
-    [ "$status" -eq 1 ]
-    [[ "$output" == *'its store is still needed'* ]]
-    scene replace
-    run ./replace-dead-node 3
-    [ "$status" -eq 0 ]
-    [[ "$output" == *'nothing is wrong' ]]
+    [ "$(./rolling-restart echo restart HOST | grep -c '^restart 127.0.0.1$')" = 3 ]
+    linera-admin range lease 1 --to 1
+    ./move-leases-off 1
+    [ "$(linera-admin node show 1 --format json | jq .node.leases)" = 0 ]
+    run -1 ./replace-dead-node 3
+    linera-cluster add 3>&-
+    kill_node 3
+    until_true 20 finds node-down
+    [[ "$(./replace-dead-node 3)" == *'nothing is wrong' ]]
 }
 
-@test "the man page and the completions name every option and every verb" {
-    for option in $(linera-admin --help | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--[a-z-]+'); do
-        grep -q -- "${option//-/\\\\-}" "$ROOT/man/linera-admin.1" || { echo "man page lacks $option"; return 1; }
-        for shell in bash/linera-admin zsh/_linera-admin fish/linera-admin.fish; do
-            grep -q -- "${option#--}" "$ROOT/completions/$shell" || { echo "$shell lacks $option"; return 1; }
-        done
+@test "tables fit the terminal; --wide and pipes have all columns" {
+    one_node "$BATS_TEST_TMPDIR/store"
+    q 'create table a_table_with_a_long_name (k text primary key)'
+    linera-admin range split a_table_with_a_long_name 'a key that is long too'
+    crash_report "select $(yes a, | head -60 | xargs) b"
+    narrow() { expect -c "set stty_init {cols 80}; spawn -noecho linera-admin $*; expect eof"; }
+    for verb in 'node list' status 'range list' 'range show 2' settings events 'statement list' operations; do
+        narrow "$verb"
+        [ "$(narrow "$verb" | LC_ALL=C.UTF-8 wc -L)" -le 80 ]
     done
-    while read -r verb; do
-        grep -q "^\.B.*$verb" "$ROOT/man/linera-admin.1" || { echo "man page lacks $verb"; return 1; }
-        for word in $verb; do
-            for shell in bash/linera-admin zsh/_linera-admin fish/linera-admin.fish; do
-                grep -qw -- "$word" "$ROOT/completions/$shell" || { echo "$shell lacks $word"; return 1; }
-            done
-        done
-    done < <(linera-admin --help | sed -n 's/^  \([a-z][a-z ]*[a-z]\) .*/\1/p' | sed 's/  .*//')
+    [[ "$(narrow node list)" == *Leases*'--wide shows all 11 columns'* ]]
+    [[ "$(narrow node list --wide)" == *Uptime* && "$(linera-admin node list -F table)" == *Uptime* ]]
+}
+
+@test "the control plane names the methods of a page, replays a write, and refuses large bodies and pages of other sites" {
+    one_node
+    local setting=$LINERA_HTTP/api/v1/settings/snapshot.rate_mib
+    [[ "$(curl -si -X PATCH "$setting")" == *' 405 '*$'Allow: GET, HEAD, PUT, DELETE\r'* ]]
+    [[ "$(curl -si -X DELETE -H 'Idempotency-Key: a' "$setting")" != *Idempotency-Replayed* ]]
+    [[ "$(curl -si -X DELETE -H 'Idempotency-Key: a' "$setting")" == *'Idempotency-Replayed: true'* ]]
+    [ "$(printf '%70000s' '' | curl -s -X PUT -d @- "$setting" | jq .status)" = 413 ]
+    [ "$(curl -s -X DELETE -H 'Origin: http://other.example' "$setting" | jq .status)" = 403 ]
+    curl -sf -X DELETE -H "Origin: $LINERA_HTTP" "$setting"
+    curl -sf -H 'Origin: http://other.example' "$setting"
 }

@@ -33,8 +33,15 @@ status serve_cluster(struct call *c)
 
 status serve_init(struct call *c)
 {
-    (void)c;
-    return status_new(ST_WRONG_STATE, "the cluster is founded already");
+    enum { POLL_US = 20 * 1000 };
+    struct control_plane *p = c->plane;
+
+    if (p->cluster != NULL)
+        return status_new(ST_WRONG_STATE, "the cluster is founded already");
+    TRY_RETURN(founding_order(p->env, &p->founding, call_flag(c, "force")));
+    while (p->sql == NULL) /* a start that fails cancels the request */
+        TRY_RETURN(env_sleep_us(p->env, POLL_US));
+    return serve_cluster(c);
 }
 
 /* ---- events ---- */

@@ -8,6 +8,7 @@
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "control/call.h"
+#include "control/job_watch.h"
 #include "control/refusals.h"
 #include "control/state.h"
 
@@ -35,6 +36,8 @@ struct scene {
     size_t                      node_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
+    job_record                **jobs;
+    size_t                      job_count;
     struct certs_survey         certificates; /* empty without TLS */
     bool                        has_gap;      /* between the ranges that were found */
     bool                        lacks_quorum; /* one of them does */
@@ -51,14 +54,19 @@ typedef bool node_rule(const struct scene *s, const struct cluster_node *n, stru
 typedef bool store_rule(const struct scene *s, const struct cluster_node *n,
                         const struct store_state *x, struct finding *out);
 typedef bool statement_rule(const struct scene *s, const struct refusal *x, struct finding *out);
+typedef bool job_rule(const struct scene *s, const job_record *j, struct finding *out);
 typedef bool range_rule(const struct scene *s, const struct range_state *r, struct finding *out);
 
 /* ---- cluster and nodes ---- */
 
 static bool is_waiting(const struct scene *s, struct finding *out)
 {
-    out->what = arena_printf(s->a, "the cluster is not founded: %zu nodes wait", s->node_count);
-    out->advice = "when all are there: linera-admin init";
+    size_t count = s->plane->founding.stores;
+
+    out->what = arena_printf(s->a, "the cluster is not founded: %zu %s", count,
+                             count == 1 ? "node waits" : "nodes wait");
+    out->advice =
+        "for a new cluster, when all nodes are there: linera-admin init; otherwise check --join";
     return s->cluster == NULL;
 }
 
@@ -485,6 +493,28 @@ static bool accepts_plain_peers(const struct scene *s, const struct cluster_node
     return x != NULL && x->accepts_plain;
 }
 
+/* ---- jobs ---- */
+
+static bool is_paused(const struct scene *s, const job_record *j, struct finding *out)
+{
+    out->what = arena_printf(s->a, "job %" PRIu64 " (%s) is paused", j->id, j->kind);
+    out->advice = arena_printf(s->a,
+                               "statements may wait for it: linera-admin job resume %" PRIu64
+                               ", or job cancel %" PRIu64,
+                               j->id, j->id);
+    return j->state == JOB_PAUSED;
+}
+
+/* Without its statement and message, which may quote rows. */
+static bool has_failed(const struct scene *s, const job_record *j, struct finding *out)
+{
+    out->what =
+        arena_printf(s->a, "job %" PRIu64 " (%s) has failed within the last hour", j->id, j->kind);
+    out->advice = arena_printf(
+        s->a, "its work is undone; for the reason: linera-admin job show %" PRIu64, j->id);
+    return j->state == JOB_FAILED;
+}
+
 /* ---- the table ---- */
 
 /* The worst first: this is the order of the answer. */
@@ -495,6 +525,7 @@ static const struct rule {
     store_rule     *of_store;
     range_rule     *of_range;
     statement_rule *of_statement;
+    job_rule       *of_job;
 } rules[] = {
     {"cluster-waiting", "error", .of_cluster = is_waiting},
     {"old-copy", "error", .of_node = was_copied},
@@ -516,6 +547,8 @@ static const struct rule {
      .of_node = certificate_expires},
     {"certificate-files", "warning", .of_node = has_broken_certificate},
     {"plain-peers", "warning", .of_node = accepts_plain_peers},
+    {"job-paused", "warning", .of_job = is_paused},
+    {"job-failed", "warning", .of_job = has_failed},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
     {"version-mismatch", "warning", .of_node = is_of_another_version},
 };
@@ -657,24 +690,47 @@ static void examine_statements(struct findings *f, size_t rule)
     }
 }
 
+static void examine_jobs(struct findings *f, size_t rule)
+{
+    for (size_t i = 0; rules[rule].of_job != NULL && i < f->scene.job_count; i++) {
+        struct finding found = {.rule = rule};
+
+        if (rules[rule].of_job(&f->scene, f->scene.jobs[i], &found))
+            keep(f, &found);
+    }
+}
+
+static void examine_cluster(struct findings *f, size_t rule)
+{
+    struct finding found = {.rule = rule};
+
+    if (rules[rule].of_cluster != NULL && rules[rule].of_cluster(&f->scene, &found))
+        keep(f, &found);
+}
+
 static status examine(struct findings *f)
 {
     struct scene *scene = &f->scene;
 
+    if (scene->plane->cluster == NULL) { /* only the first rule works without a cluster */
+        examine_cluster(f, 0);
+        return STATUS_OK;
+    }
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
     if (scene->plane->certs != NULL)
         scene->certificates = certs_list(scene->plane->certs, scene->a);
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
+    if (!scene->lacks_quorum && !scene->has_gap)
+        scene->jobs =
+            job_watch_list(scene->plane->env, scene->plane->txns, scene->a, &scene->job_count);
     refusals_list(scene->plane->refusals, scene->a, &scene->refusals, &scene->refusal_count);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
-        struct finding found = {.rule = i};
-
-        if (rules[i].of_cluster != NULL && rules[i].of_cluster(scene, &found))
-            keep(f, &found);
+        examine_cluster(f, i);
         for (size_t k = 0; k < scene->node_count; k++)
             examine_node(f, i, &scene->nodes[k]);
         examine_statements(f, i);
+        examine_jobs(f, i);
     }
     count_the_rest(f);
     sort_stable(arena_heap(scene->a), f->list, f->count, sizeof *f->list, compare_findings, NULL);

@@ -1,0 +1,13 @@
+/* lib/control/job_watch.h: the jobs that an operator should look at. */
+#ifndef LINERA_CONTROL_JOB_WATCH_H
+#define LINERA_CONTROL_JOB_WATCH_H
+
+#include "jobs/job.h"
+
+/* The paused jobs, and those that failed within the last hour unless the same work was started
+ * again; in `a`. Jobs live in a range, and the doctor must answer without one: if they cannot be
+ * read within a second, the list is empty. */
+job_record **MAY_YIELD job_watch_list(struct env *env, struct txn_system *txns, struct arena *a,
+                                      size_t *count);
+
+#endif

@@ -1,0 +1,39 @@
+/* tests/common/control_world.h: whole nodes in the simulator, asked through their control planes
+ * without sockets. Knows nothing of cmocka, so that a fuzzer uses it too. */
+#ifndef LINERA_TESTS_COMMON_CONTROL_WORLD_H
+#define LINERA_TESTS_COMMON_CONTROL_WORLD_H
+
+#include "control/plane.h"
+#include "env/sim.h"
+#include "node/node.h"
+
+enum { CONTROL_NODES_MAX = 5 };
+
+struct control_node {
+    struct sim         *sim;
+    struct sim_node    *machine;
+    char                name[8];
+    struct node_options options;
+    struct node        *node;   /* NULL until it has started */
+    struct buf          answer; /* the last */
+};
+
+struct control_world {
+    struct sim         *sim;
+    struct control_node nodes[CONTROL_NODES_MAX + 1]; /* by node id */
+    int                 count;
+};
+
+/* Without nodes. */
+struct control_world *control_world_new(uint64_t seed);
+void                  control_world_free(struct control_world *w);
+/* Start the next node and wait for it. The first founds the cluster. */
+struct control_node  *control_world_add(struct control_world *w, const char *store);
+/* Start a node that is down, and wait for it. */
+void                  control_node_restart(struct control_node *n);
+
+/* Run the world until the node has answered: "200 {...}", valid until its next answer. `request` is
+ * "METHOD /path?query", and a body after a line end. `key` is its Idempotency-Key, or NULL. */
+const char *control_node_ask(struct control_node *n, slice request, const char *key);
+
+#endif
