@@ -75,6 +75,7 @@ struct kv {
 
     struct route **routes; /* in order of key, none over another */
     size_t         route_count;
+    uint64_t       next_poll_us; /* clocks.c */
 
     struct list     travellers; /* struct kv_txn.link: this node's, with contacts */
     struct umap     visitors;   /* by transaction */

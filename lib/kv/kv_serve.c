@@ -2,6 +2,7 @@
  * (kv_local.c), pack. */
 #include "base/assert.h"
 #include "kv/hash.h"
+#include "kv/clocks.h"
 #include "kv/holders.h"
 #include "kv/keys.h"
 #include "kv/kv_locks.h"
@@ -724,6 +725,7 @@ void serve_start(struct kv *kv)
     rpc_on_call(kv->options.rpc, RPC_KV, &kv__request__descriptor, on_request, kv);
     rpc_on_call(kv->options.rpc, RPC_RANGE_LOOKUP, &kv__lookup__descriptor, on_lookup, kv);
     holders_serve(kv);
+    clocks_serve(kv);
 }
 
 void serve_stop(struct kv *kv)
@@ -731,4 +733,5 @@ void serve_stop(struct kv *kv)
     rpc_off(kv->options.rpc, RPC_KV);
     rpc_off(kv->options.rpc, RPC_RANGE_LOOKUP);
     rpc_off(kv->options.rpc, RPC_LOCK_HOLDERS);
+    rpc_off(kv->options.rpc, RPC_CLOCK);
 }

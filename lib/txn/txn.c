@@ -2,6 +2,7 @@
 #include "txn/txn.h"
 
 #include "base/assert.h"
+#include "kv/clocks.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -199,6 +200,7 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
     t->system = s;
     t->id = next_id(s);
     t->isolation = options->isolation;
+    t->certainty = TXN_UNCERTAIN;
     t->read_only = options->read_only || options->as_of != 0;
     t->as_of = options->as_of != 0;
     t->read_ts = t->limit_ts = options->as_of;
@@ -302,6 +304,27 @@ status txn_ensure_read_ts(struct txn *t, hlc_ts ts)
     t->kv.snapshot++;
     t->limit_ts =
         t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, t->read_ts) : t->read_ts;
+    return STATUS_OK;
+}
+
+void txn_set_certainty(struct txn *t, enum txn_certainty certainty)
+{
+    t->certainty = certainty;
+}
+
+status txn_begin_queries(struct txn *t)
+{
+    status st = STATUS_OK;
+
+    if (t == NULL || t->certainty == TXN_UNCERTAIN || t->read_ts != 0)
+        return STATUS_OK;
+    if (t->system->uncertainty)
+        st = kv_overtake_clocks(t->system->kv, t->certainty == TXN_ASK_OR_WAIT);
+    if (st != STATUS_NO_DATA)
+        TRY_RETURN(st);
+    TRY_RETURN(txn_ensure_read_ts(t, 0));
+    if (st_ok(st))
+        t->limit_ts = t->read_ts;
     return STATUS_OK;
 }
 

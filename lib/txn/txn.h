@@ -99,7 +99,6 @@ enum txn_isolation { TXN_SERIALIZABLE, TXN_SNAPSHOT, TXN_READ_COMMITTED };
 struct txn_options {
     enum txn_isolation  isolation;
     bool                read_only;  /* writes fail with READ_ONLY_TRANSACTION (25006) */
-    bool                deferrable; /* accepted; a read-only transaction never fails here anyway */
     uint64_t            lock_timeout_us; /* how long one lock wait may last; 0: no limit */
     uint32_t            process_id;      /* names the transaction in deadlock reports; 0: its id */
     hlc_ts              as_of;           /* read as of this time, read only; 0: now */
@@ -139,10 +138,21 @@ bool               txn_has_writes(const struct txn *t);
 
 /* Begin the next statement or command: it sees all writes made so far, and under READ COMMITTED
  * reads from a fresh snapshot. Open cursors keep what they saw when they were opened. */
-void             txn_step(struct txn *t);
+void txn_step(struct txn *t);
 /* As txn_step(), but keeps the snapshot: later phases of one statement (foreign-key checks, the
  * main query behind a data-modifying WITH). */
-void             txn_step_within_statement(struct txn *t);
+void txn_step_within_statement(struct txn *t);
+/* What txn_begin_queries() does against clock uncertainty. An uncertain snapshot moves when it meets
+ * a slightly newer version, and fails with SERIALIZATION if earlier reads have changed. */
+enum txn_certainty {
+    TXN_UNCERTAIN,   /* nothing: the first read takes the snapshot */
+    TXN_ASK_CLOCKS,  /* a round trip to all nodes; uncertain if one does not answer */
+    TXN_ASK_OR_WAIT, /* ... or else wait for as long as clocks may differ */
+};
+void             txn_set_certainty(struct txn *t, enum txn_certainty certainty);
+/* Before the first query. Does nothing if there is a snapshot. Accepts NULL. */
+status MAY_YIELD txn_begin_queries(struct txn *t) MUST_CHECK;
+
 /* SERIALIZATION if the transaction has lost a lock. The first read, lock or write after txn_step()
  * does this by itself; call it for a statement that may have none. */
 status MAY_YIELD txn_confirm_locks(struct txn *t) MUST_CHECK;

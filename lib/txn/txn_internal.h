@@ -59,6 +59,7 @@ struct txn {
     struct list        link;
     struct txn_system *system;
     enum txn_state     state;
+    enum txn_certainty certainty;
     status lock_loss; /* owned; told again, since some look-ups cannot pass an error on */
     enum txn_isolation isolation;
     bool               read_only;

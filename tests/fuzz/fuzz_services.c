@@ -3,6 +3,7 @@
  * fuzz_peer has the calls of replication and transactions. */
 #include "base/assert.h"
 #include "env/sim.h"
+#include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "kv/raft.pb-c.h"
 #include "node/node.h"
@@ -22,6 +23,7 @@ static const struct service {
     const ProtobufCMessageDescriptor *request;
 } services[] = {
     {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor},
+    {RPC_CLOCK, &linera__clocks__poll__descriptor},
     {RPC_RANGE_DIGEST, &kv__digest_request__descriptor},
     {RPC_CATALOG, &linera__catalog__revoke__descriptor},
     {RPC_SEQUENCE, &sequence__request__descriptor},

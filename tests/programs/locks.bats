@@ -141,3 +141,22 @@ has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
     on 1 'delete from t'
     say a 'select count(*) from t' 100
 }
+
+@test "a snapshot neither moves nor fails at a leaseholder that it meets late; a dump's holds with a node down, too" {
+    three_nodes
+    on 1 'create table u (k int primary key, n int); insert into u values (1, 0)'
+    local range n=0
+    range=$(admin range split u | cut -f 1)
+    lease_to 1
+    until_true 30 admin range lease "$range" --to 2
+    connect a 1
+    connect b 2
+    for mode in 'serializable read only deferrable' 'repeatable read read only' 'repeatable read read only'; do
+        [ "$n" -lt 2 ] || kill -KILL "$(field_of 3 pid)"
+        say a "begin isolation level $mode; select count(*) from t" $((100 - n))
+        say b "delete from t where k = $n + 1; update u set n = n + 1"
+        say a 'select n from u' "$n"
+        say a commit
+        n=$((n + 1))
+    done
+}

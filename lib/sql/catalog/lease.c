@@ -2,6 +2,7 @@
  *
  * One fiber looks at the head for all sessions, so a cancelled statement leaves the others alone.
  * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
+#include "kv/call_all.h"
 #include "kv/kv.h"
 #include "sql/catalog/head.h"
 
@@ -46,49 +47,13 @@ static status serve_revoke(void *ctx, const struct rpc_peer *from, const Protobu
     return STATUS_OK;
 }
 
-struct revocation {
-    struct rpc   *rpc;
-    uint64_t      node, deadline_us;
-    struct fiber *fiber;
-    bool          answered;
-};
-
-static void revoke_main(struct env *env, void *arg)
-{
-    struct revocation      *r = arg;
-    Linera__Catalog__Revoke m = LINERA__CATALOG__REVOKE__INIT;
-    status st = rpc_call(r->rpc, r->node, RPC_CATALOG, &m.base, r->deadline_us, NULL, NULL, NULL);
-
-    (void)env;
-    r->answered = st_ok(st);
-    st_clear(st);
-}
-
 /* Call all nodes at once. Leaves those that have answered in `nodes`, and returns their number. */
 static size_t revoke_at(struct catalog *c, uint64_t *nodes, size_t count, uint64_t deadline_us)
 {
-    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
-    struct revocation          *all = ARENA_ARRAY(a, struct revocation, count + 1);
-    size_t                      answered = 0;
+    Linera__Catalog__Revoke m = LINERA__CATALOG__REVOKE__INIT;
 
     give_up(c);
-    for (size_t i = 0; i < count; i++) {
-        struct revocation *r = &all[i];
-
-        *r = (struct revocation){.rpc = kv_rpc(kv_of(c)),
-                                 .node = nodes[i],
-                                 .deadline_us = deadline_us,
-                                 .answered = nodes[i] == kv_node_id(kv_of(c))};
-        if (!r->answered && r->rpc != NULL)
-            st_clear(env_spawn(c->env, "catalog-revoke", revoke_main, r, &r->fiber));
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (all[i].fiber != NULL)
-            fiber_join(all[i].fiber);
-        if (all[i].answered)
-            nodes[answered++] = all[i].node;
-    }
-    return answered;
+    return kv_call_all(kv_of(c), nodes, count, RPC_CATALOG, &m.base, deadline_us);
 }
 
 status lease_revoke_all(struct catalog *c, catalog_head *h)

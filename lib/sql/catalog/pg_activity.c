@@ -100,7 +100,18 @@ static void client_address(struct rows *r, const char *text)
     row_int(r, COLUMN_AT(pg_stat_activity, client_port), atoi(colon + 1));
 }
 
-static status activity_row(struct rows *r, const struct session_info *s, bool waiting)
+static const char *wait_event_of(const struct lock_fact *l)
+{
+    enum object_kind kind;
+    uint32_t         oid;
+
+    if (!catalog_key_is_descriptor(l->key_prefix, &kind, &oid))
+        return "tuple";
+    return kind == OBJECT_TABLE ? "relation" : "object";
+}
+
+static status activity_row(struct rows *r, const struct session_info *s,
+                           const struct lock_fact *awaited)
 {
     row_begin(r);
     row_int(r, COLUMN_AT(pg_stat_activity, datid), s->database_oid);
@@ -117,9 +128,9 @@ static status activity_row(struct rows *r, const struct session_info *s, bool wa
     row_text(r, COLUMN_AT(pg_stat_activity, state), s->state);
     row_text(r, COLUMN_AT(pg_stat_activity, query), s->query);
     row_text(r, COLUMN_AT(pg_stat_activity, backend_type), "client backend");
-    if (waiting) {
+    if (awaited != NULL) {
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "Lock");
-        row_text(r, COLUMN_AT(pg_stat_activity, wait_event), "tuple");
+        row_text(r, COLUMN_AT(pg_stat_activity, wait_event), wait_event_of(awaited));
     }
     return row_end(r);
 }
@@ -132,8 +143,9 @@ status scan_pg_stat_activity(struct rows *r)
     TRY_RETURN(get_activity(r->c, r->a, q, &all));
     for (size_t i = 0; i < all.session_count; i++) {
         const struct session_info *s = &all.sessions[i];
+        size_t                     at = awaited_lock(&all, s->process_id);
 
-        TRY_RETURN(activity_row(r, s, awaited_lock(&all, s->process_id) < all.lock_count));
+        TRY_RETURN(activity_row(r, s, at < all.lock_count ? &all.locks[at] : NULL));
     }
     return STATUS_OK;
 }

@@ -47,12 +47,27 @@ static status follow_database(struct sql_session *s)
     return STATUS_OK;
 }
 
+/* PostgreSQL never fails a read of REPEATABLE READ or DEFERRABLE, so such clients do not retry. Other
+ * serializable writers must expect 40001 anyway, and are spared the round trip. */
+static enum txn_certainty certainty_of(const struct sql_session *s)
+{
+    enum txn_isolation isolation = txn_isolation(s->txn);
+
+    if (!transaction_is_block(s) || isolation == TXN_READ_COMMITTED)
+        return TXN_UNCERTAIN;
+    if (!txn_is_read_only(s->txn))
+        return isolation == TXN_SNAPSHOT ? TXN_ASK_CLOCKS : TXN_UNCERTAIN;
+    if (isolation == TXN_SNAPSHOT ||
+        settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0)
+        return TXN_ASK_OR_WAIT;
+    return TXN_ASK_CLOCKS;
+}
+
 static status begin(struct sql_session *s)
 {
     struct txn_options o = {
         .isolation = isolation_of(settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)),
         .read_only = settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY) != 0,
-        .deferrable = settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0,
         .lock_timeout_us = (uint64_t)settings_get_int(s->settings, SETTING_LOCK_TIMEOUT) * 1000,
         .process_id = s->process_id,
         .account = &s->account,
@@ -74,6 +89,7 @@ static status begin(struct sql_session *s)
         s->txn = NULL;
         return st;
     }
+    txn_set_certainty(s->txn, certainty_of(s));
     s->context.txn = s->txn;
     s->context.catalog = s->view;
     session_apply_search_path(s);
@@ -140,6 +156,8 @@ status transaction_begin_statement(struct sql_session *s)
         TRY_RETURN(begin(s));
         return LIKELY(s->context.busy_table == 0) ? STATUS_OK : await_busy_table(s);
     }
+    if (!s->context.queried)
+        txn_set_certainty(s->txn, certainty_of(s));
     txn_step(s->txn);
     catalog_view_step(s->view);
     if (s->search_path_changed)
@@ -360,7 +378,6 @@ static struct own_settings own_settings(const struct sql_session *s)
 {
     struct own_settings o = {
         .read_only = settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY) != 0,
-        .deferrable = settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0,
     };
 
     snprintf(o.isolation, sizeof o.isolation, "%s",

@@ -567,7 +567,10 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
 {
     uint64_t rows = 0;
 
-    s->context.queried |= needs_snapshot(node);
+    if (needs_snapshot(node)) {
+        TRY_RETURN(txn_begin_queries(s->txn));
+        s->context.queried = true;
+    }
     switch (node->node_case) {
     case PG_QUERY__NODE__NODE_TRANSACTION_STMT:
         return transaction_command(s, node->transaction_stmt, tag);

@@ -6,6 +6,7 @@
 #include "sql/exec/exec.h"
 #include "sql/statement/relations.h"
 #include "sql/statement/statement_stats.h"
+#include "txn/txn.h"
 
 struct prepared *prepared_new(struct sql_context *c, const char *name)
 {
@@ -106,11 +107,14 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
 
 status prepared_bind(struct sql_context *c, struct prepared *p)
 {
-    struct arena   *a = arena_new(arena_heap(p->arena), c->account);
-    struct planned *planned = ARENA_NEW(a, struct planned);
+    struct arena   *a;
+    struct planned *planned;
     status          st;
 
     ASSERT(p->bound == NULL);
+    TRY_RETURN(txn_begin_queries(c->txn));
+    a = arena_new(arena_heap(p->arena), c->account);
+    planned = ARENA_NEW(a, struct planned);
     *planned = (struct planned){.references = 1, .arena = a};
     c->queried = true;
     planned_unref(p->planned);
@@ -206,6 +210,7 @@ static bool plan_is_current(const struct sql_context *c, const struct prepared *
 
 status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
 {
+    TRY_RETURN(txn_begin_queries(c->txn));
     if (p->planned != NULL && p->planned->uses_catalog)
         TRY_RETURN(catalog_view_prove(c->catalog));
     /* Each hold may wait for a change, which makes the plan stale. */

@@ -1,0 +1,79 @@
+#include "kv/clocks.h"
+
+#include "kv/call_all.h"
+#include "kv/clocks.pb-c.h"
+#include "kv/kv_internal.h"
+#include "rpc/version.h"
+
+enum {
+    POLLED_MAX = 32, /* nodes; in a larger cluster the messages cost more than they save */
+    REST_US = 2 * 1000 * 1000, /* after a node has not answered */
+    VERSION_POLLS = 2,
+};
+
+static bool is_listed(const Linera__Clocks__Poll *m, uint64_t node)
+{
+    for (size_t i = 0; i < m->n_nodes; i++)
+        if (m->nodes[i] == node)
+            return true;
+    return false;
+}
+
+/* The sender's list is a hint. A node that it lacks has got its replicas from one that knows it. */
+static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                    struct arena *a, ProtobufCMessage **answer)
+{
+    uint64_t known[POLLED_MAX + 1];
+    size_t   count = kv_nodes(ctx, known, ARRAY_LEN(known));
+
+    (void)from, (void)a;
+    for (size_t i = 0; i < count; i++)
+        if (!is_listed((const Linera__Clocks__Poll *)request, known[i]))
+            return status_new(ST_WRONG_STATE, "the cluster has a node that was not asked");
+    *answer = NULL;
+    return STATUS_OK;
+}
+
+void clocks_serve(struct kv *kv)
+{
+    rpc_on_call(kv_rpc(kv), RPC_CLOCK, &linera__clocks__poll__descriptor, serve, kv);
+}
+
+static bool hear_all(struct kv *kv, uint64_t timeout_us)
+{
+    uint64_t             nodes[POLLED_MAX + 1], answering[POLLED_MAX];
+    Linera__Clocks__Poll m = LINERA__CLOCKS__POLL__INIT;
+    size_t               count = kv_nodes(kv, nodes, POLLED_MAX);
+
+    if (count == POLLED_MAX || env_mono_us(kv->env) < kv->next_poll_us)
+        return false;
+    memcpy(answering, nodes, count * sizeof *nodes);
+    nodes[count] = kv_node_id(kv);
+    m.nodes = nodes;
+    m.n_nodes = count + 1;
+    if (kv_call_all(kv, answering, count, RPC_CLOCK, &m.base, env_deadline(kv->env, timeout_us)) ==
+        count)
+        return true;
+    kv->next_poll_us = env_deadline(kv->env, REST_US);
+    return false;
+}
+
+status kv_overtake_clocks(struct kv *kv, bool may_wait)
+{
+    struct hlc *clock = kv->options.clock;
+    hlc_ts      now, limit;
+
+    TRY_RETURN(hlc_now(clock, &now));
+    limit = hlc_uncertainty_limit(clock, now);
+    if (rpc_active_version(kv_rpc(kv)) < VERSION_POLLS)
+        return STATUS_NO_DATA;
+    if (hear_all(kv, hlc_wall_us(limit) - hlc_wall_us(now) + 1))
+        return STATUS_OK;
+    while (may_wait) {
+        TRY_RETURN(hlc_now(clock, &now));
+        if (now >= limit)
+            return STATUS_OK;
+        TRY_RETURN(env_sleep_us(kv->env, hlc_wall_us(limit) - hlc_wall_us(now) + 1));
+    }
+    return STATUS_NO_DATA;
+}
