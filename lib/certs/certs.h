@@ -47,6 +47,7 @@ const char         *certs_authorities(const struct certs *c);
 struct node_certificate {
     uint64_t            node_id;
     struct certificate *certificate; /* NULL: the node did not answer over TLS */
+    size_t              chain_count; /* it and the intermediates behind it */
     const char         *problem;     /* why not, or why it cannot use its files; else NULL */
     bool                has_key;     /* of the newest authority */
     bool                accepts_plain;

@@ -83,8 +83,9 @@ static status revoke_serial(struct cert_dir *d, const char *serial, const struct
         if (strcmp(authorities[i].holder.serial, serial) == 0)
             return revoke_authority(d, &authorities[i], s, force);
     for (const struct node_certificate *n = s->nodes; n < s->nodes + s->count; n++)
-        if (n->certificate != NULL && strcmp(n->certificate->holder.serial, serial) == 0)
-            return in_use(n->node_id);
+        for (size_t i = 0; i < n->chain_count; i++)
+            if (strcmp(n->certificate[i].holder.serial, serial) == 0)
+                return in_use(n->node_id);
     if (d->trust->n_revoked >= TRUST_REVOKED_MAX)
         return status_hint(
             status_new(ST_LIMIT_EXCEEDED, "%d certificates are revoked", TRUST_REVOKED_MAX),

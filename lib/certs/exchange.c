@@ -145,7 +145,7 @@ static void note_answer(struct arena *a, struct node_certificate *n, const Certs
     n->has_key = answer->has_key;
     n->accepts_plain = answer->accepts_plain;
     n->problem = answer->problem[0] != '\0' ? answer->problem : NULL;
-    note_failure(a, n, certificates_read(a, answer->certificate, &n->certificate, NULL));
+    note_failure(a, n, certificates_read(a, answer->certificate, &n->certificate, &n->chain_count));
 }
 
 static void partner_main(struct env *env, void *arg)

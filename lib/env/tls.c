@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "base/sort.h"
 #include "env/tls_internal.h"
 
 /* Forward secrecy and authenticated encryption only. AES-128 is as strong as the P-256 keys. */
@@ -16,26 +17,37 @@ enum { SECURITY_LEVEL = 2 /* 112 bits: no SHA-1, no RSA below 2048 bits */, ANY_
 
 /* ---- verifying ---- */
 
+static int compare_serials(const void *a, const void *b, void *ctx)
+{
+    (void)ctx;
+    return strcmp(a, b);
+}
+
 static bool has_revoked(const struct tls_context *c, const x509_chain *chain)
 {
     for (int i = 0; i < sk_X509_num(chain); i++) {
-        char serial[TLS_SERIAL_SIZE];
+        char   serial[TLS_SERIAL_SIZE];
+        size_t at;
 
         x509_serial(sk_X509_value(chain, i), serial);
-        for (size_t j = 0; j < c->revoked_count; j++)
-            if (strcmp(c->revoked[j], serial) == 0)
-                return true;
+        at = sort_lower_bound(c->revoked, c->revoked_count, sizeof *c->revoked, serial,
+                              compare_serials, NULL);
+        if (at < c->revoked_count && strcmp(c->revoked[at], serial) == 0)
+            return true;
     }
     return false;
 }
 
-/* X509_V_OK, or why the first certificate of the chain is refused. */
-static int verify(const struct tls_context *c, x509_chain *chain, int purpose, uint64_t wall_us)
+/* X509_V_OK, or why the first certificate of the chain is refused. An accepted chain is replaced by
+ * the path from that certificate to its authority. */
+static int verify(const struct tls_context *c, x509_chain **chain, int purpose, uint64_t wall_us)
 {
     X509_STORE_CTX *v = X509_STORE_CTX_new();
+    x509_chain     *path = NULL;
     int             verdict = X509_V_ERR_UNSPECIFIED;
 
-    if (v != NULL && X509_STORE_CTX_init(v, c->authorities, sk_X509_value(chain, 0), chain) == 1 &&
+    if (v != NULL &&
+        X509_STORE_CTX_init(v, c->authorities, sk_X509_value(*chain, 0), *chain) == 1 &&
         X509_STORE_CTX_set_purpose(v, purpose) == 1) {
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(v), SECURITY_LEVEL);
         X509_STORE_CTX_set_flags(v, X509_V_FLAG_PARTIAL_CHAIN); /* an authority need be no root */
@@ -43,15 +55,29 @@ static int verify(const struct tls_context *c, x509_chain *chain, int purpose, u
             X509_STORE_CTX_set_flags(v, X509_V_FLAG_NO_CHECK_TIME);
         else
             X509_STORE_CTX_set_time(v, 0, (time_t)(wall_us / 1000000));
-        if (X509_verify_cert(v) == 1)
-            verdict =
-                has_revoked(c, X509_STORE_CTX_get0_chain(v)) ? X509_V_ERR_CERT_REVOKED : X509_V_OK;
+        if (X509_verify_cert(v) == 1 && (path = X509_STORE_CTX_get1_chain(v)) != NULL)
+            verdict = has_revoked(c, path) ? X509_V_ERR_CERT_REVOKED : X509_V_OK;
         else if (X509_STORE_CTX_get_error(v) != X509_V_OK)
             verdict = X509_STORE_CTX_get_error(v);
     }
     X509_STORE_CTX_free(v);
+    if (path != NULL) {
+        x509_chain_free(*chain);
+        *chain = path;
+    }
     ERR_clear_error();
     return verdict;
+}
+
+/* Checks no signature, so thousands of connections cost little. */
+static bool path_still_holds(const struct tls_context *c, const x509_chain *path)
+{
+    const X509 *top = sk_X509_value(path, sk_X509_num(path) - 1);
+
+    for (int i = 0; i < sk_X509_num(c->trusted); i++)
+        if (X509_cmp(top, sk_X509_value(c->trusted, i)) == 0)
+            return !has_revoked(c, path);
+    return false;
 }
 
 static const char *verdict_text(int verdict)
@@ -70,7 +96,7 @@ static const char *verdict_text(int verdict)
 static int judge_peer(struct tls_session *s, uint64_t wall_us)
 {
     int purpose = SSL_is_server(s->ssl) ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER;
-    int verdict = verify(s->tls->context, s->peer_chain, purpose, wall_us);
+    int verdict = verify(s->tls->context, &s->peer_chain, purpose, wall_us);
 
     if (verdict != X509_V_OK && st_ok(s->failure))
         s->failure = status_new(ST_INSUFFICIENT_PRIVILEGE, "the certificate of %s is refused: %s",
@@ -105,6 +131,7 @@ static void context_release(struct heap_foreign *f)
     SSL_CTX_free(c->ssl); /* sessions hold references of their own */
     X509_STORE_free(c->authorities);
     x509_chain_free(c->own);
+    x509_chain_free(c->trusted);
 }
 
 static void context_free(struct tls_context *c)
@@ -151,12 +178,10 @@ static status set_certificate(struct tls_context *c, slice certificate, slice ke
 
 static status set_authorities(struct tls_context *c, slice pem)
 {
-    SCOPED(x509_chain) x509_chain *all = NULL;
-
-    TRY_RETURN(x509_read_chain(pem, &all));
-    for (int i = 0; i < sk_X509_num(all); i++)
-        if (X509_STORE_add_cert(c->authorities, sk_X509_value(all, i)) != 1 ||
-            SSL_CTX_add_client_CA(c->ssl, sk_X509_value(all, i)) != 1)
+    TRY_RETURN(x509_read_chain(pem, &c->trusted));
+    for (int i = 0; i < sk_X509_num(c->trusted); i++)
+        if (X509_STORE_add_cert(c->authorities, sk_X509_value(c->trusted, i)) != 1 ||
+            SSL_CTX_add_client_CA(c->ssl, sk_X509_value(c->trusted, i)) != 1)
             return openssl_status(ST_CONFIG_ERROR, "cannot use the certificate of an authority");
     return STATUS_OK;
 }
@@ -173,6 +198,7 @@ static status context_new(struct heap *heap, const struct tls_credentials *from,
     c->revoked_count = from->revoked_count;
     for (size_t i = 0; i < from->revoked_count; i++)
         snprintf(c->revoked[i], sizeof c->revoked[i], "%s", from->revoked[i]);
+    sort_stable(heap, c->revoked, c->revoked_count, sizeof *c->revoked, compare_serials, NULL);
     TRY(st, set_protocol(c), fail);
     if (from->certificate.size > 0)
         TRY(st, set_certificate(c, from->certificate, from->key), fail);
@@ -209,26 +235,21 @@ void tls_free(struct tls *t)
 status tls_set(struct tls *t, const struct tls_credentials *credentials)
 {
     struct tls_context *next;
-    const X509         *accepted = NULL; /* the connections of a pool share their certificate */
 
     TRY_RETURN(context_new(t->env->heap, credentials, &next));
     context_free(t->context);
     t->context = next;
     LIST_FOR_EACH (it, &t->sessions) {
         struct tls_session *s = CONTAINER_OF(it, struct tls_session, link);
-        const X509         *shown = sk_X509_value(s->peer_chain, 0);
 
-        if (shown == NULL || (accepted != NULL && X509_cmp(shown, accepted) == 0))
-            continue;
-        if (judge_peer(s, ANY_TIME) == X509_V_OK)
-            accepted = shown;
-        else
+        if (s->peer_chain != NULL && !path_still_holds(next, s->peer_chain) &&
+            judge_peer(s, ANY_TIME) != X509_V_OK)
             conn_shutdown(s->conn);
     }
     return STATUS_OK;
 }
 
-static status check_node(const struct tls_context *c, uint64_t wall_us)
+static status check_node(struct tls_context *c, uint64_t wall_us)
 {
     struct tls_identity own;
     int                 verdict;
@@ -239,9 +260,9 @@ static status check_node(const struct tls_context *c, uint64_t wall_us)
     if (own.kind != TLS_NODE)
         return status_new(ST_CONFIG_ERROR, "the certificate is not a node's: its subject needs "
                                            "OU=" TLS_UNIT_NODE " and no other OU");
-    verdict = verify(c, c->own, X509_PURPOSE_SSL_SERVER, wall_us);
+    verdict = verify(c, &c->own, X509_PURPOSE_SSL_SERVER, wall_us);
     if (verdict == X509_V_OK)
-        verdict = verify(c, c->own, X509_PURPOSE_SSL_CLIENT, wall_us);
+        verdict = verify(c, &c->own, X509_PURPOSE_SSL_CLIENT, wall_us);
     if (verdict == X509_V_OK)
         return STATUS_OK;
     return status_new(ST_CONFIG_ERROR, "the certificate is not valid: %s", verdict_text(verdict));

@@ -14,8 +14,9 @@ struct tls_context {
     struct heap_foreign foreign;
     SSL_CTX            *ssl;
     X509_STORE         *authorities;
-    x509_chain         *own; /* NULL: no certificate */
-    char (*revoked)[TLS_SERIAL_SIZE];
+    x509_chain         *trusted;      /* the same, as a list */
+    x509_chain         *own;          /* NULL: no certificate */
+    char (*revoked)[TLS_SERIAL_SIZE]; /* sorted */
     size_t revoked_count;
 };
 
@@ -36,7 +37,7 @@ struct tls_session {
     struct buf          out;        /* records that wait for the writing fiber */
     ptrdiff_t           last_read;  /* of the socket: a size or a negated errno */
     status              failure;    /* why the session is broken; NULL: it works */
-    x509_chain         *peer_chain; /* NULL: the peer is anonymous */
+    x509_chain         *peer_chain; /* up to its authority; NULL: the peer is anonymous */
     struct tls_info     info;
     uint8_t             own_claim[TLS_CLAIM_SIZE], peer_claim[TLS_CLAIM_SIZE];
 };

@@ -103,17 +103,15 @@ static ptrdiff_t read_with(struct tls_session *s, ssl_read_fn *fn, void *buf, si
         return 0;
     if (!s->conn->maybe_readable && !SSL_has_pending(s->ssl))
         return -EAGAIN;
+    s->last_read = 1;
     if (fn(s->ssl, buf, size, &n) == 1)
         return (ptrdiff_t)n;
-    switch (SSL_get_error(s->ssl, 0)) {
-    case SSL_ERROR_WANT_READ:
-        return s->last_read > 0 ? -EAGAIN : s->last_read;
-    case SSL_ERROR_ZERO_RETURN:
+    if (s->last_read <= 0) /* the socket has stopped it, whatever is in the error queue */
+        return s->last_read;
+    if (SSL_get_error(s->ssl, 0) == SSL_ERROR_ZERO_RETURN)
         return 0;
-    default:
-        note_failure(s, ST_CONNECTION_FAILURE);
-        return -EPROTO;
-    }
+    note_failure(s, ST_CONNECTION_FAILURE);
+    return -EPROTO;
 }
 
 ptrdiff_t tls_session_read(struct tls_session *s, void *buf, size_t size)

@@ -9,7 +9,7 @@ teardown() {
     local file failed=0
     touch load.stop
     for file in *.pid; do [ ! -e "$file" ] || stop "${file%.pid}" || failed=1; done
-    tail -n 15 ./*.log 2>/dev/null
+    tail -n 15 ./*.log load.errors 2>/dev/null || true
     return "$failed"
 }
 
@@ -220,6 +220,17 @@ await_writes() { eventually has_written $(($(wc -l <load.done) + 6)); }
     start a
     fails 'certificate revoked' sql a 'select 1' "$with"
     refused_and_logged 'revoked' --certs spare
+}
+
+@test "a node with a certificate needs no token, and renews it with all its names" {
+    start a --certs a/certs
+    fails 'neither a host name' linera-admin cert create-node 'db,URI:x' --certs a/certs --out b/certs
+    fails 'no slash' linera-admin cert create-client ../x --certs a/certs
+    linera-admin cert create-node db.example --valid 1h --certs a/certs --out b/certs
+    join b a
+    eventually openssl x509 -checkend 86400 -in b/certs/node.crt
+    openssl verify -CAfile a/certs/ca.crt -verify_hostname db.example b/certs/node.crt
+    eventually shows b b/certs/node.crt
 }
 
 # own_certificate DIRECTORY DAYS: the command of the runbook.
