@@ -151,7 +151,10 @@ typedef struct status_object *status;
     X(TIMED_OUT, "57014", true, "the time ran out")                                                \
     X(INTERNAL, "XX000", false, "an internal error")                                               \
     X(CORRUPT, "XX001", false, "a checksum or an on-disk invariant fails")                         \
-    X(INDEX_CORRUPT, "XX002", false, "an index does not fit its table")
+    X(INDEX_CORRUPT, "XX002", false, "an index does not fit its table")                            \
+    X(INVALID_GRANT_OPERATION, "0LP01", false, "this cannot be granted")                           \
+    X(PRIVILEGE_NOT_GRANTED, "01007", false, "a warning: the grant option is missing")             \
+    X(PRIVILEGE_NOT_REVOKED, "01006", false, "a warning: there was nothing to revoke")
 
 enum status_code {
 #define X(name, sqlstate, retry, meaning) ST_##name,

@@ -41,6 +41,7 @@ struct sql_settings {
     int                     extra_float_digits;
     bool                    bytea_output_escape; /* false: hex */
     bool                    standard_conforming_strings;
+    bool                    row_security; /* false: a statement that a policy would filter fails */
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
     bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
     uint64_t generation; /* grows when a plan made before may mean something else */
@@ -68,9 +69,11 @@ struct sql_context {
     int64_t     txn_start_us;       /* now(): us since 2000-01-01 UTC */
     int64_t     statement_start_us; /* statement_timestamp() */
     const char *database, *user, *session_user;
-    uint32_t    database_oid, user_oid;
-    uint32_t    process_id;      /* pg_backend_pid() */
-    uint64_t    random_state[4]; /* random() and setseed() of this session */
+    uint32_t    database_oid;
+    uint32_t    user_oid;         /* current_user: the role whose privileges count */
+    uint32_t    session_user_oid; /* session_user */
+    uint32_t    process_id;       /* pg_backend_pid() */
+    uint64_t    random_state[4];  /* random() and setseed() of this session */
     /* The statement has changed what no rollback undoes, for others to see. */
     bool        touched_outside;
     bool        queried; /* the transaction has begun to read or write */

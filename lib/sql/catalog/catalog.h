@@ -59,6 +59,10 @@ bool             catalog_view_is_proved(const struct catalog_view *v);
  * changes. Borrowed until it is set anew or the view is closed. */
 void catalog_view_set_search_path(struct catalog_view *v, const char *const *schemas, size_t count);
 
+/* Look names up as *role, which is borrowed and may change; before this call, as the bootstrap role.
+ * A schema without USAGE is left out of the search path, and refuses names qualified with it. */
+void catalog_view_set_role(struct catalog_view *v, const uint32_t *role);
+
 /* Number that grows whenever anything a cached plan relies on may have changed: part of the plan
  * cache's key. Includes uncommitted changes of the view's own transaction. */
 uint64_t catalog_version(struct catalog_view *v);
@@ -73,7 +77,8 @@ enum table_hold {
 
 /* Find a relation and hold it. *out is NULL when there is nothing of that name; errors are real
  * ones (time-out, cancellation). `schema` NULL: along the search path. The user of a cached plan
- * compares catalog_version() afterwards: a change may have committed during the wait. MAY_YIELD. */
+ * compares catalog_version() afterwards: a change may have committed during the wait. By name,
+ * only the owner gets HOLD_EXTEND or HOLD_CHANGE (guard.h). MAY_YIELD. */
 status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
                             enum table_hold hold, const struct table_desc **out) MUST_CHECK;
 status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold hold,
@@ -103,6 +108,13 @@ status catalog_role_by_name(struct catalog_view *v, const char *name, const stru
     MUST_CHECK;
 status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct role_desc **out)
     MUST_CHECK;
+
+/* The newest version that the view sees, without a proof or a hold; NULL: there is none. Valid
+ * until the next yield. */
+const struct table_desc    *catalog_peek_table(const struct catalog_view *v, uint32_t oid);
+const struct schema_desc   *catalog_peek_schema(const struct catalog_view *v, uint32_t oid);
+const struct database_desc *catalog_peek_database(const struct catalog_view *v, uint32_t oid);
+const struct role_desc     *catalog_peek_role(const struct catalog_view *v, uint32_t oid);
 
 /* The schema and name of a table, view, sequence or index, without a hold; false when there is none
  * of that OID. The name lives until the view changes. */
@@ -137,6 +149,8 @@ bool   catalog_relation_is_visible(struct catalog_view *v, uint32_t schema_oid, 
 const struct column_desc     *table_column_by_name(const struct table_desc *t,
                                                    const char              *name); /* NULL: none */
 const struct constraint_desc *table_constraint_by_oid(const struct table_desc *t, uint32_t oid);
+/* "table", "view" ... */
+const char                   *relation_kind_name(enum relation_kind kind);
 /* "C", "POSIX" or "default". */
 const char                   *collation_name(uint32_t oid);
 

@@ -272,3 +272,18 @@ const char *collation_name(uint32_t oid)
 {
     return oid == OID_COLLATION_C ? "C" : oid == OID_COLLATION_POSIX ? "POSIX" : "default";
 }
+
+const char *relation_kind_name(enum relation_kind kind)
+{
+    switch (kind) {
+    case RELATION_INDEX:
+        return "index";
+    case RELATION_SEQUENCE:
+        return "sequence";
+    case RELATION_VIEW:
+        return "view";
+    case RELATION_TABLE:
+        break;
+    }
+    return "table";
+}

@@ -22,28 +22,81 @@ enum relation_kind {
     RELATION_VIEW = 'v',
 };
 
+/* ---- privileges: see access/acl.h ---- */
+
+struct acl_item {
+    uint32_t grantee, grantor;
+    uint32_t privileges;
+};
+
+/* Where a descriptor has NULL instead, the default of its kind applies. */
+struct acl {
+    size_t                 count;
+    const struct acl_item *items;
+};
+
+/* Stored; the letters are those of acldefault(). */
+enum acl_kind {
+    ACL_ON_TABLE = 'r',
+    ACL_ON_COLUMN = 'c',
+    ACL_ON_SEQUENCE = 's',
+    ACL_ON_SCHEMA = 'n',
+    ACL_ON_DATABASE = 'd',
+    ACL_ON_FUNCTION = 'f',
+    ACL_ON_TYPE = 'T',
+    ACL_ON_LANGUAGE = 'l',
+    ACL_ON_TABLESPACE = 't',
+    ACL_ON_PARAMETER = 'p',
+    ACL_ON_LARGE_OBJECT = 'L',
+    ACL_ON_WRAPPER = 'F',
+    ACL_ON_SERVER = 'S',
+};
+
+/* What a list is for. With a creator: that role's future objects in the schema `oid` (0: any). */
+struct acl_target {
+    enum acl_kind kind;
+    uint32_t      oid;
+    int16_t       column;
+    uint32_t      creator;
+    const char   *name; /* of a parameter */
+};
+
+/* The list of something that has no descriptor (access/securable.h). */
+struct acl_entry {
+    struct acl_target target;
+    const struct acl *acl;
+};
+
+struct acl_entries {
+    size_t                  count;
+    const struct acl_entry *items;
+};
+
+/* ---- relations ---- */
+
 enum { IDENTITY_NONE = 0, IDENTITY_ALWAYS = 'a', IDENTITY_BY_DEFAULT = 'd' };
 
 struct column_desc {
     int16_t
         number; /* pg_attribute.attnum: from 1, never reused; a dropped column keeps its place */
-    const char *name;
-    uint32_t    type;
-    int32_t     typmod;
-    uint32_t    collation;
-    bool        not_null;
-    bool        refuses_null; /* SET NOT NULL is under way: new rows are checked */
-    bool        dropped;
-    char        identity;         /* IDENTITY_... */
-    bool        generated_stored; /* default_text is then the generation expression */
-    const char *default_text;     /* NULL: none */
+    const char       *name;
+    uint32_t          type;
+    int32_t           typmod;
+    uint32_t          collation;
+    bool              not_null;
+    bool              refuses_null; /* SET NOT NULL is under way: new rows are checked */
+    bool              dropped;
+    char              identity;         /* IDENTITY_... */
+    bool              generated_stored; /* default_text is then the generation expression */
+    const char       *default_text;     /* NULL: none */
     /* A value that rows written before ADD COLUMN ... DEFAULT lack: text of a constant; NULL: null.
      */
-    const char *missing_text;
-    uint32_t    sequence_oid; /* the sequence this column owns (serial, identity); 0: none */
+    const char       *missing_text;
+    uint32_t          sequence_oid; /* the sequence this column owns (serial, identity); 0: none */
     /* The sequence whose nextval() the default calls, for DROP SEQUENCE; 0: none. */
-    uint32_t    default_sequence_oid;
-    const char *comment;
+    uint32_t          default_sequence_oid;
+    const struct acl *acl;
+    const char       *comment;
     const struct unknown_fields *unknown;
 };
 
@@ -153,6 +206,7 @@ struct view_source {
     const char **columns;
 };
 
+struct policy_desc;   /* catalog/policy.h */
 struct virtual_table; /* catalog/virtual.h: rows made up on demand */
 
 struct table_desc {
@@ -189,6 +243,12 @@ struct table_desc {
     struct view_source     *sources;
     size_t                  depends_count;
     struct relation_dependency  *depends; /* views: what they read, for DROP ... CASCADE */
+    const struct acl            *acl;
+    bool                         row_security, forces_row_security;
+    size_t                       policy_count;
+    struct policy_desc          *policies; /* sorted by name */
+    size_t                       option_count;
+    const char                 **options; /* views: name=value, as in pg_class.reloptions */
     /* Sequences: their value lives under their storage_id. */
     struct sequence_desc         sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
@@ -197,13 +257,27 @@ struct table_desc {
     const struct unknown_fields *unknown;
 };
 
+/* ---- schemas, databases, roles ---- */
+
 struct schema_desc {
     uint32_t                     oid;
     uint32_t                     database_oid;
     const char                  *name;
     uint32_t                     owner_oid;
     const char                  *comment;
+    const struct acl            *acl;
     const struct unknown_fields *unknown;
+};
+
+/* ALTER ROLE ... SET and ALTER DATABASE ... SET: what new sessions begin with. */
+struct stored_setting {
+    uint32_t    database_oid; /* 0: in all databases */
+    const char *name, *value;
+};
+
+struct stored_settings {
+    size_t                       count;
+    const struct stored_setting *items;
 };
 
 struct database_desc {
@@ -211,7 +285,15 @@ struct database_desc {
     const char                  *name;
     uint32_t                     owner_oid;
     const char                  *comment;
+    const struct acl            *acl;
+    struct acl_entries           entries;
+    struct stored_settings       settings;
     const struct unknown_fields *unknown;
+};
+
+struct membership {
+    uint32_t role, grantor; /* the grantor may have been dropped */
+    bool     is_admin;
 };
 
 struct role_desc {
@@ -222,16 +304,42 @@ struct role_desc {
     const char *verifier;         /* SCRAM-SHA-256 verifier of the password; NULL: none */
     const char *valid_until;      /* timestamptz as text; NULL: for ever */
     const char *comment;
+    /* Made while a version without privileges could run. It may do everything, as it could there,
+     * until ALTER ROLE says NOSUPERUSER. */
+    bool        is_unchecked;
+    size_t      membership_count;
+    const struct membership     *memberships; /* the roles that this one is in */
+    struct stored_settings       settings;
+    struct acl_entries           entries; /* only the bootstrap role has any */
     const struct unknown_fields *unknown;
 };
+
+static inline bool role_is_superuser(const struct role_desc *r)
+{
+    return r->superuser || r->is_unchecked;
+}
 
 /* OIDs that are the same everywhere. */
 enum {
     OID_SCHEMA_PG_CATALOG = 11,
     OID_SCHEMA_PUBLIC = 2200,
     OID_SCHEMA_INFORMATION = 13000,
+    OID_ROLE_PUBLIC = 0,
+    OID_ROLE_POSTGRES = 9, /* unless that is the bootstrap role's name */
     OID_ROLE_BOOTSTRAP = 10,
+    OID_ROLE_MONITOR = 3373,
+    OID_ROLE_READ_ALL_SETTINGS = 3374,
+    OID_ROLE_READ_ALL_STATS = 3375,
+    OID_ROLE_STAT_SCAN_TABLES = 3377,
+    OID_ROLE_SIGNAL_BACKEND = 4200,
+    OID_ROLE_CHECKPOINT = 4544,
+    OID_ROLE_READ_SERVER_FILES = 4569,
+    OID_ROLE_WRITE_SERVER_FILES = 4570,
+    OID_ROLE_EXECUTE_SERVER_PROGRAM = 4571,
     OID_ROLE_DATABASE_OWNER = 6171,
+    OID_ROLE_READ_ALL_DATA = 6181,
+    OID_ROLE_WRITE_ALL_DATA = 6182,
+    OID_LANGUAGE_SQL = 14,
     OID_TABLESPACE_DEFAULT = 1663,
     OID_TABLESPACE_GLOBAL = 1664,
     OID_COLLATION_DEFAULT = 100,

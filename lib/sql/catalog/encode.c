@@ -10,6 +10,7 @@
 #include "sql/catalog/descriptor.pb-c.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/virtual.h"
+#include "sql/catalog/encode_access.h"
 
 enum { FORMAT_CURRENT = 1, DESCRIPTOR_VERSION_FIELD = 3 };
 
@@ -190,8 +191,8 @@ static int32_t *encode_numbers(struct arena *a, const int16_t *from, size_t coun
 
 static void encode_column(struct arena *a, const struct column_desc *d, Linera__Catalog__Column *m)
 {
-    (void)a;
     COLUMN_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
+    m->acl = encode_acl(a, d->acl);
     m->has_missing = d->missing_text != NULL;
     m->missing_text = borrowed(d->missing_text);
     carry_unknown(&m->base, d->unknown);
@@ -267,6 +268,7 @@ static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_
 
     linera__catalog__table__init(m);
     TABLE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
+    m->acl = encode_acl(a, d->acl);
     ENCODE_EACH(a, m, columns, d->column_count, d->columns, linera__catalog__column__init,
                 encode_column);
     ENCODE_EACH(a, m, indexes, d->index_count, d->indexes, linera__catalog__index__init,
@@ -294,6 +296,7 @@ static Linera__Catalog__Schema *encode_schema(struct arena *a, const struct sche
 
     linera__catalog__schema__init(m);
     SCHEMA_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
+    m->acl = encode_acl(a, d->acl);
     carry_unknown(&m->base, d->unknown);
     return m;
 }
@@ -304,6 +307,7 @@ static Linera__Catalog__Database *encode_database(struct arena *a, const struct 
 
     linera__catalog__database__init(m);
     DATABASE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
+    encode_database_access(a, d, m);
     carry_unknown(&m->base, d->unknown);
     return m;
 }
@@ -314,6 +318,7 @@ static Linera__Catalog__Role *encode_role(struct arena *a, const struct role_des
 
     linera__catalog__role__init(m);
     ROLE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
+    encode_role_access(a, d, m);
     carry_unknown(&m->base, d->unknown);
     return m;
 }
@@ -415,6 +420,7 @@ static status decode_column(struct arena *a, const Linera__Catalog__Column *m,
                             struct column_desc *d)
 {
     COLUMN_FIELDS(TO_DESC_N, TO_DESC_S)
+    d->acl = decode_acl(a, m->acl);
     d->missing_text = m->has_missing ? m->missing_text : NULL;
     return keep_unknown(a, &m->base, &d->unknown);
 }
@@ -499,6 +505,7 @@ static void decode_sequence(const Linera__Catalog__Sequence *m, struct sequence_
 static status decode_table(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
 {
     TABLE_FIELDS(TO_DESC_N, TO_DESC_S)
+    d->acl = decode_acl(a, m->acl);
     d->column_count = m->n_columns;
     d->columns = ARENA_ARRAY(a, struct column_desc, m->n_columns + 1);
     for (size_t i = 0; i < m->n_columns; i++)
@@ -584,6 +591,7 @@ static status decode_kind(struct arena *a, const Linera__Catalog__Descriptor *fr
         const Linera__Catalog__Schema *m = from->schema;
         struct schema_desc            *d = ARENA_NEW(a, struct schema_desc);
         SCHEMA_FIELDS(TO_DESC_N, TO_DESC_S)
+        d->acl = decode_acl(a, m->acl);
         d->oid = from->oid;
         TRY_RETURN(keep_unknown(a, &m->base, &d->unknown));
         o->kind = OBJECT_SCHEMA;
@@ -594,6 +602,7 @@ static status decode_kind(struct arena *a, const Linera__Catalog__Descriptor *fr
         const Linera__Catalog__Database *m = from->database;
         struct database_desc            *d = ARENA_NEW(a, struct database_desc);
         DATABASE_FIELDS(TO_DESC_N, TO_DESC_S)
+        decode_database_access(a, m, d);
         d->oid = from->oid;
         TRY_RETURN(keep_unknown(a, &m->base, &d->unknown));
         o->kind = OBJECT_DATABASE;
@@ -604,6 +613,7 @@ static status decode_kind(struct arena *a, const Linera__Catalog__Descriptor *fr
         const Linera__Catalog__Role *m = from->role;
         struct role_desc            *d = ARENA_NEW(a, struct role_desc);
         ROLE_FIELDS(TO_DESC_N, TO_DESC_S)
+        decode_role_access(a, m, d);
         d->oid = from->oid;
         TRY_RETURN(keep_unknown(a, &m->base, &d->unknown));
         o->kind = OBJECT_ROLE;

@@ -68,6 +68,7 @@ struct catalog_view {
     struct catalog    *catalog;
     struct txn        *txn;
     uint32_t           database_oid;
+    const uint32_t    *role; /* that looks names up */
     struct arena      *arena;
     const char *const *path; /* the session's */
     size_t             path_count;
@@ -186,7 +187,7 @@ void changes_free(struct catalog *c);
 static inline bool object_is_builtin(const struct object *o)
 {
     return o->oid < OID_FIRST_USER &&
-           ((o->kind == OBJECT_TABLE) || (o->kind == OBJECT_ROLE && o->oid != OID_ROLE_BOOTSTRAP) ||
+           ((o->kind == OBJECT_TABLE) || (o->kind == OBJECT_ROLE && o->oid > OID_ROLE_BOOTSTRAP) ||
             (o->kind == OBJECT_SCHEMA &&
              (o->oid == OID_SCHEMA_PG_CATALOG || o->oid == OID_SCHEMA_INFORMATION)));
 }

@@ -4,6 +4,8 @@
 
 enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
 
+static const uint32_t bootstrap_role = OID_ROLE_BOOTSTRAP;
+
 /* ---- opening and closing ---- */
 
 static struct catalog_view *view_make(struct catalog *c)
@@ -53,6 +55,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->catalog = c;
     v->txn = txn;
     v->database_oid = database_oid;
+    v->role = &bootstrap_role;
     *out = v;
     return STATUS_OK;
 }
@@ -144,6 +147,11 @@ void catalog_view_set_search_path(struct catalog_view *v, const char *const *sch
     }
 }
 
+void catalog_view_set_role(struct catalog_view *v, const uint32_t *role)
+{
+    v->role = role;
+}
+
 const char *const *catalog_view_search_path(const struct catalog_view *v, size_t *count)
 {
     *count = v->path_count;
@@ -174,6 +182,34 @@ struct object *view_peek(const struct catalog_view *v, enum object_kind kind, ui
     if (change != NULL)
         return change->object;
     return umap_get(&v->catalog->objects, object_key(kind, oid));
+}
+
+const struct table_desc *catalog_peek_table(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek(v, OBJECT_TABLE, oid);
+
+    return o != NULL ? o->table : NULL;
+}
+
+const struct schema_desc *catalog_peek_schema(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek(v, OBJECT_SCHEMA, oid);
+
+    return o != NULL ? o->schema : NULL;
+}
+
+const struct database_desc *catalog_peek_database(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek(v, OBJECT_DATABASE, oid);
+
+    return o != NULL ? o->database : NULL;
+}
+
+const struct role_desc *catalog_peek_role(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek(v, OBJECT_ROLE, oid);
+
+    return o != NULL ? o->role : NULL;
 }
 
 uint32_t object_find_name(const struct object *o, uint32_t parent, const char *name)
@@ -575,9 +611,7 @@ status catalog_database_by_name(struct catalog_view *v, const char *name,
 
 const struct database_desc *catalog_own_database(const struct catalog_view *v)
 {
-    const struct object *o = view_peek(v, OBJECT_DATABASE, v->database_oid);
-
-    return o != NULL ? o->database : NULL;
+    return catalog_peek_database(v, v->database_oid);
 }
 
 status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct role_desc **out)

@@ -152,17 +152,22 @@ static void install_roles(struct catalog *c)
         uint32_t    oid;
         const char *name;
     } roles[] = {{OID_ROLE_DATABASE_OWNER, "pg_database_owner"},
-                 {6181, "pg_read_all_data"},
-                 {6182, "pg_write_all_data"},
-                 {3373, "pg_monitor"},
-                 {3374, "pg_read_all_settings"},
-                 {3375, "pg_read_all_stats"},
-                 {3377, "pg_stat_scan_tables"},
-                 {4200, "pg_signal_backend"},
-                 {4544, "pg_checkpoint"},
-                 {4569, "pg_read_server_files"},
-                 {4570, "pg_write_server_files"},
-                 {4571, "pg_execute_server_program"}};
+                 {OID_ROLE_READ_ALL_DATA, "pg_read_all_data"},
+                 {OID_ROLE_WRITE_ALL_DATA, "pg_write_all_data"},
+                 {OID_ROLE_MONITOR, "pg_monitor"},
+                 {OID_ROLE_READ_ALL_SETTINGS, "pg_read_all_settings"},
+                 {OID_ROLE_READ_ALL_STATS, "pg_read_all_stats"},
+                 {OID_ROLE_STAT_SCAN_TABLES, "pg_stat_scan_tables"},
+                 {OID_ROLE_SIGNAL_BACKEND, "pg_signal_backend"},
+                 {OID_ROLE_CHECKPOINT, "pg_checkpoint"},
+                 {OID_ROLE_READ_SERVER_FILES, "pg_read_server_files"},
+                 {OID_ROLE_WRITE_SERVER_FILES, "pg_write_server_files"},
+                 {OID_ROLE_EXECUTE_SERVER_PROGRAM, "pg_execute_server_program"}};
+    static const struct membership of_monitor[] = {
+        {OID_ROLE_READ_ALL_SETTINGS, OID_ROLE_BOOTSTRAP, false},
+        {OID_ROLE_READ_ALL_STATS, OID_ROLE_BOOTSTRAP, false},
+        {OID_ROLE_STAT_SCAN_TABLES, OID_ROLE_BOOTSTRAP, false},
+    };
 
     for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
         struct arena     *a = arena_new(c->heap, NULL);
@@ -172,6 +177,10 @@ static void install_roles(struct catalog *c)
         d->name = roles[i].name;
         d->inherit = true;
         d->connection_limit = -1;
+        if (d->oid == OID_ROLE_MONITOR) {
+            d->memberships = of_monitor;
+            d->membership_count = ARRAY_LEN(of_monitor);
+        }
         catalog_install(c, OBJECT_ROLE, d->oid, object_wrap(a, OBJECT_ROLE, d->oid, d));
     }
 }

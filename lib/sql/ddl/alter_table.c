@@ -249,7 +249,7 @@ static status refuse_kind(const struct ddl *d, const struct table_desc *t,
     return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                     "ALTER action%s cannot be performed on relation \"%s\"",
                                     action_name(cmd->subtype), t->name),
-                         "This operation is not supported for %ss.", ddl_kind_name(t->kind));
+                         "This operation is not supported for %ss.", relation_kind_name(t->kind));
 }
 
 /* ---- passes ---- */

@@ -61,7 +61,7 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
         st_clear(catalog_schema_by_oid(d->v, item->oid, &schema));
         return arena_printf(d->a, "schema %s", schema != NULL ? schema->name : "?");
     }
-    kind = ddl_kind_name(t->kind);
+    kind = relation_kind_name(t->kind);
     name = ddl_relation_name(d, t);
     switch (item->kind) {
     case DROP_CONSTRAINT:
@@ -492,7 +492,7 @@ static status missing(const struct ddl *d, const PgQuery__DropStmt *s, const cha
 
 static status wrong_kind(const struct table_desc *t, const char *name, const char *kind)
 {
-    const char *is = t == NULL ? "index" : ddl_kind_name(t->kind);
+    const char *is = t == NULL ? "index" : relation_kind_name(t->kind);
     bool        vowel = kind[0] == 'i';
 
     return status_hint(
@@ -510,7 +510,7 @@ static status find_relation(const struct ddl *d, const PgQuery__DropStmt *s,
                             struct drop_item *out, bool *found)
 {
     const struct table_desc *t, *indexed;
-    const char              *schema, *name, *kind_name = ddl_kind_name(kind);
+    const char              *schema, *name, *kind_name = relation_kind_name(kind);
     size_t                   position;
 
     *found = false;

@@ -298,7 +298,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                         "cannot create index on relation \"%s\"", before->name),
                              "This operation is not supported for %ss.",
-                             ddl_kind_name(before->kind));
+                             relation_kind_name(before->kind));
     TRY_RETURN(ddl_refuse_in_use(d, before, "CREATE INDEX"));
     TRY_RETURN(describe_index(d, before, s, x));
     TRY_RETURN(index_name(d, before, s, x, &exists));

@@ -73,8 +73,8 @@ status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsig
 /* The schema name to look a RangeVar up in, NULL for the path; checks its database. */
 status ddl_schema_name(const struct ddl *d, const PgQuery__RangeVar *rv, const char **out)
     MUST_CHECK;
-status      ddl_role(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid) MUST_CHECK;
-const char *ddl_kind_name(enum relation_kind kind); /* "table", "view" ... */
+status ddl_role(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid) MUST_CHECK;
+
 /* The name as messages write it: with its schema unless it is visible without. */
 const char *ddl_relation_name(const struct ddl *d, const struct table_desc *t);
 

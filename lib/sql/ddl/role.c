@@ -150,7 +150,7 @@ static status refuse_owner(const struct ddl *d, const struct role_desc *role)
     TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count && what == NULL; i++)
         if (tables[i]->owner_oid == role->oid)
-            what = arena_printf(d->a, "owner of %s %s", ddl_kind_name(tables[i]->kind),
+            what = arena_printf(d->a, "owner of %s %s", relation_kind_name(tables[i]->kind),
                                 ddl_relation_name(d, tables[i]));
     TRY_RETURN(catalog_list_all_schemas(d->v, d->a, &schemas, &count));
     for (size_t i = 0; i < count && what == NULL; i++)

@@ -167,7 +167,7 @@ static status set_owner(const struct ddl *d, struct table_desc *t, const PgQuery
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                         "sequence cannot be owned by relation \"%s\"", owner->name),
                              "This operation is not supported for %ss.",
-                             ddl_kind_name(owner->kind));
+                             relation_kind_name(owner->kind));
     if (owner->schema_oid != t->schema_oid)
         return status_new(ST_WRONG_STATE,
                           "sequence must be in same schema as table it is linked to");

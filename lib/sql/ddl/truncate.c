@@ -171,7 +171,8 @@ static status comment_on_relation(const struct ddl *d, const PgQuery__CommentStm
     if (before == NULL)
         return catalog_relation_missing(d->v, schema, name);
     if (before->kind != kind || before->oid < OID_FIRST_USER)
-        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name, ddl_kind_name(kind));
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name,
+                          relation_kind_name(kind));
     t = table_desc_copy(d->a, before, 0);
     t->comment = comment_text(s);
     return catalog_put_table(d->v, t);

@@ -190,21 +190,6 @@ status ddl_claim_relation(const struct ddl *d, const struct schema_desc *schema,
     return STATUS_OK;
 }
 
-const char *ddl_kind_name(enum relation_kind kind)
-{
-    switch (kind) {
-    case RELATION_INDEX:
-        return "index";
-    case RELATION_SEQUENCE:
-        return "sequence";
-    case RELATION_VIEW:
-        return "view";
-    case RELATION_TABLE:
-        break;
-    }
-    return "table";
-}
-
 const char *ddl_relation_name(const struct ddl *d, const struct table_desc *t)
 {
     const struct schema_desc *schema = NULL;

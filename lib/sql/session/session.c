@@ -599,7 +599,7 @@ static status look_up_names(struct sql_session *s)
                           role == NULL ? "role \"%s\" does not exist"
                                        : "role \"%s\" is not permitted to log in",
                           s->user);
-    s->context.user_oid = role->oid;
+    s->context.user_oid = s->context.session_user_oid = role->oid;
     settings_force(s->settings, SETTING_IS_SUPERUSER, role->superuser ? "on" : "off");
     TRY_RETURN(catalog_database_by_name(s->view, s->database, &database));
     if (database == NULL)

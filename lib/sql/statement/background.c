@@ -58,6 +58,7 @@ static void attempt_init(struct work *w)
         .session_user = "",
         .database_oid = w->options->database_oid,
         .user_oid = OID_ROLE_BOOTSTRAP,
+        .session_user_oid = OID_ROLE_BOOTSTRAP,
         .check_interrupts = check_interrupts,
         .notice = drop_notice,
         .sequences = sequence_session_new(heap),

@@ -1,0 +1,38 @@
+/* lib/sql/access/securable.h: anything that has an owner and privileges, in one shape.
+ *
+ * A stored object has its list in its descriptor. Built-in objects and default privileges have no
+ * descriptor: their lists are entries of the database. Tablespaces and parameters belong to no
+ * database, so their entries are in the bootstrap role, which is never dropped. */
+#ifndef LINERA_SQL_ACCESS_SECURABLE_H
+#define LINERA_SQL_ACCESS_SECURABLE_H
+
+#include "sql/access/access.h"
+
+/* Borrows from descriptors, as catalog_peek_table() does. */
+struct securable {
+    struct acl_target target;
+    const char       *noun, *name; /* for messages; a column has those of its relation */
+    uint32_t          owner;
+    const struct acl *acl;       /* NULL: acl_default() */
+    const struct acl *initial;   /* what the system has granted; NULL: acl_default() */
+    bool              is_stored; /* it has a descriptor */
+};
+
+/* False: there is no such object. ACL_ON_TABLE finds sequences too, and corrects the kind. */
+bool securable_find(const struct catalog_view *v, struct acl_target target, struct securable *out);
+/* The OID of a language or a tablespace; UNDEFINED_OBJECT. */
+status securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid) MUST_CHECK;
+
+/* The privileges and grant options that a role has: by the list and by ownership alone, or with
+ * what superusers and predefined roles have besides. A column does not include its table's. */
+uint32_t securable_granted(const struct catalog_view *v, const struct securable *s, uint32_t role);
+bool     securable_allows(const struct catalog_view *v, const struct securable *s, uint32_t role,
+                          uint32_t any);
+status   securable_denied(const struct securable *s) MUST_CHECK;
+
+bool              acl_target_is_global(const struct acl_target *t);
+bool              acl_target_equal(const struct acl_target *x, const struct acl_target *y);
+/* The list in the target's entry; NULL: it has no entry. */
+const struct acl *acl_entry_find(const struct catalog_view *v, const struct acl_target *t);
+
+#endif
