@@ -4,15 +4,43 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/codec.h"
+#include "cluster/setting_read.h"
+#include "cluster/version.h"
 #include "kv/keys.h"
 
+static status check_rules(struct arena *a, const char *value)
+{
+    return rules_parse(a, value, &(struct auth_rules){0});
+}
+
+static status check_name_map(struct arena *a, const char *value)
+{
+    return name_map_parse(a, value, &(struct name_map){0});
+}
+
+static status check_host_names(struct arena *a, const char *value)
+{
+    (void)a;
+    if (strlen(value) > WORDS_TEXT_SIZE_MAX)
+        return status_too_large("the text", strlen(value), WORDS_TEXT_SIZE_MAX);
+    for (const char *c = value; *c != '\0'; c++)
+        if (!ascii_is_letter(*c) && !ascii_is_digit(*c) && strchr(".-_:,", *c) == NULL)
+            return status_new(ST_INVALID_PARAMETER_VALUE,
+                              "expected host names or addresses, with commas and without blanks");
+    return STATUS_OK;
+}
+
 const struct setting_info cluster_settings[] = {
-#define X(name, default_value, least, most, text) {name, default_value, least, most, text},
-    CLUSTER_SETTINGS(X)
+#define X(name, default_value, check, text) {name, default_value, 0, 0, text, check},
+    CLUSTER_TEXT_SETTINGS(X)
 #undef X
-        {0}};
+#define X(name, default_value, least, most, text) {name, default_value, least, most, text, NULL},
+        CLUSTER_SETTINGS(X)
+#undef X
+            {0}};
 
 static const struct setting_info *find_setting(const char *name)
 {
@@ -22,14 +50,19 @@ static const struct setting_info *find_setting(const char *name)
     return NULL;
 }
 
-uint64_t cluster_setting_number(const struct cluster *c, const char *name)
+const char *cluster_setting_text(const struct cluster *c, const char *name)
 {
     const struct setting_info *s = find_setting(name);
     uint64_t                   version;
     const char                *value = cluster_setting(c, name, &version);
 
     ASSERT(s != NULL);
-    return strtoull(value != NULL ? value : s->default_value, NULL, 10);
+    return value != NULL ? value : s->default_value;
+}
+
+uint64_t cluster_setting_number(const struct cluster *c, const char *name)
+{
+    return strtoull(cluster_setting_text(c, name), NULL, 10);
 }
 
 /* ---- changing: the stored value is a version, 8 bytes little-endian, and the text ---- */
@@ -39,6 +72,20 @@ static void setting_key(struct buf *key, const char *name)
     key_append_system(key);
     buf_append_cstr(key, "setting/");
     buf_append_cstr(key, name);
+}
+
+status cluster_setting_read(struct txn *t, struct arena *a, const char *name, const char **out)
+{
+    const struct setting_info *s = find_setting(name);
+    SCOPED(buf) struct buf     key = {.heap = arena_heap(a)};
+    slice                      value;
+    bool                       found;
+
+    ASSERT(s != NULL);
+    setting_key(&key, name);
+    TRY_RETURN(txn_get(t, buf_slice(&key), a, &value, &found));
+    *out = found ? arena_cstr(a, slice_from(value, sizeof(uint64_t))) : s->default_value;
+    return STATUS_OK;
 }
 
 /* A node that was let go never comes back, whoever has not heard of it yet and wants to change it.
@@ -131,6 +178,16 @@ static status check_value(const struct setting_info *s, const char *value)
     return STATUS_OK;
 }
 
+/* Nodes of an older version would ignore these settings, and let everybody in. */
+static status check_text(const struct txn_system *txns, const struct setting_info *s,
+                         const char *value)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+    TRY_RETURN(gate_require(txns, GATE_AUTHENTICATION));
+    return s->check(a, value);
+}
+
 status cluster_change_setting(struct cluster *c, struct txn_system *txns, const char *name,
                               const char *value)
 {
@@ -140,7 +197,7 @@ status cluster_change_setting(struct cluster *c, struct txn_system *txns, const 
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);
     if (value == NULL)
         value = s->default_value;
-    TRY_RETURN(check_value(s, value));
+    TRY_RETURN(s->check != NULL ? check_text(txns, s, value) : check_value(s, value));
     return change(c, txns, name, value);
 }
 

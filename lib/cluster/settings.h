@@ -3,6 +3,8 @@
 #ifndef LINERA_CLUSTER_SETTINGS_H
 #define LINERA_CLUSTER_SETTINGS_H
 
+#include "auth/name_map.h"
+#include "auth/rules.h"
 #include "cluster/membership.h"
 #include "txn/txn.h"
 
@@ -17,17 +19,31 @@
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")
 
+#define HOST_NAMES_SETTING "http.host_names"
+
+/* Settings that are texts; the check of a new value is in settings.c.
+ *
+ *  name   default   check   what it is for */
+#define CLUSTER_TEXT_SETTINGS(X)                                                                   \
+    X(NAME_MAP_SETTING, "", check_name_map,                                                        \
+      "which certificate is which role, as in pg_ident.conf")                                      \
+    X(RULES_SETTING, RULES_DEFAULT, check_rules, "who may log in and how, as in pg_hba.conf")      \
+    X(HOST_NAMES_SETTING, "", check_host_names, "further names of the control plane, with commas")
+
 struct setting_info {
     const char *name, *default_value;
     uint64_t    least, most;
     const char *text;
+    status (*check)(struct arena *a, const char *value); /* NULL: the value is a number */
 };
 
 /* All there are, in order of name; `name` NULL behind the last. */
 extern const struct setting_info cluster_settings[];
 
+/* This node's copy of a setting, or its default. Lives until the caller yields. */
+const char *cluster_setting_text(const struct cluster *c, const char *name);
 /* The number that the setting says on this node now. */
-uint64_t cluster_setting_number(const struct cluster *c, const char *name);
+uint64_t    cluster_setting_number(const struct cluster *c, const char *name);
 
 /* Change a setting for the whole cluster; `value` NULL: its default. Returns when it is durable;
  * other nodes follow within a second or so. UNDEFINED_OBJECT: there is none of that name.

@@ -1,36 +1,51 @@
-/* lib/pgwire/connection.h: one client connection, from accept to close. For server.c only. */
+/* lib/pgwire/connection.h: one client connection, from accept to close. For lib/pgwire only. */
 #ifndef LINERA_PGWIRE_CONNECTION_H
 #define LINERA_PGWIRE_CONNECTION_H
 
+#include "auth/lobby.h"
 #include "base/list.h"
 #include "pgwire/result.h"
 #include "pgwire/wire.h"
 
 struct env;
 struct fiber;
+struct login_attempt;
 
 enum stopping { STOP_NOT, STOP_WHEN_IDLE, STOP_NOW };
 
 struct connection {
-    struct list         link; /* in the server's list */
-    struct env         *env;
-    struct conn        *conn;
-    struct sql_server  *sql;
-    struct sql_session *session; /* NULL until the start-up is through */
-    struct wire         wire;
-    struct wire_sink    sink;
-    struct arena       *scratch;
-    struct fiber       *fiber;
-    bool                at_rest; /* nothing has come since ReadyForQuery */
-    bool                idle;    /* at rest outside of a transaction */
-    enum stopping       stopping;
-    bool                skip_to_sync; /* an extended message failed */
+    struct list           link;  /* in the server's list */
+    struct lobby_guest    guest; /* until it has logged in */
+    struct pgwire_server *server;
+    struct login         *login;
+    struct tls           *tls;         /* NULL: the node has no certificate */
+    bool                  is_admitted; /* it counts as a session */
+    struct env           *env;
+    struct conn          *conn;
+    struct sql_server    *sql;
+    struct sql_session   *session; /* NULL until the start-up is through */
+    struct wire           wire;
+    struct wire_sink      sink;
+    struct arena         *scratch;
+    struct fiber         *fiber;
+    bool                  at_rest; /* nothing has come since ReadyForQuery */
+    bool                  idle;    /* at rest outside of a transaction */
+    enum stopping         stopping;
+    bool                  skip_to_sync; /* an extended message failed */
 };
 
 /* The start-up phase: SSLRequest, GSSENCRequest, CancelRequest, StartupMessage. On success a
  * session is open and ReadyForQuery was sent. NO_DATA: the connection has served its purpose
  * (cancel, or the client left). */
-status connection_start(struct connection *c, uint64_t deadline_us, bool refuse) MUST_CHECK;
+status connection_start(struct connection *c, uint64_t deadline_us) MUST_CHECK;
+
+/* Obtain the proof that the rules ask for. On success AuthenticationOk has been written. */
+status connection_authenticate(struct connection *c, struct login_attempt *t) MUST_CHECK;
+
+/* TOO_MANY_CONNECTIONS: the server has no room for another session. */
+status connection_check_room(const struct connection *c) MUST_CHECK;
+/* The same, and take that room: the client has proved who it is. */
+status connection_admit(struct connection *c) MUST_CHECK;
 
 /* Serve messages until the client ends or the connection cannot go on. */
 status connection_serve(struct connection *c) MUST_CHECK;

@@ -8,6 +8,8 @@
 enum {
     LAST_WORDS_US = 1000 * 1000,  /* for clients to take the error that ends them */
     REFUSAL_US = 5 * 1000 * 1000, /* for a client that is one too many to ask, and be told so */
+    LOBBY_MAX = 1024,             /* connections that have not logged in */
+    CROWDED_PAUSE_US = 1000,
 };
 
 struct pgwire_server {
@@ -17,7 +19,8 @@ struct pgwire_server {
     struct listener      *listener;
     struct fiber         *acceptor;
     struct list           connections;
-    size_t                connection_count;
+    size_t                connection_count, session_count;
+    struct lobby          lobby;
     struct env_cond       changed; /* a connection ended */
     bool                  stopping;
 };
@@ -29,10 +32,14 @@ static struct connection *connection_new(struct pgwire_server *s, struct conn *c
     c->env = s->env;
     c->conn = conn;
     c->sql = s->sql;
+    c->server = s;
+    c->login = s->options.login;
+    c->tls = s->options.tls;
     c->scratch = arena_new(env_heap(s->env), NULL);
     wire_init(&c->wire, conn, env_heap(s->env));
     wire_sink_init(&c->sink, &c->wire, c->scratch);
     list_push_back(&s->connections, &c->link);
+    lobby_enter(&s->lobby, &c->guest, conn_peer(conn));
     s->connection_count++;
     return c;
 }
@@ -46,35 +53,65 @@ static void connection_free(struct pgwire_server *s, struct connection *c)
     arena_free(c->scratch);
     conn_close(c->conn);
     list_remove(&c->link);
+    lobby_leave(&s->lobby, &c->guest);
+    s->session_count -= c->is_admitted;
     heap_free(c);
     s->connection_count--;
     env_broadcast(s->env, &s->changed);
 }
 
-struct connection_start_args {
-    struct pgwire_server *server;
-    struct connection    *connection;
-};
+static status too_many(void)
+{
+    return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+}
+
+static bool has_room(const struct connection *c)
+{
+    return c->server->session_count < c->server->options.connections_max &&
+           !conn_is_one_too_many(c->conn) && c->guest.source != NULL;
+}
+
+status connection_check_room(const struct connection *c)
+{
+    return has_room(c) ? STATUS_OK : too_many();
+}
+
+status connection_admit(struct connection *c)
+{
+    TRY_RETURN(connection_check_room(c));
+    lobby_leave(&c->server->lobby, &c->guest);
+    c->server->session_count++;
+    c->is_admitted = true;
+    return STATUS_OK;
+}
+
+/* End a connection that has not logged in. False: there is none. */
+static bool evict(struct pgwire_server *s)
+{
+    struct lobby_guest *g = lobby_evict(&s->lobby);
+    struct fiber       *fiber = g != NULL ? CONTAINER_OF(g, struct connection, guest)->fiber : NULL;
+
+    if (fiber != NULL)
+        fiber_cancel(fiber);
+    return g != NULL;
+}
 
 static void connection_main(struct env *env, void *arg)
 {
-    struct connection_start_args args = *(struct connection_start_args *)arg;
-    struct connection           *c = args.connection;
-    struct pgwire_server        *s = args.server;
-    bool refuse = s->connection_count > s->options.connections_max || conn_is_one_too_many(c->conn);
-    uint64_t timeout_us =
-        refuse ? MIN(s->options.startup_timeout_us, REFUSAL_US) : s->options.startup_timeout_us;
-    status st;
+    struct connection    *c = arg;
+    struct pgwire_server *s = c->server;
+    uint64_t              timeout_us = has_room(c) ? s->options.startup_timeout_us
+                                                   : MIN(s->options.startup_timeout_us, REFUSAL_US);
+    status                st;
 
-    heap_free(arg);
     c->fiber = fiber_self(env);
     fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
-    if (c->stopping == STOP_NOW)
+    if (c->stopping == STOP_NOW || c->guest.source == NULL)
         fiber_cancel(c->fiber);
-    st = connection_start(c, env_mono_us(env) + timeout_us, refuse);
-    if (refuse && status_code(st) == ST_CANCELLED && c->stopping == STOP_NOT) {
-        st_clear(st); /* by refuse_silent() */
-        st = status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+    st = connection_start(c, env_deadline(env, timeout_us));
+    if (!c->is_admitted && status_code(st) == ST_CANCELLED && c->stopping == STOP_NOT) {
+        st_clear(st); /* by evict() or refuse_silent() */
+        st = too_many();
     }
     if (st_ok(st))
         st = connection_serve(c);
@@ -102,9 +139,9 @@ static void acceptor_main(struct env *env, void *arg)
     struct pgwire_server *s = arg;
 
     for (;;) {
-        struct conn                  *conn;
-        struct connection_start_args *args;
-        status                        st = env_accept(s->listener, &conn);
+        struct conn       *conn;
+        struct connection *c;
+        status             st = env_accept(s->listener, &conn);
 
         if (status_code(st) == ST_CANCELLED || s->stopping) {
             st_clear(st);
@@ -117,14 +154,14 @@ static void acceptor_main(struct env *env, void *arg)
             env_yield(env);
             continue;
         }
-        args = heap_must_alloc(env_heap(env), 1, sizeof *args);
-        args->server = s;
-        args->connection = connection_new(s, conn);
-        st = env_spawn(env, "session", connection_main, args, NULL);
+        /* A burst of clients waits in the kernel's queue while those before it log in. */
+        if (s->lobby.count >= LOBBY_MAX / 2)
+            st_clear(env_sleep_us(env, CROWDED_PAUSE_US));
+        if (s->lobby.count >= LOBBY_MAX)
+            evict(s);
+        c = connection_new(s, conn);
+        st = env_spawn(env, "session", connection_main, c, NULL);
         if (!st_ok(st)) {
-            struct connection *c = args->connection;
-
-            heap_free(args);
             connection_fatal(c, st);
             connection_free(s, c);
         }
@@ -141,6 +178,7 @@ status pgwire_server_start(struct env *env, struct sql_server *sql,
     s->sql = sql;
     s->options = *options;
     list_init(&s->connections);
+    lobby_init(&s->lobby, env_heap(env));
     env_cond_init(&s->changed);
     TRY(st, env_listen(env, options->host, options->port, &s->listener), fail);
     TRY(st, env_spawn(env, "sql acceptor", acceptor_main, s, &s->acceptor), fail);
@@ -167,6 +205,8 @@ size_t pgwire_server_shed(struct pgwire_server *s, size_t count)
 {
     size_t ended = 0;
 
+    while (ended < count && evict(s))
+        ended++;
     LIST_FOR_EACH (it, &s->connections) {
         struct connection *c = CONTAINER_OF(it, struct connection, link);
 
@@ -229,6 +269,7 @@ void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us)
             (void)await_end(s, 0);
         }
     }
+    lobby_deinit(&s->lobby);
     env_cond_deinit(&s->changed);
     heap_free(s);
 }

@@ -11,10 +11,12 @@ struct env;
 struct pgwire_server;
 
 struct pgwire_options {
-    const char *host;
-    uint16_t    port;               /* 0: any free one */
-    size_t      connections_max;    /* further clients get 53300 */
-    uint64_t    startup_timeout_us; /* from accept to the end of the start-up packet */
+    const char   *host;
+    uint16_t      port;               /* 0: any free one */
+    size_t        connections_max;    /* sessions; further clients get 53300 */
+    uint64_t      startup_timeout_us; /* from accept to the end of authentication */
+    struct login *login;              /* borrowed */
+    struct tls   *tls;                /* borrowed; NULL: clients are told that there is no TLS */
 };
 
 /* Listen and serve. `sql` is borrowed until pgwire_server_stop(). An address in use is one clear
@@ -33,8 +35,8 @@ void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us);
 
 size_t pgwire_server_connections(const struct pgwire_server *s);
 
-/* End up to `count` connections that are idle outside of a transaction, the oldest first: the
- * process needs their descriptors. Returns how many there were. */
+/* End up to `count` connections that have not logged in, or else are idle outside of a transaction,
+ * the oldest first: the process needs their descriptors. Returns how many there were. */
 size_t pgwire_server_shed(struct pgwire_server *s, size_t count);
 
 #endif

@@ -2,8 +2,10 @@
  * byte, told apart by their first word. */
 #include "pgwire/connection.h"
 
+#include "auth/throttle.h"
 #include "base/assert.h"
-#include "env/net.h"
+#include "env/tls.h"
+#include "login/login.h"
 #include "sql/types/string.h"
 
 enum {
@@ -22,25 +24,44 @@ struct startup {
     int                    minor;
 };
 
-/* "Not here": one byte, no message. What the client sent behind the request without waiting for the
- * answer would be taken for the plain start-up packet of someone in the middle. */
-static status refuse_encryption(struct connection *c)
+/* One byte, no message. Bytes behind the request may come from someone in the middle, and must not
+ * pass for a part of the encrypted stream (CVE-2021-23214). Those that arrive later fail the
+ * handshake. */
+static status answer_encryption(struct connection *c, bool accepts, uint64_t deadline_us)
 {
+    status st;
+
     if (wire_has_input(&c->wire))
         return status_new(ST_PROTOCOL_VIOLATION,
                           "received unencrypted data after an encryption request");
-    buf_put_u8(&c->wire.out, 'N');
-    return wire_flush(&c->wire);
+    buf_put_u8(&c->wire.out, accepts ? 'S' : 'N');
+    TRY_RETURN(wire_flush(&c->wire));
+    st = accepts ? tls_accept(c->tls, c->conn, TLS_FOR_CLIENTS, SLICE_EMPTY, deadline_us)
+                 : STATUS_OK;
+    if (st_ok(st))
+        return st;
+    st_clear(login_end(
+        c->login, &(struct login_attempt){.client.peer = conn_peer(c->conn), .database = ""}, st));
+    return STATUS_NO_DATA; /* TLS has told the client */
 }
 
+/* There is no answer, whatever comes of it. Wrong keys slow down only the session that they aim at. */
 static status cancel_request(struct connection *c, slice body)
 {
-    int32_t process_id, secret;
+    struct throttle *throttle = login_throttle(c->login);
+    int32_t          process_id, secret;
+    uint64_t         pair;
+    status           st;
 
     TRY_RETURN(wire_take_i32(&body, &process_id));
     TRY_RETURN(wire_take_i32(&body, &secret));
-    sql_server_cancel(c->sql, (uint32_t)process_id, (uint32_t)secret);
-    return STATUS_NO_DATA; /* no answer, whatever came of it */
+    pair = throttle_pair(throttle, conn_peer(c->conn), slice_make(&process_id, sizeof process_id));
+    /* During a pause the request is dropped: a late one could hit the next statement. */
+    st = throttle_take_turn(throttle, pair, env_mono_us(c->env));
+    if (st_ok(st) && sql_server_cancel(c->sql, (uint32_t)process_id, (uint32_t)secret))
+        throttle_forgive(throttle, pair);
+    st_clear(st);
+    return STATUS_NO_DATA;
 }
 
 static status add_setting(struct startup *s, const char *name, const char *value)
@@ -116,18 +137,30 @@ static void negotiate(struct connection *c, const struct startup *s)
     wire_end(w);
 }
 
-static status open_session(struct connection *c, slice body, int32_t version)
+static status let_in(struct connection *c, struct startup *s, struct login_attempt *t)
 {
-    struct startup s;
+    TRY_RETURN(connection_check_room(c));
+    negotiate(c, s);
+    TRY_RETURN(connection_authenticate(c, t));
+    TRY_RETURN(connection_admit(c));
+    s->start.client_address = conn_peer(c->conn);
+    s->start.tls = conn_tls(c->conn);
+    return session_open(c->sql, &s->start, &c->sink.base, &c->session);
+}
 
-    TRY_RETURN(parse_startup(body, version, &s));
-    negotiate(c, &s);
-    wire_begin(&c->wire,
-               'R'); /* AuthenticationOk: without certificates only loopback clients get this far */
-    wire_put_i32(&c->wire, 0);
-    wire_end(&c->wire);
-    s.start.client_address = conn_peer(c->conn);
-    TRY_RETURN(session_open(c->sql, &s.start, &c->sink.base, &c->session));
+static status open_session(struct connection *c, slice body, int32_t version, uint64_t deadline_us)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    struct login_attempt        t = {.arena = a,
+                                     .client = login_client_of(conn_peer(c->conn), conn_tls(c->conn)),
+                                     .deadline_us = deadline_us};
+    struct startup              s;
+
+    TRY_RETURN(
+        parse_startup(arena_copy(a, body), version, &s)); /* further reads reuse the buffer */
+    t.user = s.start.user;
+    t.database = s.start.database;
+    TRY_RETURN(login_end(c->login, &t, let_in(c, &s, &t)));
     wire_charge_to(&c->wire, session_account(c->session));
     wire_begin(&c->wire, 'K');
     wire_put_i32(&c->wire, session_process_id(c->session));
@@ -139,9 +172,9 @@ static status open_session(struct connection *c, slice body, int32_t version)
     return wire_flush(&c->wire);
 }
 
-status connection_start(struct connection *c, uint64_t deadline_us, bool refuse)
+status connection_start(struct connection *c, uint64_t deadline_us)
 {
-    int32_t refused = 0;
+    bool asked_ssl = false, asked_gss = false;
 
     for (;;) {
         slice   body;
@@ -151,17 +184,16 @@ status connection_start(struct connection *c, uint64_t deadline_us, bool refuse)
         TRY_RETURN(wire_take_i32(&body, &code));
         if (code == CODE_CANCEL)
             return cancel_request(c, body);
-        if ((code == CODE_SSL || code == CODE_GSSENC) && code != refused) { /* once each */
-            refused = code;
-            TRY_RETURN(refuse_encryption(c));
+        if ((code == CODE_SSL && !asked_ssl) || (code == CODE_GSSENC && !asked_gss)) {
+            asked_ssl |= code == CODE_SSL;
+            asked_gss |= code == CODE_GSSENC;
+            TRY_RETURN(answer_encryption(c, code == CODE_SSL && c->tls != NULL, deadline_us));
             continue;
         }
         if (code >> 16 != PROTOCOL_MAJOR)
             return status_new(ST_FEATURE_NOT_SUPPORTED,
                               "unsupported frontend protocol %d.%d: server supports 3.0 to 3.0",
                               (int)((uint32_t)code >> 16), (int)(code & 0xffff));
-        if (refuse)
-            return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
-        return open_session(c, body, code);
+        return open_session(c, body, code, deadline_us);
     }
 }

@@ -211,6 +211,20 @@ status wire_read_message(struct wire *w, uint64_t deadline_us, char *type, slice
     return STATUS_OK;
 }
 
+status wire_read_password(struct wire *w, uint64_t deadline_us, slice *body)
+{
+    char type;
+
+    TRY_RETURN(fill(w, 1, deadline_us));
+    type = w->in.data[w->in_at];
+    if (type == 'X')
+        return STATUS_NO_DATA;
+    if (type != 'p')
+        return status_new(ST_PROTOCOL_VIOLATION, "expected password response, got message type %d",
+                          (unsigned char)type);
+    return wire_read_message(w, deadline_us, &type, body);
+}
+
 static status too_short(void)
 {
     return status_new(ST_PROTOCOL_VIOLATION, "insufficient data left in message");

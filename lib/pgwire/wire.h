@@ -48,6 +48,9 @@ status wire_read_startup(struct wire *w, uint64_t deadline_us, slice *body) MUST
  * it did not come in time (0: no limit). CANCELLED: nothing was taken. OUT_OF_MEMORY: there was no
  * room for it, and it was dropped; the next message can be read. MAY_YIELD. */
 status wire_read_message(struct wire *w, uint64_t deadline_us, char *type, slice *body) MUST_CHECK;
+/* The same for an answer during authentication. Any other message is refused before its body is
+ * read, so a stranger cannot make the buffer grow. MAY_YIELD. */
+status wire_read_password(struct wire *w, uint64_t deadline_us, slice *body) MUST_CHECK;
 /* Bytes have arrived that no read has consumed (none may be there before a TLS
  * handshake). */
 bool   wire_has_input(const struct wire *w);

@@ -5,6 +5,7 @@
 #include "kv/lock_table.h"
 #include "kv/kv.h"
 #include "kv/replicator.h"
+#include "login/login.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
 #include "storage/engine.h"
@@ -23,6 +24,7 @@ struct wire_world {
     struct txn_system    *txns;
     struct catalog       *catalog;
     struct sql_server    *sql;
+    struct login         *login;
     struct pgwire_server *pgwire;
     struct env_cond       stop;
     bool                  serving, stopping, stopped;
@@ -66,6 +68,7 @@ static void serve(struct wire_world *w, struct env *env)
     must(txn_system_new(env, w->clock, w->kv, &w->txns));
     must(catalog_open(env, w->txns, "postgres", &w->catalog));
     must(sql_server_new(env, w->catalog, w->txns, &sql, &w->sql));
+    w->login = pgwire.login = login_new(env, &(struct login_options){.is_insecure = true});
     must(pgwire_server_start(env, w->sql, &pgwire, &w->pgwire));
 }
 
@@ -74,6 +77,7 @@ static void shut_down(struct wire_world *w)
     sql_server_drain(w->sql);
     pgwire_server_stop(w->pgwire, SECOND_US);
     wire_world_check(w);
+    login_free(w->login);
     sql_server_free(w->sql);
     catalog_close(w->catalog);
     txn_system_free(w->txns);

@@ -19,11 +19,19 @@ struct setting_info {
     const char *enum_values; /* "a|b|c"; NULL: no enum */
 };
 
+struct session_tls {
+    const char *version, *cipher; /* NULL: the connection is plain, and nothing else is set */
+    int32_t     bits;
+    const char *subject, *issuer, *serial; /* of the client's certificate; empty without one */
+};
+
 /* What a session does now. Times are us since 2000-01-01 UTC, 0: none. */
 struct session_info {
     uint32_t    process_id, database_oid, user_oid;
     const char *user, *database, *application_name, *client_address, *state, *query, *wait_event;
     int64_t     backend_start_us, transaction_start_us, query_start_us, state_change_us;
+
+    struct session_tls tls;
 };
 
 /* A lock that a transaction holds or waits for. The entries of one key are adjacent. */

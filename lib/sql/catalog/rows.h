@@ -91,6 +91,9 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v);
     X(pg_stat_database)                                                                            \
     X(pg_stat_progress_create_index)                                                               \
     X(pg_locks)                                                                                    \
+    X(pg_stat_ssl)                                                                                 \
+    X(pg_hba_file_rules)                                                                           \
+    X(pg_ident_file_mappings)                                                                      \
     X(pg_prepared_statements)                                                                      \
     X(pg_cursors)                                                                                  \
     X(pg_timezone_names)                                                                           \

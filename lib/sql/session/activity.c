@@ -8,6 +8,20 @@ enum { KEY_PREFIX_MAX = 32 }; /* holds a descriptor's key, and the table and ind
 
 /* ---- this node ---- */
 
+static Sessions__Tls *encode_tls(struct arena *a, const struct session_tls *t)
+{
+    Sessions__Tls *m = ARENA_NEW(a, Sessions__Tls);
+
+    sessions__tls__init(m);
+    m->bits = t->bits;
+    m->version = arena_strdup(a, t->version);
+    m->cipher = arena_strdup(a, t->cipher);
+    m->subject = arena_strdup(a, t->subject);
+    m->issuer = arena_strdup(a, t->issuer);
+    m->serial = arena_strdup(a, t->serial);
+    return m;
+}
+
 static Sessions__Session *encode_session(struct arena *a, const struct session_info *s)
 {
     Sessions__Session *m = ARENA_NEW(a, Sessions__Session);
@@ -26,6 +40,7 @@ static Sessions__Session *encode_session(struct arena *a, const struct session_i
     m->transaction_start_us = s->transaction_start_us;
     m->query_start_us = s->query_start_us;
     m->state_change_us = s->state_change_us;
+    m->tls = s->tls.version != NULL ? encode_tls(a, &s->tls) : NULL;
     return m;
 }
 
@@ -139,6 +154,18 @@ status activity_check(const Sessions__Answer *m, uint64_t node_id)
     return STATUS_OK;
 }
 
+static struct session_tls decode_tls(const Sessions__Tls *m)
+{
+    if (m == NULL)
+        return (struct session_tls){0};
+    return (struct session_tls){.version = m->version,
+                                .cipher = m->cipher,
+                                .subject = m->subject,
+                                .issuer = m->issuer,
+                                .serial = m->serial,
+                                .bits = m->bits};
+}
+
 static struct session_info decode_session(const Sessions__Session *m)
 {
     return (struct session_info){.process_id = m->process_id,
@@ -153,7 +180,8 @@ static struct session_info decode_session(const Sessions__Session *m)
                                  .backend_start_us = m->backend_start_us,
                                  .transaction_start_us = m->transaction_start_us,
                                  .query_start_us = m->query_start_us,
-                                 .state_change_us = m->state_change_us};
+                                 .state_change_us = m->state_change_us,
+                                 .tls = decode_tls(m->tls)};
 }
 
 static struct lock_fact decode_lock(const Sessions__Lock *m)

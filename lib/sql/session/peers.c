@@ -158,7 +158,7 @@ static status send_signal(struct sql_server *server, Sessions__Signal *m, bool *
     return STATUS_OK;
 }
 
-void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret)
+bool sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret)
 {
     Sessions__Signal m = SESSIONS__SIGNAL__INIT;
     bool             found;
@@ -167,6 +167,7 @@ void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secre
     m.process_id = process_id;
     m.secret = secret;
     st_clear(send_signal(s, &m, &found));
+    return found;
 }
 
 static bool signal_from(struct sql_session *s, Sessions__Signal__Kind kind, uint32_t process_id)

@@ -9,6 +9,7 @@
 #include "base/sort.h"
 #include "base/version.h"
 #include "env/env.h"
+#include "env/tls.h"
 #include "kv/kv.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
@@ -134,6 +135,18 @@ static const char *copy_text(struct arena *a, const char *text)
     return text != NULL ? arena_strdup(a, text) : "";
 }
 
+static struct session_tls copy_tls(struct arena *a, const struct tls_info *t)
+{
+    if (t == NULL)
+        return (struct session_tls){0};
+    return (struct session_tls){.version = t->version,
+                                .cipher = t->cipher,
+                                .bits = t->bits,
+                                .subject = copy_text(a, t->peer.subject),
+                                .issuer = copy_text(a, t->peer.issuer),
+                                .serial = copy_text(a, t->peer.serial)};
+}
+
 static int compare_infos(const void *x, const void *y, void *ctx)
 {
     const struct session_info *a = x, *b = y;
@@ -172,6 +185,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .transaction_start_us = x->txn != NULL ? x->context.txn_start_us : 0,
             .query_start_us = x->query_start_us,
             .state_change_us = x->state_change_us,
+            .tls = copy_tls(a, x->tls),
         };
     }
     session_infos_sort(s->heap, infos, n);
@@ -689,6 +703,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->server = server;
     s->heap = server->heap;
     s->sink = sink;
+    s->tls = start->tls;
     s->fiber = fiber_self(server->env);
     s->process_id = next_process_id(server);
     umap_put(&server->by_process_id, s->process_id, s);

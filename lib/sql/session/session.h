@@ -34,9 +34,9 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
 /* All sessions must be closed. MAY_YIELD. */
 void   sql_server_free(struct sql_server *s);
 
-/* Cancel the statement of the session with this key, on whichever node it is. There is no answer,
- * as in the protocol. Returns when the session has been told, or after a second. MAY_YIELD. */
-void sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret);
+/* Cancel the statement of the session with this key, on whichever node it is. Returns when the
+ * session has been told, or after a second. False: no such session was found. MAY_YIELD. */
+bool sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secret);
 /* Take no new transactions from now on. */
 void sql_server_drain(struct sql_server *s);
 
@@ -132,6 +132,7 @@ struct session_start {
     const char                   *user, *database, *client_address;
     const struct session_setting *settings; /* startup parameters other than user and database */
     size_t                        setting_count;
+    const struct tls_info        *tls; /* borrowed for the life of the session; NULL: plain */
 };
 
 /* Open a session. Errors: unknown role (28000), unknown database (3D000), too many connections

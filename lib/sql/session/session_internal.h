@@ -145,6 +145,8 @@ struct sql_session {
     char                *search_path_text;        /* holds the names */
     const char          *search_path[SEARCH_PATH_MAX];
     size_t               search_path_count;
+
+    const struct tls_info *tls; /* NULL: the connection is plain */
 };
 
 /* session.c: by process id. */

@@ -1,0 +1,27 @@
+/* lib/auth/name_map.h: which name in a certificate may log in as which role, in the words of
+ * pg_ident.conf (PostgreSQL 15, section 21.2). A name that begins with "/" is a regular expression,
+ * and "\1" in the role stands for its first group. */
+#ifndef LINERA_AUTH_NAME_MAP_H
+#define LINERA_AUTH_NAME_MAP_H
+
+#include "base/arena.h"
+
+#define NAME_MAP_SETTING "auth.name_map"
+
+struct name_mapping {
+    int         line;
+    const char *map, *name, *role;
+};
+
+struct name_map {
+    struct name_mapping *mappings;
+    size_t               count;
+};
+
+/* *out is in `a`. INVALID_PARAMETER_VALUE names the line. */
+status name_map_parse(struct arena *a, const char *text, struct name_map *out) MUST_CHECK;
+
+/* Whether a line of wanted->map gives wanted->role to wanted->name. */
+bool name_map_allows(const struct name_map *m, const struct name_mapping *wanted);
+
+#endif

@@ -1,0 +1,274 @@
+#include "auth/rules.h"
+
+#include <stdlib.h>
+
+static const char *const method_names[] = {
+#define X(name, word) word,
+    AUTH_METHODS(X)
+#undef X
+};
+
+const char *auth_method_name(enum auth_method method)
+{
+    return method_names[method];
+}
+
+/* ---- parsing: each step takes its fields off the front of the line ---- */
+
+static status take_list(struct word_line *l, const char *what, struct word_list *out)
+{
+    if (l->count == 0)
+        return words_error(l->number, "the %s is missing", what);
+    *out = *l->fields++;
+    l->count--;
+    return STATUS_OK;
+}
+
+static status take_word(struct word_line *l, const char *what, const char **out)
+{
+    struct word_list field = {0};
+
+    *out = "";
+    TRY_RETURN(take_list(l, what, &field));
+    if (field.count != 1)
+        return words_error(l->number, "the %s must be one word, not a list", what);
+    *out = field.words[0].text;
+    return STATUS_OK;
+}
+
+static status take_type(struct word_line *l, struct auth_rule *r)
+{
+    static const struct {
+        const char *word;
+        unsigned    transports;
+    } types[] = {
+        {"local", TRANSPORT_SOCKET}, {"host", TRANSPORT_PLAIN | TRANSPORT_TLS},
+        {"hostssl", TRANSPORT_TLS},  {"hostnossl", TRANSPORT_PLAIN},
+        {"hostgssenc", 0},           {"hostnogssenc", TRANSPORT_PLAIN | TRANSPORT_TLS},
+    };
+
+    TRY_RETURN(take_word(l, "connection type", &r->type));
+    for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+        if (strcmp(types[i].word, r->type) == 0) {
+            r->transports = types[i].transports;
+            return STATUS_OK;
+        }
+    }
+    return words_error(l->number,
+                       "invalid connection type \"%s\", expected local, host, hostssl or hostnossl",
+                       r->type);
+}
+
+static status set_prefix(struct auth_rule *r, const char *text)
+{
+    size_t        digits = strspn(text, "0123456789");
+    unsigned long bits = strtoul(text, NULL, 10);
+
+    if (digits == 0 || text[digits] != '\0' || bits > 8ul * r->address.size)
+        return words_error(r->line, "invalid prefix length \"%s\", expected 0 to %d", text,
+                           8 * r->address.size);
+    r->mask.size = r->address.size;
+    for (unsigned i = 0; i < bits; i++)
+        r->mask.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
+    return STATUS_OK;
+}
+
+static status take_address(struct arena *a, struct word_line *l, struct auth_rule *r)
+{
+    const char *text;
+    size_t      size;
+
+    TRY_RETURN(take_word(l, "address", &text));
+    if (strcmp(text, "all") == 0)
+        return STATUS_OK;
+    size = strcspn(text, "/");
+    if (!ip_parse(arena_cstr(a, slice_make(text, size)), &r->address))
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "line %d: the address \"%s\" is not supported", l->number,
+                                      text),
+                           "Use \"all\" or a numeric network, such as 10.0.0.0/8.");
+    if (text[size] == '/')
+        return set_prefix(r, text + size + 1);
+    TRY_RETURN(take_word(l, "network mask", &text));
+    if (!ip_parse(text, &r->mask) || r->mask.size != r->address.size)
+        return words_error(l->number,
+                           "invalid network mask \"%s\", expected ADDRESS/LENGTH or ADDRESS MASK",
+                           text);
+    return STATUS_OK;
+}
+
+static status take_method(struct word_line *l, struct auth_rule *r)
+{
+    const char *text;
+
+    TRY_RETURN(take_word(l, "authentication method", &text));
+    for (size_t i = 0; i < ARRAY_LEN(method_names); i++) {
+        if (strcmp(method_names[i], text) == 0) {
+            r->method = (enum auth_method)i;
+            return STATUS_OK;
+        }
+    }
+#define X(name, word) " " word
+    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                  "line %d: the authentication method \"%s\" is not supported",
+                                  l->number, text),
+                       "The methods are:" AUTH_METHODS(X) ".");
+#undef X
+}
+
+static status take_option(struct word_line *l, struct auth_rule *r)
+{
+    const char *text;
+
+    TRY_RETURN(take_word(l, "option", &text));
+    r->options.words[r->options.count++].text = text;
+    if (strncmp(text, "map=", 4) == 0 && text[4] != '\0')
+        r->map = text + 4;
+    else if (strcmp(text, "clientcert=verify-ca") == 0)
+        r->client_cert = CLIENT_CERT_VERIFY_CA;
+    else if (strcmp(text, "clientcert=verify-full") == 0)
+        r->client_cert = CLIENT_CERT_VERIFY_FULL;
+    else if (strcmp(text, "clientname=DN") == 0)
+        r->uses_subject = true;
+    else if (strcmp(text, "clientname=CN") == 0)
+        r->uses_subject = false;
+    else
+        return words_error(l->number,
+                           "invalid option \"%s\", expected map=NAME, "
+                           "clientcert=verify-ca|verify-full or clientname=CN|DN",
+                           text);
+    return STATUS_OK;
+}
+
+static status settle_certificate(struct auth_rule *r)
+{
+    bool checks_name = r->method == AUTH_CERT || r->method == AUTH_CERT_OR_SCRAM ||
+                       r->client_cert == CLIENT_CERT_VERIFY_FULL;
+
+    if ((checks_name || r->options.count > 0) && r->transports != TRANSPORT_TLS)
+        return words_error(r->line,
+                           "certificates and their options need the connection type hostssl");
+    if ((r->map != NULL || r->uses_subject) && !checks_name)
+        return words_error(r->line,
+                           "map and clientname need cert, cert-or-scram or clientcert=verify-full");
+    if (r->method != AUTH_CERT)
+        return STATUS_OK;
+    if (r->client_cert == CLIENT_CERT_VERIFY_CA)
+        return words_error(r->line, "the method cert always means clientcert=verify-full");
+    r->client_cert = CLIENT_CERT_VERIFY_FULL;
+    return STATUS_OK;
+}
+
+static status parse_rule(struct arena *a, struct word_line *l, struct auth_rule *r)
+{
+    r->line = l->number;
+    TRY_RETURN(take_type(l, r));
+    TRY_RETURN(take_list(l, "database", &r->databases));
+    TRY_RETURN(take_list(l, "user", &r->users));
+    if (r->transports != TRANSPORT_SOCKET)
+        TRY_RETURN(take_address(a, l, r));
+    TRY_RETURN(take_method(l, r));
+    r->options.words = ARENA_ARRAY(a, struct word, l->count);
+    while (l->count > 0)
+        TRY_RETURN(take_option(l, r));
+    return settle_certificate(r);
+}
+
+status rules_parse(struct arena *a, const char *text, struct auth_rules *out)
+{
+    struct word_line *lines;
+
+    TRY_RETURN(words_split(a, text, &lines, &out->count));
+    if (out->count == 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "there is no rule, so nobody could log in");
+    out->rules = ARENA_ARRAY(a, struct auth_rule, out->count);
+    for (size_t i = 0; i < out->count; i++)
+        TRY_RETURN(parse_rule(a, &lines[i], &out->rules[i]));
+    return STATUS_OK;
+}
+
+/* ---- matching ---- */
+
+static bool matches_peer(const struct auth_rule *r, const char *peer, bool has_tls)
+{
+    enum transport    transport = peer_is_socket(peer) ? TRANSPORT_SOCKET
+                                  : has_tls            ? TRANSPORT_TLS
+                                                       : TRANSPORT_PLAIN;
+    struct ip_address ip;
+
+    if ((r->transports & transport) == 0)
+        return false;
+    if (r->address.size == 0)
+        return true;
+    if (!ip_parse(peer, &ip) || ip.size != r->address.size)
+        return false;
+    for (size_t i = 0; i < ip.size; i++)
+        if (((ip.bytes[i] ^ r->address.bytes[i]) & r->mask.bytes[i]) != 0)
+            return false;
+    return true;
+}
+
+static bool is_member(const struct rule_query *q, const char *role)
+{
+    for (size_t i = 0; i < q->group_count; i++)
+        if (strcmp(q->groups[i], role) == 0)
+            return true;
+    return false;
+}
+
+static bool names_database(const struct word *w, const struct rule_query *q)
+{
+    if (q->database == NULL || word_is_key(w, "replication"))
+        return false;
+    if (word_is_key(w, "sameuser"))
+        return strcmp(q->database, q->user) == 0;
+    if (word_is_key(w, "samerole") || word_is_key(w, "samegroup"))
+        return is_member(q, q->database);
+    return strcmp(w->text, q->database) == 0;
+}
+
+static bool names_user(const struct word *w, const struct rule_query *q)
+{
+    return !w->is_quoted && w->text[0] == '+' ? is_member(q, w->text + 1)
+                                              : strcmp(w->text, q->user) == 0;
+}
+
+static bool has_all(const struct word_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (word_is_key(&list->words[i], "all"))
+            return true;
+    return false;
+}
+
+static bool matches(const struct word_list *list,
+                    bool (*names)(const struct word *, const struct rule_query *),
+                    const struct rule_query *q)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (names(&list->words[i], q))
+            return true;
+    return has_all(list);
+}
+
+const struct auth_rule *rules_match(const struct auth_rules *r, const struct rule_query *q)
+{
+    for (const struct auth_rule *x = r->rules; x < r->rules + r->count; x++)
+        if (matches_peer(x, q->peer, q->has_tls) && matches(&x->databases, names_database, q) &&
+            matches(&x->users, names_user, q))
+            return x;
+    return NULL;
+}
+
+bool rules_trust_everybody(const struct auth_rules *r, const char *peer, bool has_tls)
+{
+    for (const struct auth_rule *x = r->rules; x < r->rules + r->count; x++) {
+        if (!matches_peer(x, peer, has_tls) || !has_all(&x->databases))
+            continue;
+        if (x->method != AUTH_TRUST || x->client_cert != CLIENT_CERT_OPTIONAL)
+            return false;
+        if (has_all(&x->users))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,74 @@
+/* lib/auth/rules.h: who must prove what, in the words of pg_hba.conf (PostgreSQL 15, section 21.1).
+ * The first rule that matches decides; without one the client is refused. */
+#ifndef LINERA_AUTH_RULES_H
+#define LINERA_AUTH_RULES_H
+
+#include "auth/address.h"
+#include "auth/words.h"
+
+#define RULES_SETTING "auth.rules"
+#define RULES_DEFAULT                                                                              \
+    "local all all trust\n"                                                                        \
+    "host all all 127.0.0.0/8 trust\n"                                                             \
+    "host all all ::1/128 trust\n"                                                                 \
+    "hostssl all all all cert-or-scram"
+
+/* How a client is connected; a rule has a set of these. */
+enum transport { TRANSPORT_SOCKET = 1, TRANSPORT_PLAIN = 2, TRANSPORT_TLS = 4 };
+
+#define AUTH_METHODS(X)                                                                            \
+    X(REJECT, "reject")                                                                            \
+    X(TRUST, "trust")                                                                              \
+    X(SCRAM, "scram-sha-256")                                                                      \
+    X(MD5, "md5")                                                                                  \
+    X(PASSWORD, "password")                                                                        \
+    X(CERT, "cert")                                                                                \
+    X(CERT_OR_SCRAM, "cert-or-scram")
+
+enum auth_method {
+#define X(name, word) AUTH_##name,
+    AUTH_METHODS(X)
+#undef X
+};
+
+const char *auth_method_name(enum auth_method method);
+
+enum client_cert { CLIENT_CERT_OPTIONAL, CLIENT_CERT_VERIFY_CA, CLIENT_CERT_VERIFY_FULL };
+
+struct auth_rule {
+    int               line;
+    const char       *type;
+    unsigned          transports;
+    struct word_list  databases, users;
+    struct ip_address address, mask; /* none: all */
+    enum auth_method  method;
+    struct word_list  options; /* as written; may be empty */
+    enum client_cert  client_cert;
+    bool              uses_subject; /* clientname=DN */
+    const char       *map;          /* NULL: the certificate must name the role itself */
+};
+
+struct auth_rules {
+    struct auth_rule *rules;
+    size_t            count;
+};
+
+/* *out is in `a`. INVALID_PARAMETER_VALUE and FEATURE_NOT_SUPPORTED name the line. */
+status rules_parse(struct arena *a, const char *text, struct auth_rules *out) MUST_CHECK;
+
+struct rule_query {
+    const char        *peer; /* as conn_peer() names it */
+    bool               has_tls;
+    const char        *user;
+    const char        *database; /* NULL: the control plane, which only "all" matches */
+    const char *const *groups;   /* the roles that the user is a member of, itself included */
+    size_t             group_count;
+};
+
+/* NULL: no rule matches. */
+const struct auth_rule *rules_match(const struct auth_rules *r, const struct rule_query *q);
+
+/* Whether the control plane would take this peer for any role without a proof. */
+bool rules_trust_everybody(const struct auth_rules *r, const char *peer, bool has_tls);
+
+#endif

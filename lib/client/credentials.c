@@ -1,0 +1,94 @@
+#include "client/credentials.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "auth/password.h"
+
+static bool take_certificate(const char *dir, slice user, struct certificate_files *out)
+{
+    snprintf(out->user, sizeof out->user, "%.*s", SLICE_FMT(user));
+    snprintf(out->certificate, sizeof out->certificate, "%s/client.%.*s.crt", dir, SLICE_FMT(user));
+    snprintf(out->key, sizeof out->key, "%s/client.%.*s.key", dir, SLICE_FMT(user));
+    if (access(out->certificate, R_OK) == 0 && access(out->key, R_OK) == 0)
+        return true;
+    out->user[0] = out->certificate[0] = out->key[0] = '\0';
+    return false;
+}
+
+static int is_client_certificate(const struct dirent *e)
+{
+    return fnmatch("client.?*.crt", e->d_name, 0) == 0;
+}
+
+static void take_only_certificate(const char *dir, struct certificate_files *out)
+{
+    struct dirent **found = NULL;
+    int             count = scandir(dir, &found, is_client_certificate, NULL);
+
+    if (count == 1) {
+        const char *user = found[0]->d_name + strlen("client.");
+
+        take_certificate(dir, slice_make(user, strlen(user) - strlen(".crt")), out);
+    }
+    for (int i = 0; i < count; i++)
+        free(found[i]);
+    free(found);
+}
+
+void credentials_find(const char *user, struct certificate_files *out)
+{
+    const char   *dir = getenv(CERTS_VARIABLE);
+    struct passwd entry, *me = NULL;
+    char          texts[4096];
+
+    *out = (struct certificate_files){0};
+    if (dir == NULL || dir[0] == '\0')
+        return;
+    snprintf(out->authority, sizeof out->authority, "%s/ca.crt", dir);
+    if (user != NULL) {
+        take_certificate(dir, slice_cstr(user), out);
+        return;
+    }
+    getpwuid_r(geteuid(), &entry, texts, sizeof texts, &me);
+    if (me == NULL || !take_certificate(dir, slice_cstr(me->pw_name), out))
+        take_only_certificate(dir, out);
+}
+
+status credentials_read_secret(const char *path, struct buf *out)
+{
+    FILE  *f = fopen(path, "re");
+    char   line[PASSWORD_SIZE_MAX + 2];
+    size_t size;
+
+    if (f == NULL)
+        return status_new(ST_CONFIG_ERROR, "cannot read \"%s\": %s", path, strerror(errno));
+    setbuf(f, NULL); /* leaves no copy behind */
+    size = fgets(line, sizeof line, f) != NULL ? strcspn(line, "\r\n") : 0;
+    fclose(f);
+    buf_append(out, line, size);
+    explicit_bzero(line, sizeof line);
+    if (size == 0 || size > PASSWORD_SIZE_MAX)
+        return status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must have 1 to %d bytes", path,
+                          PASSWORD_SIZE_MAX);
+    return STATUS_OK;
+}
+
+status credentials_get_secret(const char *variable, struct buf *out)
+{
+    SCOPED(buf) struct buf name = {0};
+    const char            *value = getenv(variable);
+
+    if (value != NULL && value[0] != '\0') {
+        buf_append_cstr(out, value);
+        return STATUS_OK;
+    }
+    buf_printf(&name, "%s_FILE", variable);
+    value = getenv(buf_cstr(&name));
+    return value != NULL && value[0] != '\0' ? credentials_read_secret(value, out) : STATUS_OK;
+}

@@ -1,0 +1,143 @@
+/* Roles as logins see them. */
+#include "base/hmap.h"
+#include "cluster/version.h"
+#include "login/login_internal.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/change.h"
+#include "sql/types/type.h"
+
+/* A time that cannot be read has passed: older versions stored any text. */
+static bool has_passed(struct sql_context *c, struct arena *a, const char *time)
+{
+    const struct type *type = type_by_oid(OID_TIMESTAMPTZ);
+    datum              until;
+    status             st = type->input(c, a, type, slice_cstr(time), -1, &until);
+    bool               passed = !st_ok(st) || until.i < sql_now_us(c->env);
+
+    st_clear(st);
+    return passed;
+}
+
+static status read_groups(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
+{
+    (void)c;
+    q->groups = &t->user;
+    q->group_count = 1;
+    return STATUS_OK;
+}
+
+status account_read(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
+{
+    const struct role_desc *role;
+
+    t->account = (struct login_account){0};
+    TRY_RETURN(catalog_role_by_name(c->catalog, t->user, &role));
+    if (role == NULL)
+        return STATUS_OK;
+    t->account = (struct login_account){
+        .oid = role->oid,
+        .can_login = role->can_login,
+        .is_superuser = role->superuser,
+        .has_expired = role->valid_until != NULL && has_passed(c, t->arena, role->valid_until),
+        .password = arena_strdup(t->arena, role->verifier),
+    };
+    return read_groups(c, t, q);
+}
+
+struct verifier_search {
+    const struct digest  *secret;
+    struct login_attempt *attempt;
+};
+
+static bool is_usable(struct arena *a, const char *stored, struct verifier *out)
+{
+    return stored != NULL && verifier_parse(a, stored, out) && verifier_is_within_limits(out);
+}
+
+/* Loaded verifiers may have any iteration count and salt size, and the exchange shows both. So an
+ * invented one copies them from a real role. Rendezvous hashing chooses that role: every node
+ * chooses the same, and a new role changes the choice for few names. */
+static status find_verifier(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct verifier_search *s = arg;
+    struct login_attempt         *t = s->attempt;
+    struct digest seed = digest_keyed(s->secret, slice_cstr(arena_printf(a, "model %s", t->user)));
+    const struct role_desc **roles;
+    struct verifier          model = {0}, v;
+    uint64_t                 best = 0;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
+    for (size_t i = 0; i < count; i++) {
+        uint64_t score = hash_bytes(&seed, sizeof seed, roles[i]->oid);
+
+        if (score > best && is_usable(a, roles[i]->verifier, &v)) {
+            best = score;
+            model = v;
+        }
+    }
+    t->account.verifier = verifier_invent(t->arena, s->secret, t->user, best > 0 ? &model : NULL);
+    if (is_usable(t->arena, t->account.password, &v))
+        t->account.verifier = v;
+    return STATUS_OK;
+}
+
+status account_load_verifier(struct login *l, struct login_attempt *t)
+{
+    struct verifier_search s = {.secret = &l->secret, .attempt = t};
+
+    TRY_RETURN(login_load_secret(l, t));
+    return login_transact(l, t, find_verifier, &s);
+}
+
+static status read_again(struct sql_context *c, struct arena *a, void *attempt)
+{
+    (void)a;
+    return account_read(c, attempt, &(struct rule_query){0});
+}
+
+status account_is_unchanged(struct login *l, struct login_attempt *t, bool *out)
+{
+    struct login_account before = t->account;
+
+    TRY_RETURN(login_transact(l, t, read_again, t));
+    *out = t->account.oid == before.oid && t->account.password != NULL && before.password != NULL &&
+           strcmp(t->account.password, before.password) == 0;
+    return STATUS_OK;
+}
+
+/* ---- the first password ---- */
+
+struct first_password {
+    struct txn_system *txns;
+    const char        *text;
+};
+
+static status store_first_password(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct first_password *p = arg;
+    const struct role_desc      *role;
+    struct role_desc             changed;
+
+    /* Look before locking: a start must not wait for sessions that use the role. */
+    TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));
+    if (role->verifier != NULL)
+        return STATUS_OK;
+    TRY_RETURN(gate_require(p->txns, GATE_AUTHENTICATION));
+    TRY_RETURN(catalog_hold(c->catalog, OBJECT_ROLE, OID_ROLE_BOOTSTRAP, true));
+    TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));
+    if (role->verifier != NULL)
+        return STATUS_OK;
+    changed = *role;
+    TRY_RETURN(password_to_scram(c->env, a, slice_cstr(p->text), &changed.verifier));
+    return catalog_put_role(c->catalog, &changed);
+}
+
+status login_set_first_password(struct login *l, const char *password)
+{
+    struct first_password p = {.txns = l->sql->txns, .text = password};
+
+    return status_wrap(
+        background_run(l->sql, &(struct background_options){0}, store_first_password, &p),
+        "could not set the first superuser's password");
+}

@@ -1,0 +1,262 @@
+#include "login/login.h"
+
+#include "auth/name_map.h"
+#include "base/assert.h"
+#include "cluster/setting_read.h"
+#include "env/tls.h"
+#include "login/login_internal.h"
+
+enum { REFUSAL_LOG_INTERVAL_US = 1000 * 1000 };
+
+#define X(...) METRIC_DESC(struct login_metrics, __VA_ARGS__)
+static const struct metric_desc metric_descs[] = {LOGIN_METRICS(X)};
+#undef X
+
+struct login *login_new(struct env *env, const struct login_options *options)
+{
+    struct login *l = heap_must_alloc(env_heap(env), 1, sizeof *l);
+
+    l->env = env;
+    l->options = *options;
+    l->throttle = throttle_new(env);
+    l->refusal_limit.interval_us = REFUSAL_LOG_INTERVAL_US;
+    env_mutex_init(&l->hash_thread);
+    for (size_t i = 0; i < HASH_QUEUES; i++)
+        env_mutex_init(&l->hash_queues[i]);
+    if (options->metrics != NULL)
+        metrics_add(options->metrics, metric_descs, ARRAY_LEN(metric_descs), &l->metrics, NULL);
+    return l;
+}
+
+void login_free(struct login *l)
+{
+    if (l == NULL)
+        return;
+    if (l->options.metrics != NULL)
+        metrics_remove(l->options.metrics, &l->metrics);
+    for (size_t i = 0; i < HASH_QUEUES; i++)
+        env_mutex_deinit(&l->hash_queues[i]);
+    env_mutex_deinit(&l->hash_thread);
+    throttle_free(l->throttle);
+    heap_free(l);
+}
+
+void login_set_cluster(struct login *l, struct cluster *c)
+{
+    l->cluster = c;
+}
+
+void login_set_sql(struct login *l, const struct background *sql)
+{
+    l->sql = sql;
+}
+
+struct throttle *login_throttle(struct login *l)
+{
+    return l->throttle;
+}
+
+struct login_client login_client_of(const char *peer, const struct tls_info *tls)
+{
+    struct login_client client = {.peer = peer, .has_tls = tls != NULL};
+
+    if (tls != NULL && (tls->peer.kind == TLS_CLIENT || tls->peer.kind == TLS_ADMIN)) {
+        client.name = tls->peer.name;
+        client.subject = tls->peer.subject;
+        client.is_administrator = tls->peer.kind == TLS_ADMIN;
+    }
+    return client;
+}
+
+/* ---- the rule ---- */
+
+struct finding {
+    struct login_attempt   *attempt;
+    const struct auth_rule *rule; /* NULL: none matches */
+    bool                    certificate_fits;
+};
+
+static status compare_certificate(struct sql_context *c, struct arena *a, struct finding *f)
+{
+    const struct login_attempt *t = f->attempt;
+    struct name_mapping         wanted = {.map = f->rule->map,
+                                          .name =
+                                      f->rule->uses_subject ? t->client.subject : t->client.name,
+                                          .role = t->user};
+    struct name_map             map;
+    const char                 *text;
+
+    f->certificate_fits = false;
+    if (wanted.name[0] == '\0') /* missing or ambiguous */
+        return STATUS_OK;
+    if (wanted.map == NULL) {
+        f->certificate_fits = strcmp(wanted.name, wanted.role) == 0;
+        return STATUS_OK;
+    }
+    TRY_RETURN(cluster_setting_read(c->txn, a, NAME_MAP_SETTING, &text));
+    TRY_RETURN(name_map_parse(a, text, &map));
+    f->certificate_fits = name_map_allows(&map, &wanted);
+    return STATUS_OK;
+}
+
+static status find_rule(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct finding       *f = arg;
+    struct login_attempt *t = f->attempt;
+    struct rule_query     q = {.peer = t->client.peer,
+                               .has_tls = t->client.has_tls,
+                               .user = t->user,
+                               .database = t->database};
+    struct auth_rules     rules;
+
+    TRY_RETURN(account_read(c, t, &q));
+    TRY_RETURN(login_read_rules(c, t->arena, &rules));
+    f->rule = rules_match(&rules, &q);
+    return f->rule != NULL && t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
+}
+
+/* In PostgreSQL's words, which drivers and their users recognise. */
+static status refuse_by_rule(const struct login_attempt *t, const struct auth_rule *rule)
+{
+    status st =
+        status_new(ST_INVALID_AUTHORIZATION, "%s for host \"%s\", user \"%s\", %s, %s",
+                   rule == NULL ? "no pg_hba.conf entry" : "pg_hba.conf rejects connection",
+                   t->client.peer, t->user,
+                   t->database != NULL ? arena_printf(t->arena, "database \"%s\"", t->database)
+                                       : "control plane",
+                   t->client.has_tls ? "SSL encryption" : "no encryption");
+
+    return status_hint(st, "%s the cluster setting " RULES_SETTING ".",
+                       t->client.has_tls ? "See" : "Connect with TLS, or see");
+}
+
+static status obey_rule(const struct finding *f)
+{
+    struct login_attempt   *t = f->attempt;
+    const struct auth_rule *rule = f->rule;
+    enum auth_method        method;
+
+    if (rule == NULL || rule->method == AUTH_REJECT)
+        return refuse_by_rule(t, rule);
+    if (rule->client_cert != CLIENT_CERT_OPTIONAL && t->client.name == NULL)
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "connection requires a valid client certificate");
+    if (rule->client_cert == CLIENT_CERT_VERIFY_FULL && !f->certificate_fits) {
+        t->reason = arena_printf(t->arena, "the certificate is for %s", t->client.subject);
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "certificate authentication failed for user \"%s\"", t->user);
+    }
+    method = rule->method;
+    if (method == AUTH_CERT_OR_SCRAM)
+        method = f->certificate_fits ? AUTH_CERT : AUTH_SCRAM;
+    if (method == AUTH_MD5 &&
+        (t->account.password == NULL || !password_is_md5(t->account.password)))
+        method = AUTH_SCRAM;
+    t->method = auth_method_name(method);
+    t->asks = method == AUTH_CERT ? AUTH_TRUST : method;
+    return STATUS_OK;
+}
+
+status login_begin(struct login *l, struct login_attempt *t)
+{
+    struct finding f = {.attempt = t};
+
+    ASSERT(t->asks == AUTH_REJECT);
+    if (l->options.is_insecure) {
+        t->asks = AUTH_TRUST;
+        t->method = "insecure";
+        return STATUS_OK;
+    }
+    TRY_RETURN(login_transact(l, t, find_rule, &f));
+    TRY_RETURN(obey_rule(&f));
+    return t->asks == AUTH_SCRAM ? account_load_verifier(l, t) : STATUS_OK;
+}
+
+/* ---- passwords ---- */
+
+static uint64_t pair_of(const struct login *l, const struct login_attempt *t)
+{
+    return throttle_pair(l->throttle, t->client.peer, slice_cstr(t->user));
+}
+
+static const char *failure_reason(const struct login_attempt *t)
+{
+    if (t->account.oid == 0)
+        return "the role does not exist";
+    if (t->account.password == NULL)
+        return "the role has no password";
+    if (t->account.has_expired)
+        return "the password has expired";
+    if (t->asks == AUTH_SCRAM && password_is_md5(t->account.password))
+        return "the role has an MD5 password, and the rule asks for SCRAM";
+    return "the password is wrong";
+}
+
+static status conclude(struct login *l, struct login_attempt *t, bool fits)
+{
+    /* The client chooses how long the exchange takes, and the role may have changed meanwhile. */
+    if (fits)
+        TRY_RETURN(account_is_unchanged(l, t, &fits));
+    if (fits && !t->account.has_expired) {
+        throttle_forgive(l->throttle, pair_of(l, t));
+        return STATUS_OK;
+    }
+    t->reason = failure_reason(t);
+    return status_new(ST_INVALID_PASSWORD, "password authentication failed for user \"%s\"",
+                      t->user);
+}
+
+status login_judge(struct login *l, struct login_attempt *t, bool proof_fits)
+{
+    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us));
+    return conclude(l, t, proof_fits);
+}
+
+static status hash_in_turn(struct login *l, struct login_attempt *t, slice password, bool *fits)
+{
+    struct env_mutex *queue = &l->hash_queues[peer_source(t->client.peer) % HASH_QUEUES];
+    status            st;
+
+    TRY_RETURN(env_mutex_lock(l->env, queue, t->deadline_us));
+    TRY(st, env_mutex_lock(l->env, &l->hash_thread, t->deadline_us), out);
+    st = password_fits(l->env, &t->account.verifier, password, fits);
+    env_mutex_unlock(l->env, &l->hash_thread);
+out:
+    env_mutex_unlock(l->env, queue);
+    return st;
+}
+
+status login_judge_password(struct login *l, struct login_attempt *t, slice password)
+{
+    const char *stored = t->account.password, *hash;
+    bool        fits = false;
+
+    t->method = auth_method_name(AUTH_PASSWORD);
+    if (t->asks != AUTH_SCRAM)
+        TRY_RETURN(account_load_verifier(l, t));
+    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us));
+    TRY_RETURN(hash_in_turn(l, t, password, &fits)); /* for MD5 too, which would answer sooner */
+    if (t->asks != AUTH_SCRAM && stored != NULL && password_is_md5(stored)) {
+        TRY_RETURN(password_to_md5(t->arena, password, slice_cstr(t->user), &hash));
+        fits = secret_eq(slice_cstr(hash), slice_cstr(stored));
+    }
+    return conclude(l, t, fits);
+}
+
+/* ---- the outcome ---- */
+
+status login_end(struct login *l, const struct login_attempt *t, status outcome)
+{
+    if (status_code(outcome) == ST_NO_DATA)
+        return outcome;
+    if (st_ok(outcome)) {
+        metric_add(&l->metrics.allowed, 1);
+        return outcome;
+    }
+    metric_add(&l->metrics.refused, 1);
+    log_warn_limited(env_log(l->env), &l->refusal_limit, "login refused",
+                     kv_str("peer", t->client.peer), kv_str("user", t->user),
+                     kv_str("protocol", t->database != NULL ? "sql" : "http"),
+                     kv_str("reason", t->reason != NULL ? t->reason : status_message(outcome)));
+    return outcome;
+}
