@@ -3,7 +3,6 @@
 #include <strings.h>
 
 #include "base/utf8.h"
-#include "cluster/settings.h"
 #include "login/bearer.h"
 #include "login/login_internal.h"
 
@@ -37,16 +36,13 @@ static status check_trust(struct sql_context *c, struct arena *a, void *arg)
 /* A peer that may name any role needs to name none. The node's copy of the rules suffices to refuse.
  * It suffices to allow only on a node without certificates, which listens on loopback alone: there,
  * nothing else could prove an operator who has to recover the ranges. */
-static status by_address(struct login *l, struct login_attempt *t)
+static status by_address(struct login *l, struct login_attempt *t, const char *rules_copy)
 {
     struct trust_check x = {.client = &t->client};
     struct auth_rules  copy;
 
     t->method = auth_method_name(AUTH_TRUST);
-    TRY_RETURN(rules_parse(t->arena,
-                           l->cluster != NULL ? cluster_setting_text(l->cluster, RULES_SETTING)
-                                              : RULES_DEFAULT,
-                           &copy));
+    TRY_RETURN(rules_parse(t->arena, rules_copy, &copy));
     x.is_trusted = rules_trust_everybody(&copy, t->client.peer, t->client.has_tls);
     if (x.is_trusted && l->options.has_certificates)
         TRY_RETURN(login_transact(l, t, check_trust, &x));
@@ -135,14 +131,16 @@ static status by_header(struct login *l, struct login_attempt *t, const char *he
 }
 
 /* On success t->user is the caller's role, or NULL for an operator. */
-static status identify(struct login *l, struct login_attempt *t, const char *header)
+static status identify(struct login *l, struct login_attempt *t, const struct caller_request *r)
 {
+    const char *header = r->authorization;
+
     if (l->options.is_insecure || (header == NULL && t->client.is_administrator)) {
         t->method = l->options.is_insecure ? "insecure" : "admin-cert";
         return STATUS_OK;
     }
     if (header == NULL && t->client.name == NULL)
-        return by_address(l, t);
+        return by_address(l, t, r->rules_copy);
     TRY_RETURN(header != NULL ? by_header(l, t, header) : by_name(l, t, t->client.name));
     if (!t->account.can_login)
         return status_new(ST_INVALID_AUTHORIZATION,
@@ -150,14 +148,14 @@ static status identify(struct login *l, struct login_attempt *t, const char *hea
     return STATUS_OK;
 }
 
-status login_identify_caller(struct login *l, struct arena *a, const struct login_client *client,
-                             const char *authorization, struct caller *out)
+status login_identify_caller(struct login *l, struct arena *a, const struct caller_request *r,
+                             struct caller *out)
 {
     struct login_attempt t = {
-        .arena = a, .client = *client, .deadline_us = env_deadline(l->env, PATIENCE_US)};
+        .arena = a, .client = r->client, .deadline_us = env_deadline(l->env, PATIENCE_US)};
 
     *out = (struct caller){0};
-    TRY_RETURN(login_end(l, &t, identify(l, &t, authorization)));
+    TRY_RETURN(login_end(l, &t, identify(l, &t, r)));
     out->role = t.user;
     out->rights = t.user == NULL || t.account.is_superuser ? RIGHTS_ADMIN
                   : t.account.is_monitor                   ? RIGHTS_MONITOR

@@ -12,11 +12,17 @@ struct caller {
     const char        *role; /* NULL: an operator without an account */
 };
 
-/* `authorization` is the request's header, or NULL. *out is in `a`, and has no rights after an error.
+struct caller_request {
+    struct login_client client;
+    const char         *authorization; /* the header; NULL: there is none */
+    const char         *rules_copy; /* this node's copy of the rules; read before the call yields */
+};
+
+/* *out is in `a`, and has no rights after an error.
  * INVALID_AUTHORIZATION, INVALID_PASSWORD: the credentials are missing or refused.
  * TOO_MANY_CONNECTIONS: too many have failed. Other errors: the accounts could not be read. */
 status MAY_YIELD login_identify_caller(struct login *l, struct arena *a,
-                                       const struct login_client *client, const char *authorization,
-                                       struct caller *out) MUST_CHECK;
+                                       const struct caller_request *r, struct caller *out)
+    MUST_CHECK;
 
 #endif

@@ -41,11 +41,6 @@ void login_free(struct login *l)
     heap_free(l);
 }
 
-void login_set_cluster(struct login *l, struct cluster *c)
-{
-    l->cluster = c;
-}
-
 void login_set_sql(struct login *l, const struct background *sql)
 {
     l->sql = sql;

@@ -9,7 +9,6 @@
 #include "auth/rules.h"
 
 struct background;
-struct cluster;
 struct login;
 struct metrics;
 struct tls_info;
@@ -23,8 +22,7 @@ struct login_options {
 struct login *login_new(struct env *env, const struct login_options *options);
 /* No attempt may be under way. Accepts NULL. */
 void          login_free(struct login *l);
-/* The node has started that part, which is borrowed. Without SQL no account can be checked. */
-void          login_set_cluster(struct login *l, struct cluster *c);
+/* `sql` is borrowed. Until this call no account can be checked. */
 void          login_set_sql(struct login *l, const struct background *sql);
 
 /* Give the first superuser this password, unless it has one. WRONG_STATE: an upgrade is not final. */

@@ -21,7 +21,6 @@ struct login_metrics {
 struct login {
     struct env              *env;
     struct login_options     options;
-    struct cluster          *cluster;
     const struct background *sql;
     struct throttle         *throttle;
     struct digest            secret; /* of invented verifiers; never changes once it is stored */

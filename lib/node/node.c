@@ -24,6 +24,7 @@
 #include "kv/kv.h"
 #include "kv/replicator.h"
 #include "kv/store.h"
+#include "login/login.h"
 #include "node/certificates.h"
 #include "node/crashes.h"
 #include "env/system_memory.h"
@@ -86,6 +87,7 @@ struct node {
     struct repair       *repair;
     struct recovery     *recovery;
     struct ranges       *ranges;
+    struct login        *login;
     struct control_plane control;
     struct faults       *faults; /* NULL: it takes none */
     struct refusals     *refusals;
@@ -629,6 +631,9 @@ static status start_http(struct node *n)
                              .serve = control_plane_serve,
                              .ctx = &n->control};
 
+    n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
+                                                         .has_certificates = n->tls != NULL,
+                                                         .metrics = n->metrics});
     n->control.metrics = n->metrics;
     n->control.clock = n->clock;
     n->control.engine = n->engine;
@@ -731,7 +736,9 @@ static status start_sql(struct node *n)
     struct pgwire_options       p = {.host = n->options.sql.host,
                                      .port = n->options.sql.port,
                                      .connections_max = n->options.connections_max,
-                                     .startup_timeout_us = STARTUP_TIMEOUT_US};
+                                     .startup_timeout_us = STARTUP_TIMEOUT_US,
+                                     .login = n->login,
+                                     .tls = n->tls};
 
     if (o.sql_memory == 0)
         o.sql_memory = env_memory_size() / 4;
@@ -740,6 +747,9 @@ static status start_sql(struct node *n)
     if (n->store != NULL)
         store_on_hand_over(n->store, sequences_on_hand_over, n->catalog);
     refusals_guard(n->refusals, n->sql);
+    login_set_sql(n->login, sql_server_background(n->sql));
+    if (n->options.password != NULL)
+        TRY_RETURN(login_set_first_password(n->login, n->options.password));
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
     n->control.sql = n->sql;
@@ -911,6 +921,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
     http_server_stop(n->http);
+    login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);
     sql_server_free(n->sql);

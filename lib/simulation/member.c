@@ -124,6 +124,7 @@ static status start(struct member *m, struct env *env)
                    .log_segment_size = 256 << 10},
         .sql_memory = (uint64_t)64 << 20,
         .connections_max = 50,
+        .insecure = true,
         .tiny_jobs = m->s->changes_schemas,
         .bugs = m->s->o.bugs,
         .on_store_stopped = on_store_stopped,

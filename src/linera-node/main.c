@@ -18,6 +18,7 @@
 #include "base/format.h"
 #include "base/log.h"
 #include "client/cli.h"
+#include "client/credentials.h"
 #include "client/store_key.h"
 #include "control/refusals.h"
 #include "env/env.h"
@@ -36,7 +37,7 @@ enum { STOP_GRACE_US = 10 * 1000 * 1000, PRINT_RETRY_US = 100 * 1000 };
 
 struct arguments {
     const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
-    const char *store_key, *old_store_key;
+    const char *store_key, *old_store_key, *password_file;
     const char *rpc, *join, *advertise, *locality, *certs, *token;
     uint64_t    expect;
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
@@ -313,6 +314,20 @@ static void on_store_stopped(void *ctx, status reason)
     _exit(CLI_FAILED);
 }
 
+static status start_with_password(struct server *s, struct node_options *o)
+{
+    SCOPED(buf) struct buf password = {0};
+    status                 st;
+
+    if (s->args.password_file == NULL)
+        return node_start(s->env, o, &s->node);
+    TRY_RETURN(credentials_read_secret(s->args.password_file, &password));
+    o->password = buf_cstr(&password);
+    st = node_start(s->env, o, &s->node);
+    sodium_memzero(password.data, password.size);
+    return st;
+}
+
 static status start(struct server *s)
 {
     const struct arguments *a = &s->args;
@@ -349,7 +364,7 @@ static status start(struct server *s)
     TRY_RETURN(env_on_signal(s->env, SIGUSR2, on_unused_signal, NULL));
     network_complete(s->env, &o, &s->names);
     keep_ports(s, &o);
-    TRY_RETURN(node_start(s->env, &o, &s->node));
+    TRY_RETURN(start_with_password(s, &o));
     note_ports(s);
     sodium_memzero(s->store_key, sizeof s->store_key); /* the store has what it needs of them */
     sodium_memzero(s->old_store_key, sizeof s->old_store_key);
@@ -502,6 +517,8 @@ int main(int argc, char **argv)
         {"restart", 0, CLI_FLAG, NULL, "after a crash start again, as the same process", NULL,
          &a->restart},
         {"chaos", 0, CLI_FLAG, NULL, "take faults from linera-chaos, for trials", NULL, &a->chaos},
+        {"password-file", 0, CLI_TEXT, "FILE", "password of the first superuser, if it has none",
+         NULL, &a->password_file},
         {"certs", 0, CLI_TEXT, "DIR", "directory of certificates (default: certs in the store)",
          NULL, &a->certs},
         {"token", 0, CLI_TEXT, "@FILE|TOKEN",

@@ -31,6 +31,7 @@ static void member_main(struct env *env, void *arg)
     struct member      *m = arg;
     struct node_options o = {.store = "store",
                              .user = "postgres",
+                             .insecure = true,
                              .sql = {hosts[m->position], SQL_PORT},
                              .rpc = {hosts[m->position], PEER_PORT},
                              .join = m->position > 0 ? "n1:7432" : NULL,

@@ -119,6 +119,7 @@ static status start(struct world *w, struct env *env)
 {
     struct node_options o = {.store = "store",
                              .user = "postgres",
+                             .insecure = true,
                              .engine = {.memtable_size = 32 << 10,
                                         .cache_size = 32 << 10,
                                         .table_size = 16 << 10,

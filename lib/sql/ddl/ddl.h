@@ -22,11 +22,6 @@ const char *ddl_block_name(const PgQuery__Node *node);
 status ddl_missing_statement(const PgQuery__Node *node) MUST_CHECK;
 
 struct ddl_hooks {
-    /* The SCRAM-SHA-256 verifier of a password, in `a`; NULL: PASSWORD is not supported. MAY_YIELD.
-     */
-    status (*password_verifier)(void *arg, struct sql_context *c, struct arena *a, slice password,
-                                const char **out);
-    void *arg;
     /* The statement's text if it is all of its transaction, else empty. It may then leave a job:
      * the caller commits, and waits for result.job. */
     slice job_text;

@@ -1,6 +1,7 @@
 /* Roles. They are stored and shown; what they may do is not checked yet, so privileges are not
  * pretended: GRANT and REVOKE are refused unless they change nothing. */
 #include "sql/ddl/internal.h"
+#include "sql/ddl/password.h"
 
 struct flag {
     const char *name;
@@ -17,23 +18,6 @@ static const struct flag flags[] = {
     {"bypassrls", offsetof(struct role_desc, bypass_rls)},
 };
 
-static status set_password(const struct ddl *d, const PgQuery__DefElem *e, struct role_desc *role)
-{
-    const char *text = defelem_text(d, e);
-
-    role->verifier = NULL;
-    if (!given(text))
-        return STATUS_OK;
-    if (strncmp(text, "SCRAM-SHA-256$", 14) == 0) {
-        role->verifier = text;
-        return STATUS_OK;
-    }
-    if (d->hooks == NULL || d->hooks->password_verifier == NULL)
-        return ddl_unsupported("passwords of roles are not supported");
-    return d->hooks->password_verifier(d->hooks->arg, d->c, d->a, slice_cstr(text),
-                                       &role->verifier);
-}
-
 static status apply_option(const struct ddl *d, const PgQuery__DefElem *e, struct role_desc *role)
 {
     int64_t limit;
@@ -42,7 +26,7 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e, struc
         if (ddl_equal(e->defname, flags[i].name))
             return defelem_bool(d, e, (bool *)((char *)role + flags[i].offset));
     if (ddl_equal(e->defname, "password"))
-        return set_password(d, e, role);
+        return ddl_set_password(d, defelem_text(d, e), role);
     if (ddl_equal(e->defname, "connectionlimit")) {
         TRY_RETURN(defelem_int64(d, e, &limit));
         if (limit < -1 || limit > INT32_MAX)
@@ -134,6 +118,7 @@ status role_rename(const struct ddl *d, const char *name, const char *new_name)
     if (taken != 0)
         return status_new(ST_DUPLICATE_OBJECT, "role \"%s\" already exists", new_name);
     copy.name = new_name;
+    ddl_rename_password(d, &copy);
     return catalog_put_role(d->v, &copy);
 }
 
