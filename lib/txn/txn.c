@@ -404,12 +404,13 @@ status txn_enter(struct txn *t)
     return t->must_confirm ? txn_confirm_locks(t) : txn_check(t);
 }
 
-/* The classes of cardinality violations, data exceptions and violated constraints. */
+/* Cardinality violations, data exceptions and violated constraints. Also damage: a row of a newer
+ * schema looks damaged to a statement that has lost its table. */
 static bool is_about_rows(status st)
 {
     const char *sqlstate = status_sqlstate(st);
 
-    return sqlstate[0] == '2' && sqlstate[1] >= '1' && sqlstate[1] <= '3';
+    return (sqlstate[0] == '2' && sqlstate[1] >= '1' && sqlstate[1] <= '3') || sqlstate[0] == 'X';
 }
 
 status txn_confirm_error(struct txn *t, status st)
