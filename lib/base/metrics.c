@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <string.h>
 
 #include "base/assert.h"
 
@@ -126,48 +127,136 @@ void metrics_remove(struct metrics *m, const void *base)
     pthread_mutex_unlock(&m->lock);
 }
 
-/* One line per power of four that something was observed below, then the total. */
-static void print_histogram(struct buf *out, const char *name, const char *labels,
-                            const struct metric_histogram *h)
+/* ---- text ---- */
+
+#define PREFIX "linera_"
+
+enum {
+    US_PER_S = 1000 * 1000,
+    BUCKET_LAST = (28 << METRIC_SUB_BITS) - 1, /* of those that are printed: 2^29 us, 9 minutes */
+};
+
+/* One metric under one of its names. */
+struct family {
+    const struct metric_desc *desc;
+    struct buf                name;
+    bool                      in_seconds;
+    size_t                    bucket_step; /* this many buckets are printed as one */
+};
+
+/* Where `word` stands in `text`, if nothing but `tail` or the end follows it; otherwise NULL. */
+static const char *find_last_word(const char *text, const char *word, const char *tail)
 {
-    const char *comma = labels[0] != '\0' ? "," : "";
-    uint64_t    seen = 0, total = 0;
-
-    for (size_t i = 0; i < METRIC_BUCKETS; i++)
-        total += bucket_get(h, i);
-    for (size_t i = 0; i < METRIC_BUCKETS && seen < total; i++) {
-        bool is_edge = (i & (BIT(METRIC_SUB_BITS) - 1)) == BIT(METRIC_SUB_BITS) - 1 &&
-                       ((i >> METRIC_SUB_BITS) & 1) == 1;
-
-        seen += bucket_get(h, i);
-        if (is_edge && seen > 0)
-            buf_printf(out, "%s_bucket{%s%sle=\"%" PRIu64 "\"} %" PRIu64 "\n", name, labels, comma,
-                       bucket_max(i), seen);
+    for (const char *at = strstr(text, word); at != NULL; at = strstr(at + 1, word)) {
+        if (at[strlen(word)] == '\0' || strcmp(at + strlen(word), tail) == 0)
+            return at;
     }
-    buf_printf(out, "%s_bucket{%s%sle=\"+Inf\"} %" PRIu64 "\n", name, labels, comma, total);
-    buf_printf(out, "%s_sum%s%s%s %" PRIu64 "\n", name, *labels ? "{" : "", labels,
-               *labels ? "}" : "", atomic_load_explicit(&h->sum, memory_order_relaxed));
-    buf_printf(out, "%s_count%s%s%s %" PRIu64 "\n", name, *labels ? "{" : "", labels,
-               *labels ? "}" : "", total);
+    return NULL;
 }
 
-static void print_sample(struct buf *out, const struct metric_desc *d, const struct group *g)
+static bool is_short_name(const char *name)
 {
-    const void *at = g->base + d->offset;
-    const char *open = *g->labels ? "{" : "", *close = *g->labels ? "}" : "";
+    return strncmp(name, PREFIX, strlen(PREFIX)) != 0;
+}
 
-    switch (d->kind) {
+/* Two buckets for each power of two: a quantile that Prometheus interpolates stays near the truth. */
+static void name_standard(struct family *f)
+{
+    const char *name = f->desc->name, *unit = find_last_word(name, "_us", "_total");
+
+    f->bucket_step = BIT(METRIC_SUB_BITS) / 2;
+    f->in_seconds = unit != NULL;
+    buf_append_cstr(&f->name, is_short_name(name) ? PREFIX : "");
+    if (f->in_seconds)
+        buf_printf(&f->name, "%.*s_seconds%s", (int)(unit - name), name, unit + strlen("_us"));
+    else
+        buf_append_cstr(&f->name, name);
+}
+
+/* One bucket for each power of four. */
+static void name_short(struct family *f)
+{
+    f->bucket_step = BIT(METRIC_SUB_BITS) * 2;
+    buf_append_cstr(&f->name, f->desc->name);
+}
+
+static void print_heading(struct buf *out, struct family *f)
+{
+    static const char *const kinds[] = {"counter", "gauge", "histogram"};
+    const char              *help = f->desc->help, *name = buf_cstr(&f->name);
+    const char *unit = f->in_seconds ? find_last_word(help, "microseconds", ".") : NULL;
+
+    if (unit != NULL)
+        buf_printf(out, "# HELP %s %.*sseconds.\n", name, (int)(unit - help), help);
+    else
+        buf_printf(out, "# HELP %s %s\n", name, help);
+    buf_printf(out, "# TYPE %s %s\n", name, kinds[f->desc->kind]);
+}
+
+/* In the family's unit. */
+static void print_amount(struct buf *out, const struct family *f, uint64_t v)
+{
+    if (f->in_seconds)
+        buf_printf(out, "%" PRIu64 ".%06" PRIu64, v / US_PER_S, v % US_PER_S);
+    else
+        buf_printf(out, "%" PRIu64, v);
+}
+
+static void print_name(struct buf *out, struct family *f, const char *suffix, const char *labels)
+{
+    buf_printf(out, "%s%s", buf_cstr(&f->name), suffix);
+    if (*labels != '\0')
+        buf_printf(out, "{%s}", labels);
+    buf_put_u8(out, ' ');
+}
+
+static void print_histogram(struct buf *out, struct family *f, const char *labels,
+                            const struct metric_histogram *h)
+{
+    uint64_t seen = 0; /* each bucket is read once, so the counts never fall from line to line */
+
+    for (size_t i = 0; i < METRIC_BUCKETS; i++) {
+        bool is_infinite = i + 1 == METRIC_BUCKETS;
+
+        seen += bucket_get(h, i);
+        if (!is_infinite && (i > BUCKET_LAST || (i + 1) % f->bucket_step != 0))
+            continue;
+        buf_printf(out, "%s_bucket{%s%sle=\"", buf_cstr(&f->name), labels,
+                   *labels != '\0' ? "," : "");
+        if (is_infinite)
+            buf_append_cstr(out, "+Inf");
+        else /* times are rounded down: 7 us stands for anything up to 8 us */
+            print_amount(out, f, bucket_max(i) + f->in_seconds);
+        buf_printf(out, "\"} %" PRIu64 "\n", seen);
+    }
+    print_name(out, f, "_sum", labels);
+    print_amount(out, f, atomic_load_explicit(&h->sum, memory_order_relaxed));
+    buf_put_u8(out, '\n');
+    print_name(out, f, "_count", labels);
+    buf_printf(out, "%" PRIu64, seen);
+}
+
+static void print_sample(struct buf *out, struct family *f, const struct group *g)
+{
+    const void *at = g->base + f->desc->offset;
+    int64_t     level;
+
+    switch (f->desc->kind) {
     case METRIC_COUNTER:
-        buf_printf(out, "%s%s%s%s %" PRIu64 "\n", d->name, open, g->labels, close, metric_get(at));
+        print_name(out, f, "", g->labels);
+        print_amount(out, f, metric_get(at));
         break;
     case METRIC_GAUGE:
-        buf_printf(out, "%s%s%s%s %" PRId64 "\n", d->name, open, g->labels, close,
-                   metric_gauge_get(at));
+        level = metric_gauge_get(at);
+        print_name(out, f, "", g->labels);
+        buf_append_cstr(out, level < 0 ? "-" : "");
+        print_amount(out, f, level < 0 ? 0 - (uint64_t)level : (uint64_t)level);
         break;
     case METRIC_HISTOGRAM:
-        print_histogram(out, d->name, g->labels, at);
+        print_histogram(out, f, g->labels, at);
         break;
     }
+    buf_put_u8(out, '\n');
 }
 
 static bool is_first_of_its_kind(const struct metrics *m, size_t group)
@@ -179,26 +268,41 @@ static bool is_first_of_its_kind(const struct metrics *m, size_t group)
 }
 
 /* The format wants all samples of a name together, so groups of one description print as one. */
-static void print_groups_like(const struct metrics *m, size_t first, struct buf *out)
+static void print_groups_like(const struct metrics *m, size_t first, bool standard, struct buf *out)
 {
-    static const char *const kinds[] = {"counter", "gauge", "histogram"};
-
     for (size_t d = 0; d < m->groups[first].count; d++) {
-        const struct metric_desc *desc = &m->groups[first].descs[d];
+        struct family f = {.desc = &m->groups[first].descs[d]};
 
-        buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", desc->name, desc->help, desc->name,
-                   kinds[desc->kind]);
+        if (standard)
+            name_standard(&f);
+        else if (is_short_name(f.desc->name))
+            name_short(&f);
+        else
+            continue;
+        print_heading(out, &f);
         for (size_t i = first; i < m->count; i++)
             if (m->groups[i].descs == m->groups[first].descs)
-                print_sample(out, desc, &m->groups[i]);
+                print_sample(out, &f, &m->groups[i]);
+        buf_deinit(&f.name);
     }
 }
 
-void metrics_print(struct metrics *m, struct buf *out)
+static void print_all(struct metrics *m, bool standard, struct buf *out)
 {
     pthread_mutex_lock(&m->lock);
     for (size_t i = 0; i < m->count; i++)
         if (is_first_of_its_kind(m, i))
-            print_groups_like(m, i, out);
+            print_groups_like(m, i, standard, out);
     pthread_mutex_unlock(&m->lock);
+}
+
+void metrics_print_standard(struct metrics *m, struct buf *out)
+{
+    print_all(m, true, out);
+}
+
+void metrics_print(struct metrics *m, struct buf *out)
+{
+    print_all(m, true, out);
+    print_all(m, false, out);
 }

@@ -3,12 +3,16 @@
  * A layer lists its metrics once, with unit in the name and a sentence of help:
  *
  *     #define LOG_METRICS(X)                                                                   \
- *         X(COUNTER, appends, "storage_log_appends_total", "Batches appended to the log.")      \
- *         X(HISTOGRAM, sync_us, "storage_log_sync_us", "Time of a log sync, microseconds.")
+ *         X(COUNTER, appends, "linera_log_appends_total", "Batches appended to the log.")       \
+ *         X(HISTOGRAM, sync_us, "linera_log_sync_us", "Time of a log sync.")
  *     struct log_metrics { LOG_METRICS(METRIC_FIELD) };
  *
  *     #define X(...) METRIC_DESC(struct log_metrics, __VA_ARGS__)
  *     static const struct metric_desc descs[] = {LOG_METRICS(X)};
+ *
+ * Every metric is printed under its standard name: that begins with "linera_", and has seconds in
+ * place of "_us". A name that is listed without the prefix is a short name. It is printed too, with
+ * its own unit, because dashboards rely on it. List new metrics with the prefix.
  *
  * Changing a metric is one relaxed atomic operation, from any thread; it orders nothing. */
 #ifndef LINERA_BASE_METRICS_H
@@ -96,7 +100,10 @@ void            metrics_free(struct metrics *m);
 void metrics_add(struct metrics *m, const struct metric_desc *descs, size_t count, const void *base,
                  const char *labels);
 void metrics_remove(struct metrics *m, const void *base);
-/* All of them in Prometheus' text format 0.0.4, in order of registration. */
+/* All of them in Prometheus' text format 0.0.4, in order of registration: under their standard
+ * names, then under their short names. The buckets of a histogram do not depend on its values. */
 void metrics_print(struct metrics *m, struct buf *out);
+/* The same without the short names. */
+void metrics_print_standard(struct metrics *m, struct buf *out);
 
 #endif

@@ -100,7 +100,10 @@ static void held_back_lines(void **state)
 #define TEST_METRICS(X)                                                                            \
     X(COUNTER, things, "test_things_total", "Things.")                                             \
     X(GAUGE, level, "test_level", "A level.")                                                      \
-    X(HISTOGRAM, size, "test_size_bytes", "Sizes.")
+    X(HISTOGRAM, size, "test_size_bytes", "Sizes.")                                                \
+    X(GAUGE, ahead_us, "test_ahead_us", "An offset, microseconds.")                                \
+    X(COUNTER, delay_us, "test_delay_us_total", "Delays.")                                         \
+    X(HISTOGRAM, wait_us, "linera_test_wait_us", "Waits.")
 
 struct test_metrics {
     TEST_METRICS(METRIC_FIELD)
@@ -141,6 +144,61 @@ static void prometheus_text(void **state)
     metrics_free(m);
 }
 
+static void standard_names(void **state)
+{
+    struct test_metrics    a = {0};
+    struct metrics        *m = metrics_new(NULL);
+    SCOPED(buf) struct buf out = {0};
+
+    (void)state;
+    metrics_add(m, descs, ARRAY_LEN(descs), &a, NULL);
+    metric_set(&a.ahead_us, -250);
+    metric_add(&a.delay_us, 1500000);
+    metric_observe(&a.wait_us, 1000);
+    metrics_print_standard(m, &out);
+    assert_non_null(strstr(buf_cstr(&out), "# HELP linera_test_ahead_seconds An offset, seconds.\n"
+                                           "# TYPE linera_test_ahead_seconds gauge\n"
+                                           "linera_test_ahead_seconds -0.000250\n"));
+    assert_non_null(strstr(buf_cstr(&out), "\nlinera_test_delay_seconds_total 1.500000\n"));
+    assert_non_null(strstr(buf_cstr(&out), "linera_test_wait_seconds_bucket{le=\"0.000768\"} 0\n"
+                                           "linera_test_wait_seconds_bucket{le=\"0.001024\"} 1\n"));
+    assert_null(strstr(buf_cstr(&out), "\ntest_"));
+    buf_reset(&out);
+    metrics_print(m, &out);
+    assert_non_null(strstr(buf_cstr(&out), "\ntest_ahead_us -250\n"));
+    assert_null(strstr(buf_cstr(&out), "wait_us"));
+    metrics_free(m);
+}
+
+/* The lines of all metrics without their values. */
+static void print_series(struct metrics *m, struct buf *out)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    metrics_print(m, &text);
+    for (const char *line = buf_cstr(&text); *line != '\0'; line = strchr(line, '\n') + 1)
+        buf_append(out, line, strcspn(line, " ") + 1);
+}
+
+static void fixed_buckets(void **state)
+{
+    struct test_metrics    a = {0};
+    struct metrics        *m = metrics_new(NULL);
+    SCOPED(buf) struct buf before = {0};
+    SCOPED(buf) struct buf after = {0};
+
+    (void)state;
+    metrics_add(m, descs, ARRAY_LEN(descs), &a, NULL);
+    print_series(m, &before);
+    metric_observe(&a.size, 100);
+    metric_observe(&a.wait_us, UINT64_MAX);
+    print_series(m, &after);
+    assert_string_equal(buf_cstr(&before), buf_cstr(&after));
+    assert_non_null(strstr(buf_cstr(&after), " test_size_bytes_bucket{le=\"31\"} "
+                                             "test_size_bytes_bucket{le=\"127\"} "));
+    metrics_free(m);
+}
+
 static void quantiles(void **state)
 {
     struct metric_histogram *h = calloc(1, sizeof *h);
@@ -163,6 +221,9 @@ int main(void)
         T("a JSON line is JSON whatever the fields hold", json_lines),
         T("lines that repeat are held back and counted", held_back_lines),
         T("metrics print as Prometheus reads them", prometheus_text),
+        T("standard names have the prefix and seconds; short names keep their unit",
+          standard_names),
+        T("the buckets of a histogram do not depend on its values", fixed_buckets),
         T("quantiles are off by a quarter at most", quantiles),
     };
 
