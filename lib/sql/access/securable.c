@@ -152,6 +152,14 @@ status securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid)
     return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist", acl_kind_name(kind), name);
 }
 
+uint32_t acl_type_of(uint32_t type)
+{
+    const struct type *t = type_by_oid(type);
+    const struct type *element = t != NULL ? type_by_oid(t->element_oid) : NULL;
+
+    return element != NULL && element->array_oid == type ? element->oid : type;
+}
+
 static const char *other_name(const struct acl_target *t)
 {
     if (t->kind == ACL_ON_TYPE && type_by_oid(t->oid) != NULL)
@@ -182,7 +190,8 @@ bool securable_find(const struct catalog_view *v, struct acl_target target, stru
         find_function(function_by_oid(target.oid), out);
         break;
     default:
-        out->name = other_name(&target);
+        out->target.oid = target.kind == ACL_ON_TYPE ? acl_type_of(target.oid) : target.oid;
+        out->name = other_name(&out->target);
     }
     if (out->name == NULL)
         return false;

@@ -20,8 +20,10 @@ struct securable {
 
 /* False: there is no such object. ACL_ON_TABLE finds sequences too, and corrects the kind. */
 bool securable_find(const struct catalog_view *v, struct acl_target target, struct securable *out);
+/* The type whose list counts for a type: an array has its element's. */
+uint32_t acl_type_of(uint32_t type);
 /* The OID of a language or a tablespace; UNDEFINED_OBJECT. */
-status securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid) MUST_CHECK;
+status   securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid) MUST_CHECK;
 
 /* The privileges and grant options that a role has: by the list and by ownership alone, or with
  * what superusers and predefined roles have besides. A column does not include its table's. */

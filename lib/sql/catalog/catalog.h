@@ -61,7 +61,9 @@ void catalog_view_set_search_path(struct catalog_view *v, const char *const *sch
 
 /* Look names up as *role, which is borrowed and may change; before this call, as the bootstrap role.
  * A schema without USAGE is left out of the search path, and refuses names qualified with it. */
-void catalog_view_set_role(struct catalog_view *v, const uint32_t *role);
+void             catalog_view_set_role(struct catalog_view *v, const uint32_t *role);
+/* INSUFFICIENT_PRIVILEGE if that role lacks USAGE. Passes NULL, and a schema that does not exist. */
+status MAY_YIELD catalog_check_usage(struct catalog_view *v, const char *schema) MUST_CHECK;
 
 /* Number that grows whenever anything a cached plan relies on may have changed: part of the plan
  * cache's key. Includes uncommitted changes of the view's own transaction. */
@@ -78,11 +80,23 @@ enum table_hold {
 /* Find a relation and hold it. *out is NULL when there is nothing of that name; errors are real
  * ones (time-out, cancellation). `schema` NULL: along the search path. The user of a cached plan
  * compares catalog_version() afterwards: a change may have committed during the wait. By name,
- * only the owner gets HOLD_EXTEND or HOLD_CHANGE (guard.h). MAY_YIELD. */
+ * only the owner gets HOLD_EXTEND or HOLD_CHANGE: a lock stops others. MAY_YIELD. */
 status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
                             enum table_hold hold, const struct table_desc **out) MUST_CHECK;
 status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold hold,
                            const struct table_desc **out) MUST_CHECK;
+
+/* Says whether `role` may take a hold on `t`. `index` is the name that was asked for if that is an
+ * index's, else NULL. Asked before the wait for the lock and after it; must not yield. */
+typedef status   hold_guard(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                            const char *index);
+/* The guard of catalog_hold_by_name(). */
+hold_guard       catalog_guard_owner;
+/* By name, with another guard (NULL: none). For the name of an index, *out is its table and *index
+ * its position there; else *index is SIZE_MAX. */
+status MAY_YIELD catalog_hold_guarded(struct catalog_view *v, const char *schema, const char *name,
+                                      enum table_hold hold, hold_guard *guard,
+                                      const struct table_desc **out, size_t *index) MUST_CHECK;
 
 /* The same with HOLD_WRITE. MAY_YIELD. */
 status catalog_table_by_name(struct catalog_view *v, const char *schema, const char *name,

@@ -24,6 +24,10 @@ status catalog_index_by_name_for_change(struct catalog_view *v, const char *sche
 status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid, bool exclusive)
     MUST_CHECK;
 
+/* The same to change it in place: only other changes wait, and a drop. */
+status MAY_YIELD catalog_hold_for_update(struct catalog_view *v, enum object_kind kind,
+                                         uint32_t oid) MUST_CHECK;
+
 /* Keep others from taking the name until the transaction ends, then say who has it: *oid is 0 when
  * it is free. `parent` is the schema of a relation, the database of a schema, else 0. MAY_YIELD. */
 status catalog_claim_name(struct catalog_view *v, enum object_kind kind, uint32_t parent,

@@ -288,6 +288,9 @@ struct database_desc {
     const struct acl            *acl;
     struct acl_entries           entries;
     struct stored_settings       settings;
+    bool                         has_connection_limit;
+    int32_t                      connection_limit;
+    bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
     const struct unknown_fields *unknown;
 };
 
@@ -347,5 +350,11 @@ enum {
     OID_COLLATION_POSIX = 951,
     OID_FIRST_USER = 16384,
 };
+
+/* pg_monitor and its kin: the program makes them, and nothing changes them. */
+static inline bool role_is_predefined(uint32_t oid)
+{
+    return oid > OID_ROLE_BOOTSTRAP && oid < OID_FIRST_USER;
+}
 
 #endif

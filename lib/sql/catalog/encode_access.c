@@ -100,6 +100,9 @@ void encode_database_access(struct arena *a, const struct database_desc *d,
                             Linera__Catalog__Database *m)
 {
     m->acl = encode_acl(a, d->acl);
+    m->has_connection_limit = d->has_connection_limit;
+    m->connection_limit = d->connection_limit;
+    m->refuses_connections = d->refuses_connections;
     m->entries = encode_entries(a, d->entries, &m->n_entries);
     m->settings = encode_settings(a, d->settings, &m->n_settings);
 }
@@ -108,6 +111,9 @@ void decode_database_access(struct arena *a, const Linera__Catalog__Database *m,
                             struct database_desc *d)
 {
     d->acl = decode_acl(a, m->acl);
+    d->has_connection_limit = m->has_connection_limit;
+    d->connection_limit = m->connection_limit;
+    d->refuses_connections = m->refuses_connections;
     d->entries = decode_entries(a, m->entries, m->n_entries);
     d->settings = decode_settings(a, m->settings, m->n_settings);
 }

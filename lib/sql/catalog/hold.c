@@ -94,6 +94,11 @@ status catalog_hold(struct catalog_view *v, enum object_kind kind, uint32_t oid,
     return lock_descriptor(v, kind, oid, strengths[exclusive ? HOLD_CHANGE : HOLD_READ]);
 }
 
+status catalog_hold_for_update(struct catalog_view *v, enum object_kind kind, uint32_t oid)
+{
+    return lock_descriptor(v, kind, oid, strengths[HOLD_EXTEND]);
+}
+
 static status lock_relation(struct catalog_view *v, uint32_t oid, enum table_hold hold)
 {
     SCOPED(buf) struct buf key = {0};

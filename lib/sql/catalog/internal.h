@@ -187,7 +187,7 @@ void changes_free(struct catalog *c);
 static inline bool object_is_builtin(const struct object *o)
 {
     return o->oid < OID_FIRST_USER &&
-           ((o->kind == OBJECT_TABLE) || (o->kind == OBJECT_ROLE && o->oid > OID_ROLE_BOOTSTRAP) ||
+           ((o->kind == OBJECT_TABLE) || (o->kind == OBJECT_ROLE && role_is_predefined(o->oid)) ||
             (o->kind == OBJECT_SCHEMA &&
              (o->oid == OID_SCHEMA_PG_CATALOG || o->oid == OID_SCHEMA_INFORMATION)));
 }

@@ -1,5 +1,6 @@
 /* What one transaction sees of the catalog: its own changes over the committed descriptors. */
 #include "base/sort.h"
+#include "sql/access/access.h"
 #include "sql/catalog/internal.h"
 
 enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
@@ -341,6 +342,22 @@ static uint32_t schema_oid_by_name(const struct catalog_view *v, const char *nam
     return oid != 0 ? oid : view_find_name(v, OBJECT_SCHEMA, 0, name);
 }
 
+status catalog_check_usage(struct catalog_view *v, const char *schema)
+{
+    TRY_RETURN(catalog_view_prove(v));
+    uint32_t oid = schema != NULL ? schema_oid_by_name(v, schema) : 0;
+
+    return oid == 0 ? STATUS_OK : access_check(v, *v->role, ACL_ON_SCHEMA, oid, ACL_USAGE);
+}
+
+/* 0: the schema does not exist, or the role may not use it. */
+static uint32_t path_schema(const struct catalog_view *v, size_t position)
+{
+    uint32_t oid = schema_oid_by_name(v, v->path[position]);
+
+    return oid != 0 && access_has(v, *v->role, ACL_ON_SCHEMA, oid, ACL_USAGE) ? oid : 0;
+}
+
 /* The schemas in order of search, 0 for names that lead nowhere. `oids` has room for path_count +
  * 1. */
 static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
@@ -350,7 +367,7 @@ static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
     if (!v->path_names_pg_catalog)
         oids[count++] = OID_SCHEMA_PG_CATALOG;
     for (size_t i = 0; i < v->path_count; i++)
-        oids[count++] = schema_oid_by_name(v, v->path[i]);
+        oids[count++] = path_schema(v, i);
     return count;
 }
 
@@ -374,34 +391,57 @@ static uint32_t relation_oid(struct catalog_view *v, const char *schema, const c
     return oid;
 }
 
+status catalog_guard_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                           const char *index)
+{
+    if (index == NULL || access_has_role(v, role, t->owner_oid))
+        return access_check_owner(v, role, t);
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of index %s", index);
+}
+
+struct wanted_relation {
+    const char     *schema, *name;
+    enum table_hold hold;
+    hold_guard     *guard;
+};
+
+static status ask_guard(const struct catalog_view *v, const struct wanted_relation *w,
+                        uint32_t table, uint32_t found)
+{
+    return w->guard == NULL ? STATUS_OK
+                            : w->guard(v, *v->role, catalog_peek_table(v, table),
+                                       table != found ? w->name : NULL);
+}
+
 /* Find a relation, or the table of an index, by name and hold it. During the wait the relation or
  * its schema may be dropped or renamed, or another may hide it: so resolve the whole name again. */
-static status find_relation(struct catalog_view *v, const char *schema, const char *name,
-                            enum table_hold hold, struct object **out, uint32_t *found)
+static status find_relation(struct catalog_view *v, const struct wanted_relation *w,
+                            struct object **out, uint32_t *found)
 {
-    if (schema == NULL && v->path_count >= PATH_MAX_ON_STACK)
+    if (w->schema == NULL && v->path_count >= PATH_MAX_ON_STACK)
         return status_new(ST_LIMIT_EXCEEDED, "search_path names more than %d schemas",
                           PATH_MAX_ON_STACK - 1);
-    while ((*found = relation_oid(v, schema, name)) != 0) {
-        uint32_t owner = view_table_of_index(v, *found);
+    TRY_RETURN(catalog_check_usage(v, w->schema));
+    while ((*found = relation_oid(v, w->schema, w->name)) != 0) {
+        uint32_t indexed = view_table_of_index(v, *found), table = indexed != 0 ? indexed : *found;
 
-        TRY_RETURN(view_hold(v, owner != 0 ? owner : *found, hold, out));
-        if (*out != NULL && relation_oid(v, schema, name) == *found)
-            return STATUS_OK;
+        TRY_RETURN(ask_guard(v, w, table, *found));
+        TRY_RETURN(view_hold(v, table, w->hold, out));
+        if (*out != NULL && relation_oid(v, w->schema, w->name) == *found)
+            return ask_guard(v, w, table, *found);
     }
     *out = NULL;
     return STATUS_OK;
 }
 
-static status hold_relation(struct catalog_view *v, const char *schema, const char *name,
-                            enum table_hold hold, struct object **out, uint32_t *found)
+static status hold_relation(struct catalog_view *v, const struct wanted_relation *w,
+                            struct object **out, uint32_t *found)
 {
-    TRY_RETURN(catalog_view_prove(v));
-    TRY_RETURN(find_relation(v, schema, name, hold, out, found));
+    TRY_RETURN(find_relation(v, w, out, found));
     if (*out != NULL || !catalog_may_have_older_nodes(v->catalog))
         return STATUS_OK;
     TRY_RETURN(catalog_follow_older_nodes(v->catalog));
-    return find_relation(v, schema, name, hold, out, found);
+    return find_relation(v, w, out, found);
 }
 
 /* A node that is cut off still lets in the users that it knows, so that they can look at it. Their
@@ -456,16 +496,48 @@ status catalog_search_path(struct catalog_view *v, struct arena *a, bool implici
 
 /* ---- look-ups: catalog.h ---- */
 
-status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
-                            enum table_hold hold, const struct table_desc **out)
+static void find_index(const struct object *o, uint32_t oid, const struct table_desc **table,
+                       size_t *position)
+{
+    for (size_t i = 0; o != NULL && i < o->table->index_count; i++) {
+        if (o->table->indexes[i].oid == oid && oid != 0) {
+            *table = o->table;
+            *position = i;
+            return;
+        }
+    }
+}
+
+status catalog_hold_guarded(struct catalog_view *v, const char *schema, const char *name,
+                            enum table_hold hold, hold_guard *guard, const struct table_desc **out,
+                            size_t *index)
 {
     struct object *o;
     uint32_t       found;
 
     *out = NULL;
-    TRY_RETURN(hold_relation(v, schema, name, hold, &o, &found));
-    if (o != NULL && o->oid == found) /* else the name is an index's */
+    *index = SIZE_MAX;
+    TRY_RETURN(hold_relation(v, &(struct wanted_relation){schema, name, hold, guard}, &o, &found));
+    if (o != NULL && o->oid == found)
         *out = o->table;
+    else
+        find_index(o, found, out, index);
+    return STATUS_OK;
+}
+
+static hold_guard *guard_of(enum table_hold hold)
+{
+    return hold >= HOLD_EXTEND ? catalog_guard_owner : NULL;
+}
+
+status catalog_hold_by_name(struct catalog_view *v, const char *schema, const char *name,
+                            enum table_hold hold, const struct table_desc **out)
+{
+    size_t index;
+
+    TRY_RETURN(catalog_hold_guarded(v, schema, name, hold, guard_of(hold), out, &index));
+    if (index != SIZE_MAX)
+        *out = NULL;
     return STATUS_OK;
 }
 
@@ -504,27 +576,12 @@ status catalog_table_by_oid_for_change(struct catalog_view *v, uint32_t oid,
     return catalog_hold_by_oid(v, oid, HOLD_CHANGE, out);
 }
 
-static void find_index(const struct object *o, uint32_t oid, const struct table_desc **table,
-                       size_t *position)
-{
-    for (size_t i = 0; o != NULL && i < o->table->index_count; i++) {
-        if (o->table->indexes[i].oid == oid && oid != 0) {
-            *table = o->table;
-            *position = i;
-            return;
-        }
-    }
-}
-
 static status index_by_name(struct catalog_view *v, const char *schema, const char *name,
                             enum table_hold hold, const struct table_desc **table, size_t *position)
 {
-    struct object *o;
-    uint32_t       found;
-
-    *table = NULL;
-    TRY_RETURN(hold_relation(v, schema, name, hold, &o, &found));
-    find_index(o, found, table, position);
+    TRY_RETURN(catalog_hold_guarded(v, schema, name, hold, guard_of(hold), table, position));
+    if (*position == SIZE_MAX)
+        *table = NULL;
     return STATUS_OK;
 }
 
@@ -635,7 +692,7 @@ status catalog_creation_schema(struct catalog_view *v, const struct schema_desc 
 {
     TRY_RETURN(catalog_view_prove(v));
     for (size_t i = 0; i < v->path_count; i++) {
-        uint32_t oid = schema_oid_by_name(v, v->path[i]);
+        uint32_t oid = path_schema(v, i);
 
         if (oid != 0)
             return catalog_schema_by_oid(v, oid, out);
@@ -681,6 +738,7 @@ status catalog_relation_missing(struct catalog_view *v, const char *schema, cons
 {
     const struct schema_desc *found = NULL;
 
+    TRY_RETURN(catalog_check_usage(v, schema));
     if (catalog_relation_oid(v, schema, name) != 0)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is an index", name);
     if (schema == NULL)

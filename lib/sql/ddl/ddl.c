@@ -1,5 +1,6 @@
 /* Which function takes which statement. */
 #include "sql/ddl/online.h"
+#include "sql/ddl/privileges.h"
 
 static bool selects_into(const PgQuery__Node *node)
 {
@@ -33,6 +34,7 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_ALTER_ROLE_STMT:
     case PG_QUERY__NODE__NODE_DROP_ROLE_STMT:
     case PG_QUERY__NODE__NODE_GRANT_STMT:
+    case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
         return true;
     default:
         return selects_into(node);
@@ -125,6 +127,8 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_drop_role(d, n->drop_role_stmt);
     case PG_QUERY__NODE__NODE_GRANT_STMT:
         return ddl_grant(d, n->grant_stmt);
+    case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
+        return ddl_grant_role(d, n->grant_role_stmt);
     default:
         return ddl_missing_statement(n);
     }

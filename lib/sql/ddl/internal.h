@@ -37,6 +37,7 @@ static inline bool given(const char *text)
 
 status ddl_at(const struct ddl *d, status st, int location) MUST_CHECK;
 void   ddl_notice(const struct ddl *d, status st);
+void   ddl_warning(const struct ddl *d, status st);
 status ddl_unsupported(const char *fmt, ...) PRINTF(1, 2) MUST_CHECK;
 bool   ddl_equal(const char *a, const char *b);
 
@@ -52,6 +53,12 @@ void        node_names(const PgQuery__Node *list, const char **schema, const cha
 const char *defelem_text(const struct ddl *d, const PgQuery__DefElem *e);
 status      defelem_bool(const struct ddl *d, const PgQuery__DefElem *e, bool *out) MUST_CHECK;
 status      defelem_int64(const struct ddl *d, const PgQuery__DefElem *e, int64_t *out) MUST_CHECK;
+status      defelem_connection_limit(const struct ddl *d, const PgQuery__DefElem *e, int32_t *out)
+    MUST_CHECK;
+
+/* UNDEFINED_SCHEMA, UNDEFINED_DATABASE. */
+status ddl_schema_oid(const struct ddl *d, const char *name, uint32_t *oid) MUST_CHECK;
+status ddl_database_oid(const struct ddl *d, const char *name, uint32_t *oid) MUST_CHECK;
 
 /* The schema that a new relation goes to, held against being dropped. */
 status ddl_target_schema(const struct ddl *d, const PgQuery__RangeVar *rv,

@@ -1,5 +1,5 @@
 /* What many statements need: names, options, roles, notices. */
-#include "sql/ddl/internal.h"
+#include "sql/ddl/privileges.h"
 
 #include "sql/catalog/facts.h"
 #include "sql/exec/write.h"
@@ -14,12 +14,22 @@ status ddl_at(const struct ddl *d, status st, int location)
     return status_at(st, parse_position(slice_cstr(d->text), location));
 }
 
-void ddl_notice(const struct ddl *d, status st)
+static void tell(const struct ddl *d, const char *severity, status st)
 {
     if (d->c->notice != NULL)
-        d->c->notice(d->c, "NOTICE", st);
+        d->c->notice(d->c, severity, st);
     else
         st_clear(st);
+}
+
+void ddl_notice(const struct ddl *d, status st)
+{
+    tell(d, "NOTICE", st);
+}
+
+void ddl_warning(const struct ddl *d, status st)
+{
+    tell(d, "WARNING", st);
 }
 
 status ddl_unsupported(const char *fmt, ...)
@@ -128,7 +138,42 @@ status defelem_int64(const struct ddl *d, const PgQuery__DefElem *e, int64_t *ou
     return STATUS_OK;
 }
 
+status defelem_connection_limit(const struct ddl *d, const PgQuery__DefElem *e, int32_t *out)
+{
+    int64_t limit = -1;
+
+    if (e->arg != NULL)
+        TRY_RETURN(defelem_int64(d, e, &limit));
+    if (limit < -1 || limit > INT32_MAX)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid connection limit: %lld",
+                          (long long)limit);
+    *out = (int32_t)limit;
+    return STATUS_OK;
+}
+
 /* ---- names ---- */
+
+status ddl_schema_oid(const struct ddl *d, const char *name, uint32_t *oid)
+{
+    const struct schema_desc *schema;
+
+    TRY_RETURN(catalog_schema_by_name(d->v, name, &schema));
+    if (schema == NULL)
+        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
+    *oid = schema->oid;
+    return STATUS_OK;
+}
+
+status ddl_database_oid(const struct ddl *d, const char *name, uint32_t *oid)
+{
+    const struct database_desc *database;
+
+    TRY_RETURN(catalog_database_by_name(d->v, name, &database));
+    if (database == NULL)
+        return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", name);
+    *oid = database->oid;
+    return STATUS_OK;
+}
 
 status ddl_schema_name(const struct ddl *d, const PgQuery__RangeVar *rv, const char **out)
 {
@@ -253,12 +298,13 @@ status ddl_role(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oi
     case PG_QUERY__ROLE_SPEC_TYPE__ROLESPEC_SESSION_USER:
         name = d->c->session_user;
         break;
+    case PG_QUERY__ROLE_SPEC_TYPE__ROLESPEC_PUBLIC:
+        name = "public";
+        break;
     default:
         break;
     }
-    TRY_RETURN(catalog_role_by_name(d->v, name, &role));
-    if (role == NULL)
-        return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
+    TRY_RETURN(role_named(d, name, &role));
     *oid = role->oid;
     return STATUS_OK;
 }

@@ -1,0 +1,154 @@
+/* GRANT and REVOKE of roles. A membership is stored in the member. */
+#include "sql/ddl/privileges.h"
+
+static const char *name_of(const struct ddl *d, uint32_t role)
+{
+    return catalog_peek_role(d->v, role)->name;
+}
+
+/* r->membership_count: `r` is not in the role. */
+static size_t position_of(const struct role_desc *r, uint32_t role)
+{
+    size_t at = 0;
+
+    while (at < r->membership_count && r->memberships[at].role != role)
+        at++;
+    return at;
+}
+
+/* Put `r` with `m` in place of its membership in `role`; NULL: without one. */
+static status put_membership(const struct ddl *d, struct role_desc *r, uint32_t role,
+                             const struct membership *m)
+{
+    struct membership *list = ARENA_ARRAY(d->a, struct membership, r->membership_count + 1);
+    size_t             count = 0;
+
+    for (size_t i = 0; i < r->membership_count; i++)
+        if (r->memberships[i].role != role)
+            list[count++] = r->memberships[i];
+    if (m != NULL)
+        list[count++] = *m;
+    r->memberships = list;
+    r->membership_count = count;
+    return catalog_put_role(d->v, r);
+}
+
+static status check_admin(const struct ddl *d, const struct membership_change *m)
+{
+    uint32_t user = d->c->user_oid;
+
+    if (access_is_superuser(d->v, m->role) && !access_is_superuser(d->v, user))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to alter superusers");
+    if (!access_may_create_roles(d->v, user) && !access_is_admin(d->v, user, m->role))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must have admin option on role \"%s\"",
+                          name_of(d, m->role));
+    if (!m->is_grant)
+        return STATUS_OK;
+    if (m->role == OID_ROLE_DATABASE_OWNER)
+        return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" cannot have explicit members",
+                          name_of(d, m->role));
+    if (m->grantor != user && !access_is_superuser(d->v, user))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to set grantor");
+    return STATUS_OK;
+}
+
+static status join(const struct ddl *d, const struct membership_change *m, struct role_desc *member)
+{
+    size_t at = position_of(member, m->role);
+
+    if (member->oid == OID_ROLE_DATABASE_OWNER)
+        return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" cannot be a member of any role",
+                          member->name);
+    if (access_is_member(d->v, m->role, member->oid))
+        return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" is a member of role \"%s\"",
+                          name_of(d, m->role), member->name);
+    if (at == member->membership_count || (m->admin_option && !member->memberships[at].is_admin))
+        return put_membership(d, member, m->role,
+                              &(struct membership){m->role, m->grantor, m->admin_option});
+    ddl_notice(d, status_new(ST_SUCCESS, "role \"%s\" is already a member of role \"%s\"",
+                             member->name, name_of(d, m->role)));
+    return STATUS_OK;
+}
+
+static status leave(const struct ddl *d, const struct membership_change *m,
+                    struct role_desc *member)
+{
+    size_t at = position_of(member, m->role);
+
+    if (at == member->membership_count) {
+        ddl_warning(d, status_new(ST_SUCCESS, "role \"%s\" is not a member of role \"%s\"",
+                                  member->name, name_of(d, m->role)));
+        return STATUS_OK;
+    }
+    struct membership plain = {m->role, member->memberships[at].grantor, false};
+
+    return put_membership(d, member, m->role, m->admin_option ? &plain : NULL);
+}
+
+status membership_change_one(const struct ddl *d, const struct membership_change *m,
+                             uint32_t member)
+{
+    struct role_desc copy;
+
+    TRY_RETURN(privileges_require(d));
+    TRY_RETURN(role_hold(d, m->role));
+    TRY_RETURN(check_admin(d, m));
+    if (role_is_predefined(member) && member != OID_ROLE_DATABASE_OWNER)
+        return ddl_unsupported(
+            "changing the memberships of predefined role \"%s\" is not supported",
+            name_of(d, member));
+    /* One transaction at a time adds members: two could close a ring that neither sees. */
+    if (m->is_grant)
+        TRY_RETURN(catalog_hold_for_update(d->v, OBJECT_ROLE, OID_ROLE_PUBLIC));
+    TRY_RETURN(role_for_update(d, member, &copy));
+    return m->is_grant ? join(d, m, &copy) : leave(d, m, &copy);
+}
+
+status membership_change(const struct ddl *d, const struct membership_change *m,
+                         PgQuery__Node *const *members, size_t count)
+{
+    uint32_t *oids;
+
+    TRY_RETURN(roles_hold(d, members, count, false, &oids));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(membership_change_one(d, m, oids[i]));
+    return STATUS_OK;
+}
+
+status membership_forget(const struct ddl *d, uint32_t role)
+{
+    const struct role_desc **all;
+    struct role_desc         copy;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(d->v, d->a, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (position_of(all[i], role) == all[i]->membership_count)
+            continue;
+        TRY_RETURN(role_for_update(d, all[i]->oid, &copy));
+        TRY_RETURN(put_membership(d, &copy, role, NULL));
+    }
+    return STATUS_OK;
+}
+
+status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
+{
+    struct membership_change m = {
+        .grantor = d->c->user_oid, .is_grant = s->is_grant, .admin_option = s->admin_opt};
+
+    d->result->tag = s->is_grant ? "GRANT ROLE" : "REVOKE ROLE";
+    if (s->grantor != NULL)
+        TRY_RETURN(ddl_role(d, s->grantor, &m.grantor));
+    for (size_t i = 0; i < s->n_granted_roles; i++) {
+        const PgQuery__AccessPriv *p = s->granted_roles[i]->access_priv;
+        const struct role_desc    *role;
+
+        if (!given(p->priv_name) || p->n_cols > 0)
+            return status_new(ST_INVALID_GRANT_OPERATION,
+                              "column names cannot be included in GRANT/REVOKE ROLE");
+        TRY_RETURN(role_named(d, p->priv_name, &role));
+        m.role = role->oid;
+        TRY_RETURN(membership_change(d, &m, s->grantee_roles, s->n_grantee_roles));
+    }
+    return STATUS_OK;
+}
