@@ -435,7 +435,30 @@ static status find_data_block(struct lsm_table *t, const struct page_target *tar
         held = next;
         index = next != NULL ? next->block : NULL;
     }
+    if (held != NULL) {
+        t->last_repeats = child.block.offset == t->last_block;
+        t->last_block = child.block.offset;
+    }
     *out = held;
+    return STATUS_OK;
+}
+
+/* The first entry at or after the target, in the block *out; NULL: the table lacks the key.
+ * Look-ups in key order, as those of a large UPDATE, skip the index and the filter. */
+static status find_entry(struct lsm_table *t, const struct page_target *target, uint64_t hash,
+                         struct cached **out, unsigned *pos)
+{
+    if (t->last_repeats) {
+        *out = cache_get(t->cache, t->seal.number, t->last_block);
+        *pos = *out != NULL ? page_lower_bound(block_page((*out)->block), target) : 0;
+        if (*pos > 0 && *pos < block_count((*out)->block))
+            return STATUS_OK;
+        cache_release(*out);
+        t->last_repeats = false;
+    }
+    TRY_RETURN(find_data_block(t, target, hash, out));
+    if (*out != NULL)
+        *pos = page_lower_bound(block_page((*out)->block), target);
     return STATUS_OK;
 }
 
@@ -466,15 +489,14 @@ status lsm_table_get(struct lsm_table *t, slice key, uint64_t hash, hlc_ts ts,
 {
     struct page_target target = {.key = key, .ts = table_stored_ts(t, ts)};
     struct cached     *data;
-    unsigned           pos;
+    unsigned           pos = 0;
     status             st;
 
     out->found = false;
     out->held = NULL;
-    TRY_RETURN(find_data_block(t, &target, hash, &data));
+    TRY_RETURN(find_entry(t, &target, hash, &data, &pos));
     if (data == NULL)
         return STATUS_OK;
-    pos = page_lower_bound(block_page(data->block), &target);
     if (pos == block_count(data->block) || !page_key_is(block_page(data->block), pos, key)) {
         cache_release(data);
         return STATUS_OK;

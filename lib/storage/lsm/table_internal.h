@@ -24,8 +24,10 @@ struct lsm_table {
     struct lsm_metrics     *metrics;         /* NULL: nobody counts */
     bool                    is_open;
     size_t                  readers;
-    struct list             loads;  /* blocks on their way into the cache */
-    struct env_cond         loaded; /* one of them has ended */
+    struct list             loads;        /* blocks on their way into the cache */
+    struct env_cond         loaded;       /* one of them has ended */
+    uint64_t                last_block;   /* offset of the data block of the last look-up */
+    bool                    last_repeats; /* the look-up before it had the same block */
 };
 
 /* Read-ahead for a cursor that reads many blocks in order. */
