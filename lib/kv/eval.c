@@ -181,11 +181,30 @@ status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint
     return engine_get(e->engine, NULL, key, limit, out);
 }
 
-status eval_get_newest(struct evaluator *e, slice key, uint64_t hash, struct engine_value *out)
+static status await_writes(struct evaluator *e, slice key, uint64_t hash)
 {
     TRY_RETURN(eval_await_key(e, key));
-    TRY_RETURN(latches_wait_point(&e->latches, key, hash, HLC_TS_MAX));
+    return latches_wait_point(&e->latches, key, hash, HLC_TS_MAX);
+}
+
+status eval_get_newest(struct evaluator *e, slice key, uint64_t hash, struct engine_value *out)
+{
+    TRY_RETURN(await_writes(e, key, hash));
     return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
+}
+
+status eval_get_newest_seen(struct evaluator *e, slice key, uint64_t hash, hlc_ts seen,
+                            struct engine_value *out)
+{
+    ASSERT(seen != 0);
+    TRY_RETURN(await_writes(e, key, hash));
+    TRY_RETURN(engine_get_since(e->engine, key, seen, out));
+    if (out->found)
+        return STATUS_OK;
+    if (seen < e->gc.threshold) /* a later tombstone may have been collected */
+        return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
+    *out = (struct engine_value){.found = true, .ts = seen - 1};
+    return STATUS_OK;
 }
 
 void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_id)

@@ -77,6 +77,11 @@ status MAY_YIELD eval_get(struct evaluator *e, const struct kv_read *read, slice
 status MAY_YIELD eval_get_newest(struct evaluator *e, slice key, uint64_t hash,
                                  struct engine_value *out) MUST_CHECK;
 
+/* The same for a key that has a value at `seen`. If that version is still the newest, *out may lack
+ * its value, and have a timestamp between the version's and `seen`. */
+status MAY_YIELD eval_get_newest_seen(struct evaluator *e, slice key, uint64_t hash, hlc_ts seen,
+                                      struct engine_value *out) MUST_CHECK;
+
 /* Record a point read without reading. */
 void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_id);
 

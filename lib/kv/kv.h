@@ -145,10 +145,11 @@ struct kv_lock {
     enum lock_strength  strength;
     enum lock_wait      wait;
     uint64_t            timeout_us;
-    bool                read;    /* give the newest version, too */
-    struct arena       *arena;   /* where its value goes; NULL: it is not wanted */
-    bool                note;    /* kv_note_read() will follow ... */
-    hlc_ts              read_ts; /* ... at this time, if the version is not newer; 0: none yet */
+    bool                read;     /* give the newest version, too */
+    struct arena       *arena;    /* where its value goes; NULL: it is not wanted */
+    bool                note;     /* kv_note_read() will follow ... */
+    hlc_ts              read_ts;  /* ... at this time, if the version is not newer; 0: none yet */
+    bool                was_seen; /* the key has a value at read_ts: see eval_get_newest_seen() */
     /* Results. */
     bool                granted, waited;
     struct engine_value newest; /* when granted and read */

@@ -204,7 +204,10 @@ status local_span_size(struct kv *kv, slice start, slice end, struct arena *a, u
 
 static status read_locked(struct kv *kv, struct kv_lock *l)
 {
-    TRY_RETURN(eval_get_newest(kv->evaluator, l->key, l->hash, &l->newest));
+    if (l->was_seen)
+        TRY_RETURN(eval_get_newest_seen(kv->evaluator, l->key, l->hash, l->read_ts, &l->newest));
+    else
+        TRY_RETURN(eval_get_newest(kv->evaluator, l->key, l->hash, &l->newest));
     if (!l->newest.found)
         l->newest.ts = 0;
     copy_value(&l->newest, l->arena);

@@ -93,7 +93,16 @@ status engine_get(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts
                   struct engine_value *out)
 {
     TRY_RETURN(check_running(e));
-    return e->ops->get(e, s, key, ts, out);
+    return e->ops->get(e, s, key, ts, 0, out);
+}
+
+status engine_get_since(struct engine *e, slice key, hlc_ts since, struct engine_value *out)
+{
+    TRY_RETURN(check_running(e));
+    TRY_RETURN(e->ops->get(e, NULL, key, HLC_TS_MAX, since, out));
+    if (out->found && out->ts < since)
+        *out = (struct engine_value){.found = false};
+    return STATUS_OK;
 }
 
 status engine_get_meta(struct engine *e, struct engine_snapshot *s, slice key,

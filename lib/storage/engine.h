@@ -147,6 +147,9 @@ struct engine_value {
 /* The newest version of `key` at or below `ts`. `s` is the snapshot to read, NULL for now. */
 status MAY_YIELD engine_get(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts,
                             struct engine_value *out) MUST_CHECK;
+/* The newest version of `key`, unless it is older than `since`. Reads no table that is older. */
+status MAY_YIELD engine_get_since(struct engine *e, slice key, hlc_ts since,
+                                  struct engine_value *out) MUST_CHECK;
 /* An unversioned key; out->ts is 0. */
 status MAY_YIELD engine_get_meta(struct engine *e, struct engine_snapshot *s, slice key,
                                  struct engine_value *out) MUST_CHECK;

@@ -18,7 +18,8 @@ struct engine_ops {
     void (*gc_threshold)(struct engine *e, slice start, slice end, hlc_ts threshold); /* or NULL */
     status (*gc)(struct engine *e, slice start, slice end, hlc_ts threshold, uint64_t budget,
                  struct buf *resume, uint64_t *dropped);
-    status (*get)(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts,
+    /* Versions below `since` may be passed over. */
+    status (*get)(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts, hlc_ts since,
                   struct engine_value *out);
     status (*get_meta)(struct engine *e, struct engine_snapshot *s, slice key,
                        struct engine_value *out);

@@ -83,11 +83,12 @@ static uint64_t mem_applied(struct engine *e, uint64_t range_id, enum engine_app
 }
 
 static status mem_get(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts,
-                      struct engine_value *out)
+                      hlc_ts since, struct engine_value *out)
 {
     const struct page *root = s != NULL ? s->data : mem_of(e)->data.root, *p;
     unsigned           pos;
 
+    (void)since;
     out->found = tree_find(root, key, ts, &p, &pos) && page_key_is(p, pos, key);
     if (!out->found)
         return STATUS_OK;

@@ -188,11 +188,10 @@ void txn_unlock_since(struct txn *t, uint32_t mark)
     kv_undo_locks(t->system->kv, &t->kv, mark);
 }
 
-status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,
-                   struct arena *a, struct txn_row *out)
+static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct txn_row *out)
 {
-    struct txn_lock_request q = {
-        .key = key, .hash = key_hash(key), .strength = strength, .wait = wait, .arena = a};
+    slice            key = q->key;
+    struct arena    *a = q->arena;
     struct own_write own;
     struct kv_lock   l;
     bool             stored;
@@ -205,12 +204,13 @@ status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum l
     TRY_RETURN(txn_make_room(t));
     TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
     stored = !own.is_one;
-    q.read = q.note = stored;
+    q->hash = key_hash(key);
+    q->read = q->note = stored;
     if (txn_is_private(t, key)) {
         if (stored)
             return txn_get(t, key, a, &out->value, &out->found);
     } else {
-        TRY_RETURN(txn_take_lock(t, &q, &l));
+        TRY_RETURN(txn_take_lock(t, q, &l));
         out->skipped = !l.granted;
         if (out->skipped)
             return STATUS_OK;
@@ -220,4 +220,20 @@ status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum l
     if (!stored)
         give_own(t, &own, a, out);
     return STATUS_OK;
+}
+
+status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,
+                   struct arena *a, struct txn_row *out)
+{
+    struct txn_lock_request q = {.key = key, .strength = strength, .wait = wait, .arena = a};
+
+    return lock_and_give(t, &q, out);
+}
+
+status txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
+{
+    struct txn_lock_request q = {
+        .key = key, .strength = LOCK_UPDATE, .wait = LOCK_WAIT, .arena = a, .was_seen = true};
+
+    return lock_and_give(t, &q, out);
 }

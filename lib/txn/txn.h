@@ -98,7 +98,7 @@ enum txn_isolation { TXN_SERIALIZABLE, TXN_SNAPSHOT, TXN_READ_COMMITTED };
 /* Zeroes are the defaults. */
 struct txn_options {
     enum txn_isolation  isolation;
-    bool                read_only;  /* writes fail with READ_ONLY_TRANSACTION (25006) */
+    bool                read_only;       /* writes fail with READ_ONLY_TRANSACTION (25006) */
     uint64_t            lock_timeout_us; /* how long one lock wait may last; 0: no limit */
     uint32_t            process_id;      /* names the transaction in deadlock reports; 0: its id */
     hlc_ts              as_of;           /* read as of this time, read only; 0: now */
@@ -190,6 +190,10 @@ struct txn_row {
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;
+/* The same with LOCK_UPDATE, for a row that the running statement has read. It costs less, and
+ * gives the value only if the row has `changed`. */
+status MAY_YIELD txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
+    MUST_CHECK;
 
 /* For a lock that may turn out to be needless: txn_unlock_since() gives back all that were taken
  * after the mark. No write and no savepoint may lie between the two. What was read still counts. */

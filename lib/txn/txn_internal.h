@@ -172,6 +172,7 @@ struct txn_lock_request {
     bool               read;  /* the newest version too, for validation and the commit timestamp */
     struct arena      *arena; /* for its value; NULL: it is not wanted */
     bool               note;  /* txn_note_locked() may follow */
+    bool               was_seen; /* see txn_lock_seen() */
 };
 /* Take the lock; out->granted is false when it was skipped. */
 status MAY_YIELD txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)

@@ -14,7 +14,8 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
                             .read = q->read,
                             .arena = q->arena,
                             .note = q->note,
-                            .read_ts = t->read_ts};
+                            .read_ts = t->read_ts,
+                            .was_seen = q->was_seen && t->read_ts != 0};
     st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
     if (st_ok(st) && out->granted && q->read && out->newest.found)

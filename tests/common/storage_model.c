@@ -524,6 +524,13 @@ static status compare_get(const struct model *m, struct engine *e, struct engine
     if (!found && v.found && v.tombstone && v.ts <= m->floor)
         v.found = false; /* to be dropped; whoever reads sees nothing either way */
     TRY_RETURN(compare_value(found ? &m->data.entries[at] : NULL, &v));
+    if (snapshot == NULL && ts > m->floor) {
+        at = find(&m->data, key, HLC_TS_MAX, &exact);
+        found = at < m->data.count && slice_eq(key_of(&m->data.entries[at]), key) &&
+                m->data.entries[at].ts >= ts;
+        TRY_RETURN(engine_get_since(e, key, ts, &v));
+        TRY_RETURN(compare_value(found ? &m->data.entries[at] : NULL, &v));
+    }
     at = find(&m->meta, key, 0, &exact);
     TRY_RETURN(engine_get_meta(e, snapshot, key, &v));
     return compare_value(exact ? &m->meta.entries[at] : NULL, &v);

@@ -26,6 +26,7 @@ struct modify_op {
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
     bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
+    bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool done;
 };
 
@@ -84,6 +85,7 @@ static status modify_open(struct op *op)
     o->needs_columns = m->kind != QUERY_DELETE || m->returning_count > 0 ||
                        (m->recheck != NULL && txn_isolation(x->c->txn) == TXN_READ_COMMITTED) ||
                        write_delete_needs_columns(o->target);
+    o->has_seen_rows = op->node->left->kind == PLAN_SCAN && !op->node->left->scan.keys_only;
     o->assignments = ARENA_ARRAY(x->arena, struct eval *, m->assignment_count);
     for (size_t i = 0; i < m->assignment_count; i++)
         TRY_RETURN(eval_compile(&x->eval, m->assignments[i].value, &o->assignments[i]));
@@ -257,11 +259,15 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
 {
     enum lock_strength strength = o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o);
     struct eval_row    wide = wide_row(o);
+    struct table      *table = write_target_table(o->target);
     struct txn_row     lock;
 
     o->old.key = key;
-    TRY_RETURN(table_get_for(write_target_table(o->target), key, strength, LOCK_WAIT, o->op.rows,
-                             o->needs_columns ? &o->old : NULL, &lock));
+    if (o->has_seen_rows && !o->needs_columns)
+        TRY_RETURN(table_lock_seen(table, key, o->op.rows, &lock));
+    else
+        TRY_RETURN(table_get_for(table, key, strength, LOCK_WAIT, o->op.rows,
+                                 o->needs_columns ? &o->old : NULL, &lock));
     /* A second match of UPDATE ... FROM changes nothing. */
     *take = table_row_remains(&lock) && !lock.own_command;
     if (!*take || !o->needs_columns)

@@ -122,6 +122,9 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
 status table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                      enum lock_wait wait, struct arena *a, struct table_row *row,
                      struct txn_row *lock) MUST_CHECK;
+/* Lock a row that the statement has read, in order to delete it: see txn_lock_seen(). */
+status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
+    MUST_CHECK;
 
 /* The row that a unique index holds under these part values; found = false when there is none or a
  * part is null. */

@@ -30,19 +30,34 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
     return *found ? decode_row(t, a, key, value, wanted, row) : STATUS_OK;
 }
 
+/* PostgreSQL locks rows, not keys: where there is no row, others may insert one. 0: no mark. */
+static uint32_t mark_locks(struct table *t)
+{
+    return txn_isolation(t->txn) == TXN_READ_COMMITTED ? txn_lock_mark(t->txn) : 0;
+}
+
 status table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                      enum lock_wait wait, struct arena *a, struct table_row *row,
                      struct txn_row *lock)
 {
     slice    key = row_full_key(t, row_key);
-    /* PostgreSQL locks rows, not keys: where there is no row, others may insert one. */
-    uint32_t mark = txn_isolation(t->txn) == TXN_READ_COMMITTED ? txn_lock_mark(t->txn) : 0;
+    uint32_t mark = mark_locks(t);
 
     memset(lock, 0, sizeof *lock);
     TRY_RETURN(txn_get_for(t->txn, key, strength, wait, a, lock));
     if (lock->found)
         return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
     if (!lock->skipped && mark != 0)
+        txn_unlock_since(t->txn, mark);
+    return STATUS_OK;
+}
+
+status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
+{
+    uint32_t mark = mark_locks(t);
+
+    TRY_RETURN(txn_lock_seen(t->txn, row_full_key(t, row_key), a, lock));
+    if (!lock->found && mark != 0)
         txn_unlock_since(t->txn, mark);
     return STATUS_OK;
 }

@@ -277,7 +277,7 @@ struct lookup {
     struct lsm      *lsm;
     slice            key; /* with its space */
     uint64_t         hash;
-    hlc_ts           ts;
+    hlc_ts           ts, since;
     bool             found;
     bool             is_over;    /* what is older is hidden, or has nothing to say */
     bool             is_cleared; /* a CLEARED entry was met: only reading in order tells */
@@ -331,7 +331,8 @@ static status look_in_table(struct lookup *k, struct version_table *vt)
 
     /* A table without a newer version, or without one that is old enough, and without clears. */
     if (vt->meta.clears == 0 && k->key.data[0] != LSM_SPACE_META &&
-        (vt->meta.ts_min > k->ts || (k->found && vt->meta.ts_max <= k->best.ts)))
+        (vt->meta.ts_min > k->ts || vt->meta.ts_max < k->since ||
+         (k->found && vt->meta.ts_max <= k->best.ts)))
         return STATUS_OK;
     leave_memtable(k);
     TRY_RETURN(lsm_table_of(k->lsm, vt, &t));
@@ -446,11 +447,12 @@ static void keep(struct lsm *l, struct lookup *k)
 }
 
 static status look_up(struct engine *e, struct engine_snapshot *s, enum lsm_space space, slice key,
-                      hlc_ts ts, struct engine_value *out)
+                      hlc_ts ts, hlc_ts since, struct engine_value *out)
 {
     char          room[ENGINE_KEY_SIZE_MAX + 1];
-    struct lookup k = {.lsm = lsm_of(e), .ts = ts, .key = slice_make(room, key.size + 1)};
-    status        st;
+    struct lookup k = {
+        .lsm = lsm_of(e), .ts = ts, .since = since, .key = slice_make(room, key.size + 1)};
+    status st;
 
     *out = (struct engine_value){.found = false};
     if (key.size > ENGINE_KEY_SIZE_MAX)
@@ -473,15 +475,15 @@ static status look_up(struct engine *e, struct engine_snapshot *s, enum lsm_spac
 }
 
 static status lsm_get(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts,
-                      struct engine_value *out)
+                      hlc_ts since, struct engine_value *out)
 {
-    return look_up(e, s, LSM_SPACE_DATA, key, ts, out);
+    return look_up(e, s, LSM_SPACE_DATA, key, ts, since, out);
 }
 
 static status lsm_get_meta(struct engine *e, struct engine_snapshot *s, slice key,
                            struct engine_value *out)
 {
-    return look_up(e, s, LSM_SPACE_META, key, 0, out);
+    return look_up(e, s, LSM_SPACE_META, key, 0, 0, out);
 }
 
 /* ---- the rest of the interface ---- */
