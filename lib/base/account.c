@@ -152,18 +152,31 @@ void mem_member_end(struct mem_account *member)
 
 /* ---- checks ---- */
 
+/* An account between a member and its pool is shared by a group of members. Like the pool, it still
+ * serves those that hold little. */
+static status group_room(const struct mem_account *group, const struct mem_account *asks,
+                         size_t more)
+{
+    if (fits(group->used, more, group->limit) || fits(asks->used, more, MEM_MEMBER_SMALL))
+        return STATUS_OK;
+    return status_hint(past_limit(group), "Reduce the amount of data the statement keeps, or ask "
+                                          "an administrator to raise the limit.");
+}
+
 status mem_account_room(struct mem_account *a, size_t more)
 {
-    struct mem_account *below = NULL;
+    struct mem_account *member = NULL;
 
-    for (; a != NULL; below = a, a = a->parent) {
+    for (; a != NULL; member = a->is_member ? a : member, a = a->parent) {
         if (a->failed)
             return has_failed();
         if (a->limit == 0)
             continue;
         if (a->parent == NULL)
-            return pool_room(a, below, more);
-        if (!fits(a->used, more, a->limit))
+            return pool_room(a, member, more);
+        if (member != NULL)
+            TRY_RETURN(group_room(a, member, more));
+        else if (!fits(a->used, more, a->limit))
             return past_limit(a);
     }
     return STATUS_OK;

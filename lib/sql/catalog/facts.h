@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "kv/lock.h"
 
+struct PgQuery__VariableSetStmt;
 struct sql_context;
 
 struct setting_info {
@@ -32,6 +33,8 @@ struct session_info {
     int64_t     backend_start_us, transaction_start_us, query_start_us, state_change_us;
 
     struct session_tls tls;
+    /* The current user may not watch it: only the ids, user, database and application are set. */
+    bool               is_hidden;
 };
 
 /* A lock that a transaction holds or waits for. The entries of one key are adjacent. */
@@ -52,6 +55,8 @@ struct wait_fact {
 struct activity_query {
     bool     sessions;
     uint32_t database_oid;    /* of those sessions; 0: any */
+    uint32_t user_oid;        /* likewise, the role that logged in; older nodes ignore it */
+    bool     without_text;    /* their statements are not needed */
     bool     contended_locks; /* all entries of the keys that have a waiter */
     bool     all_locks;
     bool     waits;
@@ -78,6 +83,15 @@ struct cursor_info {
     bool        binary;
 };
 
+/* ALTER ROLE ... SET or RESET name, and the same of ALTER DATABASE. */
+struct setting_change {
+    uint32_t    role_oid, database_oid; /* 0: all */
+    const char *name;                   /* as it is to be stored */
+    const char *value;                  /* NULL: remove it */
+};
+
+enum session_signal { SIGNAL_CANCEL, SIGNAL_TERMINATE };
+
 struct sql_facts {
     struct setting_info *(*settings)(struct sql_context *c, struct arena *a, size_t *count);
     /* Of all nodes. A node that does not answer is left out, with a warning to the client.
@@ -88,6 +102,17 @@ struct sql_facts {
     struct cursor_info *(*cursors)(struct sql_context *c, struct arena *a, size_t *count);
     /* Whether a cursor of this session is open that reads the relation. */
     bool (*reads)(struct sql_context *c, uint32_t table_oid);
+    /* Check name, value and the current user's right to store a setting for x->role_oid and
+     * x->database_oid; fills in the rest of *x, in `a`. Not for RESET ALL. MAY_YIELD. */
+    status (*check_stored_setting)(struct sql_context *c, struct arena *a,
+                                   const struct PgQuery__VariableSetStmt *stmt,
+                                   struct setting_change                 *x);
+    /* Whether RESET ALL removes a stored setting of the role (0: none): the others stay. */
+    bool (*may_store_setting)(struct sql_context *c, uint32_t role_oid, const char *name);
+    /* Tell a session of any node to end its statement, or to end with 57P01. !*found: there is no
+     * such session, or its node did not answer. INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
+    status (*signal)(struct sql_context *c, enum session_signal signal, uint32_t process_id,
+                     bool *found);
     /* Ask a session of any node to end its statement. False: there is no such session, or its node
      * did not answer. MAY_YIELD. */
     bool (*cancel)(struct sql_context *c, uint32_t process_id);

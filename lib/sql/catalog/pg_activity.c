@@ -127,6 +127,8 @@ static status activity_row(struct rows *r, const struct session_info *s,
     row_time(r, COLUMN_AT(pg_stat_activity, state_change), s->state_change_us);
     row_text(r, COLUMN_AT(pg_stat_activity, state), s->state);
     row_text(r, COLUMN_AT(pg_stat_activity, query), s->query);
+    if (s->is_hidden)
+        return row_end(r);
     row_text(r, COLUMN_AT(pg_stat_activity, backend_type), "client backend");
     if (awaited != NULL) {
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "Lock");

@@ -44,17 +44,21 @@ static Sessions__Session *encode_session(struct arena *a, const struct session_i
     return m;
 }
 
-static void describe_sessions(struct arena *a, struct sql_server *server, uint32_t database_oid,
+static void describe_sessions(struct arena *a, struct sql_server *server, const Sessions__Query *q,
                               Sessions__Answer *m)
 {
     SCOPED(arena) struct arena *scratch = arena_new(server->heap, NULL);
     size_t                      count;
-    const struct session_info  *list = sql_server_sessions(server, scratch, &count);
+    struct session_info        *list = sql_server_sessions(server, scratch, &count);
 
     m->sessions = ARENA_ARRAY(a, Sessions__Session *, count);
-    for (size_t i = 0; i < count; i++)
-        if (database_oid == 0 || list[i].database_oid == database_oid)
+    for (size_t i = 0; i < count; i++) {
+        if (q->without_text)
+            list[i].query = "";
+        if ((q->database_oid == 0 || list[i].database_oid == q->database_oid) &&
+            (q->user_oid == 0 || list[i].user_oid == q->user_oid))
             m->sessions[m->n_sessions++] = encode_session(a, &list[i]);
+    }
 }
 
 static Sessions__Lock *encode_lock(struct arena *a, const struct lock_info *l, bool same_key)
@@ -115,7 +119,7 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
 
     sessions__answer__init(m);
     if (q->sessions)
-        describe_sessions(a, server, q->database_oid, m);
+        describe_sessions(a, server, q, m);
     if (q->all_locks)
         m->locks_omitted = describe_locks(a, server, locks_max, m);
     else if (q->contended_locks && has_waiters)

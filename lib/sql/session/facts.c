@@ -10,6 +10,13 @@ static const char *number(struct arena *a, const struct setting_def *d, int64_t 
     return d->kind == SETTING_INT ? arena_printf(a, "%lld", (long long)v) : NULL;
 }
 
+static const char *context_of(const struct setting_def *d)
+{
+    if (d->flags & SETTING_READ_ONLY)
+        return "internal";
+    return d->flags & (SETTING_SUPERUSER | SETTING_OF_ROLE) ? "superuser" : "user";
+}
+
 static struct setting_info describe_setting(const struct settings *s, struct arena *a, int id)
 {
     static const char *const  types[] = {[SETTING_BOOL] = "bool",
@@ -26,7 +33,7 @@ static struct setting_info describe_setting(const struct settings *s, struct are
                                  .unit = d->unit,
                                  .category = d->category,
                                  .text = d->text,
-                                 .context = d->flags & SETTING_READ_ONLY ? "internal" : "user",
+                                 .context = context_of(d),
                                  .type = types[d->kind],
                                  .source = settings_get_source(s, (enum setting_id)id),
                                  .min = number(a, d, d->min),
@@ -122,7 +129,10 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     return false;
 }
 
-const struct sql_facts session_facts = {.cancel = peers_cancel,
+const struct sql_facts session_facts = {.check_stored_setting = stored_setting_check,
+                                        .may_store_setting = stored_setting_is_allowed,
+                                        .signal = peers_signal,
+                                        .cancel = peers_cancel,
                                         .terminate = peers_terminate,
                                         .reads = facts_reads,
                                         .settings = facts_settings,

@@ -35,7 +35,7 @@ static uint64_t look_at_sessions(struct sql_server *server)
         uint64_t            at_us = now_us + LOOK_US;
 
         if (s->running && s->deadline_us != 0 && s->deadline_us <= now_us)
-            interrupt(s, INTERRUPT_TIMEOUT);
+            interrupt(s, s->deadline_kind);
         else if (s->running && s->sink->is_gone != NULL && s->sink->is_gone(s->sink))
             interrupt(s, INTERRUPT_GONE);
         else if (s->running && s->deadline_us != 0)
@@ -76,15 +76,21 @@ void session_watch_stop(struct sql_server *server)
 void interruptible_begin(struct sql_session *s)
 {
     struct sql_server *server = s->server;
-    int64_t            timeout_ms = settings_get_int(s->settings, SETTING_STATEMENT_TIMEOUT);
+    uint64_t timeout_ms = (uint64_t)settings_get_int(s->settings, SETTING_STATEMENT_TIMEOUT);
+    uint64_t limit_ms = s->usage->statement_time_ms;
 
     s->running = true;
     mem_member_begin(&s->account);
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
     s->deadline_us = 0;
+    s->deadline_kind = INTERRUPT_TIMEOUT;
+    if (limit_ms > 0 && (timeout_ms == 0 || limit_ms < timeout_ms)) {
+        timeout_ms = limit_ms;
+        s->deadline_kind = INTERRUPT_ROLE_TIME;
+    }
     if (timeout_ms > 0)
-        s->deadline_us = env_deadline(server->env, (uint64_t)timeout_ms * 1000);
+        s->deadline_us = env_deadline(server->env, timeout_ms * 1000);
     if (server->watch_until_us == 0 ||
         (s->deadline_us != 0 && s->deadline_us < server->watch_until_us)) {
         server->watch_until_us = s->deadline_us;
@@ -92,13 +98,15 @@ void interruptible_begin(struct sql_session *s)
     }
 }
 
-static status interrupted(enum interrupt why)
+static status interrupted(const struct sql_session *s, enum interrupt why)
 {
     switch (why) {
     case INTERRUPT_REQUEST:
         return status_new(ST_CANCELLED, "canceling statement due to user request");
     case INTERRUPT_TIMEOUT:
         return status_new(ST_CANCELLED, "canceling statement due to statement timeout");
+    case INTERRUPT_ROLE_TIME:
+        return limits_time_is_up(s);
     case INTERRUPT_GONE:
         return status_new(ST_CONNECTION_FAILURE, "connection to client lost");
     case INTERRUPT_MEMORY:
@@ -128,7 +136,7 @@ status interruptible_end(struct sql_session *s, status st)
     if (status_code(st) == ST_CANCELLED &&
         (why != INTERRUPT_NONE || env_cancelled(s->server->env))) {
         st_clear(st);
-        st = interrupted(why);
+        st = interrupted(s, why);
     }
     if (why != INTERRUPT_NONE)
         env_cancel_clear(s->server->env);
@@ -142,7 +150,7 @@ status session_check_interrupts(struct sql_context *c)
     env_yield(s->server->env);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&
         env_mono_us(s->server->env) > s->deadline_us)
-        interrupt(s, INTERRUPT_TIMEOUT);
+        interrupt(s, s->deadline_kind);
     if (!env_cancelled(s->server->env))
         return STATUS_OK;
     return status_new(ST_CANCELLED,

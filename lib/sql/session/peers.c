@@ -2,6 +2,7 @@
  * the node that its process id names. No answer is kept beyond its statement. */
 #include "base/assert.h"
 #include "kv/kv.h"
+#include "sql/access/access.h"
 #include "sql/session/activity.h"
 #include "sql/session/session_internal.h"
 
@@ -280,10 +281,10 @@ static bool take_result(struct sql_session *s, const struct call *call)
     return true;
 }
 
-status peers_activity(struct sql_context *c, struct arena *a, const struct activity_query *q,
-                      struct activity *out)
+status peers_survey(struct sql_session *s, struct arena *a, const struct activity_query *q,
+                    struct activity *out)
 {
-    struct survey      v = {.session = c->session, .arena = a, .request = SESSIONS__REQUEST__INIT};
+    struct survey      v = {.session = s, .arena = a, .request = SESSIONS__REQUEST__INIT};
     Sessions__Query    m = SESSIONS__QUERY__INIT;
     Sessions__Answer **answers;
     size_t             count = 0;
@@ -291,6 +292,8 @@ status peers_activity(struct sql_context *c, struct arena *a, const struct activ
 
     m.sessions = q->sessions;
     m.database_oid = q->database_oid;
+    m.user_oid = q->user_oid;
+    m.without_text = q->without_text;
     m.contended_locks = q->contended_locks;
     m.all_locks = q->all_locks;
     m.waits = q->waits;
@@ -298,10 +301,99 @@ status peers_activity(struct sql_context *c, struct arena *a, const struct activ
     st = run_calls(&v);
     answers = ARENA_ARRAY(a, Sessions__Answer *, v.count + 1);
     for (size_t i = 0; i < v.count; i++)
-        if (take_result(c->session, &v.calls[i]))
+        if (take_result(s, &v.calls[i]))
             answers[count++] = v.calls[i].answer;
     TRY_RETURN(st);
-    answers[count++] = activity_describe(a, c->session->server, &m, SIZE_MAX);
+    answers[count++] = activity_describe(a, s->server, &m, SIZE_MAX);
     activity_merge(a, answers, count, out);
     return arena_check(a);
+}
+
+static struct session_info hidden(const struct session_info *s)
+{
+    return (struct session_info){.process_id = s->process_id,
+                                 .database_oid = s->database_oid,
+                                 .user_oid = s->user_oid,
+                                 .user = s->user,
+                                 .database = s->database,
+                                 .application_name = s->application_name,
+                                 .query = "<insufficient privilege>",
+                                 .is_hidden = true};
+}
+
+status peers_activity(struct sql_context *c, struct arena *a, const struct activity_query *q,
+                      struct activity *out)
+{
+    TRY_RETURN(peers_survey(c->session, a, q, out));
+    if (access_has_role(c->catalog, c->user_oid, OID_ROLE_READ_ALL_STATS))
+        return STATUS_OK;
+    for (size_t i = 0; i < out->session_count; i++) {
+        struct session_info *s = &out->sessions[i];
+
+        if (s->user_oid == 0 || !access_has_role(c->catalog, c->user_oid, s->user_oid))
+            *s = hidden(s);
+    }
+    return STATUS_OK;
+}
+
+/* ---- signals of users ---- */
+
+/* *role is 0 when the session is missing or has not logged in, or its node does not answer. */
+static status find_role(struct sql_session *s, uint32_t process_id, uint32_t *role)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    const struct sql_session   *local = umap_get(&s->server->by_process_id, process_id);
+    uint64_t                    node_id = process_id_node(process_id);
+    Sessions__Query             m = SESSIONS__QUERY__INIT;
+    Sessions__Request           q = SESSIONS__REQUEST__INIT;
+    Sessions__Answer           *answer;
+
+    *role = local != NULL ? local->identity.login_oid : 0;
+    if (local != NULL || !is_peer(a, s->server, node_id) || umap_has(&s->silent_nodes, node_id))
+        return STATUS_OK;
+    m.sessions = m.without_text = true;
+    q.query = &m;
+    TRY_RETURN(ask(s->server, node_id, &q, a, &answer));
+    for (size_t i = 0; i < answer->n_sessions; i++)
+        if (answer->sessions[i]->process_id == process_id)
+            *role = answer->sessions[i]->user_oid;
+    return STATUS_OK;
+}
+
+static status check_signal(const struct sql_context *c, enum session_signal signal, uint32_t role)
+{
+    bool cancels = signal == SIGNAL_CANCEL;
+
+    if (access_is_superuser(c->catalog, role))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be a superuser to %s",
+                          cancels ? "cancel superuser query" : "terminate superuser process");
+    if (access_has_role(c->catalog, c->user_oid, role) ||
+        access_has_role(c->catalog, c->user_oid, OID_ROLE_SIGNAL_BACKEND))
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "must be a member of the role whose %s or member of pg_signal_backend",
+                      cancels ? "query is being canceled" : "process is being terminated");
+}
+
+status peers_signal(struct sql_context *c, enum session_signal signal, uint32_t process_id,
+                    bool *found)
+{
+    *found = false;
+    if (c->user_oid != OID_ROLE_BOOTSTRAP) /* always a superuser, so it needs no quorum for this */
+        TRY_RETURN(catalog_view_prove(c->catalog));
+    if (!access_is_superuser(c->catalog, c->user_oid)) {
+        uint32_t role;
+        status   st = find_role(c->session, process_id, &role);
+
+        if (!st_ok(st))
+            give_up(c->session, process_id_node(process_id), st);
+        if (role == 0)
+            return STATUS_OK;
+        TRY_RETURN(check_signal(c, signal, role));
+    }
+    *found = signal_from(c->session,
+                         signal == SIGNAL_CANCEL ? SESSIONS__SIGNAL__KIND__CANCEL
+                                                 : SESSIONS__SIGNAL__KIND__TERMINATE,
+                         process_id);
+    return STATUS_OK;
 }

@@ -63,6 +63,7 @@ static status statement_ended(struct sql_session *s, status st)
         (void)txn_read_ts(s->txn);
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
+    s->has_paid = false;
     s->server->statements_total++;
     if (!st_ok(st))
         s->server->errors_total++;
@@ -76,6 +77,15 @@ static status committed(struct sql_session *s, status st)
     if (!st_ok(st))
         s->sink->retract_complete(s->sink);
     return st;
+}
+
+/* Once for each statement, although one whose shape is unfit starts twice. */
+static inline status pay(struct sql_session *s, const PgQuery__Node *node)
+{
+    if (LIKELY(s->usage->statements_per_second == 0) || s->has_paid)
+        return STATUS_OK;
+    s->has_paid = true;
+    return limits_count_statement(s, node);
 }
 
 /* ---- attempts ---- */
@@ -299,6 +309,7 @@ static status run_in_transaction(struct sql_session *s, struct portal *x, uint32
                         .portal = x,
                         .rows_max = rows_max};
 
+    TRY_RETURN(pay(s, q.node));
     TRY_RETURN(run_request(s, &q));
     *suspended = q.suspended;
     if (q.suspended)
@@ -488,8 +499,10 @@ static status attempt_parsed(struct sql_session *s, struct request *q)
 
 static inline status run_simple(struct sql_session *s, struct request *q)
 {
-    status st = run_request(s, q);
+    status st = pay(s, q->node);
 
+    if (st_ok(st))
+        st = run_request(s, q);
     if (!st_ok(st))
         st_clear(transaction_end_statement(s, true));
     else if (!q->shape_unfit)
@@ -717,6 +730,7 @@ status session_simple_query(struct sql_session *s, slice text)
 
     session_close_statement(s, ""); /* its first statement ends the unnamed portal, too */
     st = simple_query(s, text);
+    s->has_paid = false;
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     arena_reset(s->scratch);
     return st;

@@ -11,6 +11,7 @@
 #include "env/env.h"
 #include "env/tls.h"
 #include "kv/kv.h"
+#include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
 #include "sql/ddl/ddl.h"
@@ -92,6 +93,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                                         .temp_is_encrypted = s->temp_is_encrypted};
     heap_keep_ballast();
     list_init(&s->sessions);
+    umap_init(&s->role_usages, s->heap);
     init_process_ids(s);
     peers_start(s);
     s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_step, s};
@@ -116,6 +118,7 @@ void sql_server_free(struct sql_server *s)
     ASSERT(s->session_count == 0);
     peers_stop(s);
     umap_deinit(&s->by_process_id);
+    limits_free(s);
     auto_analyze_stop(s);
     job_runner_stop(s->jobs);
     session_watch_stop(s);
@@ -171,7 +174,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
         infos[n++] = (struct session_info){
             .process_id = x->process_id,
             .database_oid = x->context.database_oid,
-            .user_oid = x->context.user_oid,
+            .user_oid = x->is_counted ? x->identity.login_oid : 0,
             .user = copy_text(a, x->user),
             .database = copy_text(a, x->database),
             .application_name = copy_text(a, settings_get(x->settings, SETTING_APPLICATION_NAME)),
@@ -260,7 +263,7 @@ static status context_setting_get(struct sql_context *c, slice name, struct aren
 {
     struct sql_session *s = session_of(c);
     int                 id = setting_find(name);
-    const char         *value = id >= 0 ? settings_get(s->settings, (enum setting_id)id)
+    const char         *value = id >= 0 ? session_setting_text(s, (enum setting_id)id)
                                         : settings_get_custom(s->settings, name);
 
     if (id >= 0)
@@ -356,44 +359,32 @@ static const char *date_style_name(const struct sql_settings *s)
     return names[s->date_style][s->date_order];
 }
 
-/* Identifiers with dots between them. */
-static bool is_custom_name(slice name)
-{
-    bool begins = true;
-
-    for (size_t i = 0; i < name.size; i++) {
-        char c = name.data[i], lower = (char)(c | 0x20);
-        bool letter = (lower >= 'a' && lower <= 'z') || c == '_' || (c & 0x80) != 0;
-
-        if (c == '.' ? begins : !letter && (begins || !((c >= '0' && c <= '9') || c == '$')))
-            return false;
-        begins = c == '.';
-    }
-    return !begins;
-}
-
-status session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
+status session_assign(struct sql_session *s, slice name, const char *value,
+                      enum setting_scope scope)
 {
     int    id = setting_find(name);
     status st;
 
-    if (id >= 0) {
-        s->setting = true;
-        st = settings_set(s->settings, (enum setting_id)id, value,
-                          transaction_owns(id) ? SETTING_FOR_TRANSACTION : scope);
-        s->setting = false;
-        return st;
-    }
-    if (name.size > 0 && memchr(name.data, '.', name.size) != NULL && !is_custom_name(name))
-        return status_detail(status_new(ST_INVALID_NAME,
-                                        "invalid configuration parameter name \"%.*s\"",
-                                        SLICE_FMT(name)),
-                             "Custom parameter names must be two or more simple identifiers "
-                             "separated by dots.");
-    if (name.size > 0 && memchr(name.data, '.', name.size) != NULL)
+    if (id < 0) {
+        TRY_RETURN(setting_check_custom_name(name));
         return settings_set_custom(s->settings, name, value, scope);
-    return status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%.*s\"",
-                      SLICE_FMT(name));
+    }
+    if (setting_def_at((size_t)id)->flags & SETTING_IDENTITY)
+        return identity_set(s, (enum setting_id)id, value, scope);
+    s->setting = true;
+    st = settings_set(s->settings, (enum setting_id)id, value,
+                      transaction_owns(id) ? SETTING_FOR_TRANSACTION : scope);
+    s->setting = false;
+    return st;
+}
+
+status session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
+{
+    int id = setting_find(name);
+
+    if (id >= 0)
+        TRY_RETURN(setting_check_privilege(s, (enum setting_id)id));
+    return session_assign(s, name, value, scope);
 }
 
 static status context_setting_set(struct sql_context *c, slice name, slice value, bool local)
@@ -419,7 +410,7 @@ void session_apply_search_path(struct sql_session *s)
             split_identifiers(s->search_path_text, s->search_path, SEARCH_PATH_MAX);
         for (size_t i = 0; i < s->search_path_count; i++) {
             if (strcmp(s->search_path[i], "$user") == 0)
-                s->search_path[i] = s->user;
+                s->search_path[i] = s->identity.user;
         }
         s->search_path_changed = false;
     }
@@ -547,6 +538,14 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
     case SETTING_ENABLE_NESTLOOP:
         apply_enable(s, id, strcmp(value, "on") == 0);
         break;
+    case SETTING_ROLE:
+    case SETTING_SESSION_AUTHORIZATION:
+        identity_apply(s, id, value);
+        break;
+    case SETTING_ROW_SECURITY:
+        s->context.settings.generation += s->context.settings.row_security != (value[1] == 'n');
+        s->context.settings.row_security = value[1] == 'n';
+        break;
     case SETTING_LOCK_TIMEOUT:
         if (s->txn != NULL)
             txn_set_lock_timeout(s->txn, (uint64_t)atoll(value) * 1000);
@@ -588,7 +587,7 @@ void session_report_settings(struct sql_session *s)
     s->settings_changed = false;
     for (int id = 0; id < SETTING_COUNT; id++) {
         const struct setting_def *d = setting_def_at((size_t)id);
-        const char               *value = settings_get(s->settings, (enum setting_id)id);
+        const char               *value = session_setting_text(s, (enum setting_id)id);
 
         if (!(d->flags & SETTING_REPORT) ||
             (s->reported[id] != NULL && strcmp(s->reported[id], value) == 0))
@@ -601,33 +600,24 @@ void session_report_settings(struct sql_session *s)
 
 /* ---- open and close ---- */
 
-static status look_up_names(struct sql_session *s)
+static status enter_database(struct sql_session *s)
 {
-    const struct role_desc     *role;
     const struct database_desc *database;
 
-    TRY_RETURN(transaction_begin_statement(s));
-    TRY_RETURN(catalog_role_by_name(s->view, s->user, &role));
-    if (role == NULL || !role->can_login)
-        return status_new(ST_INVALID_AUTHORIZATION,
-                          role == NULL ? "role \"%s\" does not exist"
-                                       : "role \"%s\" is not permitted to log in",
-                          s->user);
-    s->context.user_oid = s->context.session_user_oid = role->oid;
-    settings_force(s->settings, SETTING_IS_SUPERUSER, role->superuser ? "on" : "off");
     TRY_RETURN(catalog_database_by_name(s->view, s->database, &database));
     if (database == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", s->database);
+    if (!access_has(s->view, s->context.user_oid, ACL_ON_DATABASE, database->oid, ACL_CONNECT))
+        return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                        "permission denied for database \"%s\"", s->database),
+                             "User does not have CONNECT privilege.");
     s->context.database_oid = database->oid;
-    return STATUS_OK;
+    TRY_RETURN(limits_admit_connection(s, database));
+    return stored_settings_apply(s, database);
 }
 
 static status start_settings(struct sql_session *s, const struct session_start *start)
 {
-    const char *zone;
-
-    settings_force(s->settings, SETTING_SESSION_AUTHORIZATION, s->user);
-    TRY_RETURN(apply(s, SETTING_TIME_ZONE, settings_get(s->settings, SETTING_TIME_ZONE), &zone));
     for (size_t i = 0; i < start->setting_count; i++) {
         slice name = slice_cstr(start->settings[i].name);
 
@@ -715,6 +705,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
         heap_strdup(s->heap, start->client_address != NULL ? start->client_address : "");
     s->settings = settings_new(s->heap, apply, report, s);
     s->search_path_changed = true;
+    s->identity.is_superuser = true; /* the default of the setting */
+    s->usage = &server->no_usage;
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->scratch = arena_new(s->heap, &s->account);
@@ -728,8 +720,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .session = s,
                                       .time_zones = server->zones,
                                       .database = s->database,
-                                      .user = s->user,
-                                      .session_user = s->user,
+                                      .user = s->identity.user,
+                                      .session_user = s->identity.session_user,
                                       .process_id = s->process_id,
                                       .check_interrupts = session_check_interrupts,
                                       .notice = context_notice,
@@ -747,6 +739,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->context.temp.dir = server->temp_dir;
     s->context.temp.is_encrypted = server->temp_is_encrypted;
     s->context.settings.standard_conforming_strings = true;
+    s->context.settings.row_security = true;
     for (size_t i = 0; i < ARRAY_LEN(s->context.random_state); i++)
         s->context.random_state[i] = env_rand64(server->env);
     list_push_back(&server->sessions, &s->link);
@@ -760,6 +753,7 @@ status session_open(struct sql_server *server, const struct session_start *start
                     struct result_sink *sink, struct sql_session **out)
 {
     struct sql_session *s;
+    const char         *zone;
     status              st;
 
     if (server->draining)
@@ -767,8 +761,12 @@ status session_open(struct sql_server *server, const struct session_start *start
     if (server->session_count == server->process_ids.count)
         return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
     s = session_new(server, start, sink);
+    TRY(st, apply(s, SETTING_TIME_ZONE, settings_get(s->settings, SETTING_TIME_ZONE), &zone), fail);
+    TRY(st, transaction_begin_statement(s), fail);
+    TRY(st, identity_log_in(s), fail);
+    limits_join(s);
+    TRY(st, enter_database(s), fail);
     TRY(st, start_settings(s, start), fail);
-    TRY(st, look_up_names(s), fail);
     TRY(st, transaction_commit(s), fail);
     s->start_us = s->context.statement_start_us;
     s->open = true;
@@ -804,6 +802,7 @@ void session_close(struct sql_session *s)
     for (int id = 0; id < SETTING_COUNT; id++)
         heap_free(s->reported[id]);
     arena_free(s->scratch);
+    limits_leave(s);
     mem_member_leave(&s->account);
     list_remove(&s->link);
     umap_remove(&s->server->by_process_id, s->process_id);

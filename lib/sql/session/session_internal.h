@@ -20,7 +20,24 @@
 struct fiber;
 struct held_rows;
 
-enum { SEARCH_PATH_MAX = 32 };
+enum { SEARCH_PATH_MAX = 32, ROLE_NAME_SIZE = 64 };
+
+/* The limits of a role, and what its sessions on this node have used of them. 0: no limit. */
+struct role_usage {
+    size_t             session_count;
+    uint64_t           statements_per_second, statement_time_ms;
+    uint64_t           spent, spent_at_us; /* millionths of a statement that are not refilled yet */
+    struct mem_account account;            /* between the sessions' and the node's */
+    char               account_name[2 * ROLE_NAME_SIZE];
+};
+
+/* The OIDs of the two users are in the context, whose names point here. */
+struct identity {
+    uint32_t login_oid;
+    uint32_t role_oid;     /* SET ROLE; 0: none */
+    bool     is_superuser; /* the current user */
+    char     user[ROLE_NAME_SIZE], session_user[ROLE_NAME_SIZE];
+};
 
 struct sql_server {
     struct env               *env;
@@ -52,12 +69,15 @@ struct sql_server {
     struct time_zones        *zones; /* types/timezone.h */
     struct statement_stats   *stats;
     struct statement_guard    guard;
+    struct umap               role_usages; /* by OID */
+    struct role_usage         no_usage;    /* of sessions that have not logged in yet */
 };
 
 enum interrupt {
     INTERRUPT_NONE,
     INTERRUPT_REQUEST,
     INTERRUPT_TIMEOUT,
+    INTERRUPT_ROLE_TIME, /* linera.max_statement_time */
     INTERRUPT_GONE,
     INTERRUPT_MEMORY, /* the node is short of it, and the statement holds the most */
 };
@@ -147,6 +167,12 @@ struct sql_session {
     size_t               search_path_count;
 
     const struct tls_info *tls; /* NULL: the connection is plain */
+    struct identity        identity;
+    struct role_usage     *usage;
+    uint64_t               limits_digest; /* of the role's settings when they were last read */
+    bool                   is_counted;    /* against limits of connections */
+    bool                   has_paid;      /* the running statement was counted against the rate */
+    enum interrupt         deadline_kind; /* what deadline_us stands for */
 };
 
 /* session.c: by process id. */
@@ -154,6 +180,52 @@ void session_infos_sort(struct heap *heap, struct session_info *infos, size_t co
 
 /* facts.c */
 extern const struct sql_facts session_facts;
+
+/* ---- identity.c ---- */
+
+/* Become the role that the client has named. 28000: it is missing, or may not log in. */
+status MAY_YIELD identity_log_in(struct sql_session *s) MUST_CHECK;
+/* A transaction has begun: roles may have other names and attributes. */
+void             identity_follow(struct sql_session *s);
+/* `id` is SETTING_ROLE or SETTING_SESSION_AUTHORIZATION. Finding gives 0 for the role "none". */
+status MAY_YIELD identity_find(struct sql_session *s, enum setting_id id, const char *name,
+                               uint32_t *oid) MUST_CHECK;
+/* Check the privilege, and change the setting; `name` NULL resets. */
+status MAY_YIELD identity_set(struct sql_session *s, enum setting_id id, const char *name,
+                              enum setting_scope scope) MUST_CHECK;
+/* Make a value of the setting effective, a new one or a restored one. */
+void             identity_apply(struct sql_session *s, enum setting_id id, const char *value);
+/* settings_get(), with names for the OIDs of roles. */
+const char      *session_setting_text(const struct sql_session *s, enum setting_id id);
+
+/* ---- stored_settings.c ---- */
+
+/* INSUFFICIENT_PRIVILEGE: the current user may not SET it. */
+status MAY_YIELD setting_check_privilege(struct sql_session *s, enum setting_id id) MUST_CHECK;
+/* Members of struct sql_facts. */
+status MAY_YIELD stored_setting_check(struct sql_context *c, struct arena *a,
+                                      const PgQuery__VariableSetStmt *stmt,
+                                      struct setting_change          *x) MUST_CHECK;
+bool             stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name);
+/* Those of the database, then the role's, then the role's in this database. */
+status MAY_YIELD stored_settings_apply(struct sql_session *s, const struct database_desc *database)
+    MUST_CHECK;
+
+/* ---- limits.c ---- */
+
+/* Share the limits of the role that has logged in, until the session leaves. */
+void             limits_join(struct sql_session *s);
+void             limits_leave(struct sql_session *s);
+void             limits_free(struct sql_server *server);
+/* A transaction has begun: the role may have other limits. */
+void             limits_follow(struct sql_session *s);
+/* TOO_MANY_CONNECTIONS, for the role or the database. */
+status MAY_YIELD limits_admit_connection(struct sql_session         *s,
+                                         const struct database_desc *database) MUST_CHECK;
+/* For a role with a rate. CONFIGURATION_LIMIT_EXCEEDED: the statement must not run. */
+status limits_count_statement(struct sql_session *s, const PgQuery__Node *node) MUST_CHECK;
+/* The error of INTERRUPT_ROLE_TIME. */
+status limits_time_is_up(const struct sql_session *s) MUST_CHECK;
 
 /* ---- interrupt.c ---- */
 
@@ -178,7 +250,12 @@ void   session_terminate(struct sql_session *s);
 /* Serve other nodes' requests about sessions; stopping waits for those under way. */
 void             peers_start(struct sql_server *server);
 void MAY_YIELD   peers_stop(struct sql_server *server);
+/* What all nodes answer, whoever asks. */
+status MAY_YIELD peers_survey(struct sql_session *s, struct arena *a,
+                              const struct activity_query *q, struct activity *out) MUST_CHECK;
 /* Members of struct sql_facts. */
+status MAY_YIELD peers_signal(struct sql_context *c, enum session_signal signal,
+                              uint32_t process_id, bool *found) MUST_CHECK;
 status MAY_YIELD peers_activity(struct sql_context *c, struct arena *a,
                                 const struct activity_query *q, struct activity *out) MUST_CHECK;
 bool MAY_YIELD   peers_cancel(struct sql_context *c, uint32_t process_id);
@@ -220,6 +297,9 @@ void   session_apply_search_path(struct sql_session *s);
 /* session.c: SET and the startup packet; names with a dot need not be known. */
 status session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
     MUST_CHECK;
+/* The same without a check of the privilege to set it. */
+status session_assign(struct sql_session *s, slice name, const char *value,
+                      enum setting_scope scope) MUST_CHECK;
 status session_start_options(struct sql_session *s, const char *options) MUST_CHECK;
 status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
                            const char **tag) MUST_CHECK;
@@ -317,6 +397,10 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
 status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
                        const struct result_column **columns, size_t *count, bool *has_rows)
     MUST_CHECK;
+
+/* The value that SET name gives, in `a`; NULL for DEFAULT and RESET. */
+status set_statement_value(struct sql_session *s, struct arena *a,
+                           const PgQuery__VariableSetStmt *stmt, const char **value) MUST_CHECK;
 
 /* Commands that end their own transaction: 25001 within a block or behind others in a pipeline. */
 status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;

@@ -22,6 +22,8 @@ struct value {
     char *reset;
     char *committed; /* SET */
     char *local;     /* SET LOCAL */
+
+    const char *source; /* of `reset`; NULL: the client */
 };
 
 struct undo {
@@ -124,10 +126,18 @@ const char *settings_get_source(const struct settings *s, enum setting_id id)
 {
     const struct value *v = &s->values[id];
 
+    if (defs[id].flags & SETTING_OF_ROLE)
+        return strcmp(settings_get(s, id), defs[id].fallback) == 0 ? "default" : "user";
     return v->local != NULL || v->committed != NULL ? "session"
            : v->reset == NULL                       ? "default"
            : defs[id].flags & SETTING_READ_ONLY     ? "override"
+           : v->source != NULL                      ? v->source
                                                     : "client";
+}
+
+void settings_note_source(struct settings *s, enum setting_id id, const char *source)
+{
+    s->values[id].source = source;
 }
 
 /* ---- checking and normalising ---- */
@@ -234,8 +244,8 @@ static status invalid_value(const struct setting_def *d, const char *value)
     return status_hint(st, "Available values: %s.", words);
 }
 
-/* The value as SHOW prints it, on the settings' heap. */
-static status normalise(struct settings *s, const struct setting_def *d, const char *value,
+/* The value as SHOW prints it, on the heap. */
+static status normalise(struct heap *heap, const struct setting_def *d, const char *value,
                         char **out)
 {
     const char *found;
@@ -249,7 +259,7 @@ static status normalise(struct settings *s, const struct setting_def *d, const c
         if (!parse_bool(value, &b))
             return status_new(ST_INVALID_PARAMETER_VALUE,
                               "parameter \"%s\" requires a Boolean value", d->name);
-        *out = heap_strdup(s->heap, b ? "on" : "off");
+        *out = heap_strdup(heap, b ? "on" : "off");
         return STATUS_OK;
     case SETTING_INT:
         if (!parse_int(d, value, &v))
@@ -261,20 +271,68 @@ static status normalise(struct settings *s, const struct setting_def *d, const c
                 (long long)v, d->unit != NULL ? " " : "", d->unit != NULL ? d->unit : "", d->name,
                 (long long)d->min, (long long)d->max);
         snprintf(text, sizeof text, "%lld", (long long)v);
-        *out = heap_strdup(s->heap, text);
+        *out = heap_strdup(heap, text);
         return STATUS_OK;
     case SETTING_ENUM:
         if (!enum_has(d->values, value, &found, &size))
             return invalid_value(d, value);
-        *out = heap_must_alloc(s->heap, 1, size + 1);
+        *out = heap_must_alloc(heap, 1, size + 1);
         memcpy(*out, found, size);
         return STATUS_OK;
     case SETTING_REAL:
     case SETTING_STRING:
-        *out = heap_strdup(s->heap, value);
+        *out = heap_strdup(heap, value);
         return STATUS_OK;
     }
     UNREACHABLE();
+}
+
+status setting_check(struct heap *heap, enum setting_id id, const char *value)
+{
+    char *text = NULL;
+
+    TRY_RETURN(normalise(heap, &defs[id], value, &text));
+    heap_free(text);
+    return STATUS_OK;
+}
+
+int64_t setting_number(enum setting_id id, const char *value)
+{
+    const struct setting_def *d = &defs[id];
+    int64_t                   v;
+
+    ASSERT(d->kind == SETTING_INT);
+    return parse_int(d, value, &v) ? MIN(MAX(v, d->min), d->max) : d->min;
+}
+
+/* Identifiers with dots between them. */
+static bool is_custom_name(slice name)
+{
+    bool begins = true;
+
+    for (size_t i = 0; i < name.size; i++) {
+        char c = name.data[i], lower = (char)(c | 0x20);
+        bool letter = (lower >= 'a' && lower <= 'z') || c == '_' || (c & 0x80) != 0;
+
+        if (c == '.' ? begins : !letter && (begins || !((c >= '0' && c <= '9') || c == '$')))
+            return false;
+        begins = c == '.';
+    }
+    return !begins;
+}
+
+status setting_check_custom_name(slice name)
+{
+    if (name.size == 0 || memchr(name.data, '.', name.size) == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%.*s\"",
+                          SLICE_FMT(name));
+    if (is_custom_name(name))
+        return STATUS_OK;
+    return status_detail(status_new(ST_INVALID_NAME,
+                                    "invalid configuration parameter name \"%.*s\"",
+                                    SLICE_FMT(name)),
+                         "Custom parameter names must be two or more simple identifiers "
+                         "separated by dots.");
 }
 
 const char *setting_with_unit(struct arena *a, enum setting_id id, const char *value)
@@ -362,6 +420,7 @@ static void store(struct settings *s, struct value *v, char *text, enum setting_
     case SETTING_AT_START:
         heap_free(v->reset);
         v->reset = text;
+        v->source = NULL;
         break;
     case SETTING_FOR_SESSION:
         heap_free(v->committed);
@@ -387,7 +446,7 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
                           d->name);
     if (value == NULL)
         value = v->reset != NULL ? v->reset : d->fallback;
-    TRY_RETURN(normalise(s, d, value, &text));
+    TRY_RETURN(normalise(s->heap, d, value, &text));
     st = s->apply(s->ctx, id, text, &canonical);
     if (!st_ok(st)) {
         heap_free(text);
@@ -516,7 +575,7 @@ void settings_reset_all(struct settings *s)
         bool is_own = id == SETTING_TRANSACTION_ISOLATION || id == SETTING_TRANSACTION_READ_ONLY ||
                       id == SETTING_TRANSACTION_DEFERRABLE;
 
-        if (!(defs[id].flags & SETTING_READ_ONLY) && !is_own)
+        if (!(defs[id].flags & (SETTING_READ_ONLY | SETTING_IDENTITY | SETTING_OF_ROLE)) && !is_own)
             st_clear(settings_set(s, (enum setting_id)id, NULL,
                                   SETTING_FOR_SESSION)); /* a default is never refused */
     }

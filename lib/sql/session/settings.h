@@ -19,6 +19,9 @@ enum setting_flags {
     SETTING_NO_EFFECT = 1 << 2, /* taken for the sake of clients; docs/limits.md lists them */
     SETTING_LIST = 1 << 3,      /* a list of names: search_path, DateStyle */
     SETTING_UNLISTED = 1 << 4,  /* not in SHOW ALL and pg_settings */
+    SETTING_SUPERUSER = 1 << 5, /* SET needs a superuser, or GRANT SET ON PARAMETER */
+    SETTING_IDENTITY = 1 << 6,  /* holds the OID of a role; RESET ALL leaves it alone */
+    SETTING_OF_ROLE = 1 << 7,   /* only ALTER ROLE ... SET changes it, for open sessions too */
 };
 
 enum setting_id {
@@ -43,6 +46,12 @@ struct setting_def {
 const struct setting_def *setting_def_at(size_t position); /* NULL behind the last */
 /* Position of a setting by its name, letter case aside; -1: none. */
 int                       setting_find(slice name);
+/* 22023: the value is not of the setting's kind, or out of its range. */
+status  setting_check(struct heap *heap, enum setting_id id, const char *value) MUST_CHECK;
+/* A checked value of a SETTING_INT in the setting's unit: 5000 for "5s". */
+int64_t setting_number(enum setting_id id, const char *value);
+/* For a name that setting_find() does not know: an error unless it is identifiers with dots. */
+status  setting_check_custom_name(slice name) MUST_CHECK;
 
 /* Called before a value is stored: makes it effective. An error refuses the value and leaves all as
  * it was. *canonical, NULL before the call, may be set to the form to store and to show; it is
@@ -62,6 +71,8 @@ const char *settings_get(const struct settings *s, enum setting_id id);
  * "default", "override" (the server), "client" (the startup packet) or "session". */
 const char *settings_get_reset(const struct settings *s, enum setting_id id);
 const char *settings_get_source(const struct settings *s, enum setting_id id);
+/* The value that was just set at the start came from `source`, a constant, not from the client. */
+void        settings_note_source(struct settings *s, enum setting_id id, const char *source);
 /* A value as SHOW prints it: "5s" rather than "5000". */
 const char *setting_with_unit(struct arena *a, enum setting_id id, const char *value);
 int64_t     settings_get_int(const struct settings *s,

@@ -92,6 +92,9 @@ static status begin(struct sql_session *s)
     txn_set_certainty(s->txn, certainty_of(s));
     s->context.txn = s->txn;
     s->context.catalog = s->view;
+    catalog_view_set_role(s->view, &s->context.user_oid);
+    identity_follow(s);
+    limits_follow(s);
     session_apply_search_path(s);
     return STATUS_OK;
 }

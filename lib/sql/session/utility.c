@@ -84,29 +84,32 @@ static const char *list_text(struct arena *a, const PgQuery__VariableSetStmt *st
     return text;
 }
 
-/* A session keeps the role that it began with: what asks for that one, or for none other, is done. */
-static status set_role(struct sql_session *s, const PgQuery__VariableSetStmt *stmt, bool is_role)
+status set_statement_value(struct sql_session *s, struct arena *a,
+                           const PgQuery__VariableSetStmt *stmt, const char **value)
 {
-    bool                    is_value = stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_VALUE;
-    const char             *name = is_value ? constant_text(s->scratch, stmt->args[0]) : s->user;
-    const struct role_desc *role;
+    int  id = setting_find(slice_cstr(stmt->name));
+    bool is_list = id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_LIST) != 0;
 
-    if (strcmp(name, s->user) == 0 || (is_role && strcmp(name, "none") == 0))
+    *value = NULL;
+    if (stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT)
+        return s->context.setting_get(&s->context, slice_cstr(stmt->name), a, value);
+    if (stmt->kind != PG_QUERY__VARIABLE_SET_KIND__VAR_SET_VALUE)
         return STATUS_OK;
-    TRY_RETURN(catalog_role_by_name(s->view, name, &role));
-    if (role == NULL)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "role \"%s\" does not exist", name);
-    return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s to another role is not supported",
-                      is_role ? "ROLE" : "SESSION AUTHORIZATION");
+    if (!is_list && stmt->n_args > 1)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "SET %s takes only one argument", stmt->name);
+    if (!is_list || (id == SETTING_DATE_STYLE && stmt->n_args == 1))
+        *value = constant_text(a, stmt->args[0]);
+    else
+        *value = list_text(a, stmt);
+    return STATUS_OK;
 }
 
 static status set_variable(struct sql_session *s, const PgQuery__VariableSetStmt *stmt,
                            const char **tag)
 {
-    struct arena      *a = s->scratch;
     enum setting_scope scope = stmt->is_local ? SETTING_FOR_TRANSACTION : SETTING_FOR_SESSION;
     int                id = setting_find(slice_cstr(stmt->name));
-    bool               is_list = id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_LIST) != 0;
+    const char        *value;
 
     *tag = stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_RESET ? "RESET" : "SET";
     if (stmt->is_local && stmt->kind != PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI)
@@ -114,19 +117,12 @@ static status set_variable(struct sql_session *s, const PgQuery__VariableSetStmt
     else if (id == SETTING_TRANSACTION_ISOLATION &&
              stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_RESET)
         transaction_warn_no_block(s, "RESET TRANSACTION");
-    if (id == SETTING_ROLE || id == SETTING_SESSION_AUTHORIZATION)
-        return set_role(s, stmt, id == SETTING_ROLE);
     switch (stmt->kind) {
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_VALUE:
-        if (is_list && id == SETTING_DATE_STYLE && stmt->n_args == 1)
-            return session_set(s, slice_cstr(stmt->name), constant_text(a, stmt->args[0]), scope);
-        if (!is_list && stmt->n_args > 1)
-            return status_new(ST_INVALID_PARAMETER_VALUE, "SET %s takes only one argument",
-                              stmt->name);
-        return session_set(s, slice_cstr(stmt->name),
-                           is_list ? list_text(a, stmt) : constant_text(a, stmt->args[0]), scope);
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_DEFAULT:
-        return session_set(s, slice_cstr(stmt->name), NULL, scope);
+    case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET:
+        TRY_RETURN(set_statement_value(s, s->scratch, stmt, &value));
+        return session_set(s, slice_cstr(stmt->name), value, scope);
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT:
         return STATUS_OK; /* FROM CURRENT: what it is already */
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI:
@@ -137,8 +133,6 @@ static status set_variable(struct sql_session *s, const PgQuery__VariableSetStmt
             return transaction_set_options(s, stmt->args, stmt->n_args,
                                            strcmp(stmt->name, "TRANSACTION") != 0);
         return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s is not supported", stmt->name);
-    case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET:
-        return session_set(s, slice_cstr(stmt->name), NULL, scope);
     case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET_ALL:
         *tag = "RESET";
         settings_reset_all(s->settings);
@@ -157,7 +151,7 @@ static status show_name(struct sql_session *s, const char *name, const char **co
     if (id >= 0) {
         *column = setting_def_at((size_t)id)->name;
         *value = setting_with_unit(s->scratch, (enum setting_id)id,
-                                   settings_get(s->settings, (enum setting_id)id));
+                                   session_setting_text(s, (enum setting_id)id));
         return STATUS_OK;
     }
     *column = name;
@@ -333,7 +327,7 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         portals_close_all(s);
         settings_reset_all(s->settings);
         sequence_session_reset(s->context.sequences);
-        return STATUS_OK;
+        return identity_set(s, SETTING_SESSION_AUTHORIZATION, NULL, SETTING_FOR_SESSION);
     case PG_QUERY__DISCARD_MODE__DISCARD_PLANS:
         *tag = "DISCARD PLANS";
         s->context.settings.generation++;

@@ -1,0 +1,132 @@
+/* Who a session is: the role that logged in, the session's user (SET SESSION AUTHORIZATION) and the
+ * current user (SET ROLE).
+ *
+ * The last two are settings, so errors, rollbacks, savepoints and replays restore them as they
+ * restore any setting. Their values are OIDs: a restored role is the same role, even if its name
+ * has passed to another one. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "sql/access/access.h"
+#include "sql/session/session_internal.h"
+
+/* A dropped role keeps the name that it had. */
+static void follow_name(struct sql_session *s, const struct catalog_view *v, uint32_t oid,
+                        char name[ROLE_NAME_SIZE])
+{
+    const struct role_desc *role = catalog_peek_role(v, oid);
+
+    if (role == NULL || strcmp(role->name, name) == 0)
+        return;
+    snprintf(name, ROLE_NAME_SIZE, "%s", role->name);
+    s->context.settings.generation++; /* "$user" in the search path */
+    s->settings_changed = true;
+}
+
+static void follow(struct sql_session *s, const struct catalog_view *v)
+{
+    struct identity *who = &s->identity;
+    bool             is_superuser = access_is_superuser(v, s->context.user_oid);
+
+    follow_name(s, v, s->context.session_user_oid, who->session_user);
+    follow_name(s, v, s->context.user_oid, who->user);
+    if (is_superuser != who->is_superuser)
+        settings_force(s->settings, SETTING_IS_SUPERUSER, is_superuser ? "on" : "off");
+    who->is_superuser = is_superuser;
+}
+
+void identity_follow(struct sql_session *s)
+{
+    follow(s, s->view);
+}
+
+static void become(uint32_t *current, char name[ROLE_NAME_SIZE], uint32_t oid)
+{
+    if (*current != oid)
+        snprintf(name, ROLE_NAME_SIZE, "unknown (OID=%u)", oid);
+    *current = oid;
+}
+
+void identity_apply(struct sql_session *s, enum setting_id id, const char *value)
+{
+    struct identity     *who = &s->identity;
+    struct sql_context  *c = &s->context;
+    uint32_t             oid = (uint32_t)strtoul(value, NULL, 10); /* 0 for the default */
+    struct catalog_view *cached = NULL;
+
+    if (id == SETTING_ROLE)
+        who->role_oid = oid;
+    else
+        become(&c->session_user_oid, who->session_user, oid != 0 ? oid : who->login_oid);
+    become(&c->user_oid, who->user, who->role_oid != 0 ? who->role_oid : c->session_user_oid);
+    if (s->view == NULL) /* the transaction has ended; without memory the next one follows */
+        st_clear(catalog_view_open_cached(s->server->catalog, &cached));
+    if (s->view != NULL || cached != NULL)
+        follow(s, s->view != NULL ? s->view : cached);
+    catalog_view_close(cached);
+}
+
+status identity_log_in(struct sql_session *s)
+{
+    const struct role_desc *role;
+
+    TRY_RETURN(catalog_role_by_name(s->view, s->user, &role));
+    if (role == NULL || !role->can_login)
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          role == NULL ? "role \"%s\" does not exist"
+                                       : "role \"%s\" is not permitted to log in",
+                          s->user);
+    s->identity.login_oid = role->oid;
+    identity_apply(s, SETTING_SESSION_AUTHORIZATION, "");
+    return STATUS_OK;
+}
+
+status identity_find(struct sql_session *s, enum setting_id id, const char *name, uint32_t *oid)
+{
+    const struct role_desc *role;
+
+    *oid = 0;
+    if (id == SETTING_ROLE && strcmp(name, "none") == 0)
+        return STATUS_OK;
+    TRY_RETURN(catalog_role_by_name(s->view, name, &role));
+    if (role == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "role \"%s\" does not exist", name);
+    *oid = role->oid;
+    return STATUS_OK;
+}
+
+static bool may_become(const struct sql_session *s, enum setting_id id, uint32_t oid)
+{
+    uint32_t login = s->identity.login_oid;
+
+    if (id == SETTING_ROLE)
+        return oid == 0 || access_may_become(s->view, s->context.session_user_oid, oid);
+    return oid == login || access_is_superuser(s->view, login);
+}
+
+status identity_set(struct sql_session *s, enum setting_id id, const char *name,
+                    enum setting_scope scope)
+{
+    char     text[sizeof "4294967295"];
+    uint32_t oid;
+
+    if (name != NULL) {
+        TRY_RETURN(identity_find(s, id, name, &oid));
+        if (!may_become(s, id, oid))
+            return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to set %s \"%s\"",
+                              id == SETTING_ROLE ? "role" : "session authorization", name);
+        snprintf(text, sizeof text, "%u", oid);
+    }
+    TRY_RETURN(settings_set(s->settings, id, name != NULL ? text : NULL, scope));
+    if (id == SETTING_ROLE || scope == SETTING_AT_START)
+        return STATUS_OK;
+    return settings_set(s->settings, SETTING_ROLE, name != NULL ? "0" : NULL, scope);
+}
+
+const char *session_setting_text(const struct sql_session *s, enum setting_id id)
+{
+    if (id == SETTING_ROLE)
+        return s->identity.role_oid != 0 ? s->identity.user : "none";
+    return id == SETTING_SESSION_AUTHORIZATION ? s->identity.session_user
+                                               : settings_get(s->settings, id);
+}

@@ -1,0 +1,174 @@
+/* Who may change a setting, and the settings of ALTER ROLE ... SET and ALTER DATABASE ... SET:
+ * checked before they are stored, applied when a session starts. */
+#include <strings.h>
+
+#include "cluster/version.h"
+#include "sql/access/securable.h"
+#include "sql/session/session_internal.h"
+
+/* ---- privileges ---- */
+
+/* `name` is in lower case. */
+static bool has_set_privilege(const struct sql_session *s, const char *name)
+{
+    struct acl_target target = {.kind = ACL_ON_PARAMETER, .name = name};
+    struct securable  parameter;
+
+    return securable_find(s->view, target, &parameter) &&
+           securable_allows(s->view, &parameter, s->context.user_oid, ACL_SET);
+}
+
+static status denied(const char *name)
+{
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"", name);
+}
+
+status setting_check_privilege(struct sql_session *s, enum setting_id id)
+{
+    const struct setting_def *d = setting_def_at(id);
+
+    if (d->flags & SETTING_OF_ROLE)
+        return status_hint(denied(d->name), "An administrator sets it with ALTER ROLE ... SET.");
+    if (!(d->flags & SETTING_SUPERUSER))
+        return STATUS_OK;
+    TRY_RETURN(catalog_view_prove(s->view));
+    return has_set_privilege(s, d->name) ? STATUS_OK : denied(d->name);
+}
+
+/* ---- before a setting is stored ---- */
+
+static const char *lower_case(struct arena *a, const char *name)
+{
+    char *copy = arena_strdup(a, name);
+
+    for (char *at = copy; *at != '\0'; at++)
+        *at = *at >= 'A' && *at <= 'Z' ? (char)(*at + 'a' - 'A') : *at;
+    return copy;
+}
+
+/* A grant of SET does not extend to the session's own roles: they could lift their own limits. */
+static bool may_restrict(const struct sql_session *s, const char *name, uint32_t role)
+{
+    if (access_is_superuser(s->view, s->context.user_oid))
+        return true;
+    return has_set_privilege(s, name) && role != s->identity.login_oid &&
+           role != s->context.user_oid;
+}
+
+bool stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name)
+{
+    struct sql_session *s = c->session;
+    int                 id = setting_find(slice_cstr(name));
+    unsigned            flags = id >= 0 ? setting_def_at((size_t)id)->flags : SETTING_SUPERUSER;
+
+    name = lower_case(s->scratch, name);
+    if (flags & SETTING_OF_ROLE)
+        return may_restrict(s, name, role);
+    return !(flags & SETTING_SUPERUSER) || has_set_privilege(s, name);
+}
+
+static status check_restriction(struct sql_session *s, enum setting_id id,
+                                const struct setting_change *x)
+{
+    if (x->role_oid == 0 || x->database_oid != 0)
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "parameter \"%s\" can only be set for one role in all "
+                                      "databases",
+                                      x->name),
+                           "Use ALTER ROLE name SET %s.", x->name);
+    TRY_RETURN(gate_require(s->server->txns, GATE_ROLE_LIMITS));
+    return setting_check(s->heap, id, x->value);
+}
+
+/* Only the session knows time zones, date styles and encodings: it tries the value and takes it
+ * back. */
+static status check_value(struct sql_session *s, int id, const struct setting_change *x)
+{
+    size_t   mark = settings_mark(s->settings);
+    unsigned flags = id >= 0 ? setting_def_at((size_t)id)->flags : 0;
+    uint32_t oid;
+    status   st;
+
+    if (id < 0)
+        return STATUS_OK;
+    if (flags & SETTING_OF_ROLE)
+        return check_restriction(s, (enum setting_id)id, x);
+    if (flags & SETTING_IDENTITY)
+        return identity_find(s, (enum setting_id)id, x->value, &oid);
+    if (transaction_owns(id))
+        return setting_check(s->heap, (enum setting_id)id, x->value);
+    st = settings_set(s->settings, (enum setting_id)id, x->value, SETTING_FOR_TRANSACTION);
+    settings_rollback_to(s->settings, mark);
+    return st;
+}
+
+static status check_name(int id, const char *name)
+{
+    if (id >= 0)
+        return STATUS_OK;
+    /* A misspelt limit must not pass for a customised option. */
+    if (strncasecmp(name, "linera.", strlen("linera.")) == 0)
+        return status_hint(
+            status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"", name),
+            "pg_settings lists the parameters that begin with \"linera.\".");
+    return setting_check_custom_name(slice_cstr(name));
+}
+
+status stored_setting_check(struct sql_context *c, struct arena *a,
+                            const PgQuery__VariableSetStmt *stmt, struct setting_change *x)
+{
+    struct sql_session *s = c->session;
+    int                 id = setting_find(slice_cstr(stmt->name));
+
+    if (stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s cannot be stored", stmt->name);
+    TRY_RETURN(check_name(id, stmt->name));
+    x->name = id >= 0 ? setting_def_at((size_t)id)->name : stmt->name;
+    TRY_RETURN(catalog_view_prove(s->view));
+    if (!stored_setting_is_allowed(c, x->role_oid, x->name))
+        return denied(x->name);
+    TRY_RETURN(set_statement_value(s, a, stmt, &x->value));
+    return x->value != NULL ? check_value(s, id, x) : STATUS_OK;
+}
+
+/* ---- at the start of a session ---- */
+
+/* A value that no longer fits must not lock its role out. */
+static status apply_one(struct sql_session *s, const struct stored_setting *x, const char *source)
+{
+    int    id = setting_find(slice_cstr(x->name));
+    status st;
+
+    if (id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_OF_ROLE))
+        return STATUS_OK; /* limits.c follows these */
+    st = session_assign(s, slice_cstr(x->name), x->value, SETTING_AT_START);
+    if (status_code(st) == ST_CANCELLED)
+        return st;
+    if (!st_ok(st))
+        s->context.notice(&s->context, "WARNING", st);
+    else if (id >= 0)
+        settings_note_source(s->settings, (enum setting_id)id, source);
+    return STATUS_OK;
+}
+
+static status apply_list(struct sql_session *s, const struct stored_settings *list,
+                         uint32_t database_oid, const char *source)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].database_oid == database_oid)
+            TRY_RETURN(apply_one(s, &list->items[i], source));
+    return STATUS_OK;
+}
+
+status stored_settings_apply(struct sql_session *s, const struct database_desc *database)
+{
+    const struct role_desc *role;
+
+    TRY_RETURN(catalog_role_by_oid(s->view, s->identity.login_oid, &role));
+    for (size_t i = 0; i < database->settings.count; i++)
+        TRY_RETURN(apply_one(s, &database->settings.items[i], "database"));
+    if (role == NULL)
+        return STATUS_OK;
+    TRY_RETURN(apply_list(s, &role->settings, 0, "user"));
+    return apply_list(s, &role->settings, database->oid, "database user");
+}
