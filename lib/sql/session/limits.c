@@ -235,7 +235,7 @@ status limits_admit_connection(struct sql_session *s, const struct database_desc
     struct seats            of_database = {.noun = "database", .name = s->database};
 
     of_role.limit = role != NULL ? role->connection_limit : -1;
-    of_database.limit = -1, (void)database;
+    of_database.limit = database->has_connection_limit ? database->connection_limit : -1;
     s->is_counted = true;
     if (access_is_superuser(s->view, s->identity.login_oid) ||
         (of_role.limit < 0 && of_database.limit < 0))

@@ -48,6 +48,7 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
         e = statement_stats_get(stats, s->database, s->user,
                                 slice_make(text.data, MIN(text.size, (size_t)STATS_TEXT_MAX)));
     statement_stats_note(stats, &e, &run);
+    metric_observe(&s->server->statement_us, run.elapsed_us);
     if (p == NULL) {
         statement_entry_unref(e);
         return;

@@ -223,7 +223,8 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
                                  .memory_bytes = s->account.used,
                                  .replays_attempted = s->replays_attempted,
                                  .replays_succeeded = s->replays_succeeded,
-                                 .replays_diverged = s->replays_diverged};
+                                 .replays_diverged = s->replays_diverged,
+                                 .statement_us = &s->statement_us};
 }
 
 /* ---- what the context offers the layers below ---- */
@@ -607,6 +608,9 @@ static status enter_database(struct sql_session *s)
     TRY_RETURN(catalog_database_by_name(s->view, s->database, &database));
     if (database == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", s->database);
+    if (database->refuses_connections)
+        return status_new(ST_WRONG_STATE, "database \"%s\" is not currently accepting connections",
+                          s->database);
     if (!access_has(s->view, s->context.user_oid, ACL_ON_DATABASE, database->oid, ACL_CONNECT))
         return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
                                         "permission denied for database \"%s\"", s->database),

@@ -53,9 +53,10 @@ void sql_server_set_guard(struct sql_server *s, const struct statement_guard *gu
 size_t sql_server_heaviest(const struct sql_server *s, slice *text);
 
 struct sql_counters {
-    uint64_t sessions, statements, errors, rows, memory_bytes;
+    uint64_t                       sessions, statements, errors, rows, memory_bytes;
     /* Transactions that were run again unseen: tries, and how they ended. */
-    uint64_t replays_attempted, replays_succeeded, replays_diverged;
+    uint64_t                       replays_attempted, replays_succeeded, replays_diverged;
+    const struct metric_histogram *statement_us; /* lives as long as the server */
 };
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 

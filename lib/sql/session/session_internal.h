@@ -4,6 +4,7 @@
 
 #include "base/hmap.h"
 #include "base/list.h"
+#include "base/metrics.h"
 #include "env/env.h"
 #include "jobs/runner.h"
 #include "sql/bind/bind.h"
@@ -68,6 +69,7 @@ struct sql_server {
     uint64_t                  replays_attempted, replays_succeeded, replays_diverged;
     struct time_zones        *zones; /* types/timezone.h */
     struct statement_stats   *stats;
+    struct metric_histogram   statement_us;
     struct statement_guard    guard;
     struct umap               role_usages; /* by OID */
     struct role_usage         no_usage;    /* of sessions that have not logged in yet */
@@ -404,6 +406,13 @@ status set_statement_value(struct sql_session *s, struct arena *a,
 
 /* Commands that end their own transaction: 25001 within a block or behind others in a pipeline. */
 status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;
+
+/* ---- maintenance.c ---- */
+
+/* VACUUM and ANALYZE skip, with a warning, what the current user does not own. */
+status MAY_YIELD maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
+                                    const char **tag) MUST_CHECK;
+status MAY_YIELD maintenance_lock(struct sql_session *s, const PgQuery__LockStmt *stmt) MUST_CHECK;
 
 /* ---- schema_change.c ---- */
 

@@ -342,121 +342,6 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
     }
 }
 
-static bool wants_analyze(const PgQuery__VacuumStmt *stmt)
-{
-    for (size_t i = 0; i < stmt->n_options; i++) {
-        if (strcmp(stmt->options[i]->def_elem->defname, "analyze") == 0)
-            return true;
-    }
-    return false;
-}
-
-static status analyze_table(struct sql_session *s, const struct table_desc *t)
-{
-    SCOPED(arena) struct arena *a = arena_new(s->heap, &s->account);
-
-    return ddl_analyze(&s->context, a, t);
-}
-
-static status analyze_all(struct sql_session *s)
-{
-    const struct table_desc **list;
-    size_t                    count;
-
-    TRY_RETURN(catalog_list_tables(s->view, s->scratch, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        const struct table_desc *t;
-
-        TRY_RETURN(catalog_table_by_oid(s->view, list[i]->oid, &t)); /* with a hold */
-        if (t != NULL)
-            TRY_RETURN(analyze_table(s, t));
-    }
-    return STATUS_OK;
-}
-
-static status check_analyzed_columns(const struct table_desc *t, const PgQuery__VacuumRelation *r)
-{
-    for (size_t i = 0; i < r->n_va_cols; i++) {
-        const char *name = r->va_cols[i]->string->sval;
-
-        if (table_column_by_name(t, name) == NULL)
-            return status_new(ST_UNDEFINED_COLUMN,
-                              "column \"%s\" of relation \"%s\" does not exist", name, t->name);
-    }
-    return STATUS_OK;
-}
-
-static status vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, const char **tag)
-{
-    *tag = stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE";
-    if (stmt->is_vacuumcmd)
-        TRY_RETURN(need_no_block(s, "VACUUM"));
-    if (stmt->n_rels == 0)
-        return !stmt->is_vacuumcmd || wants_analyze(stmt) ? analyze_all(s) : STATUS_OK;
-    for (size_t i = 0; i < stmt->n_rels; i++) {
-        const PgQuery__RangeVar *r = stmt->rels[i]->vacuum_relation->relation;
-        const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-        const struct table_desc *t;
-
-        TRY_RETURN(catalog_table_by_name(s->view, schema, r->relname, &t));
-        if (t == NULL)
-            return catalog_relation_missing(s->view, schema, r->relname);
-        TRY_RETURN(check_analyzed_columns(t, stmt->rels[i]->vacuum_relation));
-        if (!stmt->is_vacuumcmd || wants_analyze(stmt))
-            TRY_RETURN(analyze_table(s, t));
-    }
-    return STATUS_OK; /* old versions are collected in the background, always: docs/limits.md */
-}
-
-/* Hold all that a view reads, also through other views, which may read each other. */
-static status hold_sources(struct sql_session *s, const struct table_desc *view,
-                           enum table_hold hold, struct umap *seen)
-{
-    TRY_RETURN(sql_check_stack(&s->context));
-    for (size_t i = 0; view->kind == RELATION_VIEW && i < view->depends_count; i++) {
-        const struct table_desc *t;
-
-        if (umap_put(seen, view->depends[i].table_oid, s) != NULL)
-            continue;
-        TRY_RETURN(catalog_hold_by_oid(s->view, view->depends[i].table_oid, hold, &t));
-        if (t != NULL)
-            TRY_RETURN(hold_sources(s, t, hold, seen));
-    }
-    return STATUS_OK;
-}
-
-/* A mode without a hold of its own gets the next stronger one. */
-static status lock_tables(struct sql_session *s, const PgQuery__LockStmt *stmt)
-{
-    enum { ROW_SHARE = 2, ROW_EXCLUSIVE = 3, SHARE_ROW_EXCLUSIVE = 6 };
-    enum table_hold hold = stmt->mode <= ROW_SHARE             ? HOLD_READ
-                           : stmt->mode == ROW_EXCLUSIVE       ? HOLD_WRITE
-                           : stmt->mode <= SHARE_ROW_EXCLUSIVE ? HOLD_EXTEND
-                                                               : HOLD_CHANGE;
-
-    if (!transaction_is_block(s))
-        return status_new(ST_NO_ACTIVE_TRANSACTION,
-                          "LOCK TABLE can only be used in transaction blocks");
-    if (stmt->nowait)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "LOCK TABLE ... NOWAIT is not supported");
-    for (size_t i = 0; i < stmt->n_relations; i++) {
-        const PgQuery__RangeVar *r = stmt->relations[i]->range_var;
-        const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-        const struct table_desc *t;
-        struct umap              seen;
-        status                   st;
-
-        TRY_RETURN(catalog_hold_by_name(s->view, schema, r->relname, hold, &t));
-        if (t == NULL)
-            return catalog_relation_missing(s->view, schema, r->relname);
-        umap_init(&seen, s->heap);
-        st = hold_sources(s, t, hold, &seen);
-        umap_deinit(&seen);
-        TRY_RETURN(st);
-    }
-    return STATUS_OK;
-}
-
 /* Whether a portal of this session reads the table: it needs the rows that it began with. */
 static bool is_in_use(const struct sql_session *s, uint32_t oid)
 {
@@ -598,10 +483,10 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
     case PG_QUERY__NODE__NODE_DISCARD_STMT:
         return discard(s, node->discard_stmt, tag);
     case PG_QUERY__NODE__NODE_VACUUM_STMT:
-        return vacuum(s, node->vacuum_stmt, tag);
+        return maintenance_vacuum(s, node->vacuum_stmt, tag);
     case PG_QUERY__NODE__NODE_LOCK_STMT:
         *tag = "LOCK TABLE";
-        return lock_tables(s, node->lock_stmt);
+        return maintenance_lock(s, node->lock_stmt);
     case PG_QUERY__NODE__NODE_UNLISTEN_STMT:
         *tag = "UNLISTEN"; /* nothing is listened to, so there is nothing to end: connection pools
                               send this */

@@ -1,0 +1,198 @@
+/* ANALYZE, VACUUM and LOCK TABLE, and who may run them on what. */
+#include "sql/access/access.h"
+#include "sql/ddl/ddl.h"
+#include "sql/session/session_internal.h"
+
+/* ---- ANALYZE and VACUUM ---- */
+
+static bool wants_analyze(const PgQuery__VacuumStmt *stmt)
+{
+    for (size_t i = 0; i < stmt->n_options; i++) {
+        if (strcmp(stmt->options[i]->def_elem->defname, "analyze") == 0)
+            return true;
+    }
+    return false;
+}
+
+static status analyze_table(struct sql_session *s, const struct table_desc *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, &s->account);
+
+    return ddl_analyze(&s->context, a, t);
+}
+
+/* Asked before the table is held: a stranger must not keep its owner waiting. */
+static bool may_maintain(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
+                         const struct table_desc *t)
+{
+    const struct database_desc *database = catalog_own_database(s->view);
+    uint32_t                    user = s->context.user_oid;
+
+    if (access_has_role(s->view, user, t->owner_oid) ||
+        (database != NULL && access_has_role(s->view, user, database->owner_oid)))
+        return true;
+    s->context.notice(&s->context, "WARNING",
+                      status_new(ST_SUCCESS,
+                                 "skipping \"%s\" --- only table or database owner can %s it",
+                                 t->name, stmt->is_vacuumcmd ? "vacuum" : "analyze"));
+    return false;
+}
+
+static status analyze_all(struct sql_session *s, const PgQuery__VacuumStmt *stmt)
+{
+    const struct table_desc **list;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(s->view, s->scratch, &list, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t;
+
+        if (list[i]->kind != RELATION_TABLE || !may_maintain(s, stmt, list[i]))
+            continue;
+        TRY_RETURN(catalog_table_by_oid(s->view, list[i]->oid, &t)); /* with a hold */
+        if (t != NULL)
+            TRY_RETURN(analyze_table(s, t));
+    }
+    return STATUS_OK;
+}
+
+static status check_analyzed_columns(const struct table_desc *t, const PgQuery__VacuumRelation *r)
+{
+    for (size_t i = 0; i < r->n_va_cols; i++) {
+        const char *name = r->va_cols[i]->string->sval;
+
+        if (table_column_by_name(t, name) == NULL)
+            return status_new(ST_UNDEFINED_COLUMN,
+                              "column \"%s\" of relation \"%s\" does not exist", name, t->name);
+    }
+    return STATUS_OK;
+}
+
+status maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, const char **tag)
+{
+    *tag = stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE";
+    if (stmt->is_vacuumcmd)
+        TRY_RETURN(need_no_block(s, "VACUUM"));
+    if (stmt->n_rels == 0)
+        return !stmt->is_vacuumcmd || wants_analyze(stmt) ? analyze_all(s, stmt) : STATUS_OK;
+    for (size_t i = 0; i < stmt->n_rels; i++) {
+        const PgQuery__RangeVar *r = stmt->rels[i]->vacuum_relation->relation;
+        const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
+        const struct table_desc *t;
+
+        TRY_RETURN(catalog_view_prove(s->view));
+        t = catalog_peek_table(s->view, catalog_relation_oid(s->view, schema, r->relname));
+        if (t != NULL && !may_maintain(s, stmt, t))
+            continue;
+        TRY_RETURN(catalog_table_by_name(s->view, schema, r->relname, &t));
+        if (t == NULL)
+            return catalog_relation_missing(s->view, schema, r->relname);
+        if (!may_maintain(s, stmt, t)) /* the name may mean another table after the wait */
+            continue;
+        TRY_RETURN(check_analyzed_columns(t, stmt->rels[i]->vacuum_relation));
+        if (!stmt->is_vacuumcmd || wants_analyze(stmt))
+            TRY_RETURN(analyze_table(s, t));
+    }
+    return STATUS_OK; /* old versions are collected in the background, always: docs/limits.md */
+}
+
+/* ---- LOCK TABLE ---- */
+
+enum { CHANGES_ROWS = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE };
+
+static status check_lock(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                         const char *index, uint32_t any)
+{
+    if (index != NULL)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is an index", index);
+    return access_check_relation(v, role, t, any);
+}
+
+static status guard_access_share(const struct catalog_view *v, uint32_t role,
+                                 const struct table_desc *t, const char *index)
+{
+    return check_lock(v, role, t, index, ACL_SELECT);
+}
+
+static status guard_row_exclusive(const struct catalog_view *v, uint32_t role,
+                                  const struct table_desc *t, const char *index)
+{
+    return check_lock(v, role, t, index, ACL_INSERT | CHANGES_ROWS);
+}
+
+static status guard_other_modes(const struct catalog_view *v, uint32_t role,
+                                const struct table_desc *t, const char *index)
+{
+    return check_lock(v, role, t, index, CHANGES_ROWS);
+}
+
+struct lock_mode {
+    enum table_hold hold;
+    hold_guard     *guard;
+};
+
+/* A mode without a hold of its own gets the next stronger one. */
+static struct lock_mode lock_mode_of(int mode)
+{
+    enum { ACCESS_SHARE = 1, ROW_SHARE = 2, ROW_EXCLUSIVE = 3, SHARE_ROW_EXCLUSIVE = 6 };
+
+    if (mode <= ROW_SHARE)
+        return (struct lock_mode){HOLD_READ,
+                                  mode == ACCESS_SHARE ? guard_access_share : guard_other_modes};
+    if (mode == ROW_EXCLUSIVE)
+        return (struct lock_mode){HOLD_WRITE, guard_row_exclusive};
+    return (struct lock_mode){mode <= SHARE_ROW_EXCLUSIVE ? HOLD_EXTEND : HOLD_CHANGE,
+                              guard_other_modes};
+}
+
+/* Hold all that a view reads, also through other views, which may read each other. */
+static status hold_sources(struct sql_session *s, const struct table_desc *view,
+                           struct lock_mode mode, struct umap *seen)
+{
+    uint32_t role = view->owner_oid;
+
+    TRY_RETURN(sql_check_stack(&s->context));
+    for (size_t i = 0; view->kind == RELATION_VIEW && i < view->depends_count; i++) {
+        uint32_t                 oid = view->depends[i].table_oid;
+        const struct table_desc *t = catalog_peek_table(s->view, oid);
+
+        if (t == NULL || t->kind == RELATION_SEQUENCE)
+            continue;
+        TRY_RETURN(mode.guard(s->view, role, t, NULL));
+        if (umap_put(seen, oid, s) != NULL)
+            continue;
+        TRY_RETURN(catalog_hold_by_oid(s->view, oid, mode.hold, &t));
+        if (t != NULL)
+            TRY_RETURN(hold_sources(s, t, mode, seen));
+    }
+    return STATUS_OK;
+}
+
+status maintenance_lock(struct sql_session *s, const PgQuery__LockStmt *stmt)
+{
+    struct lock_mode mode = lock_mode_of(stmt->mode);
+
+    if (!transaction_is_block(s))
+        return status_new(ST_NO_ACTIVE_TRANSACTION,
+                          "LOCK TABLE can only be used in transaction blocks");
+    if (stmt->nowait)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "LOCK TABLE ... NOWAIT is not supported");
+    for (size_t i = 0; i < stmt->n_relations; i++) {
+        const PgQuery__RangeVar *r = stmt->relations[i]->range_var;
+        const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
+        const struct table_desc *t;
+        struct umap              seen;
+        size_t                   index;
+        status                   st;
+
+        TRY_RETURN(
+            catalog_hold_guarded(s->view, schema, r->relname, mode.hold, mode.guard, &t, &index));
+        if (t == NULL)
+            return catalog_relation_missing(s->view, schema, r->relname);
+        umap_init(&seen, s->heap);
+        st = hold_sources(s, t, mode, &seen);
+        umap_deinit(&seen);
+        TRY_RETURN(st);
+    }
+    return STATUS_OK;
+}
