@@ -54,11 +54,13 @@ struct table_style {
     const char       *title;     /* above the rows; NULL: none */
     const char       *footers;   /* whole lines below the rows; NULL: none */
     const char       *separator; /* unaligned; NULL: "|" */
+    int               width_max; /* table, vertical: wrap values to fit into it; 0: no limit */
     FILE             *out;
     bool              terminal; /* `out` is one: control characters are shown, not sent */
 };
 
-/* Columns of a terminal that the format table takes. */
+/* Columns of a terminal that the format table takes. Names, numbers and short values are not
+ * wrapped, so this may be more than width_max. */
 int table_width(const struct table *t, const struct table_style *style);
 
 void table_print(const struct table *t, const struct table_style *style);

@@ -1,48 +1,54 @@
 /* Tables for eyes, with psql's lines and marks: one row a line, or one column a line.
  * Widths count characters on the screen, not bytes. A cell of several lines takes as many, each but
- * its last with a + behind it. */
+ * its last with a + behind it; a line that was wrapped has a dot there. */
 #include "client/table_internal.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <wchar.h>
 
 #include "base/compiler.h"
 
-/* One line of a cell: to its line end or its end, which is returned. Adds its width to *width and
- * writes it to `out`, when there is one. */
-static const char *put_line(const char *text, FILE *out, int *width)
+enum { WRAPPED_WIDTH_MIN = 16 }; /* narrower text is hard to read */
+
+/* One line of a cell: to its line end, to its end, or as far as fits into `width_max`. Returns where
+ * it stopped. Adds its width to *width and writes it to `out`, when there is one. */
+static const char *put_part(const char *text, FILE *out, int *width, int width_max)
 {
-    mbstate_t state = {0};
-
     while (*text != '\0' && *text != '\n') {
-        wchar_t c = 0;
-        size_t  n = mbrtowc(&c, text, strlen(text), &state);
-        int     w = n == (size_t)-1 || n == (size_t)-2 ? -1 : wcwidth(c);
+        mbstate_t   state = {0};
+        wchar_t     c = 0;
+        size_t      n = mbrtowc(&c, text, strnlen(text, MB_LEN_MAX), &state);
+        int         w = n == (size_t)-1 || n == (size_t)-2 ? -1 : wcwidth(c);
+        char        stand_in[16];
+        const char *shown = w < 0 ? stand_in : text;
 
-        if (*text == '\t') { /* to the next eighth column */
-            w = 8 - *width % 8;
-            if (out != NULL)
-                fprintf(out, "%*s", w, "");
-            n = 1;
-        } else if (*text == '\r') {
-            w = 2;
-            if (out != NULL)
-                fputs("\\r", out);
-            n = 1;
-        } else if (w < 0) { /* not to be shown, or not UTF-8 */
-            memset(&state, 0, sizeof state);
-            n = 1;
-            w = 4;
-            if (out != NULL)
-                fprintf(out, "\\x%02X", (unsigned char)*text);
-        } else if (out != NULL) {
-            fwrite(text, 1, n, out);
-        }
+        if (*text == '\t') /* to the next eighth column */
+            w = snprintf(stand_in, sizeof stand_in, "%*s", 8 - *width % 8, "");
+        else if (*text == '\r')
+            w = snprintf(stand_in, sizeof stand_in, "\\r");
+        else if (w < 0) /* not to be shown, or not UTF-8 */
+            w = snprintf(stand_in, sizeof stand_in, "\\x%02X", (unsigned char)*text);
+        if (*width > 0 && w > width_max - *width)
+            break;
+        if (out != NULL)
+            fwrite(shown, 1, shown == text ? n : (size_t)w, out);
         *width += w;
-        text += n;
+        text += shown == text ? n : 1;
     }
     return text;
+}
+
+static const char *put_line(const char *text, FILE *out, int *width)
+{
+    return put_part(text, out, width, INT_MAX);
+}
+
+/* What stands behind a line of a cell that continues at `rest`. */
+static const char *mark_of(const char *rest)
+{
+    return *rest == '\n' ? "+" : ".";
 }
 
 static int widest_line(const char *text)
@@ -66,21 +72,6 @@ static void repeat(FILE *out, const char *what, int count)
         fputs(what, out);
 }
 
-static int *column_widths(const struct table *t, const struct table_style *s)
-{
-    int  columns = t->columns, rows = t->rows;
-    int *widths = calloc((size_t)columns + 1, sizeof *widths);
-
-    if (widths == NULL)
-        abort();
-    for (int c = 0; c < columns; c++) {
-        widths[c] = widest_line(t->name(t->source, c));
-        for (int i = 0; i < rows; i++)
-            widths[c] = MAX(widths[c], widest_line(table_cell(t, s, i, c)));
-    }
-    return widths;
-}
-
 static int border_of(const struct table_style *s)
 {
     switch (s->frame) {
@@ -102,6 +93,51 @@ static int total_width(const struct table_style *s, const int *widths, int colum
     for (int c = 0; c < columns; c++)
         total += widths[c];
     return MAX(total, 0);
+}
+
+/* Take from the widest columns of text until the table fits, or none of them can give more. */
+static void narrow(const struct table *t, const struct table_style *s, int *widths)
+{
+    int excess = total_width(s, widths, t->columns) + (border_of(s) == 0) - s->width_max;
+
+    for (int c = 0; c < t->columns && excess > 0; c++) { /* one step for very long values */
+        int cut = widths[c] - MAX(s->width_max, widest_line(t->name(t->source, c)));
+
+        if (cut > 0) {
+            widths[c] -= cut;
+            excess -= cut;
+        }
+    }
+    for (; excess > 0; excess--) {
+        int widest = -1;
+
+        for (int c = 0; c < t->columns; c++) {
+            if (widths[c] > (widest < 0 ? WRAPPED_WIDTH_MIN : widths[widest]) &&
+                t->kind(t->source, c) == TABLE_TEXT &&
+                widths[c] > widest_line(t->name(t->source, c)))
+                widest = c;
+        }
+        if (widest < 0)
+            return;
+        widths[widest]--;
+    }
+}
+
+static int *column_widths(const struct table *t, const struct table_style *s)
+{
+    int  columns = t->columns, rows = t->rows;
+    int *widths = calloc((size_t)columns + 1, sizeof *widths);
+
+    if (widths == NULL)
+        abort();
+    for (int c = 0; c < columns; c++) {
+        widths[c] = widest_line(t->name(t->source, c));
+        for (int i = 0; i < rows; i++)
+            widths[c] = MAX(widths[c], widest_line(table_cell(t, s, i, c)));
+    }
+    if (s->width_max > 0)
+        narrow(t, s, widths);
+    return widths;
 }
 
 int table_width(const struct table *t, const struct table_style *s)
@@ -170,21 +206,21 @@ static void table_cell_line(const struct table_style *s, const char **rest, int 
         *rest = "";
         right = false;
     }
-    put_line(*rest, NULL, &width);
+    put_part(*rest, NULL, &width, width_column);
     fputs(border_of(s) > 0 ? " " : "", out);
     if (right)
         fprintf(out, "%*s", width_column - width, "");
     width = 0;
-    *rest = put_line(*rest, out, &width);
-    more = **rest == '\n';
+    *rest = put_part(*rest, out, &width, width_column);
+    more = **rest != '\0';
     if (!right && (!last || more || border_of(s) == 2))
         fprintf(out, "%*s", width_column - width, "");
     if (more)
-        fputs("+", out);
+        fputs(mark_of(*rest), out);
     else if (!last || border_of(s) == 2)
         fputs(" ", out);
     fputs(border_of(s) > 0 && !last ? "|" : "", out);
-    *rest = more ? *rest + 1 : NULL;
+    *rest = more ? *rest + (**rest == '\n') : NULL;
 }
 
 static void table_row(const struct table *t, const struct table_style *s, int row,
@@ -280,6 +316,11 @@ static struct record_widths record_widths(const struct table *t, const struct ta
             w.value = MAX(w.value, widest_line(table_cell(t, s, i, c)));
         }
     }
+    if (s->width_max > 0) {
+        int beside = w.name + record_gap(s, &w) + (border_of(s) == 2 ? 4 : 1);
+
+        w.value = MIN(w.value, MAX(s->width_max - beside, WRAPPED_WIDTH_MIN));
+    }
     return w;
 }
 
@@ -322,14 +363,14 @@ static void record_column(const struct table_style *s, const char *name, const c
         fprintf(out, "%*s%s", w->name - width, "", last_name ? " " : "+");
         fputs(border > 0 ? "| " : w->names_break ? " " : "", out);
         width = 0;
-        value = put_line(value, out, &width);
+        value = put_part(value, out, &width, w->value);
         last_value = *value == '\0';
         if (!last_value || border == 2)
             fprintf(out, "%*s", w->value - width, "");
-        fputs(!last_value ? "+" : border == 2 ? " " : "", out);
+        fputs(!last_value ? mark_of(value) : border == 2 ? " " : "", out);
         fputs(border == 2 ? "|\n" : "\n", out);
         name += !last_name;
-        value += !last_value;
+        value += *value == '\n';
         more = !last_name || !last_value;
     }
 }
