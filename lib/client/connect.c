@@ -23,19 +23,27 @@ static bool is_set(const char *value)
     return value != NULL && *value != '\0';
 }
 
-/* Whether the URL or libpq's variable for it gives the keyword a value. */
-static bool is_named(const char *url, const char *keyword)
+/* Append the value that the URL, or else libpq's variable for it, gives the keyword. */
+static void put_named(const char *url, const char *keyword, struct buf *out)
 {
     PQconninfoOption *options =
         PQconninfoParse(url != NULL && connect_is_url(url) ? url : "", NULL);
-    bool found = false;
 
     for (const PQconninfoOption *o = options; o != NULL && o->keyword != NULL; o++) {
-        if (strcmp(o->keyword, keyword) == 0)
-            found = is_set(o->val) || (o->envvar != NULL && is_set(getenv(o->envvar)));
+        const char *value = is_set(o->val) || o->envvar == NULL ? o->val : getenv(o->envvar);
+
+        if (strcmp(o->keyword, keyword) == 0 && value != NULL)
+            buf_append_cstr(out, value);
     }
     PQconninfoFree(options);
-    return found;
+}
+
+static bool is_named(const char *url, const char *keyword)
+{
+    SCOPED(buf) struct buf value = {0};
+
+    put_named(url, keyword, &value);
+    return value.size > 0;
 }
 
 static bool names_host(const struct connect_target *t)
@@ -54,18 +62,40 @@ static bool names_database(const struct connect_target *t)
            is_named(url, "dbname") || is_named(url, "service");
 }
 
-void connect_words(const struct connect_target *t, const char *names[CONNECT_WORDS],
-                   const char *values[CONNECT_WORDS])
+/* Returns the role to log in as, if the target or its certificate decides that; otherwise NULL. */
+static const char *find_certificates(const struct connect_target *t, struct certificate_files *out)
 {
-    const char       *url = url_of(t);
+    SCOPED(buf) struct buf user = {0};
+
+    if (t->user != NULL)
+        buf_append_cstr(&user, t->user);
+    else
+        put_named(url_of(t), "user", &user);
+    credentials_find(user.size > 0 ? buf_cstr(&user) : NULL, out);
+    return is_set(out->user) ? out->user : t->user;
+}
+
+static const char *unless_named(const char *url, const char *keyword, const char *value)
+{
+    return is_set(value) && !is_named(url, keyword) ? value : NULL;
+}
+
+void connect_words(const struct connect_target *t, struct connect_words *out)
+{
+    const struct certificate_files *files = &out->certificates;
+    const char       *url = url_of(t), *user = find_certificates(t, &out->certificates);
     /* Later words override earlier ones. Only the first dbname that is not NULL may be a URL. */
     const char *const words[CONNECT_WORDS][2] = {
         {"dbname", url != NULL ? url : ""},
         {"host", names_host(t) ? t->host : HOST_DEFAULT},
         {"port", t->port},
-        {"user", t->user},
+        {"user", user},
         {"dbname", t->database},
         {"password", t->password},
+        {"sslmode", unless_named(url, "sslmode", is_set(files->authority) ? "verify-full" : NULL)},
+        {"sslrootcert", unless_named(url, "sslrootcert", files->authority)},
+        {"sslcert", unless_named(url, "sslcert", files->certificate)},
+        {"sslkey", is_named(url, "sslcert") ? NULL : unless_named(url, "sslkey", files->key)},
         {"fallback_application_name", t->program},
         {"connect_timeout", "10"},
         {NULL, NULL},
@@ -73,17 +103,17 @@ void connect_words(const struct connect_target *t, const char *names[CONNECT_WOR
     _Static_assert(CONNECT_TIMEOUT_S == 10, "the text above says the same");
 
     for (size_t i = 0; i < CONNECT_WORDS; i++) {
-        names[i] = words[i][0];
-        values[i] = words[i][1];
+        out->names[i] = words[i][0];
+        out->values[i] = words[i][1];
     }
 }
 
 static PGconn *connect_once(const struct connect_target *t)
 {
-    const char *names[CONNECT_WORDS], *values[CONNECT_WORDS];
+    struct connect_words w;
 
-    connect_words(t, names, values);
-    return PQconnectdbParams(names, values, 1);
+    connect_words(t, &w);
+    return PQconnectdbParams(w.names, w.values, 1);
 }
 
 /* libpq does not report the SQLSTATE of a refused connection, so the message has to tell. */

@@ -1,14 +1,16 @@
 /* lib/client/connect.h: how programs reach a node over SQL: the flag --url, then LINERA_URL, then
  * libpq's own PG* variables and ~/.pgpass. A URL may name several hosts: the first that answers
- * serves. If nothing names a host, it is 127.0.0.1, where a node listens by default. */
+ * serves. If nothing names a host, it is 127.0.0.1, where a node listens by default. With
+ * LINERA_CERTS (credentials.h) the node must prove its name, and the role shows its certificate. */
 #ifndef LINERA_CLIENT_CONNECT_H
 #define LINERA_CLIENT_CONNECT_H
 
 #include <libpq-fe.h>
 
 #include "base/status.h"
+#include "client/credentials.h"
 
-enum { CONNECT_WORDS = 9, CONNECT_TIMEOUT_S = 10 };
+enum { CONNECT_WORDS = 13, CONNECT_TIMEOUT_S = 10 };
 
 /* Where to connect, and as which role. All texts are borrowed; NULL means not given. */
 struct connect_target {
@@ -17,10 +19,14 @@ struct connect_target {
     const char *host, *port, *user, *database, *password; /* each overrides its part of the URL */
 };
 
-/* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. Both arrays
- * borrow from the target and the environment. */
-void connect_words(const struct connect_target *t, const char *names[CONNECT_WORDS],
-                   const char *values[CONNECT_WORDS]);
+/* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. The values
+ * borrow from the target, the environment and `certificates`. */
+struct connect_words {
+    const char              *names[CONNECT_WORDS], *values[CONNECT_WORDS];
+    struct certificate_files certificates;
+};
+
+void connect_words(const struct connect_target *t, struct connect_words *out);
 
 /* Connect and wait. If nothing names a database, it is the one named like the role, or defaultdb
  * where that is missing. The result may be a failed connection (PQstatus(), connect_failure()), or

@@ -227,13 +227,13 @@ enum session_event session_open(struct session *s)
 {
     const struct connect_target target = {
         .program = PROGRAM, .url = s->bench->options->url, .database = s->bench->database};
-    const char *names[CONNECT_WORDS], *values[CONNECT_WORDS];
+    struct connect_words w;
 
     ASSERT(s->state == SESSION_DOWN);
     s->error.sqlstate[0] = '\0';
     s->state = SESSION_CONNECTING;
-    connect_words(&target, names, values);
-    s->conn = PQconnectStartParams(names, values, 1);
+    connect_words(&target, &w);
+    s->conn = PQconnectStartParams(w.names, w.values, 1);
     if (s->conn == NULL || PQstatus(s->conn) == CONNECTION_BAD)
         return lost(s);
     watch(s, EPOLLOUT);
