@@ -5,8 +5,11 @@ info:
   description: >
     Health, metrics and state of a node and its cluster, and what can be done to them. Any node can be asked for anything.
     Errors are RFC 9457 problem documents, with the SQLSTATE and, where one helps, a hint beside their detail.
-    A request that is not valid HTTP, such as one with a malformed Content-Length, gets an error in HTML from the HTTP library.
     Every document has a version; fields may be added to it. What a node does not know is null.
+    A node with certificates speaks HTTPS on the same port. A caller shows a client certificate, a password or a token, unless the rules
+    (the setting auth.rules) trust its address, as they trust loopback by default. Missing or wrong credentials get 401, too many wrong ones 429,
+    a role without the right and a foreign Host 403.
+security: [{certificate: []}, {password: []}, {token: []}, {}]
 # Made by scripts/admin-reference from lib/control/operations.def; do not edit.
 paths:
   /health:
@@ -118,13 +121,21 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     put:
       summary: "Change a setting for all nodes."
-      description: "For superusers. Command: linera-admin settings set."
+      description: "A change of auth.rules or auth.name_map is refused if no superuser could log in from the caller's address afterwards. For
+        superusers. Command: linera-admin settings set."
       parameters:
         - {name: setting, in: path, required: true, description: "A setting.", schema: {type: string}, example: "range.replicas"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [value], properties: {value: {type: string, description: "Its new value."}}}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [value]
+              properties:
+                value: {type: string, description: "Its new value."}
+                force: {type: boolean, description: "Even if it locks the caller out."}
       responses:
         "200":
           description: "Done."
@@ -141,6 +152,9 @@ paths:
       parameters:
         - {name: setting, in: path, required: true, description: "A setting.", schema: {type: string}, example: "range.replicas"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {force: {type: boolean, description: "Even if it locks the caller out."}}}}}
       responses:
         "200":
           description: "Done."
@@ -287,7 +301,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
     post:
       summary: "Tell all nodes that a statement has crashed one."
-      description: "A crashing node does this by itself. For superusers."
+      description: "A crashing node does this by itself. For superusers and other nodes."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -543,6 +557,480 @@ paths:
             application/json:
               schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/users:
+    get:
+      summary: "The roles that can log in."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, roles]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  roles:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        name: {type: [string, "null"]}
+                        attributes: {type: [array, "null"]}
+                        member_of: {type: [array, "null"]}
+                        connection_limit: {type: [number, "null"]}
+                        valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: "Make a role that can log in."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: {type: string, description: "Its name."}
+                attributes:
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - login
+                      - nologin
+                      - superuser
+                      - nosuperuser
+                      - createdb
+                      - nocreatedb
+                      - createrole
+                      - nocreaterole
+                      - inherit
+                      - noinherit
+                      - replication
+                      - noreplication
+                      - bypassrls
+                      - nobypassrls
+                  maxItems: 16
+                  description: "As in CREATE ROLE."
+                password: {type: string, format: password, description: "The password."}
+                no_password: {type: boolean, description: "Remove the password."}
+                valid_until: {type: string, description: "When the password and the tokens expire: 2030-01-31, or infinity."}
+                connection_limit: {type: integer, maximum: 2147483647, description: "Connections at once; -1: no limit."}
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/users/{name}":
+    put:
+      summary: "Change the attributes or the password of a user."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user alter."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a user.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                attributes:
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - login
+                      - nologin
+                      - superuser
+                      - nosuperuser
+                      - createdb
+                      - nocreatedb
+                      - createrole
+                      - nocreaterole
+                      - inherit
+                      - noinherit
+                      - replication
+                      - noreplication
+                      - bypassrls
+                      - nobypassrls
+                  maxItems: 16
+                  description: "As in CREATE ROLE."
+                password: {type: string, format: password, description: "The password."}
+                no_password: {type: boolean, description: "Remove the password."}
+                valid_until: {type: string, description: "When the password and the tokens expire: 2030-01-31, or infinity."}
+                connection_limit: {type: integer, maximum: 2147483647, description: "Connections at once; -1: no limit."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: "Remove a user that owns nothing and has no privileges."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user drop."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a user.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/users/{name}/grant":
+    post:
+      summary: "Give a user roles, or privileges on an object."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user grant."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a user.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [what]
+              properties:
+                what: {type: array, items: {type: string}, maxItems: 64, description: "Roles; with an object, privileges such as select or all."}
+                table: {type: string, description: "The object is this table, view or sequence."}
+                all_tables: {type: boolean, description: "The objects are all tables of the schema."}
+                schema: {type: string, description: "The object is this schema, or is in it; default public."}
+                database: {type: string, description: "The object is this database, or is in it; default defaultdb."}
+                grant_option: {type: boolean, description: "Also the right to pass them on."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/users/{name}/revoke":
+    post:
+      summary: "Take roles, or privileges on an object, from a user."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user revoke."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a user.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [what]
+              properties:
+                what: {type: array, items: {type: string}, maxItems: 64, description: "Roles; with an object, privileges such as select or all."}
+                table: {type: string, description: "The object is this table, view or sequence."}
+                all_tables: {type: boolean, description: "The objects are all tables of the schema."}
+                schema: {type: string, description: "The object is this schema, or is in it; default public."}
+                database: {type: string, description: "The object is this database, or is in it; default defaultdb."}
+                grant_option: {type: boolean, description: "Only the right to pass them on."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/roles:
+    get:
+      summary: "All roles."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, roles]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  roles:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        name: {type: [string, "null"]}
+                        attributes: {type: [array, "null"]}
+                        member_of: {type: [array, "null"]}
+                        connection_limit: {type: [number, "null"]}
+                        valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: "Make a role, to grant it to users."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: {type: string, description: "Its name."}
+                attributes:
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - login
+                      - nologin
+                      - superuser
+                      - nosuperuser
+                      - createdb
+                      - nocreatedb
+                      - createrole
+                      - nocreaterole
+                      - inherit
+                      - noinherit
+                      - replication
+                      - noreplication
+                      - bypassrls
+                      - nobypassrls
+                  maxItems: 16
+                  description: "As in CREATE ROLE."
+                password: {type: string, format: password, description: "The password."}
+                no_password: {type: boolean, description: "Remove the password."}
+                valid_until: {type: string, description: "When the password and the tokens expire: 2030-01-31, or infinity."}
+                connection_limit: {type: integer, maximum: 2147483647, description: "Connections at once; -1: no limit."}
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/roles/{name}":
+    put:
+      summary: "Change the attributes or the password of a role."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role alter."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a role.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                attributes:
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - login
+                      - nologin
+                      - superuser
+                      - nosuperuser
+                      - createdb
+                      - nocreatedb
+                      - createrole
+                      - nocreaterole
+                      - inherit
+                      - noinherit
+                      - replication
+                      - noreplication
+                      - bypassrls
+                      - nobypassrls
+                  maxItems: 16
+                  description: "As in CREATE ROLE."
+                password: {type: string, format: password, description: "The password."}
+                no_password: {type: boolean, description: "Remove the password."}
+                valid_until: {type: string, description: "When the password and the tokens expire: 2030-01-31, or infinity."}
+                connection_limit: {type: integer, maximum: 2147483647, description: "Connections at once; -1: no limit."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: "Remove a role that owns nothing and has no privileges."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role drop."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a role.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/roles/{name}/grant":
+    post:
+      summary: "Give a role roles, or privileges on an object."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role grant."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a role.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [what]
+              properties:
+                what: {type: array, items: {type: string}, maxItems: 64, description: "Roles; with an object, privileges such as select or all."}
+                table: {type: string, description: "The object is this table, view or sequence."}
+                all_tables: {type: boolean, description: "The objects are all tables of the schema."}
+                schema: {type: string, description: "The object is this schema, or is in it; default public."}
+                database: {type: string, description: "The object is this database, or is in it; default defaultdb."}
+                grant_option: {type: boolean, description: "Also the right to pass them on."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/roles/{name}/revoke":
+    post:
+      summary: "Take roles, or privileges on an object, from a role."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role revoke."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a role.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [what]
+              properties:
+                what: {type: array, items: {type: string}, maxItems: 64, description: "Roles; with an object, privileges such as select or all."}
+                table: {type: string, description: "The object is this table, view or sequence."}
+                all_tables: {type: boolean, description: "The objects are all tables of the schema."}
+                schema: {type: string, description: "The object is this schema, or is in it; default public."}
+                database: {type: string, description: "The object is this database, or is in it; default defaultdb."}
+                grant_option: {type: boolean, description: "Only the right to pass them on."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, role]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  role:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      attributes: {type: [array, "null"]}
+                      member_of: {type: [array, "null"]}
+                      connection_limit: {type: [number, "null"]}
+                      valid_until: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/certificates:
     get:
       summary: "Authorities, the certificates of nodes, and revoked ones."
@@ -732,6 +1220,205 @@ paths:
                         uses: {type: [number, "null"]}
                         expires: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/tokens:
+    post:
+      summary: "Make a token with which a program calls the control plane as a role."
+      description: "The token is shown only once. Send it as \"Authorization: Bearer TOKEN\", or put it in LINERA_API_TOKEN. It stands in for the
+        role's password, and opens no SQL connection. For superusers. Command: linera-admin token create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [role]
+              properties:
+                role: {type: string, description: "A role that can log in."}
+                valid_us: {type: integer, format: microseconds, minimum: 0, maximum: 3153600000000000, description: "Its lifetime; default 90d."}
+                note: {type: string, description: "What it is for."}
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, token]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  token:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      token: {type: [string, "null"]}
+                      id: {type: [string, "null"]}
+                      role: {type: [string, "null"]}
+                      created: {type: [string, "null"]}
+                      expires: {type: [string, "null"]}
+                      note: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: "The valid tokens, without their secrets."
+      description: "For superusers. Command: linera-admin token list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tokens]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tokens:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        id: {type: [string, "null"]}
+                        role: {type: [string, "null"]}
+                        created: {type: [string, "null"]}
+                        expires: {type: [string, "null"]}
+                        note: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/tokens/{id}":
+    delete:
+      summary: "Refuse a token on all nodes, at once."
+      description: "For superusers. Command: linera-admin token revoke."
+      parameters:
+        - {name: id, in: path, required: true, description: "The id of a token.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/keys:
+    get:
+      summary: "The keys that encrypt the stores, by their fingerprints."
+      description: "The state is current, rewriting (some files have an older data key), plain (the store is not encrypted) or unknown. For
+        superusers. Command: linera-admin key list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, keys]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  keys:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        node: {type: [number, "null"]}
+                        state: {type: [string, "null"]}
+                        store_key: {type: [string, "null"]}
+                        data_key: {type: [string, "null"]}
+                        created: {type: [string, "null"]}
+                        size_bytes: {type: [integer, "null"]}
+                        old_bytes: {type: [integer, "null"]}
+                        problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/keys/rotate:
+    post:
+      summary: "Give the encrypted stores new keys, without a restart."
+      description: "Each node reads its --store-key again, from the file or the command: put the new key there first. It wraps its data keys with that
+        key, takes a new data key, and rewrites all older files in the background.\nKeep the old key until this has succeeded. A node that starts in
+        between needs it as --old-store-key. For superusers. Command: linera-admin key rotate."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {node: {type: integer, minimum: 1, description: "Only this node."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, keys]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  keys:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        node: {type: [number, "null"]}
+                        state: {type: [string, "null"]}
+                        store_key: {type: [string, "null"]}
+                        data_key: {type: [string, "null"]}
+                        created: {type: [string, "null"]}
+                        size_bytes: {type: [integer, "null"]}
+                        old_bytes: {type: [integer, "null"]}
+                        problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/upgrade:
+    get:
+      summary: "Which node runs which version, and whether it can go back."
+      description: "The state of a node is old (it runs an older release than the node that is asked), moved (it can still go back), pinned (it
+        cannot; finalize again) or finalized. For superusers and members of pg_monitor. Command: linera-admin upgrade status."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, nodes]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        node: {type: [number, "null"]}
+                        live: {type: [boolean, "null"]}
+                        release: {type: [string, "null"]}
+                        program_version: {type: [number, "null"]}
+                        active_version: {type: [number, "null"]}
+                        state: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/upgrade/finalize:
+    post:
+      summary: "End an upgrade, and turn on the features of the new release."
+      description: "Afterwards no node can go back to the older release. It is refused, and changes nothing, while a node runs another release or does
+        not answer. It may be repeated. For superusers. Command: linera-admin upgrade finalize."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, nodes]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        node: {type: [number, "null"]}
+                        live: {type: [boolean, "null"]}
+                        release: {type: [string, "null"]}
+                        program_version: {type: [number, "null"]}
+                        active_version: {type: [number, "null"]}
+                        state: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/sessions:
     get:
       summary: "Client connections and what they run, the oldest first."
@@ -816,6 +1503,10 @@ paths:
       responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
 # End of what is made.
 components:
+  securitySchemes:
+    certificate: {type: mutualTLS, description: "From linera-admin cert create-client. An administrator's needs no quorum."}
+    password: {type: http, scheme: basic, description: "A role and its password."}
+    token: {type: http, scheme: bearer, description: "From linera-admin token create."}
   parameters:
     IdempotencyKey:
       name: Idempotency-Key

@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --certs --format --from --http --out --table --timeout --to --uses --valid -F -t
+        else if contains -- $word --certs --connection-limit --database --format --from --http --node --note --out --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,17 +15,24 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node statement range job cert join-token'
+        case ''; set found 'init status doctor recover top events version operations settings node statement range job user role cert join-token token key upgrade'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
         case 'range/'; set found 'list show split move lease scatter check'
         case 'job/'; set found 'list show pause resume cancel'
+        case 'user/'; set found 'list create alter drop grant revoke'
+        case 'role/'; set found 'list create alter drop grant revoke'
         case 'cert/'; set found 'init create-ca create-node create-client list rotate revoke'
         case 'join-token/'; set found 'create list revoke'
+        case 'token/'; set found 'create list revoke'
+        case 'key/'; set found 'list rotate'
+        case 'upgrade/'; set found 'status finalize'
         case 'settings/get/'; set found ':settings'
+        case 'settings/set/*-'; set found '--force'
         case 'settings/set/*/'; set found ''
         case 'settings/set/'; set found ':settings'
+        case 'settings/reset/*-'; set found '--force'
         case 'settings/reset/'; set found ':settings'
         case 'node/show/'; set found ':node list'
         case 'node/drain/*-'; set found '--allow-underreplicated'
@@ -49,6 +56,36 @@ function __linera_admin_words
         case 'job/pause/'; set found ':job list'
         case 'job/resume/'; set found ':job list'
         case 'job/cancel/'; set found ':job list'
+        case 'user/create/*--password-file'; set found ':files'
+        case 'user/create/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
+        case 'user/create/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
+        case 'user/create/'; set found ''
+        case 'user/alter/*--password-file'; set found ':files'
+        case 'user/alter/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
+        case 'user/alter/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
+        case 'user/alter/'; set found ':user list'
+        case 'user/drop/'; set found ':user list'
+        case 'user/grant/*-'; set found '--table --all-tables --schema --database --grant-option'
+        case 'user/grant/*/'; set found ''
+        case 'user/grant/'; set found ':user list'
+        case 'user/revoke/*-'; set found '--table --all-tables --schema --database --grant-option'
+        case 'user/revoke/*/'; set found ''
+        case 'user/revoke/'; set found ':user list'
+        case 'role/create/*--password-file'; set found ':files'
+        case 'role/create/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
+        case 'role/create/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
+        case 'role/create/'; set found ''
+        case 'role/alter/*--password-file'; set found ':files'
+        case 'role/alter/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
+        case 'role/alter/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
+        case 'role/alter/'; set found ':role list'
+        case 'role/drop/'; set found ':role list'
+        case 'role/grant/*-'; set found '--table --all-tables --schema --database --grant-option'
+        case 'role/grant/*/'; set found ''
+        case 'role/grant/'; set found ':role list'
+        case 'role/revoke/*-'; set found '--table --all-tables --schema --database --grant-option'
+        case 'role/revoke/*/'; set found ''
+        case 'role/revoke/'; set found ':role list'
         case 'cert/init/*-'; set found '--uses --valid'
         case 'cert/create-ca/*-'; set found '--valid'
         case 'cert/create-node/*--out'; set found ':files'
@@ -59,13 +96,18 @@ function __linera_admin_words
         case 'cert/revoke/*-'; set found '--force --yes'
         case 'join-token/create/*-'; set found '--uses --valid'
         case 'join-token/revoke/'; set found ':join-token list'
+        case 'token/create/*-'; set found '--valid --note'
+        case 'token/create/'; set found ':user list'
+        case 'token/revoke/'; set found ':token list'
+        case 'key/rotate/*--node'; set found ':node list'
+        case 'key/rotate/*-'; set found '--node'
         case 'init/*-'; set found '--force'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow'
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end
-    test "$option" = -; and set found "--http --certs --format --no-header --wide --timeout --help --version $found"
+    test "$option" = -; and set found "--http --certs --user --format --no-header --wide --timeout --help --version $found"
     switch "$found"
         case :files; __fish_complete_path "$current"
         case ':*'; linera-admin --format tsv --no-header (string sub -s 2 $found | string split ' ') 2>/dev/null | cut -f 1

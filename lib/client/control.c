@@ -4,37 +4,62 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/random.h>
 
-#define ADDRESS_DEFAULT "http://127.0.0.1:8432"
+#include "client/credentials.h"
+#include "env/net.h"
+
+#define ADDRESS_DEFAULT "127.0.0.1:8432"
 
 enum { ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
 
 struct control {
-    CURL  *curl; /* one for all requests, so that they share a connection */
-    char  *text; /* what `addresses` point into */
-    char  *addresses[ADDRESSES_MAX];
-    size_t address_count;
-    size_t current; /* the one that answered last */
+    CURL                    *curl; /* one for all requests, so that they share a connection */
+    char                    *text; /* what `addresses` point into */
+    char                    *addresses[ADDRESSES_MAX];
+    size_t                   address_count;
+    size_t                   current; /* the one that answered last */
+    struct certificate_files files;
+    const char              *user; /* NULL: the certificate or the address must suffice */
+    struct buf               password, token;
+    char                     error[CURL_ERROR_SIZE];
 };
+
+static status find_credentials(struct control *c)
+{
+    const char *user = getenv(USER_VARIABLE);
+
+    c->user = user != NULL && user[0] != '\0' ? user : NULL;
+    credentials_find(c->user, &c->files);
+    TRY_RETURN(credentials_get_secret("LINERA_API_TOKEN", &c->token));
+    TRY_RETURN(credentials_get_secret("LINERA_PASSWORD", &c->password));
+    if (c->password.size > 0 && c->user == NULL && c->token.size == 0)
+        return status_hint(status_new(ST_INVALID_AUTHORIZATION, "there is a password and no role"),
+                           "Set " USER_VARIABLE ".");
+    return STATUS_OK;
+}
 
 status control_open(const char *flag, struct control **out)
 {
     const char     *given = flag != NULL ? flag : getenv("LINERA_HTTP");
     struct control *c = heap_must_alloc(NULL, 1, sizeof *c);
     char           *rest, *address;
+    status          st;
 
     *c = (struct control){.curl = curl_easy_init(),
                           .text = heap_strdup(NULL, given != NULL ? given : ADDRESS_DEFAULT)};
     for (address = strtok_r(c->text, ", ", &rest);
          address != NULL && c->address_count < ADDRESSES_MAX; address = strtok_r(NULL, ", ", &rest))
         c->addresses[c->address_count++] = address;
-    if (c->curl != NULL && c->address_count > 0) {
+    st = c->curl != NULL && c->address_count > 0
+             ? find_credentials(c)
+             : status_new(ST_CONFIG_ERROR, "no address of a control plane is given");
+    if (st_ok(st))
         *out = c;
-        return STATUS_OK;
-    }
-    control_close(c);
-    return status_new(ST_CONFIG_ERROR, "no address of a control plane is given");
+    else
+        control_close(c);
+    return st;
 }
 
 void control_close(struct control *c)
@@ -42,6 +67,8 @@ void control_close(struct control *c)
     if (c == NULL)
         return;
     curl_easy_cleanup(c->curl);
+    buf_deinit(&c->password);
+    buf_deinit(&c->token);
     heap_free(c->text);
     heap_free(c);
 }
@@ -63,12 +90,69 @@ static size_t keep(char *data, size_t size, size_t count, void *ctx)
     return size * count;
 }
 
+static bool is_https(const char *url)
+{
+    return strncasecmp(url, "https:", strlen("https:")) == 0;
+}
+
+/* An address without a scheme gets that of the address in use, or else TLS if there are certificates. */
+static const char *scheme_for(const struct control *c, const char *address)
+{
+    const char *used = c->addresses[c->current];
+
+    if (strstr(address, "://") != NULL)
+        return "";
+    if (strstr(used, "://") != NULL)
+        return is_https(used) ? "https://" : "http://";
+    return c->files.authority[0] != '\0' ? "https://" : "http://";
+}
+
+/* Whether others on the network could read a request. */
+static bool is_exposed(const char *url)
+{
+    CURLU *parts = curl_url();
+    char  *host = NULL;
+    bool   is_safe = is_https(url);
+
+    if (!is_safe && curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
+        curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK)
+        is_safe = host_is_loopback(host) || strcmp(host, "[::1]") == 0;
+    curl_free(host);
+    curl_url_cleanup(parts);
+    return !is_safe;
+}
+
+/* Secrets stay here if the request is exposed. An insecure node needs none; others say what is wrong. */
+static void present_credentials(struct control *c, const char *url)
+{
+    /* With a name beside it, an administrator's certificate would need the ranges. */
+    bool certificate_suffices =
+        is_https(url) && c->files.certificate[0] != '\0' && c->password.size == 0;
+
+    if (c->files.authority[0] != '\0') {
+        curl_easy_setopt(c->curl, CURLOPT_CAINFO, c->files.authority);
+        curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
+    }
+    if (c->files.certificate[0] != '\0') {
+        curl_easy_setopt(c->curl, CURLOPT_SSLCERT, c->files.certificate);
+        curl_easy_setopt(c->curl, CURLOPT_SSLKEY, c->files.key);
+    }
+    if (c->token.size > 0) {
+        curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        curl_easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER,
+                         is_exposed(url) ? "-" : buf_cstr(&c->token));
+    } else if (c->user != NULL && !certificate_suffices) {
+        curl_easy_setopt(c->curl, CURLOPT_USERNAME, c->user);
+        curl_easy_setopt(c->curl, CURLOPT_PASSWORD, is_exposed(url) ? "" : buf_cstr(&c->password));
+    }
+}
+
 static CURLcode perform(struct control *c, struct exchange *x)
 {
     SCOPED(buf) struct buf url = {0};
     CURLcode               code;
 
-    buf_printf(&url, "%s%s", x->address, x->path);
+    buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
     buf_reset(&x->answer);
     curl_easy_reset(c->curl);
     curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
@@ -82,6 +166,8 @@ static CURLcode perform(struct control *c, struct exchange *x)
     curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)(x->timeout_us / 1000));
     curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(c->curl, CURLOPT_PROXY, ""); /* nodes are near; a proxy would not know them */
+    curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->error);
+    present_credentials(c, buf_cstr(&url));
     code = curl_easy_perform(c->curl);
     curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &x->code);
     return code;
@@ -99,8 +185,21 @@ static bool was_not_sent(struct control *c, CURLcode code)
     return connected_us == 0;
 }
 
+/* In TLS 1.3 the node's alert arrives in place of the answer. */
+static bool is_about_certificates(const struct control *c, CURLcode code)
+{
+    return code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CERTPROBLEM ||
+           code == CURLE_SSL_CACERT_BADFILE || strstr(c->error, " alert ") != NULL;
+}
+
 static status failure(struct control *c, const struct exchange *x, CURLcode code)
 {
+    if (is_about_certificates(c, code))
+        return status_hint(status_new(ST_INVALID_AUTHORIZATION, "%s: %s", x->address, c->error),
+                           "--certs or " CERTS_VARIABLE
+                           " names the directory with the cluster's ca.crt");
+    if (code == CURLE_SSL_CONNECT_ERROR)
+        return status_new(ST_CONNECTION_REFUSED, "%s does not speak TLS", x->address);
     if (was_not_sent(c, code))
         return status_new(ST_CONNECTION_REFUSED, "%s: %s", x->address, curl_easy_strerror(code));
     if (code == CURLE_OPERATION_TIMEDOUT)
@@ -122,10 +221,11 @@ static status read_problem(const struct exchange *x, const cJSON *problem)
 {
     const char *detail = member(problem, "detail"), *sqlstate = member(problem, "sqlstate"),
                *hint = member(problem, "hint");
-    enum status_code code = x->code == 401 || x->code == 403 ? ST_INSUFFICIENT_PRIVILEGE
-                            : sqlstate != NULL               ? status_code_from_sqlstate(sqlstate)
-                            : x->code == 404                 ? ST_UNDEFINED_OBJECT
-                                                             : ST_WRONG_STATE;
+    enum status_code code = x->code == 401 || x->code == 403 || x->code == 429
+                                ? ST_INSUFFICIENT_PRIVILEGE
+                            : sqlstate != NULL ? status_code_from_sqlstate(sqlstate)
+                            : x->code == 404   ? ST_UNDEFINED_OBJECT
+                                               : ST_WRONG_STATE;
     status           st;
 
     if (detail == NULL)
@@ -137,7 +237,7 @@ static status read_problem(const struct exchange *x, const cJSON *problem)
 
 static status read_answer(struct exchange *x, cJSON **out)
 {
-    cJSON *document = cJSON_Parse(buf_cstr(&x->answer));
+    cJSON *document = cJSON_Parse(x->code == 204 ? "{}" : buf_cstr(&x->answer));
     status st = STATUS_OK;
 
     if (document == NULL || x->code >= 300)
@@ -205,19 +305,23 @@ status control_call(struct control *c, const char *method, const char *path, con
     return st;
 }
 
+static status get_from(struct control *c, struct exchange *x)
+{
+    CURLcode code = perform(c, x);
+
+    if (code != CURLE_OK)
+        return failure(c, x, code);
+    return x->code >= 300 ? read_answer(x, NULL) : STATUS_OK;
+}
+
 status control_text(struct control *c, const char *address, const char *path, uint64_t timeout_us,
                     struct buf *out)
 {
     struct exchange x = {
         .method = "GET", .address = address, .path = path, .timeout_us = timeout_us};
-    CURLcode code = perform(c, &x);
-    status   st = STATUS_OK;
+    status st = get_from(c, &x);
 
-    if (code != CURLE_OK)
-        st = failure(c, &x, code);
-    else if (x.code >= 300)
-        st = status_new(ST_PROTOCOL_VIOLATION, "%s%s answers %ld", address, path, x.code);
-    else
+    if (st_ok(st))
         buf_set(out, buf_slice(&x.answer));
     buf_deinit(&x.answer);
     return st;

@@ -1,6 +1,9 @@
 /* lib/client/control.h: how programs reach the control plane (docs/openapi.yaml): the flag --http,
  * then LINERA_HTTP, then this machine. Several addresses may be named, divided by commas: the first
- * that answers serves. */
+ * that answers serves.
+ *
+ * Credentials come from the environment: the certificates in LINERA_CERTS, LINERA_USER with
+ * LINERA_PASSWORD, or LINERA_API_TOKEN (credentials.h). Secrets travel only over TLS or loopback. */
 #ifndef LINERA_CLIENT_CONTROL_H
 #define LINERA_CLIENT_CONTROL_H
 
@@ -19,7 +22,8 @@ void   control_close(struct control *c); /* Accepts NULL. */
 /* Send one request and wait for at most `timeout_us`. `body` NULL: none. *out (may be NULL) is then
  * the caller's, to cJSON_Delete(). A problem document comes back as an error with its code, detail
  * and hint. CONNECTION_REFUSED: nobody answers, nothing was done. TIMED_OUT, CONNECTION_FAILURE:
- * a write may have been done or not. */
+ * a write may have been done or not. INSUFFICIENT_PRIVILEGE, INVALID_AUTHORIZATION: credentials
+ * or a certificate were refused. */
 status control_call(struct control *c, const char *method, const char *path, const cJSON *body,
                     uint64_t timeout_us, cJSON **out) MUST_CHECK;
 

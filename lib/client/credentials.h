@@ -9,6 +9,7 @@
 #include "base/status.h"
 
 #define CERTS_VARIABLE "LINERA_CERTS"
+#define USER_VARIABLE  "LINERA_USER"
 
 /* Paths; an empty one is missing. */
 struct certificate_files {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cluster/cluster_internal.h"
+#include "cluster/settings.h"
 
 enum {
     PEERS_PER_ROUND = 3,
@@ -298,7 +299,8 @@ static void setting_changed(struct cluster *c, const struct setting *s)
 {
     unsigned long long id;
 
-    events_add(c->events, EVENT_SETTING, 0, 0, "%s is %s", s->name, s->value);
+    events_add(c->events, EVENT_SETTING, 0, 0, "%s is %s", s->name,
+               cluster_setting_is_about_logins(s->name) ? "changed" : s->value);
     if (sscanf(s->name, "node.%llu.", &id) == 1 && member_get(c, id) != NULL) {
         apply_node(c, member_get(c, id));
         tell_change(c, id, NULL);

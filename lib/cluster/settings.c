@@ -60,6 +60,11 @@ const char *cluster_setting_text(const struct cluster *c, const char *name)
     return value != NULL ? value : s->default_value;
 }
 
+bool cluster_setting_is_about_logins(const char *name)
+{
+    return strcmp(name, RULES_SETTING) == 0 || strcmp(name, NAME_MAP_SETTING) == 0;
+}
+
 uint64_t cluster_setting_number(const struct cluster *c, const char *name)
 {
     return strtoull(cluster_setting_text(c, name), NULL, 10);
@@ -188,16 +193,21 @@ static status check_text(const struct txn_system *txns, const struct setting_inf
     return s->check(a, value);
 }
 
-status cluster_change_setting(struct cluster *c, struct txn_system *txns, const char *name,
-                              const char *value)
+status cluster_check_setting(const struct txn_system *txns, const char *name, const char **value)
 {
     const struct setting_info *s = find_setting(name);
 
     if (s == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);
-    if (value == NULL)
-        value = s->default_value;
-    TRY_RETURN(s->check != NULL ? check_text(txns, s, value) : check_value(s, value));
+    if (*value == NULL)
+        *value = s->default_value;
+    return s->check != NULL ? check_text(txns, s, *value) : check_value(s, *value);
+}
+
+status cluster_change_setting(struct cluster *c, struct txn_system *txns, const char *name,
+                              const char *value)
+{
+    TRY_RETURN(cluster_check_setting(txns, name, &value));
     return change(c, txns, name, value);
 }
 

@@ -45,6 +45,12 @@ const char *cluster_setting_text(const struct cluster *c, const char *name);
 /* The number that the setting says on this node now. */
 uint64_t    cluster_setting_number(const struct cluster *c, const char *name);
 
+/* Only superusers may see the value of such a setting. */
+bool cluster_setting_is_about_logins(const char *name);
+
+/* The checks of the next function. A *value of NULL becomes the default. */
+status cluster_check_setting(const struct txn_system *txns, const char *name, const char **value)
+    MUST_CHECK;
 /* Change a setting for the whole cluster; `value` NULL: its default. Returns when it is durable;
  * other nodes follow within a second or so. UNDEFINED_OBJECT: there is none of that name.
  * INVALID_PARAMETER_VALUE: it does not take that value. */

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/utf8.h"
+#include "control/refusals.h"
 
 enum { LIMIT_DEFAULT = 100 };
 
@@ -169,8 +171,10 @@ static bool read_query(struct call *c)
 /* An error never repeats a value, which may be a secret. */
 static bool take_members(struct call *c, const cJSON *body)
 {
-    if (!cJSON_IsObject(body)) {
-        http_problem(c->reply, 400, "invalid body", "the body is not a JSON object");
+    size_t bad;
+
+    if (!cJSON_IsObject(body) || !utf8_is_valid(buf_slice(&c->request->body), &bad)) {
+        http_problem(c->reply, 400, "invalid body", "the body is not a JSON object in UTF-8");
         return false;
     }
     for (const cJSON *value = body->child; value != NULL; value = value->next) {
@@ -253,6 +257,16 @@ int call_choice(const struct call *c, const char *name)
     const char *text = call_text(c, name);
 
     return text != NULL ? parameter_choice(operation_parameter(c->operation, name), text) : 0;
+}
+
+const char *call_statement(const struct call *c, const char *text)
+{
+    SCOPED(buf) struct buf shape = {.heap = arena_heap(c->arena)};
+
+    if (c->is_admin)
+        return text;
+    refusal_describe(slice_cstr(text), &shape);
+    return arena_cstr(c->arena, buf_slice(&shape));
 }
 
 size_t call_limit(const struct call *c)

@@ -17,10 +17,11 @@ struct call {
     const struct operation    *operation;
     const struct http_request *request; /* has the peer's address */
     const char        *role; /* the caller's; NULL: an operator who is trusted without an account */
-    struct arena      *arena;  /* lives as long as the call */
-    cJSON             *values; /* the parameters that were given, by name; secrets too */
-    cJSON             *answer; /* has its "version" */
-    struct http_reply *reply;  /* a handler that fills this in has answered by itself */
+    bool               is_admin; /* may see rows and literals */
+    struct arena      *arena;    /* lives as long as the call */
+    cJSON             *values;   /* the parameters that were given, by name; secrets too */
+    cJSON             *answer;   /* has its "version" */
+    struct http_reply *reply;    /* a handler that fills this in has answered by itself */
 };
 
 typedef status MAY_YIELD call_handler(struct call *c);
@@ -48,6 +49,8 @@ bool         call_flag(const struct call *c, const char *name);
 const cJSON *call_value(const struct call *c, const char *name);
 /* The position of a text among its choices; 0 if it was not given. */
 int          call_choice(const struct call *c, const char *name);
+/* A statement as the caller may see it: only administrators see its literals. */
+const char  *call_statement(const struct call *c, const char *text);
 /* The size of a page, from the parameter PAGE_LIMIT. */
 size_t       call_limit(const struct call *c);
 

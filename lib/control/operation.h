@@ -15,7 +15,8 @@
 /* Who may call. An entry that does not say gets the strictest. */
 enum operation_privilege {
     FOR_ADMIN,   /* superusers */
-    FOR_MONITOR, /* also members of pg_monitor: it changes nothing */
+    FOR_NODE,    /* also other nodes, by their certificates */
+    FOR_MONITOR, /* also members of pg_monitor: it changes nothing, and shows them no row */
     FOR_ROLE,    /* any role: the handler runs SQL as the caller, and SQL decides */
     FOR_ANYBODY, /* no credentials */
 };

@@ -1,6 +1,6 @@
 #include "control/plane.h"
 
-#include "control/call.h"
+#include "control/guard.h"
 #include "env/env.h"
 #include "http/idempotency.h"
 
@@ -79,17 +79,31 @@ static void run_once(struct call *c)
     }
 }
 
+static void guard_and_run(struct call *c)
+{
+    status st = guard_site(c->plane, c->request);
+
+    if (st_ok(st)) {
+        c->operation = find_route(c->request, c->reply);
+        if (c->operation == NULL)
+            return;
+        st = guard_caller(c);
+    }
+    if (st_ok(st))
+        run_once(c);
+    else
+        http_problem_of(c->reply, st);
+}
+
 void control_plane_serve(void *ctx, const struct http_request *r, struct http_reply *out)
 {
-    struct call c = {.plane = ctx, .operation = find_route(r, out), .request = r, .reply = out};
+    struct call c = {.plane = ctx, .request = r, .reply = out};
 
-    if (c.operation == NULL)
-        return;
     out->code = 0;
     c.arena = arena_new(env_heap(c.plane->env), NULL);
     c.values = cJSON_CreateObject();
     c.answer = http_document();
-    run_once(&c);
+    guard_and_run(&c);
     cJSON_Delete(c.answer);
     cJSON_Delete(c.values);
     arena_free(c.arena);

@@ -8,19 +8,24 @@
 
 /* The node sets each part when it has started it. Everything is borrowed. */
 struct control_plane {
-    struct env      *env;
-    struct metrics  *metrics;
-    struct hlc      *clock;
-    struct engine   *engine;
-    struct refusals *refusals;
-    struct certs    *certs; /* NULL: no TLS */
-    const char      *path;  /* of the store */
+    struct env        *env;
+    struct metrics    *metrics;
+    struct hlc        *clock;
+    struct engine     *engine;
+    struct refusals   *refusals;
+    struct certs      *certs; /* NULL: no TLS */
+    struct tls        *tls;
+    struct login      *login;
+    const char        *path;  /* of the store */
+    const char *const *names; /* of the node, for the header Host */
+    size_t             name_count;
 
     /* NEEDS_CLUSTER: NULL while the node waits for a cluster. */
     struct rpc        *rpc;
     struct cluster    *cluster;
     struct ranges     *ranges;
     struct txn_system *txns;
+    struct store_keys *keys;
     struct store      *store;  /* stays NULL for a store in memory, which has no Raft groups */
     struct faults     *faults; /* stays NULL without --chaos */
 

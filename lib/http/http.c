@@ -1,465 +1,289 @@
+/* Connections: a fiber each. A connection is in the lobby unless an admitted request is under way on
+ * it, so strangers can only displace each other, and the address with the most loses first. */
 #include "http/http.h"
 
-#include <arpa/inet.h>
-#include <errno.h>
-#include <microhttpd.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "base/assert.h"
-#include "env/env.h"
-#include "base/list.h"
+#include "auth/lobby.h"
+#include "base/log.h"
+#include "env/tls.h"
 #include "http/reply.h"
+#include "http/wire.h"
+
+enum {
+    LOBBY_MAX = 128,
+    LOBBY_MIN = 16, /* while descriptors are short */
+    ADMITTED_MAX = 256,
+    PATIENCE_US = 30 * 1000 * 1000, /* for a whole request, or a whole reply */
+    LAST_WORDS_US = 1000 * 1000,
+    ACCEPT_RETRY_US = 100 * 1000,
+    CROWDED_PAUSE_US = 1000,
+    LOG_INTERVAL_US = 1000 * 1000,
+};
 
 struct http_server {
     struct env         *env;
     struct http_options options;
-    struct MHD_Daemon  *daemon;
-    uint16_t            port;
-    struct list         running;  /* requests that fibers of the worker answer */
-    _Atomic bool        stopping; /* http.c says what orders these three */
-    _Atomic unsigned    suspended, open;
-    struct list         silent; /* the HTTP thread's: connections without a request, oldest first */
-    size_t              silent_count;
+    struct listener    *listener;
+    struct fiber       *acceptor;
+    struct list         connections;
+    struct lobby        lobby;
+    size_t              admitted_count;
+    struct env_cond     ended; /* a connection */
+    struct log_limit    handshake_limit;
+    bool                is_stopping;
 };
 
-enum { REPLY_GRACE_US = 1000 * 1000, REPLY_POLL_US = 1000 };
-enum { CONNECTIONS_MAX = 64, SILENT_MAX = CONNECTIONS_MAX / 2 };
-
-/* One request between the two threads. The HTTP thread makes it and suspends the connection; the
- * worker fills `reply` and resumes. MHD's own lock orders the two: what was written before the
- * resume is seen after it.
- *
- * The end is ordered by counting. The HTTP thread counts a request in `suspended` before it looks
- * at `stopping`; the worker sets `stopping` before it looks at `suspended`. So either the HTTP
- * thread sees the end and answers by itself, or the worker sees the request and waits for it: MHD
- * must not be stopped while a connection is suspended. */
-/* What the library reads of a request before it asks; what does not fit gets an error of its own,
- * which is no JSON. */
-enum { LIBRARY_MEMORY = 256 << 10 };
-
-struct request {
-    struct http_server    *server;
-    struct MHD_Connection *connection;
-    struct http_request    asked;
-    struct http_reply      reply;
-    struct fiber          *fiber; /* that answers it */
-    struct list            link;  /* in the server's list, meanwhile */
-    bool                   handed_over, answered, too_large;
+struct http_connection {
+    struct http_server *server;
+    struct list         link;
+    struct lobby_guest  guest;
+    struct http_wire    wire;
+    struct fiber       *fiber; /* NULL: it has not run yet */
+    bool                is_admitted;
 };
 
-/* ---- on the worker ---- */
+/* ---- one connection ---- */
 
-static void answer_on_worker(struct env *env, void *arg)
+status http_admit(const struct http_request *r)
 {
-    struct request     *r = arg;
-    struct http_server *s = r->server;
+    struct http_connection *c = r->connection;
 
-    r->fiber = fiber_self(env);
-    list_push_back(&s->running, &r->link);
-    if (s->stopping)
-        http_problem(&r->reply, MHD_HTTP_SERVICE_UNAVAILABLE, "stopping", "the node is stopping");
-    else
-        s->options.serve(s->options.ctx, &r->asked, &r->reply);
-    list_remove(&r->link);
-    r->answered = true;
-    MHD_resume_connection(r->connection); /* from here on the request is the HTTP thread's */
-    s->suspended--;
+    if (c == NULL)
+        return STATUS_OK;
+    if (c->server->admitted_count == ADMITTED_MAX || c->guest.source == NULL)
+        return status_new(ST_CANNOT_CONNECT_NOW, "the node is too busy to answer");
+    lobby_leave(&c->server->lobby, &c->guest);
+    c->server->admitted_count++;
+    c->is_admitted = true;
+    return STATUS_OK;
 }
 
-/* ---- on the HTTP thread ---- */
-
-static const struct {
-    const char      *name;
-    enum http_method method;
-} methods[] = {
-    {MHD_HTTP_METHOD_GET, HTTP_GET},       {MHD_HTTP_METHOD_HEAD, HTTP_GET},
-    {MHD_HTTP_METHOD_POST, HTTP_POST},     {MHD_HTTP_METHOD_PUT, HTTP_PUT},
-    {MHD_HTTP_METHOD_DELETE, HTTP_DELETE},
-};
-
-/* 0: one that no page has. */
-static enum http_method find_method(const char *name)
+/* Behind the others of its address, unless it was evicted meanwhile. */
+static void return_to_lobby(struct http_connection *c)
 {
-    for (size_t i = 0; i < ARRAY_LEN(methods); i++) {
-        if (strcmp(methods[i].name, name) == 0)
-            return methods[i].method;
+    struct http_server *s = c->server;
+
+    if (!c->is_admitted && c->guest.source == NULL)
+        return;
+    s->admitted_count -= c->is_admitted;
+    c->is_admitted = false;
+    lobby_leave(&s->lobby, &c->guest);
+    lobby_enter(&s->lobby, &c->guest, conn_peer(c->wire.conn));
+}
+
+static status start_tls_if_asked(struct http_connection *c)
+{
+    struct http_server *s = c->server;
+    uint64_t            deadline_us = env_deadline(s->env, PATIENCE_US);
+    char                first;
+    size_t              size;
+    status              st;
+
+    TRY_RETURN(conn_read(c->wire.conn, &first, 1, deadline_us, &size));
+    if (size == 0 || first != TLS_FIRST_BYTE) {
+        buf_append(&c->wire.in, &first, size);
+        return STATUS_OK;
     }
-    return 0;
+    st = s->options.tls == NULL ? status_new(ST_PROTOCOL_VIOLATION, "this node runs without TLS")
+                                : tls_accept(s->options.tls, c->wire.conn, TLS_FOR_CLIENTS,
+                                             slice_make(&first, 1), deadline_us);
+    if (!st_ok(st) && status_code(st) != ST_CANCELLED)
+        log_warn_limited(env_log(s->env), &s->handshake_limit, "HTTPS handshake failed",
+                         kv_str("peer", conn_peer(c->wire.conn)), kv_status(st));
+    return st;
 }
 
-static void add_allow(struct MHD_Response *response, unsigned allowed)
+/* Closing a socket with unread bytes resets it, and the client could miss the reply. */
+static void drain(struct http_connection *c)
 {
-    char text[64] = "";
+    struct env *env = c->server->env;
+    uint64_t    deadline_us = env_deadline(env, LAST_WORDS_US);
+    status      st = STATUS_OK;
+    char        unread[4096];
 
-    for (size_t i = 0; i < ARRAY_LEN(methods); i++) {
-        if ((allowed & methods[i].method) != 0)
-            snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s",
-                     text[0] != '\0' ? ", " : "", methods[i].name);
+    conn_shutdown_send(c->wire.conn);
+    for (size_t size = 1; st_ok(st) && size > 0 && env_mono_us(env) < deadline_us; env_yield(env))
+        st = conn_read(c->wire.conn, unread, sizeof unread, deadline_us, &size);
+    st_clear(st);
+}
+
+/* Reading and hashing for strangers must not delay consensus; an answer must not wait for SQL. */
+static status exchange(struct http_connection *c, struct http_request *r, struct http_reply *reply)
+{
+    struct http_server         *s = c->server;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(s->env), NULL);
+    status st = http_wire_read(&c->wire, a, env_deadline(s->env, PATIENCE_US), r, reply);
+
+    if (!st_ok(st) && reply->code != 0) {
+        st_clear(http_wire_write(&c->wire, reply, env_deadline(s->env, PATIENCE_US)));
+        drain(c);
     }
-    MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, text);
+    TRY_RETURN(st);
+    fiber_set_priority(c->fiber, ENV_PRIORITY_IO);
+    s->options.serve(s->options.ctx, r, reply);
+    fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
+    c->wire.is_last |= env_cancelled(s->env);
+    return http_wire_write(&c->wire, reply, env_deadline(s->env, PATIENCE_US));
 }
 
-static enum MHD_Result send_reply(struct request *r)
+static status serve_one(struct http_connection *c)
 {
-    struct MHD_Response *response = MHD_create_response_from_buffer(
-        r->reply.body.size, r->reply.body.data, MHD_RESPMEM_MUST_COPY);
-    enum MHD_Result result;
+    struct heap        *heap = env_heap(c->server->env);
+    struct http_reply   reply = {.body.heap = heap};
+    struct http_request r = {.body.heap = heap,
+                             .peer = conn_peer(c->wire.conn),
+                             .tls = conn_tls(c->wire.conn),
+                             .connection = c};
+    status              st = exchange(c, &r, &reply);
 
-    if (response == NULL)
-        return MHD_NO;
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, r->reply.content_type);
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    if (r->reply.code == MHD_HTTP_METHOD_NOT_ALLOWED)
-        add_allow(response, r->reply.allowed);
-    if (r->reply.replayed)
-        MHD_add_response_header(response, "Idempotency-Replayed", "true");
-    result = MHD_queue_response(r->connection, (unsigned)r->reply.code, response);
-    MHD_destroy_response(response);
-    return result;
+    return_to_lobby(c);
+    buf_deinit(&r.body);
+    buf_deinit(&reply.body);
+    return st;
 }
 
-/* Copied: the worker must not touch what belongs to the connection. */
-static enum MHD_Result keep_argument(void *ctx, enum MHD_ValueKind kind, const char *name,
-                                     const char *value)
+static void connection_free(struct http_connection *c)
 {
-    struct http_request *asked = ctx;
-    struct http_argument a = {.name = strdup(name), .value = strdup(value != NULL ? value : "")};
+    struct http_server *s = c->server;
 
-    (void)kind;
-    if (asked->argument_count == HTTP_ARGUMENTS_MAX || a.name == NULL || a.value == NULL) {
-        free(a.name);
-        free(a.value);
-        return MHD_NO;
+    conn_close(c->wire.conn);
+    buf_deinit(&c->wire.in);
+    lobby_leave(&s->lobby, &c->guest);
+    list_remove(&c->link);
+    heap_free(c);
+    env_broadcast(s->env, &s->ended);
+}
+
+static void connection_main(struct env *env, void *arg)
+{
+    struct http_connection *c = arg;
+    status                  st;
+
+    c->fiber = fiber_self(env);
+    st = start_tls_if_asked(c);
+    while (st_ok(st) && !c->wire.is_last && !c->server->is_stopping) {
+        st = serve_one(c);
+        env_yield(env);
     }
-    asked->arguments[asked->argument_count++] = a;
-    return MHD_YES;
+    st_clear(st);
+    connection_free(c);
 }
 
-static struct request *request_new(struct http_server *s, struct MHD_Connection *connection,
-                                   const char *path, const char *method)
+/* No cancellation ends a write to a client that does not read. */
+static void connection_cut(struct http_connection *c)
 {
-    struct request *r = calloc(1, sizeof *r);
-    const char     *key;
-
-    if (r == NULL)
-        return NULL;
-    s->open++;
-    r->server = s;
-    r->connection = connection;
-    r->asked.method = find_method(method);
-    r->asked.path = strdup(path);
-    MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, keep_argument, &r->asked);
-    key = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Idempotency-Key");
-    r->asked.idempotency_key = key != NULL ? strdup(key) : NULL;
-    (void)getnameinfo(
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
-        sizeof(struct sockaddr_in6), r->asked.peer, sizeof r->asked.peer, NULL, 0, NI_NUMERICHOST);
-    buf_init(&r->asked.body, NULL);
-    buf_init(&r->reply.body, NULL);
-    return r;
+    if (c->fiber != NULL)
+        fiber_cancel(c->fiber);
+    conn_shutdown(c->wire.conn);
 }
 
-static void request_free(struct request *r)
+/* ---- the listener ---- */
+
+static void evict_down_to(struct http_server *s, size_t count)
 {
-    for (size_t i = 0; i < r->asked.argument_count; i++) {
-        free(r->asked.arguments[i].name);
-        free(r->asked.arguments[i].value);
-    }
-    buf_deinit(&r->asked.body);
-    buf_deinit(&r->reply.body);
-    free(r->asked.idempotency_key);
-    free(r->asked.path);
-    r->server->open--;
-    free(r);
+    while (s->lobby.count > count)
+        connection_cut(CONTAINER_OF(lobby_evict(&s->lobby), struct http_connection, guest));
 }
 
-static void take_body(struct request *r, const char *data, size_t size)
+static void welcome(struct http_server *s, struct conn *conn)
 {
-    if (size > HTTP_BODY_MAX - r->asked.body.size)
-        r->too_large = true;
-    else
-        buf_append(&r->asked.body, data, size);
+    struct http_connection *c = heap_must_alloc(env_heap(s->env), 1, sizeof *c);
+    status                  st;
+
+    *c = (struct http_connection){.server = s, .wire = {.conn = conn, .in.heap = env_heap(s->env)}};
+    list_push_back(&s->connections, &c->link);
+    lobby_enter(&s->lobby, &c->guest, conn_peer(conn));
+    evict_down_to(s, conn_is_one_too_many(conn) ? LOBBY_MIN : LOBBY_MAX);
+    st = env_spawn(s->env, "http", connection_main, c, NULL);
+    if (!st_ok(st))
+        connection_free(c);
+    st_clear(st);
 }
 
-/* A browser says from which page a write comes: that of another site must not reach through it to
- * what this machine alone can reach. Programs say nothing. */
-static bool is_from_elsewhere(const struct request *r)
+static void acceptor_main(struct env *env, void *arg)
 {
-    const char *origin = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Origin"),
-               *host = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"), *at;
+    struct http_server *s = arg;
 
-    if (r->asked.method == HTTP_GET || origin == NULL)
-        return false;
-    at = strstr(origin, "://");
-    return at == NULL || host == NULL || strcmp(at + 3, host) != 0;
-}
+    fiber_set_priority(fiber_self(env), ENV_PRIORITY_SQL); /* connections inherit it */
+    while (!env_cancelled(env)) {
+        struct conn *conn;
+        status       st = env_accept(s->listener, &conn);
 
-static enum MHD_Result add_size(void *ctx, enum MHD_ValueKind kind, const char *name,
-                                const char *value)
-{
-    size_t *size = ctx;
-
-    (void)kind;
-    *size += strlen(name) + (value != NULL ? strlen(value) : 0);
-    return MHD_YES;
-}
-
-static size_t headers_size(const struct request *r)
-{
-    size_t size = 0;
-
-    MHD_get_connection_values(r->connection, MHD_HEADER_KIND, add_size, &size);
-    return size;
-}
-
-/* What needs no worker. False: it does. */
-static bool answer_here(struct request *r)
-{
-    if (strlen(r->asked.path) > HTTP_PATH_MAX)
-        http_problem(&r->reply, MHD_HTTP_URI_TOO_LONG, "too long", "the path may have %d bytes",
-                     HTTP_PATH_MAX);
-    else if (headers_size(r) > HTTP_HEADERS_MAX)
-        http_problem(&r->reply, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE, "too large",
-                     "the headers may have %d bytes", HTTP_HEADERS_MAX);
-    else if (r->too_large)
-        http_problem(&r->reply, MHD_HTTP_CONTENT_TOO_LARGE, "too large",
-                     "the body may have %d bytes", HTTP_BODY_MAX);
-    else if (is_from_elsewhere(r))
-        http_problem(&r->reply, MHD_HTTP_FORBIDDEN, "forbidden",
-                     "pages of other sites may not change anything here");
-    else
-        return false;
-    return true;
-}
-
-static enum MHD_Result hand_over(struct http_server *s, struct request *r)
-{
-    status st;
-
-    s->suspended++;
-    if (s->stopping) {
-        s->suspended--;
-        http_problem(&r->reply, MHD_HTTP_SERVICE_UNAVAILABLE, "stopping", "the node is stopping");
-        return send_reply(r);
-    }
-    MHD_suspend_connection(r->connection);
-    st = env_post(s->env, answer_on_worker, r);
-    if (!st_ok(st)) { /* the worker's queue is full: the node is overloaded, and says so */
+        if (st_ok(st)) {
+            welcome(s, conn);
+            /* A burst of clients waits in the kernel's queue while those before it are served. */
+            if (s->lobby.count >= LOBBY_MAX / 2)
+                st_clear(env_sleep_us(env, CROWDED_PAUSE_US));
+            env_yield(env);
+        } else if (status_code(st) != ST_CANCELLED) { /* no descriptor is left, most likely */
+            evict_down_to(s, s->lobby.count / 2);
+            st_clear(env_sleep_us(env, ACCEPT_RETRY_US));
+        }
         st_clear(st);
-        http_problem(&r->reply, MHD_HTTP_SERVICE_UNAVAILABLE, "overloaded",
-                     "the node is too busy to answer");
-        r->answered = true;
-        MHD_resume_connection(r->connection);
-        s->suspended--;
     }
-    return MHD_YES;
-}
-
-/* A connection that has not sent its first request. */
-struct newcomer {
-    struct list link;
-    int         fd;
-    bool        is_listed;
-};
-
-static void newcomer_unlist(struct http_server *s, struct newcomer *n)
-{
-    if (n == NULL || !n->is_listed)
-        return;
-    list_remove(&n->link);
-    n->is_listed = false;
-    s->silent_count--;
-}
-
-/* Silent connections must not take all places, or /ready would not answer. */
-static void end_oldest_silent(struct http_server *s)
-{
-    LIST_FOR_EACH (it, &s->silent) {
-        struct newcomer *n = CONTAINER_OF(it, struct newcomer, link);
-        char             byte;
-
-        if (s->silent_count <= SILENT_MAX)
-            return;
-        if (recv(n->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
-            (void)shutdown(n->fd, SHUT_RDWR);
-        newcomer_unlist(s, n);
-    }
-}
-
-static void on_connection(void *ctx, struct MHD_Connection *connection, void **state,
-                          enum MHD_ConnectionNotificationCode what)
-{
-    struct http_server *s = ctx;
-    struct newcomer    *n = *state;
-
-    if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
-        newcomer_unlist(s, n);
-        free(n);
-        return;
-    }
-    *state = n = calloc(1, sizeof *n);
-    if (n == NULL)
-        return;
-    n->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    (void)setsockopt(n->fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-    n->is_listed = true;
-    list_push_back(&s->silent, &n->link);
-    s->silent_count++;
-    end_oldest_silent(s);
-}
-
-static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, const char *path,
-                                  const char *method, const char *version, const char *upload,
-                                  size_t *upload_size, void **state)
-{
-    struct http_server *s = ctx;
-    struct request     *r = *state;
-
-    (void)version;
-    if (r == NULL) { /* headers have arrived; a body, if any, comes with the next calls */
-        newcomer_unlist(s, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
-                               ->socket_context);
-        *state = r = request_new(s, connection, path, method);
-        return r != NULL && r->asked.path != NULL ? MHD_YES : MHD_NO;
-    }
-    if (*upload_size > 0) {
-        take_body(r, upload, *upload_size);
-        *upload_size = 0;
-        return MHD_YES;
-    }
-    if (r->answered)
-        return send_reply(r);
-    if (r->handed_over)
-        return MHD_YES;
-    if (answer_here(r))
-        return send_reply(r);
-    r->handed_over = true;
-    return hand_over(s, r);
-}
-
-static void on_completed(void *ctx, struct MHD_Connection *connection, void **state,
-                         enum MHD_RequestTerminationCode why)
-{
-    struct request *r = *state;
-
-    (void)ctx, (void)connection, (void)why;
-    if (r == NULL)
-        return;
-    request_free(r);
-    *state = NULL;
-}
-
-/* ---- start and stop ---- */
-
-static status parse_address(const struct http_options *o, struct sockaddr_storage *out, bool *v6)
-{
-    struct sockaddr_in  *in = (struct sockaddr_in *)out;
-    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)out;
-    const char          *host = strcmp(o->host, "localhost") == 0 ? "127.0.0.1" : o->host;
-
-    memset(out, 0, sizeof *out);
-    *v6 = false;
-    if (inet_pton(AF_INET, host, &in->sin_addr) == 1) {
-        in->sin_family = AF_INET;
-        in->sin_port = htons(o->port);
-        return STATUS_OK;
-    }
-    if (inet_pton(AF_INET6, host, &in6->sin6_addr) == 1) {
-        in6->sin6_family = AF_INET6;
-        in6->sin6_port = htons(o->port);
-        *v6 = true;
-        return STATUS_OK;
-    }
-    return status_new(ST_CONFIG_ERROR, "--http takes a numeric address, not \"%s\"", o->host);
-}
-
-/* 0: the library gives no reason, which it does for an address in use. */
-static status refused(const struct http_options *o, int error)
-{
-    status st =
-        status_new(error == 0 || error == EADDRINUSE ? ST_OBJECT_IN_USE : ST_INSUFFICIENT_RESOURCES,
-                   "could not listen on %s:%u for HTTP: %s", o->host, o->port,
-                   error != 0 ? strerror(error) : "the HTTP server did not start");
-
-    return error == 0 || error == EADDRINUSE
-               ? status_hint(st, "is another node running there? choose another address with "
-                                 "--http")
-               : st;
 }
 
 status http_server_start(struct env *env, const struct http_options *options,
                          struct http_server **out)
 {
-    struct http_server         *s;
-    struct sockaddr_storage     address;
-    const union MHD_DaemonInfo *info;
-    bool                        v6;
-    int                         failed;
+    struct http_server *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
+    status              st;
 
-    TRY_RETURN(parse_address(options, &address, &v6));
-    s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    *s = (struct http_server){.env = env, .options = *options};
-    list_init(&s->running);
-    list_init(&s->silent);
-    errno = 0;
-    s->daemon = MHD_start_daemon(
-        MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME |
-            (v6 ? MHD_USE_IPv6 : 0),
-        options->port, NULL, NULL, on_request, s, MHD_OPTION_SOCK_ADDR, (struct sockaddr *)&address,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
-        on_connection, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)LIBRARY_MEMORY, MHD_OPTION_CONNECTION_TIMEOUT,
-        30u, MHD_OPTION_THREAD_STACK_SIZE, (size_t)(128 * 1024), MHD_OPTION_END);
-    failed = errno;
-    if (s->daemon == NULL) {
-        heap_free(s);
-        return refused(options, failed);
-    }
-    info = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_BIND_PORT);
-    s->port = info != NULL ? info->port : options->port;
+    *s = (struct http_server){
+        .env = env, .options = *options, .handshake_limit.interval_us = LOG_INTERVAL_US};
+    list_init(&s->connections);
+    lobby_init(&s->lobby, env_heap(env));
+    env_cond_init(&s->ended);
+    TRY(st, env_listen(env, options->host, options->port, &s->listener), fail);
+    TRY(st, env_spawn(env, "http acceptor", acceptor_main, s, &s->acceptor), fail);
     *out = s;
     return STATUS_OK;
+
+fail:
+    http_server_stop(s);
+    if (status_code(st) == ST_OBJECT_IN_USE)
+        st = status_hint(st, "is another node running there? choose another address with --http");
+    return status_wrap(st, "HTTP");
 }
 
 uint16_t http_server_port(const struct http_server *s)
 {
-    return s->port;
+    return listener_port(s->listener);
 }
 
-static void stop_daemon(void *arg)
+static void end_connections(struct http_server *s)
 {
-    MHD_stop_daemon(((struct http_server *)arg)->daemon);
-}
+    uint64_t deadline_us = env_deadline(s->env, LAST_WORDS_US);
+    bool     was_cancellable = env_set_cancellable(s->env, false);
 
-/* What is suspended must be answered; what is answered gets a moment to be sent. */
-static void finish_requests(struct http_server *s)
-{
-    uint64_t deadline = env_deadline(s->env, REPLY_GRACE_US);
-    bool     cancellable = env_set_cancellable(s->env, false);
+    LIST_FOR_EACH (it, &s->connections) {
+        struct http_connection *c = CONTAINER_OF(it, struct http_connection, link);
 
-    s->stopping = true;
-    LIST_FOR_EACH (it, &s->running)
-        fiber_cancel(CONTAINER_OF(it, struct request, link)->fiber);
-    while (s->suspended > 0 || (s->open > 0 && env_mono_us(s->env) < deadline))
-        st_clear(env_sleep_us(s->env, REPLY_POLL_US));
-    env_set_cancellable(s->env, cancellable);
+        if (c->fiber != NULL)
+            fiber_cancel(c->fiber);
+        else
+            connection_cut(c);
+    }
+    while (!list_empty(&s->connections) && env_mono_us(s->env) < deadline_us)
+        st_clear(env_wait(s->env, &s->ended, deadline_us));
+    LIST_FOR_EACH (it, &s->connections)
+        connection_cut(CONTAINER_OF(it, struct http_connection, link));
+    while (!list_empty(&s->connections))
+        env_wait_uncancelled(s->env, &s->ended);
+    env_set_cancellable(s->env, was_cancellable);
 }
 
 void http_server_stop(struct http_server *s)
 {
-    MHD_socket listener;
-
     if (s == NULL)
         return;
-    listener = MHD_quiesce_daemon(s->daemon);
-    finish_requests(s);
-    env_offload(s->env, ENV_LANE_CPU, stop_daemon, s);
-    if (listener != MHD_INVALID_SOCKET)
-        close(listener);
+    s->is_stopping = true;
+    if (s->acceptor != NULL) {
+        fiber_cancel(s->acceptor);
+        fiber_join(s->acceptor);
+    }
+    listener_close(s->listener);
+    end_connections(s);
+    lobby_deinit(&s->lobby);
+    env_cond_deinit(&s->ended);
     heap_free(s);
 }

@@ -1,4 +1,5 @@
-/* lib/http/http.h: an HTTP server. It knows the protocol; its user answers the requests. */
+/* lib/http/http.h: an HTTP/1.1 server on the worker. It knows the protocol; its user answers the
+ * requests. One port takes plain and TLS connections: the first byte tells them apart. */
 #ifndef LINERA_HTTP_HTTP_H
 #define LINERA_HTTP_HTTP_H
 
@@ -9,17 +10,20 @@
 #include "http/method.h"
 
 struct env;
+struct http_connection;
 struct http_server;
+struct tls;
+struct tls_info;
 
 enum {
-    HTTP_ARGUMENTS_MAX = 8,
+    HTTP_ARGUMENTS_MAX = 16,
     HTTP_BODY_MAX = 64 << 10,
     HTTP_KEY_MAX = 200,
     HTTP_PATH_MAX = 4 << 10,
     HTTP_HEADERS_MAX = 16 << 10
 };
 
-/* "/path?name=value", decoded. */
+/* "/path?name=value", decoded. Everything lives until the request is answered. */
 struct http_request {
     enum http_method method; /* 0: an unknown one */
     char            *path;
@@ -27,9 +31,13 @@ struct http_request {
     struct http_argument {
         char *name, *value;
     } arguments[HTTP_ARGUMENTS_MAX];
-    struct buf body;
-    char      *idempotency_key; /* NULL: none */
-    char       peer[64];        /* the client's numeric address */
+    struct buf  body;
+    /* Headers; NULL: missing. */
+    const char *host, *origin, *authorization, *idempotency_key;
+
+    const char             *peer;       /* as conn_peer() names it */
+    const struct tls_info  *tls;        /* NULL: the connection is plain */
+    struct http_connection *connection; /* NULL: the request did not come through a server */
 };
 
 struct http_reply {
@@ -40,13 +48,19 @@ struct http_reply {
     struct buf  body;
 };
 
-/* Answer a request, in a fiber of the worker. */
+/* Answer a request, in a fiber of the worker. Until http_admit() the fiber may be cancelled to make
+ * room for other strangers. */
 typedef void MAY_YIELD http_serve_fn(void *ctx, const struct http_request *r,
                                      struct http_reply *out);
+
+/* The sender has proved its rights: keep its connection until it has the answer.
+ * CANNOT_CONNECT_NOW: too many such requests are under way. */
+status http_admit(const struct http_request *r) MUST_CHECK;
 
 struct http_options {
     const char    *host;
     uint16_t       port; /* 0: any free one */
+    struct tls    *tls;  /* borrowed; NULL: plain connections only */
     http_serve_fn *serve;
     void          *ctx;
 };

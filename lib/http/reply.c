@@ -78,27 +78,26 @@ static void answer_problem(struct http_reply *out, int code, cJSON *o)
     out->content_type = "application/problem+json";
 }
 
-/* A detail may repeat what was sent, and JSON takes UTF-8 only. */
-static char *valid_text(const char *text)
+/* An error may repeat what was sent, and JSON takes UTF-8 only. */
+static void add_valid_text(cJSON *o, const char *name, const char *text)
 {
     char  *copy = heap_strdup(NULL, text);
     size_t bad;
 
     while (!utf8_is_valid(slice_cstr(copy), &bad))
         copy[bad] = '?';
-    return copy;
+    cJSON_AddStringToObject(o, name, copy);
+    heap_free(copy);
 }
 
 static cJSON *describe_problem(int code, const char *title, const char *text)
 {
     cJSON *o = cJSON_CreateObject();
-    char  *detail = valid_text(text);
 
     cJSON_AddStringToObject(o, "type", "about:blank");
     cJSON_AddStringToObject(o, "title", title);
     cJSON_AddNumberToObject(o, "status", code);
-    cJSON_AddStringToObject(o, "detail", detail);
-    heap_free(detail);
+    add_valid_text(o, "detail", text);
     return o;
 }
 
@@ -120,14 +119,24 @@ static const struct {
 } problems[] = {
     {ST_INVALID_PARAMETER_VALUE, 400, "invalid argument"},
     {ST_AMBIGUOUS_ALIAS, 400, "ambiguous name"},
+    {ST_INVALID_DATETIME_FORMAT, 400, "invalid argument"},
+    {ST_INVALID_GRANT_OPERATION, 400, "invalid argument"},
+    {ST_RESERVED_NAME, 400, "invalid argument"},
+    {ST_SYNTAX_ERROR, 400, "invalid argument"},
+    {ST_INVALID_AUTHORIZATION, 401, "unauthorized"},
+    {ST_INVALID_PASSWORD, 401, "unauthorized"},
     {ST_INSUFFICIENT_PRIVILEGE, 403, "forbidden"},
     {ST_UNDEFINED_OBJECT, 404, "not found"},
     {ST_UNDEFINED_TABLE, 404, "not found"},
+    {ST_UNDEFINED_DATABASE, 404, "not found"},
+    {ST_UNDEFINED_SCHEMA, 404, "not found"},
+    {ST_DEPENDENT_OBJECTS, 409, "not possible now"},
     {ST_WRONG_STATE, 409, "not possible now"},
     {ST_OBJECT_IN_USE, 409, "not possible now"},
     {ST_SERIALIZATION, 409, "not possible now"},
     {ST_CANNOT_CHANGE_PARAMETER, 409, "not possible now"},
     {ST_DUPLICATE_OBJECT, 409, "exists already"},
+    {ST_TOO_MANY_CONNECTIONS, 429, "too many failures"},
     {ST_FEATURE_NOT_SUPPORTED, 501, "not supported"},
     {ST_CONNECTION_FAILURE, 503, "unavailable"},
     {ST_CONNECTION_REFUSED, 503, "unavailable"},
@@ -153,7 +162,7 @@ void http_problem_of(struct http_reply *out, status st)
     o = describe_problem(code, title, status_message(st));
     cJSON_AddStringToObject(o, "sqlstate", status_sqlstate(st));
     if (status_fields(st)->hint != NULL)
-        cJSON_AddStringToObject(o, "hint", status_fields(st)->hint);
+        add_valid_text(o, "hint", status_fields(st)->hint);
     st_clear(st);
     answer_problem(out, code, o);
 }

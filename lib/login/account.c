@@ -2,6 +2,8 @@
 #include "base/hmap.h"
 #include "cluster/version.h"
 #include "login/login_internal.h"
+#include "sql/access/access.h"
+#include "sql/access/role_set.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/change.h"
 #include "sql/types/type.h"
@@ -18,12 +20,21 @@ static bool has_passed(struct sql_context *c, struct arena *a, const char *time)
     return passed;
 }
 
-static status read_groups(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
+static void read_groups(const struct catalog_view *v, struct login_attempt *t, struct rule_query *q)
 {
-    (void)c;
-    q->groups = &t->user;
-    q->group_count = 1;
-    return STATUS_OK;
+    struct role_set set;
+    const char    **names;
+
+    role_set_init(&set, v, t->account.oid, ROLES_ALL);
+    q->groups = names = ARENA_ARRAY(t->arena, const char *, set.count);
+    q->group_count = 0;
+    for (size_t i = 0; i < set.count; i++) {
+        const struct role_desc *group = catalog_peek_role(v, set.oids[i]);
+
+        if (group != NULL)
+            names[q->group_count++] = arena_strdup(t->arena, group->name);
+    }
+    role_set_deinit(&set);
 }
 
 status account_read(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
@@ -37,11 +48,13 @@ status account_read(struct sql_context *c, struct login_attempt *t, struct rule_
     t->account = (struct login_account){
         .oid = role->oid,
         .can_login = role->can_login,
-        .is_superuser = role->superuser,
+        .is_superuser = access_is_superuser(c->catalog, role->oid),
+        .is_monitor = access_has_role(c->catalog, role->oid, OID_ROLE_MONITOR),
         .has_expired = role->valid_until != NULL && has_passed(c, t->arena, role->valid_until),
         .password = arena_strdup(t->arena, role->verifier),
     };
-    return read_groups(c, t, q);
+    read_groups(c->catalog, t, q);
+    return STATUS_OK;
 }
 
 struct verifier_search {

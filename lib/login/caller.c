@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/utf8.h"
+#include "cluster/setting_read.h"
 #include "login/bearer.h"
 #include "login/login_internal.h"
 
@@ -27,8 +28,10 @@ static status check_trust(struct sql_context *c, struct arena *a, void *arg)
 {
     struct trust_check *x = arg;
     struct auth_rules   rules;
+    const char         *text;
 
-    TRY_RETURN(login_read_rules(c, a, &rules));
+    TRY_RETURN(cluster_setting_read(c->txn, a, RULES_SETTING, &text));
+    TRY_RETURN(rules_parse(a, text, &rules));
     x->is_trusted = rules_trust_everybody(&rules, x->client->peer, x->client->has_tls);
     return STATUS_OK;
 }

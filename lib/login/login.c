@@ -66,10 +66,20 @@ struct login_client login_client_of(const char *peer, const struct tls_info *tls
 /* ---- the rule ---- */
 
 struct finding {
-    struct login_attempt   *attempt;
-    const struct auth_rule *rule; /* NULL: none matches */
-    bool                    certificate_fits;
+    struct login_attempt        *attempt;
+    const struct login_proposal *proposal; /* NULL: the settings as they are */
+    const struct auth_rule      *rule;     /* NULL: none matches */
+    bool                         certificate_fits;
 };
+
+static status read_setting(struct sql_context *c, struct arena *a, const struct finding *f,
+                           const char *name, const char **out)
+{
+    if (f->proposal == NULL || strcmp(f->proposal->setting, name) != 0)
+        return cluster_setting_read(c->txn, a, name, out);
+    *out = f->proposal->value;
+    return STATUS_OK;
+}
 
 static status compare_certificate(struct sql_context *c, struct arena *a, struct finding *f)
 {
@@ -88,7 +98,7 @@ static status compare_certificate(struct sql_context *c, struct arena *a, struct
         f->certificate_fits = strcmp(wanted.name, wanted.role) == 0;
         return STATUS_OK;
     }
-    TRY_RETURN(cluster_setting_read(c->txn, a, NAME_MAP_SETTING, &text));
+    TRY_RETURN(read_setting(c, a, f, NAME_MAP_SETTING, &text));
     TRY_RETURN(name_map_parse(a, text, &map));
     f->certificate_fits = name_map_allows(&map, &wanted);
     return STATUS_OK;
@@ -103,9 +113,11 @@ static status find_rule(struct sql_context *c, struct arena *a, void *arg)
                                .user = t->user,
                                .database = t->database};
     struct auth_rules     rules;
+    const char           *text;
 
     TRY_RETURN(account_read(c, t, &q));
-    TRY_RETURN(login_read_rules(c, t->arena, &rules));
+    TRY_RETURN(read_setting(c, a, f, RULES_SETTING, &text));
+    TRY_RETURN(rules_parse(t->arena, text, &rules));
     f->rule = rules_match(&rules, &q);
     return f->rule != NULL && t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
 }
@@ -150,6 +162,15 @@ static status obey_rule(const struct finding *f)
     t->method = auth_method_name(method);
     t->asks = method == AUTH_CERT ? AUTH_TRUST : method;
     return STATUS_OK;
+}
+
+status login_try_rules(struct sql_context *c, struct login_attempt *t,
+                       const struct login_proposal *p)
+{
+    struct finding f = {.attempt = t, .proposal = p};
+
+    TRY_RETURN(find_rule(c, t->arena, &f));
+    return obey_rule(&f);
 }
 
 status login_begin(struct login *l, struct login_attempt *t)

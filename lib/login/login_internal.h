@@ -31,6 +31,18 @@ struct login {
     struct log_limit         refusal_limit;
 };
 
+/* ---- login.c ---- */
+
+/* What a setting would be. */
+struct login_proposal {
+    const char *setting, *value;
+};
+
+/* login_begin() in the transaction of `c`, as if the proposal were in force. It loads
+ * no verifier. */
+status MAY_YIELD login_try_rules(struct sql_context *c, struct login_attempt *t,
+                                 const struct login_proposal *p) MUST_CHECK;
+
 /* ---- store.c ---- */
 
 /* /system/auth/<name>, in `a`. */
@@ -41,8 +53,6 @@ slice login_key(struct arena *a, const char *name);
 status MAY_YIELD login_transact(struct login *l, struct login_attempt *t, background_fn *fn,
                                 void *arg) MUST_CHECK;
 
-status MAY_YIELD login_read_rules(struct sql_context *c, struct arena *a, struct auth_rules *out)
-    MUST_CHECK;
 /* Set l->secret; the cluster's first call creates it. */
 status MAY_YIELD login_load_secret(struct login *l, struct login_attempt *t) MUST_CHECK;
 

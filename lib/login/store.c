@@ -1,5 +1,4 @@
 /* What logins read from the ranges, and how long they wait for it. */
-#include "cluster/setting_read.h"
 #include "kv/keys.h"
 #include "login/login_internal.h"
 
@@ -70,14 +69,6 @@ status login_transact(struct login *l, struct login_attempt *t, background_fn *f
     t->reason = arena_strdup(t->arena, status_message(st));
     st_clear(st);
     return unavailable();
-}
-
-status login_read_rules(struct sql_context *c, struct arena *a, struct auth_rules *out)
-{
-    const char *text;
-
-    TRY_RETURN(cluster_setting_read(c->txn, a, RULES_SETTING, &text));
-    return rules_parse(a, text, out);
 }
 
 static status read_or_create_secret(struct sql_context *c, struct arena *a, void *arg)

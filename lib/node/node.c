@@ -1,9 +1,6 @@
 #include "node/node.h"
 
-#include <stdio.h>
 #include <string.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -12,6 +9,7 @@
 #include "cluster/membership.h"
 #include "cluster/recovery.h"
 #include "cluster/repair.h"
+#include "cluster/store_keys.h"
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
@@ -19,6 +17,7 @@
 #include "env/file.h"
 #include "env/memory.h"
 #include "env/slices.h"
+#include "env/system_memory.h"
 #include "hlc/hlc.h"
 #include "kv/keys.h"
 #include "kv/kv.h"
@@ -27,8 +26,7 @@
 #include "login/login.h"
 #include "node/certificates.h"
 #include "node/crashes.h"
-#include "env/system_memory.h"
-#include "node/rebuild.h"
+#include "node/node_internal.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
@@ -42,174 +40,17 @@ enum {
     CATALOG_RETRY_US = 250 * 1000,
     LOG_INTERVAL_US = 10 * 1000 * 1000, /* of the same message */
     COPIES_LOOK_US = 20 * 1000,
-    PASS_AGAIN_US = 1000 * 1000,
-    DAMAGE_PATIENCE_US = 10 * 1000 * 1000, /* for others that could replace a store */
     DISK_LOOK_TURNS = 20, /* of the clock's upkeep between two looks at what is free on the disk */
-    CLOCK_PROOF_US = 2500 * 1000, /* within which all nodes have told their time anew */
-    CONNECTIONS_SHED = 4,         /* at once, ten times a second, while descriptors are short */
+    CONNECTIONS_SHED = 4, /* at once, ten times a second, while descriptors are short */
     SCRUB_RATE = 8 << 20, /* bytes a second: 1.5 % of a core, and next to nothing of a disk */
-    CLOCK_BOUND_AHEAD_US = 500 * 1000,
-    CLOCK_BOUND_FULL_AHEAD_US = 3 * 1000 * 1000, /* on a full disk, where log is scarce */
 };
 
-/* The layers in the order in which they start; they stop in reverse. */
-struct node {
-    struct env          *env;
-    struct node_options  options;
-    struct metrics      *metrics;
-    struct engine       *engine;
-    struct hlc          *clock;
-    struct fiber        *upkeep;
-    uint64_t             disk_free;        /* bytes, as of late */
-    uint64_t             clock_stopped_us; /* since when, as far as was seen; 0: it goes */
-    struct buf           peers;            /* that are written down */
-    bool                 peers_are_stale;
-    struct log_limit     shed_limit;
-    struct env_cond      upkeep_wake;
-    bool                 is_started;
-    bool                 is_damaged; /* and that was told */
-    uint64_t             corrupt_us; /* since when the store stands still for damage; 0: it runs */
-    uint64_t             passed_range, passed_us; /* the last lease that was passed on for damage */
-    struct former        former;                  /* whom it replaces; in `texts` */
-    struct arena        *texts;
-    struct fiber        *successor;           /* tells the others of it */
-    hlc_ts               clock_bound_found;   /* of the node's last life */
-    hlc_ts               clock_bound;         /* the largest that was asked for */
-    hlc_ts               clock_bound_durable; /* the largest that was written */
-    struct tls          *tls; /* of all three ports; NULL: the node has no certificates */
-    struct certs        *certs;
-    struct rpc          *rpc; /* does not listen for a store in memory */
-    struct cluster      *cluster;
-    struct store        *store;
-    struct replicator   *local; /* instead of `store`, in memory */
-    struct kv           *kv;
-    struct txn_system   *txns;
-    struct repair       *repair;
-    struct recovery     *recovery;
-    struct ranges       *ranges;
-    struct login        *login;
-    struct control_plane control;
-    struct faults       *faults; /* NULL: it takes none */
-    struct refusals     *refusals;
-    struct crash_record  last_life; /* of the process before this one */
-    struct catalog      *catalog;
-    struct sql_server   *sql;
-    struct pgwire_server *pgwire;
-    struct http_server   *http;
-};
-
-static bool is_in_memory(const struct node *n)
-{
-    return strcmp(n->options.store, "mem:") == 0;
-}
-
-/* ---- the clock's persisted bound lives in the engine, as an unversioned key ---- */
-
-#define CLOCK_BOUND_KEY SLICE_LIT("clock-bound")
-
-static uint64_t wall_us(void *ctx)
-{
-    return env_wall_us(ctx);
-}
-
-static uint64_t mono_us(void *ctx)
-{
-    return env_mono_us(ctx);
-}
-
-/* Several fibers may be in here at once: the bound that is written only grows. On a full disk it
- * is written further ahead and less often, so that what is left of the log lasts for hours; a
- * crash then costs as long a wait at the next start. */
-static status persist_bound(void *ctx, hlc_ts bound)
-{
-    struct node        *n = ctx;
-    struct engine_batch b;
-    char                value[8];
-    status              st;
-
-    if (bound <= n->clock_bound_durable)
-        return STATUS_OK;
-    if (engine_state(n->engine) == ENGINE_READ_ONLY)
-        bound = hlc_make(hlc_wall_us(bound) + CLOCK_BOUND_FULL_AHEAD_US, 0);
-    n->clock_bound = MAX(n->clock_bound, bound);
-    bound = n->clock_bound;
-    put_u64le(value, bound);
-    engine_batch_init(&b, env_heap(n->env));
-    st = engine_batch_put_meta(&b, CLOCK_BOUND_KEY, slice_make(value, sizeof value));
-    if (st_ok(st) && n->clock == NULL) /* the first of this start, from hlc_new() */
-        st = cluster_keep_bound(n->env, n->engine, &n->clock_bound_found, &b);
-    if (st_ok(st))
-        st = engine_commit(n->engine, &b, true);
-    engine_batch_deinit(&b);
-    if (st_ok(st))
-        n->clock_bound_durable = MAX(n->clock_bound_durable, bound);
-    return st;
-}
-
-static status start_clock(struct node *n)
-{
-    bool                durable = strcmp(n->options.store, "mem:") != 0;
-    struct engine_value v;
-    struct hlc_options  o = {.wall_us = wall_us,
-                             .mono_us = mono_us,
-                             .source_ctx = n->env,
-                             .max_offset_us = n->options.max_clock_offset_us,
-                             .persist = durable ? persist_bound : NULL,
-                             .persist_ctx = n,
-                             .bound_ahead_us = CLOCK_BOUND_AHEAD_US,
-                             .log = env_log(n->env)};
-
-    TRY_RETURN(engine_get_meta(n->engine, NULL, CLOCK_BOUND_KEY, &v));
-    if (v.found && v.value.size == 8)
-        o.bound = n->clock_bound_found = n->clock_bound = n->clock_bound_durable =
-            get_u64le(v.value.data);
-    else if (v.found)
-        return status_new(ST_CORRUPT, "the store's clock bound has %zu bytes instead of 8",
-                          v.value.size);
-    TRY_RETURN(hlc_new(env_heap(n->env), &o, &n->clock));
-    hlc_register_metrics(n->clock, n->metrics, NULL);
-    /* After a crash the clock starts above what it may have issued before, which is
-     * ahead of the wall clock by what is left of the bound: a quarter of a second of waiting at the
-     * most. */
-    for (uint64_t us; (us = hlc_ready_in_us(n->clock)) > 0;) {
-        if (us > CLOCK_BOUND_AHEAD_US)
-            log_warn(env_log(n->env),
-                     "the wall clock stands before the store's newest data; waiting",
-                     kv_u64("wait_us", us));
-        TRY_RETURN(env_sleep_us(n->env, us));
-    }
-    return STATUS_OK;
-}
+/* ---- upkeep ---- */
 
 static void look_at_disk(struct node *n)
 {
     if (!is_in_memory(n))
         st_clear(env_disk_free(n->env, n->options.store, &n->disk_free));
-}
-
-/* ---- damage ---- */
-
-/* The next start may find the store damaged, and will have nothing else to go by. */
-static void note_peers(struct node *n)
-{
-    status st = n->cluster != NULL && !is_in_memory(n)
-                    ? rebuild_note_peers(n->env, n->options.store, n->cluster, &n->peers)
-                    : STATUS_OK;
-
-    if (!st_ok(st))
-        log_warn(env_log(n->env), "could not write down the other nodes", kv_status(st));
-    st_clear(st);
-}
-
-static void keep_state(struct node *n)
-{
-    status st = n->cluster != NULL && !is_in_memory(n)
-                    ? rebuild_keep_state(n->env, n->options.store, n->cluster, n->engine)
-                    : STATUS_OK;
-
-    if (!st_ok(st))
-        log_error(env_log(n->env), "could not keep the state of the store", kv_status(st));
-    st_clear(st);
 }
 
 static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
@@ -219,143 +60,6 @@ static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
     (void)node_id, (void)setting;
     n->peers_are_stale = true;
     env_signal(n->env, &n->upkeep_wake);
-}
-
-static uint64_t damage(const struct node *n)
-{
-    struct engine_stats stats;
-
-    engine_stats(n->engine, &stats);
-    return stats.damage;
-}
-
-/* Clients get on with the others, which have everything whole. False: the others could not do
- * without this node, or there is no damage. */
-static bool give_way(struct node *n)
-{
-    status st;
-
-    if (n->is_damaged)
-        return true;
-    if (!n->is_started || n->store == NULL || n->options.on_damaged == NULL ||
-        (damage(n) == 0 && n->corrupt_us == 0) ||
-        !rebuild_is_safe(n->store, cluster_self(n->cluster)))
-        return false;
-    n->is_damaged = true; /* before anybody else runs: it is told once */
-    store_abdicate(n->store);
-    st = rebuild_mark(n->env, n->options.store);
-    log_error(env_log(n->env), "the store is damaged; it is to be rebuilt from the other nodes",
-              kv_u64("damage", damage(n)));
-    if (!st_ok(st))
-        log_error(env_log(n->env), "could not mark the damaged store", kv_status(st));
-    n->is_damaged = st_ok(st); /* else it is tried again */
-    st_clear(st);
-    if (n->is_damaged)
-        n->options.on_damaged(n->options.on_store_stopped_ctx);
-    return true;
-}
-
-/* The store has stopped for good: nothing can be promised any more, so the process
- * ends, in the one place where that is meant. Restarting reads back what the disk really has. That
- * would only meet the same damage again, though: there upkeep() has the others replace the store.
- */
-static void on_store_stopped(void *ctx, status reason)
-{
-    struct node *n = ctx;
-
-    if (status_code(reason) == ST_CORRUPT && n->options.on_damaged != NULL) {
-        n->corrupt_us = env_mono_us(n->env);
-        return;
-    }
-    log_error(env_log(n->env), "the store stopped; restart the node when the disk is sound",
-              kv_status(reason));
-    if (n->options.on_store_stopped == NULL)
-        _exit(1);
-    n->options.on_store_stopped(n->options.on_store_stopped_ctx, reason);
-}
-
-/* A store that has stopped hears nobody, as its clock stands still too. So when the others could
- * not do without the node, or seem to, it is opened again after a while: it may serve until it
- * meets the damage once more, and the others may be back by then. Nobody else may be there to start
- * it. */
-static void watch_damage(struct node *n)
-{
-    if (give_way(n) || n->corrupt_us == 0 ||
-        env_mono_us(n->env) - n->corrupt_us < DAMAGE_PATIENCE_US)
-        return;
-    log_error(env_log(n->env), "the store is damaged, and too few other nodes are there to replace "
-                               "it; opening it again");
-    n->is_damaged = true; /* it is told once */
-    n->options.on_damaged(n->options.on_store_stopped_ctx);
-}
-
-/* A store that cannot be replaced yet still votes, but lets another one serve the range. If the
- * lease comes back at once, that one is damaged too, and the client gets the error. */
-static bool on_damaged_read(void *ctx, uint64_t range_id)
-{
-    struct node *n = ctx;
-
-    if (give_way(n))
-        return true;
-    if (!n->is_started || n->store == NULL || damage(n) == 0)
-        return false;
-    if (n->passed_range == range_id && env_mono_us(n->env) < n->passed_us + PASS_AGAIN_US)
-        return false;
-    if (!rebuild_pass_lease(n->store, n->rpc, n->cluster, range_id))
-        return false;
-    n->passed_range = range_id;
-    n->passed_us = env_mono_us(n->env);
-    return true;
-}
-
-static void successor_main(struct env *env, void *arg)
-{
-    struct node *n = arg;
-
-    rebuild_succeed(env, n->options.store, n->cluster, n->txns, &n->former);
-}
-
-/* ---- a clock that has jumped ---- */
-
-/* Whether most nodes have the time that this one has. Nobody can say so of one that is alone: there
- * an operator restarts it, lest timestamps of the far future get into its store by themselves. */
-static bool agrees_with_others(const struct node *n)
-{
-    int64_t             limit_us = (int64_t)hlc_max_offset_us(n->clock) / 2;
-    struct cluster_node other;
-    size_t              count = 1, agree = 1;
-
-    for (uint64_t id = 0; n->cluster != NULL && cluster_next_node(n->cluster, id, &other);
-         id = other.id) {
-        uint64_t round_trip_us;
-        int64_t  off_us;
-
-        if (other.id == cluster_self(n->cluster) || other.state >= NODE_LOST)
-            continue;
-        count++;
-        agree += rpc_is_connected(n->rpc, other.id) &&
-                 rpc_measured(n->rpc, other.id, &round_trip_us, &off_us) && off_us < limit_us &&
-                 off_us > -limit_us;
-    }
-    return count > 1 && agree > count / 2;
-}
-
-/* A jump may also be the end of an error, when the time service corrects a clock that was behind.
- * So the node serves again once its time is proved. */
-static void watch_clock(struct node *n)
-{
-    uint64_t now_us = env_mono_us(n->env);
-
-    if (!hlc_is_stopped(n->clock)) {
-        n->clock_stopped_us = 0;
-        return;
-    }
-    if (n->clock_stopped_us == 0)
-        n->clock_stopped_us = now_us;
-    if (now_us - n->clock_stopped_us < CLOCK_PROOF_US || !agrees_with_others(n))
-        return;
-    log_warn(env_log(n->env), "the clock has the time of most nodes, and goes on");
-    hlc_resume(n->clock);
 }
 
 /* The store's files grow in number while clients keep what they have. */
@@ -385,11 +89,11 @@ static void upkeep(struct env *env, void *arg)
         crashes_note_memory(env, n->sql);
         if (turn % DISK_LOOK_TURNS == 0 || n->peers_are_stale) {
             n->peers_are_stale = false;
-            keep_state(n);
-            note_peers(n);
+            damage_keep_state(n);
+            damage_note_peers(n);
             crashes_note_nodes(n->cluster);
         }
-        watch_damage(n);
+        damage_watch(n);
         leave_descriptors(n);
         st = env_wait(env, &n->upkeep_wake, env_deadline(env, CLOCK_UPKEEP_US));
         if (status_code(st) == ST_CANCELLED) { /* the node stops */
@@ -401,7 +105,7 @@ static void upkeep(struct env *env, void *arg)
         if (!st_ok(st))
             log_warn(env_log(env), "could not move the clock's bound ahead", kv_status(st));
         st_clear(st);
-        watch_clock(n);
+        node_clock_watch(n);
     }
 }
 
@@ -417,14 +121,14 @@ static status start_storage(struct node *n)
     if (o.scrub_rate == 0)
         o.scrub_rate = SCRUB_RATE;
     o.path = n->options.store;
-    o.on_stop = on_store_stopped;
+    o.on_stop = damage_on_store_stopped;
     o.on_stop_ctx = n;
     TRY_RETURN(engine_open(n->env, &o, &n->engine));
     engine_register_metrics(n->engine, n->metrics, NULL);
     TRY_RETURN(crashes_begin(n->env, is_in_memory(n) ? NULL : n->options.store,
                              n->options.temp_dir != NULL ? n->options.temp_dir : "/tmp",
                              &n->last_life));
-    TRY_RETURN(start_clock(n));
+    TRY_RETURN(node_clock_start(n));
     return env_spawn(n->env, "upkeep", upkeep, n, &n->upkeep);
 }
 
@@ -448,23 +152,6 @@ static void tell_load(void *ctx, struct cluster_load *out)
     } else if (is_in_memory(n)) {
         *out = (struct cluster_load){.used = stats.memory_size, .ranges = 1, .leases = 1};
     }
-}
-
-static void on_expelled(void *ctx, status reason)
-{
-    struct node *n = ctx;
-
-    log_error(env_log(n->env), "the cluster refuses this node", kv_status(reason));
-    if (rpc_was_given_up(reason) && n->options.on_damaged != NULL && n->is_started) {
-        n->is_damaged = true; /* it is told once */
-        if (n->store != NULL)
-            store_abdicate(n->store);
-        n->options.on_damaged(n->options.on_store_stopped_ctx);
-        return;
-    }
-    if (n->options.on_expelled == NULL)
-        _exit(1);
-    n->options.on_expelled(n->options.on_store_stopped_ctx, reason);
 }
 
 /* Before any fiber serves a connection. */
@@ -519,6 +206,56 @@ static size_t nodes_to_ask(void *ctx, uint64_t *nodes, size_t max)
     return count;
 }
 
+static void list_names(struct node *n)
+{
+    const struct node_options *o = &n->options;
+    const char                *given[] = {o->advertise, o->rpc.host, o->sql.host, o->http.host};
+    const char               **names =
+        ARENA_ARRAY(n->texts, const char *, ARRAY_LEN(given) + o->machine_name_count);
+    size_t count = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(given); i++)
+        if (given[i] != NULL)
+            names[count++] = given[i];
+    for (size_t i = 0; i < o->machine_name_count; i++)
+        names[count++] = o->machine_names[i];
+    n->control.names = names;
+    n->control.name_count = count;
+}
+
+/* Once, when the node has its cluster or begins to wait for one. */
+static status start_http(void *ctx)
+{
+    struct node        *n = ctx;
+    struct http_options o = {.host = n->options.http.host,
+                             .port = n->options.http.port,
+                             .tls = n->tls,
+                             .serve = control_plane_serve,
+                             .ctx = &n->control};
+
+    if (n->login != NULL)
+        return STATUS_OK;
+    n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
+                                                         .has_certificates = n->tls != NULL,
+                                                         .metrics = n->metrics});
+    n->control.metrics = n->metrics;
+    n->control.clock = n->clock;
+    n->control.engine = n->engine;
+    n->control.refusals = n->refusals;
+    n->control.certs = n->certs;
+    n->control.tls = n->tls;
+    n->control.login = n->login;
+    n->control.path = n->options.store;
+    list_names(n);
+    if (o.host == NULL)
+        return STATUS_OK;
+    TRY_RETURN(http_server_start(n->env, &o, &n->http));
+    if (n->cluster == NULL)
+        log_info(env_log(n->env), "the control plane is open for \"linera-admin init\"",
+                 kv_u64("http_port", node_http_port(n)));
+    return STATUS_OK;
+}
+
 static status start_replication(struct node *n)
 {
     const struct node_options *o = &n->options;
@@ -532,7 +269,7 @@ static status start_replication(struct node *n)
                                     .version = LINERA_VERSION,
                                     .clock_bound = n->clock_bound_found,
                                     .load = tell_load,
-                                    .expelled = on_expelled,
+                                    .expelled = damage_on_expelled,
                                     .ctx = n};
     struct store_options       s = {.clock = n->clock,
                                     .engine = n->engine,
@@ -543,6 +280,10 @@ static status start_replication(struct node *n)
     TRY_RETURN(start_rpc(n));
     TRY_RETURN(start_certificates(n));
     c.rpc = s.rpc = n->rpc;
+    if (n->former.node_id == 0) { /* a store that replaces another never founds a cluster */
+        c.founding = &n->control.founding;
+        c.waiting = start_http;
+    }
     TRY_RETURN(cluster_open(n->env, &c, &n->cluster));
     cluster_on_change(n->cluster, on_cluster_change, n);
     n->peers_are_stale = true;
@@ -577,7 +318,7 @@ static status start_transactions(struct node *n)
                            .bugs = n->options.bugs,
                            .nodes = nodes_to_ask,
                            .nodes_ctx = n,
-                           .damaged = on_damaged_read,
+                           .damaged = damage_on_read,
                            .damaged_ctx = n};
 
     if (is_in_memory(n)) {
@@ -613,6 +354,11 @@ static status look_after_cluster(struct node *n)
     struct repair_options o = {.store = n->store, .cluster = n->cluster};
 
     n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store);
+    n->keys = store_keys_open(n->env,
+                              &(struct store_keys_options){.rpc = n->rpc,
+                                                           .engine = n->engine,
+                                                           .read_key = n->options.read_store_key,
+                                                           .ctx = n->options.on_store_stopped_ctx});
     if (is_in_memory(n))
         return STATUS_OK;
     if (n->certs != NULL)
@@ -622,25 +368,6 @@ static status look_after_cluster(struct node *n)
     o.txns = n->txns;
     TRY_RETURN(recovery_start(n->env, n->cluster, n->store, n->ranges, &n->recovery));
     return repair_start(n->env, &o, &n->repair);
-}
-
-static status start_http(struct node *n)
-{
-    struct http_options o = {.host = n->options.http.host,
-                             .port = n->options.http.port,
-                             .serve = control_plane_serve,
-                             .ctx = &n->control};
-
-    n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
-                                                         .has_certificates = n->tls != NULL,
-                                                         .metrics = n->metrics});
-    n->control.metrics = n->metrics;
-    n->control.clock = n->clock;
-    n->control.engine = n->engine;
-    n->control.refusals = n->refusals;
-    n->control.certs = n->certs;
-    n->control.path = n->options.store;
-    return o.host != NULL ? http_server_start(n->env, &o, &n->http) : STATUS_OK;
 }
 
 /* Before there is SQL: a node that waits for others can say for whom. */
@@ -654,6 +381,7 @@ static status start_control(struct node *n)
     n->control.cluster = n->cluster;
     n->control.ranges = n->ranges;
     n->control.txns = n->txns;
+    n->control.keys = n->keys;
     n->control.store = n->store;
     n->control.faults = n->faults;
     return start_http(n);
@@ -667,7 +395,7 @@ static void on_system_write(void *ctx, slice key)
 /* An error may also tell of what another node has. */
 static bool is_own_damage(const struct node *n, status st)
 {
-    return status_code(st) == ST_CORRUPT && (n->txns == NULL || damage(n) > 0);
+    return status_code(st) == ST_CORRUPT && (n->txns == NULL || damage_count(n) > 0);
 }
 
 /* A node may be the first to be back, or cut off still, or ask one whose store is damaged: that one
@@ -817,7 +545,7 @@ static status start_layers(struct node *n)
     tell_addresses(n);
     TRY_RETURN(await_copies(n));
     if (n->former.node_id != 0)
-        TRY_RETURN(env_spawn(n->env, "successor", successor_main, n, &n->successor));
+        TRY_RETURN(env_spawn(n->env, "successor", damage_succeed, n, &n->successor));
     log_info(env_log(n->env), "node started", kv_str("store", n->options.store),
              kv_u64("sql_port", node_sql_port(n)), kv_u64("http_port", node_http_port(n)));
     return STATUS_OK;
@@ -930,6 +658,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     certs_close(n->certs);
     repair_stop(n->repair);
     recovery_stop(n->recovery);
+    store_keys_close(n->keys);
     ranges_close(n->ranges);
     if (n->store != NULL)
         store_on_hand_over(n->store, NULL, NULL);

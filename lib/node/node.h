@@ -66,6 +66,9 @@ struct node_options {
      * other nodes have all that it has, that rebuilds it from them (rebuild.h). NULL: it goes on
      * with what can be read. Must not yield. */
     void (*on_damaged)(void *ctx);
+    /* Read the 32 bytes of the store key from its source again. Runs on an offload thread. NULL: the
+     * key cannot be rotated. */
+    status (*read_store_key)(void *ctx, uint8_t *key);
     void *on_store_stopped_ctx; /* of all these */
 };
 

@@ -16,7 +16,7 @@ enum { ASK_TIMEOUT_US = 10 * 1000 * 1000 }; /* for what no node has to do anythi
 
 /* Those of all verbs. */
 struct options {
-    const char       *http, *certs;
+    const char       *http, *certs, *user;
     const char       *format_name;
     uint64_t          timeout_us; /* for what is to be done */
     bool              no_header, wide;

@@ -3,6 +3,7 @@
 
 #include "admin.h"
 #include "certs/directory.h"
+#include "client/credentials.h"
 #include "env/file.h"
 #include "http/reply.h"
 
@@ -116,9 +117,7 @@ static void work_main(struct env *env, void *arg)
 
 static status run(struct admin *a, status (*make)(struct work *w), int *exit)
 {
-    struct work w = {.admin = a,
-                     .make = make,
-                     .path = a->options.certs != NULL ? a->options.certs : getenv("LINERA_CERTS")};
+    struct work w = {.admin = a, .make = make, .path = getenv(CERTS_VARIABLE)};
     struct env *env;
     cJSON      *answer;
 

@@ -65,6 +65,8 @@ struct cli_option *list_options(struct admin *a, const struct operation *operati
          "a node's control plane; default LINERA_HTTP, this machine", NULL, &o->http},
         {"certs", 0, CLI_TEXT, "DIR", "directory of certificates; default LINERA_CERTS", NULL,
          &o->certs},
+        {"user", 'U', CLI_TEXT, "ROLE", "who calls; default LINERA_USER, or the certificate's role",
+         NULL, &o->user},
         {"format", 'F', CLI_CHOICE, "FORMAT", "default table, in a pipe tsv", TABLE_FORMATS,
          &o->format_name},
         {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out", NULL, &o->no_header},

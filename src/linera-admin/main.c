@@ -1,6 +1,9 @@
 /* linera-admin: the cluster, looked after. Flags, output and exit codes: man/linera-admin.1.
  * Its verbs are those of lib/control/operations.def. */
+#include <stdlib.h>
+
 #include "admin.h"
+#include "client/credentials.h"
 
 #define OPERATION(handler, ...)            verb_plain,
 #define OPERATION_WITH(handler, verb, ...) verb,
@@ -12,8 +15,13 @@ static verb_fn *const verbs[] = {
 static int run(struct admin *a)
 {
     int    exit = CLI_DONE;
-    status st = control_open(a->options.http, &a->control);
+    status st;
 
+    if (a->options.certs != NULL)
+        setenv(CERTS_VARIABLE, a->options.certs, 1);
+    if (a->options.user != NULL)
+        setenv(USER_VARIABLE, a->options.user, 1);
+    st = control_open(a->options.http, &a->control);
     if (st_ok(st))
         st = verbs[a->operation - control_operations](a, &exit);
     control_close(a->control);

@@ -4,6 +4,7 @@
 #include "http/reply.h"
 
 static const char *const privileges[] = {[FOR_ADMIN] = "admin",
+                                         [FOR_NODE] = "node",
                                          [FOR_MONITOR] = "monitor",
                                          [FOR_ROLE] = "role",
                                          [FOR_ANYBODY] = "anybody"};

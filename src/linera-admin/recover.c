@@ -116,24 +116,22 @@ static status find_losses(struct admin *a, struct losses *l)
 /* ---- whether it is lost ---- */
 
 /* From this machine, which may see more than the node that is asked. A process that stands still
- * takes connections, and answers nothing. */
-static status ask_at(const cJSON *node, bool *is_there)
+ * takes connections, and answers nothing. One without a quorum may be unable to check the caller. */
+static bool answers(struct admin *a, const cJSON *node)
 {
     enum { PATIENCE_US = 2 * 1000 * 1000 };
-    SCOPED(buf) struct buf url = {0};
-    struct control        *c = NULL;
-    cJSON                 *document = NULL;
-    status                 st;
+    SCOPED(buf) struct buf text = {0};
+    status                 st =
+        control_text(a->control, text_of(node, "http"), "/api/v1/cluster", PATIENCE_US, &text);
+    enum status_code code = status_code(st);
+    cJSON           *document = cJSON_Parse(buf_cstr(&text));
+    bool             is_there = st_ok(st) ? number_of(document, "node") == number_of(node, "id")
+                                          : code == ST_TIMED_OUT || code == ST_CANNOT_CONNECT_NOW ||
+                                    code == ST_INSUFFICIENT_PRIVILEGE;
 
-    buf_printf(&url, "http://%s", text_of(node, "http"));
-    TRY_RETURN(control_open(buf_cstr(&url), &c));
-    st = control_call(c, "GET", "/api/v1/cluster", NULL, PATIENCE_US, &document);
-    *is_there = st_ok(st) ? number_of(document, "node") == number_of(node, "id")
-                          : status_code(st) == ST_TIMED_OUT;
     st_clear(st);
     cJSON_Delete(document);
-    control_close(c);
-    return STATUS_OK;
+    return is_there;
 }
 
 static bool is_silent(const cJSON *node)
@@ -184,18 +182,14 @@ status correct_findings(struct admin *a, const cJSON *findings)
     {
         cJSON       *document;
         const cJSON *node;
-        bool         is_there = false;
-        status       st;
 
         if (!is_same(text_of(f, "rule"), "node-down"))
             continue;
         TRY_RETURN(ask(a, &document, "/api/v1/nodes/%.0f", number_of(f, "node")));
         node = cJSON_GetObjectItem(document, "node");
-        st = text_of(node, "http") != NULL ? ask_at(node, &is_there) : STATUS_OK;
-        if (is_there)
+        if (text_of(node, "http") != NULL && answers(a, node))
             note_cut_off(a, findings, node);
         cJSON_Delete(document);
-        TRY_RETURN(st);
     }
     return STATUS_OK;
 }
@@ -231,11 +225,7 @@ static status check_lost(struct admin *a)
     TRY_RETURN(ask(a, &document, "/api/v1/nodes"));
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(document, "nodes"))
     {
-        bool is_there = false;
-
-        if (st_ok(st) && is_silent(node) && text_of(node, "http") != NULL)
-            st = ask_at(node, &is_there);
-        if (st_ok(st) && is_there)
+        if (st_ok(st) && is_silent(node) && text_of(node, "http") != NULL && answers(a, node))
             st = refuse_node(node);
     }
     cJSON_Delete(document);

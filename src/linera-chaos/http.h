@@ -7,9 +7,9 @@
 #include "base/status.h"
 
 /* Send `method` for `path` to "HOST:PORT" or a URL, with a JSON body or NULL, and wait for
- * `timeout_ms` at the most. *answer (may be NULL) is then the caller's, and NULL if it was no JSON.
- * CONNECTION_REFUSED: nobody answers. UNDEFINED_OBJECT: there is no such page (404), or it does not
- * take the method (405). SYSTEM_ERROR: any other error, with its detail. */
+ * `timeout_ms` at the most. Credentials and *answer are those of control_call().
+ * CONNECTION_REFUSED: nobody answers. UNDEFINED_OBJECT: there is no such page.
+ * INSUFFICIENT_PRIVILEGE: the credentials are refused. SYSTEM_ERROR: any other error. */
 status http_ask(const char *address, const char *method, const char *path, const char *body,
                 long timeout_ms, cJSON **answer) MUST_CHECK;
 

@@ -8,8 +8,6 @@
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cjson/cJSON.h>
@@ -25,8 +23,9 @@
 #include "env/file.h"
 #include "log_output.h"
 #include "network.h"
-#include "report.h"
 #include "node/node.h"
+#include "report.h"
+#include "service.h"
 
 #define PROGRAM     "linera-node"
 #define RPC_DEFAULT "127.0.0.1:7432"
@@ -97,24 +96,6 @@ static const char *system_user(void)
     const struct passwd *pw = getpwuid(geteuid());
 
     return pw != NULL ? pw->pw_name : "root";
-}
-
-/* systemd's protocol: one datagram to the socket that NOTIFY_SOCKET names. */
-static void notify_service_manager(const char *message)
-{
-    const char        *path = getenv("NOTIFY_SOCKET");
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int                fd;
-
-    if (path == NULL || strlen(path) >= sizeof address.sun_path ||
-        (fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) < 0)
-        return;
-    memcpy(address.sun_path, path, strlen(path));
-    if (address.sun_path[0] == '@')
-        address.sun_path[0] = '\0';
-    (void)!sendto(fd, message, strlen(message), MSG_NOSIGNAL, (struct sockaddr *)&address,
-                  (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path)));
-    close(fd);
 }
 
 static char *ready_line(const struct server *s)
@@ -198,7 +179,7 @@ static status announce(struct server *s)
             close((int)s->args.ready_fd);
             s->args.ready_fd = UINT64_MAX; /* the number may soon be another file's */
         }
-        notify_service_manager("READY=1");
+        service_notify("READY=1\nSTATUS=serving");
         while (!is_printed && !s->stopping) { /* the node serves meanwhile */
             st_clear(env_sleep_us(s->env, PRINT_RETRY_US));
             is_printed = print_if_taken(line);
@@ -216,7 +197,7 @@ static void on_stop(struct env *env, void *arg)
         _exit(CLI_FAILED);
     s->stopping = true;
     crash_stay_down();
-    notify_service_manager("STOPPING=1");
+    service_notify("STOPPING=1");
     node_stop(s->node, STOP_GRACE_US);
     s->node = NULL;
     if (s->args.pid_file != NULL)
@@ -248,6 +229,13 @@ static status read_keys(struct server *s, struct engine_options *o)
     TRY_RETURN(store_key_read(s->args.old_store_key, s->old_store_key));
     o->old_store_key = s->old_store_key;
     return STATUS_OK;
+}
+
+static status read_store_key(void *ctx, uint8_t *key)
+{
+    const struct server *s = ctx;
+
+    return store_key_read(s->args.store_key, key);
 }
 
 static status take_address(const char *flag, const char *text, struct node_address *out,
@@ -350,6 +338,7 @@ static status start(struct server *s)
                                  .chaos = a->chaos,
                                  .on_store_stopped = on_store_stopped,
                                  .on_damaged = on_damaged,
+                                 .read_store_key = read_store_key,
                                  .on_store_stopped_ctx = s};
 
     TRY_RETURN(check_cluster_flags(a));
@@ -366,6 +355,8 @@ static status start(struct server *s)
     keep_ports(s, &o);
     TRY_RETURN(start_with_password(s, &o));
     note_ports(s);
+    if (node_certs(s->node) != NULL)
+        report_use_certificates(a->certs, a->store);
     sodium_memzero(s->store_key, sizeof s->store_key); /* the store has what it needs of them */
     sodium_memzero(s->old_store_key, sizeof s->old_store_key);
     return announce(s);
@@ -374,8 +365,10 @@ static status start(struct server *s)
 static void main_fiber(struct env *env, void *arg)
 {
     struct server *s = arg;
+    struct fiber  *pleader = service_ask_for_time(env);
     status         st = start(s);
 
+    service_stop_asking(pleader);
     if (st_ok(st))
         return;
     if (s->restarts > 0 && status_code(st) != ST_CONFIG_ERROR) {

@@ -2,24 +2,25 @@
 
 #include <dirent.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <arpa/inet.h>
 #include <cjson/cJSON.h>
 
+#include "certs/directory.h"
 #include "env/crash.h"
+#include "env/file.h"
+#include "env/tls.h"
 #include "symbols.h"
 
 enum {
     PEERS_MAX = 8, /* what these hear the others hear from them */
-    ANSWER_MS = 1000,
+    ANSWER_US = 1000 * 1000,
+    PEM_SIZE_MAX = 1 << 20,
     REPORTS_MAX = 20, /* kept */
 };
 
@@ -124,23 +125,14 @@ static void write_report(const struct crash_record *r)
 
 /* ---- the other nodes ---- */
 
-/* -1: it cannot be reached. */
-static int reach(const char *address)
-{
-    char               host[64];
-    const char        *colon = strrchr(address, ':');
-    struct sockaddr_in in = {.sin_family = AF_INET};
-    int                fd;
+#define CERTS_VARIABLE "LINERA_REPORT_CERTS"
 
-    if (colon == NULL || (size_t)(colon - address) >= sizeof host)
-        return -1;
-    snprintf(host, sizeof host, "%.*s", (int)(colon - address), address);
-    in.sin_port = htons((uint16_t)atoi(colon + 1));
-    if (inet_pton(AF_INET, strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, &in.sin_addr) != 1)
-        return -1;
-    fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    (void)connect(fd, (struct sockaddr *)&in, sizeof in);
-    return fd;
+void report_use_certificates(const char *directory, const char *store)
+{
+    SCOPED(buf) struct buf path = {0};
+
+    buf_printf(&path, "%s/" CERT_DIR_NAME, store);
+    (void)setenv(CERTS_VARIABLE, directory != NULL ? directory : buf_cstr(&path), 1);
 }
 
 static char *make_body(const struct crash_record *r)
@@ -159,68 +151,109 @@ static char *make_body(const struct crash_record *r)
     return body;
 }
 
-struct peer {
-    const char *address;
-    bool        asked;
+struct message {
+    struct tls   *tls; /* NULL: the node has no certificates */
+    struct arena *arena;
+    char         *peers, *body;
+    uint64_t      deadline_us;
 };
 
-/* All at once: each is asked when it can be reached, and done with when it answers. */
-static void ask_all(struct peer *peers, struct pollfd *polls, size_t count, const char *body)
+struct delivery {
+    const struct message *message;
+    const char           *address;
+    struct fiber         *fiber;
+};
+
+/* Without the directory's lock, which the crashed process may hold. */
+static status load_certificates(struct env *env, struct message *m, const char *directory)
 {
-    struct timespec begin, now;
-    size_t          left = count;
+    struct tls_credentials c = {0};
+    const struct {
+        const char *name;
+        slice      *text;
+    } files[] = {{"ca.crt", &c.authorities}, {"node.crt", &c.certificate}, {"node.key", &c.key}};
 
-    clock_gettime(CLOCK_MONOTONIC, &begin);
-    for (now = begin; left > 0; clock_gettime(CLOCK_MONOTONIC, &now)) {
-        long ms = (now.tv_sec - begin.tv_sec) * 1000 + (now.tv_nsec - begin.tv_nsec) / 1000000;
-
-        if (ms >= ANSWER_MS || poll(polls, count, (int)(ANSWER_MS - ms)) <= 0)
-            return;
-        for (size_t i = 0; i < count; i++) {
-            bool is_done = false;
-
-            if (polls[i].revents == 0)
-                continue;
-            if (!peers[i].asked) {
-                is_done = dprintf(polls[i].fd,
-                                  "POST /api/v1/refusals HTTP/1.1\r\nHost: %s\r\nContent-Type: "
-                                  "application/json\r\nConnection: close\r\nContent-Length: "
-                                  "%zu\r\n\r\n%s",
-                                  peers[i].address, strlen(body), body) < 0;
-                peers[i].asked = true;
-                polls[i].events = POLLIN;
-            } else {
-                is_done = true;
-            }
-            if (is_done) {
-                close(polls[i].fd);
-                polls[i].fd = -1;
-                left--;
-            }
-        }
-    }
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        TRY_RETURN(env_file_read_all(env, arena_printf(m->arena, "%s/%s", directory, files[i].name),
+                                     PEM_SIZE_MAX, m->arena, files[i].text));
+    m->tls = tls_new(env);
+    return tls_set(m->tls, &c);
 }
 
+/* Returns when the peer begins to answer. */
+static status post(struct conn *c, const struct delivery *d)
+{
+    const struct message *m = d->message;
+    slice                 request =
+        slice_cstr(arena_printf(m->arena,
+                                "POST /api/v1/refusals HTTP/1.1\r\nHost: %s\r\nContent-Type: "
+                                "application/json\r\nConnection: close\r\nContent-Length: "
+                                "%zu\r\n\r\n%s",
+                                d->address, strlen(m->body), m->body));
+
+    if (m->tls != NULL) {
+        TRY_RETURN(tls_connect(m->tls, c, TLS_FOR_NODES, m->deadline_us));
+        if (conn_tls(c)->peer.kind != TLS_NODE)
+            return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s is not a node", d->address);
+    }
+    TRY_RETURN(conn_write(c, &request, 1, m->deadline_us));
+    return conn_readable_wait(c, m->deadline_us);
+}
+
+static void deliver(struct env *env, void *arg)
+{
+    const struct delivery *d = arg;
+    const char            *colon = strrchr(d->address, ':');
+    struct conn           *c = NULL;
+    status                 st;
+
+    if (colon == NULL)
+        return;
+    st = env_connect(env, arena_cstr(d->message->arena, slice_make(d->address, colon - d->address)),
+                     (uint16_t)atoi(colon + 1), d->message->deadline_us, &c);
+    st_clear(st_ok(st) ? post(c, d) : st);
+    conn_close(c);
+}
+
+static void deliver_all(struct env *env, void *arg)
+{
+    struct message *m = arg;
+    struct delivery all[PEERS_MAX];
+    size_t          count = 0;
+    const char     *directory = getenv(CERTS_VARIABLE);
+    status          st = directory != NULL ? load_certificates(env, m, directory) : STATUS_OK;
+    char           *rest, *at = strtok_r(m->peers, ",", &rest);
+
+    m->deadline_us = env_deadline(env, ANSWER_US);
+    for (; st_ok(st) && at != NULL && count < PEERS_MAX; at = strtok_r(NULL, ",", &rest)) {
+        all[count] = (struct delivery){.message = m, .address = at};
+        st = env_spawn(env, "report", deliver, &all[count], &all[count].fiber);
+        count += st_ok(st);
+    }
+    for (size_t i = 0; i < count; i++)
+        fiber_join(all[i].fiber);
+    st_clear(st);
+    tls_free(m->tls);
+    env_stop(env);
+}
+
+/* If this fails, the others learn of the crash when the node starts again. */
 static void tell_others(const struct crash_record *r)
 {
-    struct peer   peers[PEERS_MAX];
-    struct pollfd polls[PEERS_MAX];
-    size_t        count = 0;
-    char          text[sizeof r->peers], *rest, *body = make_body(r);
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct message              m = {.arena = a,
+                                     .peers = arena_cstr(a, slice_make(r->peers, sizeof r->peers)),
+                                     .body = make_body(r)};
+    struct env                 *env = NULL;
+    status                      st = env_new(NULL, &env);
 
-    memcpy(text, r->peers, sizeof text);
-    text[sizeof text - 1] = '\0';
-    for (char *at = strtok_r(text, ",", &rest); at != NULL && count < PEERS_MAX;
-         at = strtok_r(NULL, ",", &rest)) {
-        int fd = reach(at);
-
-        if (fd < 0)
-            continue;
-        peers[count] = (struct peer){.address = at};
-        polls[count++] = (struct pollfd){.fd = fd, .events = POLLOUT};
-    }
-    ask_all(peers, polls, count, body);
-    free(body);
+    if (st_ok(st))
+        st = env_spawn(env, "report", deliver_all, &m, NULL);
+    if (st_ok(st))
+        env_run(env);
+    st_clear(st);
+    env_free(env);
+    free(m.body);
 }
 
 int report_crash(const char *record)

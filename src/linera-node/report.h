@@ -6,4 +6,7 @@
 /* "linera-node --report-crash RECORD": returns the exit code. */
 int report_crash(const char *record);
 
+/* Have reports sent over TLS, with the node's certificate. `directory` NULL: the store's. */
+void report_use_certificates(const char *directory, const char *store);
+
 #endif

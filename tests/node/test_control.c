@@ -42,7 +42,7 @@ static const char *ask(struct scene *s, int node, const char *request, const cha
     size_t                 size = 0, n = 1;
 
     buf_init(&text, NULL);
-    buf_printf(&text, "%s HTTP/1.1\r\nHost: here\r\nConnection: close\r\n", request);
+    buf_printf(&text, "%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n", request);
     if (body != NULL)
         buf_printf(&text, "Content-Length: %zu\r\n", strlen(body));
     buf_printf(&text, "\r\n%s", body != NULL ? body : "");

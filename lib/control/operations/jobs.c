@@ -2,7 +2,8 @@
 #include "control/call.h"
 #include "jobs/job.h"
 
-static cJSON *describe(const job_record *j)
+/* An error may quote a row. */
+static cJSON *describe(const struct call *c, const job_record *j)
 {
     cJSON *o = cJSON_CreateObject();
     status error = job_error(j);
@@ -16,10 +17,10 @@ static cJSON *describe(const job_record *j)
     http_add_number(o, "rows_total", j->total != 0 ? j->total : HTTP_UNKNOWN);
     http_add_time(o, "created", j->created_us);
     http_add_time(o, "updated", j->updated_us);
-    http_add_text(o, "statement", j->description);
+    http_add_text(o, "statement", call_statement(c, j->description));
     http_add_text(o, "sqlstate", st_ok(error) ? NULL : status_sqlstate(error));
-    http_add_text(o, "error", st_ok(error) ? NULL : status_message(error));
-    http_add_text(o, "detail", st_ok(error) ? NULL : status_fields(error)->detail);
+    http_add_text(o, "error", st_ok(error) || !c->is_admin ? NULL : status_message(error));
+    http_add_text(o, "detail", st_ok(error) || !c->is_admin ? NULL : status_fields(error)->detail);
     st_clear(error);
     return o;
 }
@@ -32,7 +33,7 @@ status serve_jobs(struct call *c)
 
     TRY_RETURN(job_list(c->plane->txns, true, c->arena, &jobs, &count));
     for (size_t i = 0; i < count; i++)
-        cJSON_AddItemToArray(list, describe(jobs[i]));
+        cJSON_AddItemToArray(list, describe(c, jobs[i]));
     return STATUS_OK;
 }
 
@@ -41,7 +42,7 @@ status serve_job(struct call *c)
     job_record *j;
 
     TRY_RETURN(job_get(c->plane->txns, call_number(c, "job", 0), c->arena, &j));
-    cJSON_AddItemToObject(c->answer, "job", describe(j));
+    cJSON_AddItemToObject(c->answer, "job", describe(c, j));
     return STATUS_OK;
 }
 
@@ -51,7 +52,7 @@ static status give_order(struct call *c, enum job_order order)
 
     TRY_RETURN(
         job_order(c->plane->env, c->plane->txns, call_number(c, "job", 0), order, c->arena, &j));
-    cJSON_AddItemToObject(c->answer, "job", describe(j));
+    cJSON_AddItemToObject(c->answer, "job", describe(c, j));
     return STATUS_OK;
 }
 

@@ -1,4 +1,7 @@
 /* The ranges that the keys are divided into. A change answers with the range as it is afterwards. */
+#include <inttypes.h>
+#include <stdlib.h>
+
 #include "control/call.h"
 #include "control/cursor.h"
 #include "control/state.h"
@@ -30,6 +33,19 @@ static void add_replicas(cJSON *o, const struct cluster *cluster, const struct r
     }
 }
 
+/* A key inside a table is part of a row, which only administrators may see. */
+static const char *print_bound(const struct call *c, slice key)
+{
+    slice    rest = key;
+    uint64_t storage_id, index_id;
+
+    if (key.size == 0)
+        return NULL;
+    if (c->is_admin || !key_take_index(&rest, &storage_id, &index_id) || rest.size == 0)
+        return key_print(c->arena, key);
+    return arena_printf(c->arena, "%s/...", key_print(c->arena, key_group(key)));
+}
+
 static cJSON *describe_range(const struct call *c, const struct tables *t,
                              const struct range_state *r)
 {
@@ -37,8 +53,8 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     cJSON                   *o = cJSON_CreateObject();
 
     http_add_number(o, "id", d->id);
-    http_add_text(o, "start_key", d->start.size > 0 ? key_print(c->arena, d->start) : NULL);
-    http_add_text(o, "end_key", d->end.size > 0 ? key_print(c->arena, d->end) : NULL);
+    http_add_text(o, "start_key", print_bound(c, d->start));
+    http_add_text(o, "end_key", print_bound(c, d->end));
     http_add_text(o, "table", tables_name_at(t, c->arena, d->start));
     http_add_number(o, "generation", d->generation);
     http_add_number(o, "leaseholder", r->leaseholder > 0 ? r->leaseholder : HTTP_UNKNOWN);
@@ -78,6 +94,24 @@ status serve_range(struct call *c)
 
 /* ---- the list ---- */
 
+/* A key would show a row to a monitor, and let it search for one. So its cursor is a range's id. */
+static const char *make_cursor(const struct call *c, const struct range_desc *next)
+{
+    return c->is_admin ? cursor_of_key(c->arena, next->start)
+                       : arena_printf(c->arena, "%" PRIu64, next->id);
+}
+
+static status parse_cursor(const struct call *c, const char *cursor, slice *start)
+{
+    struct range_state range;
+
+    if (c->is_admin)
+        return cursor_parse_key(c->arena, cursor, start);
+    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, strtoull(cursor, NULL, 10), &range));
+    *start = range.desc.start;
+    return STATUS_OK;
+}
+
 /* The keys whose ranges are asked for; an empty `end`: to the end. */
 static status parse_span(const struct call *c, slice *start, slice *end)
 {
@@ -89,11 +123,13 @@ static status parse_span(const struct call *c, slice *start, slice *end)
         return status_new(ST_INVALID_PARAMETER_VALUE, "table and key exclude each other");
     if (table != NULL)
         TRY_RETURN(tables_find_newest(c->plane->catalog, c->arena, table, start, end));
+    if (key != NULL && !c->is_admin)
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "only superusers may look for a key");
     if (key != NULL) {
         TRY_RETURN(key_parse(c->arena, key, start));
         *end = key_next(c->arena, *start);
     }
-    return cursor != NULL ? cursor_parse_key(c->arena, cursor, start) : STATUS_OK;
+    return cursor != NULL ? parse_cursor(c, cursor, start) : STATUS_OK;
 }
 
 /* One more than asked for tells whether there is a next page. */
@@ -111,8 +147,7 @@ status serve_ranges(struct call *c)
     for (size_t i = 0; i < MIN(count, limit); i++)
         cJSON_AddItemToArray(list, describe_range(c, t, &ranges[i]));
     tables_close(t);
-    http_add_cursor(c->answer,
-                    count > limit ? cursor_of_key(c->arena, ranges[limit].desc.start) : NULL);
+    http_add_cursor(c->answer, count > limit ? make_cursor(c, &ranges[limit].desc) : NULL);
     return STATUS_OK;
 }
 

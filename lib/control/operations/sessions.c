@@ -18,7 +18,7 @@ static void add_sql_time(cJSON *o, const char *name, int64_t us)
 
 /* ---- sessions ---- */
 
-static cJSON *describe_session(const struct session_info *x)
+static cJSON *describe_session(const struct call *c, const struct session_info *x)
 {
     cJSON *o = cJSON_CreateObject();
 
@@ -28,7 +28,7 @@ static cJSON *describe_session(const struct session_info *x)
     cJSON_AddStringToObject(o, "application_name", x->application_name);
     cJSON_AddStringToObject(o, "client_address", x->client_address);
     cJSON_AddStringToObject(o, "state", x->state);
-    cJSON_AddStringToObject(o, "query", x->query);
+    cJSON_AddStringToObject(o, "query", call_statement(c, x->query));
     add_sql_time(o, "session_start", x->backend_start_us);
     add_sql_time(o, "transaction_start", x->transaction_start_us);
     add_sql_time(o, "query_start", x->query_start_us);
@@ -47,7 +47,7 @@ status serve_sessions(struct call *c)
     for (; i < count && sent < limit; i++) {
         if (infos[i].process_id <= after)
             continue;
-        cJSON_AddItemToArray(list, describe_session(&infos[i]));
+        cJSON_AddItemToArray(list, describe_session(c, &infos[i]));
         snprintf(next, sizeof next, "%" PRIu32, infos[i].process_id);
         sent++;
     }

@@ -1,15 +1,18 @@
 /* The settings of the cluster. */
 #include "cluster/settings.h"
 #include "control/call.h"
+#include "login/lockout.h"
 
-static cJSON *describe(const struct cluster *cluster, const struct setting_info *s)
+/* Monitors do not see who may log in and how, as in PostgreSQL. */
+static cJSON *describe(const struct call *c, const struct setting_info *s)
 {
-    cJSON      *o = cJSON_CreateObject();
-    uint64_t    version;
-    const char *value = cluster_setting(cluster, s->name, &version);
+    cJSON *o = cJSON_CreateObject();
+    bool   is_hidden = !c->is_admin && cluster_setting_is_about_logins(s->name);
 
     http_add_text(o, "name", s->name);
-    http_add_text(o, "value", value != NULL ? value : s->default_value);
+    http_add_text(o, "value",
+                  is_hidden ? "<insufficient privilege>"
+                            : cluster_setting_text(c->plane->cluster, s->name));
     http_add_text(o, "default", s->default_value);
     http_add_text(o, "text", s->text);
     return o;
@@ -20,7 +23,7 @@ status serve_settings(struct call *c)
     cJSON *list = cJSON_AddArrayToObject(c->answer, "settings");
 
     for (const struct setting_info *s = cluster_settings; s->name != NULL; s++)
-        cJSON_AddItemToArray(list, describe(c->plane->cluster, s));
+        cJSON_AddItemToArray(list, describe(c, s));
     return STATUS_OK;
 }
 
@@ -30,7 +33,7 @@ status serve_setting(struct call *c)
 
     for (const struct setting_info *s = cluster_settings; s->name != NULL; s++) {
         if (strcmp(s->name, name) == 0) {
-            cJSON_AddItemToObject(c->answer, "setting", describe(c->plane->cluster, s));
+            cJSON_AddItemToObject(c->answer, "setting", describe(c, s));
             return STATUS_OK;
         }
     }
@@ -39,8 +42,13 @@ status serve_setting(struct call *c)
 
 static status change(struct call *c, const char *value)
 {
-    TRY_RETURN(
-        cluster_change_setting(c->plane->cluster, c->plane->txns, call_text(c, "setting"), value));
+    const char         *name = call_text(c, "setting");
+    struct login_client client = login_client_of(c->request->peer, c->request->tls);
+
+    TRY_RETURN(cluster_check_setting(c->plane->txns, name, &value));
+    if (cluster_setting_is_about_logins(name) && !call_flag(c, "force"))
+        TRY_RETURN(login_check_way_back(c->plane->login, &client, name, value));
+    TRY_RETURN(cluster_change_setting(c->plane->cluster, c->plane->txns, name, value));
     return serve_setting(c);
 }
 

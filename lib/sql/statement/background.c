@@ -21,13 +21,20 @@ struct work {
     struct mem_account               account;
     struct arena                    *arena;
     struct plan_cache               *plans;
+    status                           warning; /* the first that the options refuse */
 };
 
 /* ---- transactions ---- */
 
-static void drop_notice(struct sql_context *c, const char *severity, status st)
+static void take_notice(struct sql_context *c, const char *severity, status st)
 {
-    (void)c, (void)severity;
+    struct work *w = CONTAINER_OF(c, struct work, context);
+
+    (void)severity;
+    if (w->options->refuses_warnings && st_ok(w->warning) &&
+        (status_code(st) == ST_PRIVILEGE_NOT_GRANTED ||
+         status_code(st) == ST_PRIVILEGE_NOT_REVOKED))
+        w->warning = status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", status_message(st));
     st_clear(st);
 }
 
@@ -60,7 +67,7 @@ static void attempt_init(struct work *w)
         .user_oid = OID_ROLE_BOOTSTRAP,
         .session_user_oid = OID_ROLE_BOOTSTRAP,
         .check_interrupts = check_interrupts,
-        .notice = drop_notice,
+        .notice = take_notice,
         .sequences = sequence_session_new(heap),
         .sequence_next = sequence_next,
         .sequence_current = sequence_current,
@@ -77,6 +84,8 @@ static void attempt_deinit(struct work *w)
 {
     struct sql_context *c = &w->context;
 
+    st_clear(w->warning);
+    w->warning = STATUS_OK;
     plan_cache_free(w->plans);
     if (c->txn != NULL)
         txn_rollback(c->txn); /* its hooks need the view */
@@ -85,6 +94,20 @@ static void attempt_deinit(struct work *w)
     sequence_session_free(c->sequences);
     arena_free(w->arena);
     ASSERT(w->account.used == 0);
+}
+
+static status become(struct work *w, const char *name)
+{
+    struct sql_context     *c = &w->context;
+    const struct role_desc *role;
+
+    TRY_RETURN(catalog_role_by_name(c->catalog, name, &role));
+    if (role == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
+    c->user = c->session_user = name;
+    c->user_oid = c->session_user_oid = role->oid;
+    catalog_view_set_role(c->catalog, &c->user_oid);
+    return STATUS_OK;
 }
 
 static status begin(struct work *w)
@@ -100,6 +123,8 @@ static status begin(struct work *w)
     TRY_RETURN(txn_begin(w->node->txns, &o, &c->txn));
     TRY_RETURN(catalog_view_open(w->node->catalog, c->txn, c->database_oid, &c->catalog));
     catalog_view_set_search_path(c->catalog, path, ARRAY_LEN(path));
+    if (w->options->role != NULL)
+        TRY_RETURN(become(w, w->options->role));
     if (c->database_oid == 0)
         return STATUS_OK;
     database = catalog_own_database(c->catalog);
@@ -120,7 +145,7 @@ static status attempt(void *arg)
     attempt_init(w);
     TRY(st, begin(w), out);
     TRY(st, txn_confirm_error(w->context.txn, w->fn(&w->context, w->arena, w->arg)), out);
-    st = txn_commit(w->context.txn);
+    st = st_ok(w->warning) ? txn_commit(w->context.txn) : status_copy(w->warning);
 out:
     attempt_deinit(w);
     return st;

@@ -24,10 +24,12 @@ struct background_options {
     bool               read_only;
     uint64_t           lock_timeout_us; /* 0: no limit */
     size_t             work_mem;        /* bytes that an operator keeps before it spills (4 MiB) */
+    const char        *role;            /* whose privileges apply; NULL: the bootstrap role's */
+    bool refuses_warnings; /* a warning that a privilege was not granted or revoked is an error */
 };
 
 /* One attempt. The context has a transaction, a catalog view with the search path "public", the
- * bootstrap role and default settings. It drops notices, and checks deferred foreign keys at the
+ * role of the options and default settings. It drops notices, and checks deferred foreign keys at the
  * end of each statement. `c` and `a` live until the transaction has ended. */
 typedef status MAY_YIELD background_fn(struct sql_context *c, struct arena *a, void *arg);
 

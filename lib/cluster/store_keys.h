@@ -1,0 +1,30 @@
+/* lib/cluster/store_keys.h: lists and rotates the keys of any node's store
+ * (docs/design/31-upgrades-and-keys.md). Each node reads its own key; none crosses the network. */
+#ifndef LINERA_CLUSTER_STORE_KEYS_H
+#define LINERA_CLUSTER_STORE_KEYS_H
+
+#include "cluster/store_keys.pb-c.h"
+#include "rpc/rpc.h"
+
+struct engine;
+struct store_keys;
+
+/* Everything is borrowed until store_keys_close(). */
+struct store_keys_options {
+    struct rpc    *rpc;
+    struct engine *engine;
+    /* Read the store key from its source; runs on an offload thread. NULL: there is no source. */
+    status (*read_key)(void *ctx, uint8_t *key);
+    void *ctx;
+};
+
+struct store_keys *store_keys_open(struct env *env, const struct store_keys_options *options);
+/* Accepts NULL. */
+void MAY_YIELD     store_keys_close(struct store_keys *k);
+
+/* Ask a node, this one included; *out is in `a`. With `rotate` an encrypted store first reads its key
+ * again and takes a new data key. After OUTCOME_UNKNOWN it may have done so. */
+status MAY_YIELD store_keys_ask(struct store_keys *k, uint64_t node_id, bool rotate,
+                                struct arena *a, Cluster__KeysAnswer **out) MUST_CHECK;
+
+#endif

@@ -1,0 +1,118 @@
+#include "control/guard.h"
+
+#include <strings.h>
+
+#include "cluster/settings.h"
+#include "env/tls.h"
+#include "login/caller.h"
+
+/* ---- the site ---- */
+
+/* Without port, brackets and final dot. */
+static const char *name_in(struct arena *a, const char *host)
+{
+    bool  is_bracketed = host[0] == '[';
+    slice name =
+        slice_make(host + is_bracketed, strcspn(host + is_bracketed, is_bracketed ? "]" : ":"));
+
+    name.size -= name.size > 0 && name.data[name.size - 1] == '.';
+    return arena_cstr(a, name);
+}
+
+static bool is_in_setting(struct arena *a, const struct cluster *cluster, const char *name)
+{
+    slice rest = slice_cstr(cluster_setting_text(cluster, HOST_NAMES_SETTING)), item;
+
+    while (rest.size > 0) {
+        words_take_until(&rest, ',', &item);
+        if (strcasecmp(arena_cstr(a, item), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The attack is a foreign name that resolves to this node. A numeric address cannot be such a name,
+ * and behind a NAT the node does not know its own. */
+static bool is_own_host(const struct control_plane *p, const char *host)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    const char                 *name = name_in(a, host);
+
+    if (name[0] == '\0')
+        return false;
+    if (ip_parse(name, &(struct ip_address){0}) || strcasecmp(name, "localhost") == 0)
+        return true;
+    for (size_t i = 0; i < p->name_count; i++)
+        if (strcasecmp(name, p->names[i]) == 0)
+            return true;
+    return (p->tls != NULL && tls_has_name(p->tls, name)) ||
+           (p->cluster != NULL && is_in_setting(a, p->cluster, name));
+}
+
+/* A browser names the page that sends a write, and adds the user's credentials by itself. */
+static bool is_from_elsewhere(const struct http_request *r)
+{
+    const char *at;
+
+    if (r->method == HTTP_GET || r->origin == NULL)
+        return false;
+    at = strstr(r->origin, "://");
+    return at == NULL || r->host == NULL || strcmp(at + 3, r->host) != 0;
+}
+
+status guard_site(const struct control_plane *p, const struct http_request *r)
+{
+    if (r->host != NULL && !is_own_host(p, r->host)) /* browsers always send one */
+        return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                      "the Host \"%.100s\" is not a name of this node", r->host),
+                           "Use its address, or add the name to the setting " HOST_NAMES_SETTING
+                           ".");
+    if (is_from_elsewhere(r))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                          "pages of other sites may not change anything here");
+    return STATUS_OK;
+}
+
+/* ---- the caller ---- */
+
+static const struct {
+    enum caller_rights rights;
+    const char        *who;
+} needs[] = {
+    [FOR_ADMIN] = {RIGHTS_ADMIN, "a superuser"},
+    [FOR_NODE] = {RIGHTS_ADMIN, "a superuser"},
+    [FOR_MONITOR] = {RIGHTS_MONITOR, "a superuser or a member of pg_monitor"},
+    [FOR_ROLE] = {RIGHTS_ROLE, "a role"},
+};
+
+static status identify(const struct call *c, struct caller *out)
+{
+    const struct control_plane *p = c->plane;
+    const struct http_request  *r = c->request;
+    struct caller_request       asked = {
+              .client = login_client_of(r->peer, r->tls),
+              .authorization = r->authorization,
+              .rules_copy =
+            p->cluster != NULL ? cluster_setting_text(p->cluster, RULES_SETTING) : RULES_DEFAULT};
+
+    return login_identify_caller(p->login, c->arena, &asked, out);
+}
+
+status guard_caller(struct call *c)
+{
+    enum operation_privilege privilege = c->operation->privilege;
+    const struct tls_info   *tls = c->request->tls;
+    struct caller            caller;
+
+    if (privilege == FOR_ANYBODY)
+        return STATUS_OK;
+    if (privilege == FOR_NODE && tls != NULL && tls->peer.kind == TLS_NODE)
+        return http_admit(c->request);
+    TRY_RETURN(identify(c, &caller));
+    c->role = caller.role;
+    c->is_admin = caller.rights == RIGHTS_ADMIN;
+    if (caller.rights < needs[privilege].rights)
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied: role \"%s\" must be %s",
+                          caller.role, needs[privilege].who);
+    return http_admit(c->request);
+}

@@ -1,0 +1,14 @@
+/* lib/control/guard.h: which requests reach a handler (docs/design/28-logins.md). */
+#ifndef LINERA_CONTROL_GUARD_H
+#define LINERA_CONTROL_GUARD_H
+
+#include "control/call.h"
+
+/* Refuse what a web page of another site may have sent: INSUFFICIENT_PRIVILEGE. */
+status guard_site(const struct control_plane *p, const struct http_request *r) MUST_CHECK;
+
+/* Identify the caller, set c->role and c->is_admin, and check the operation's privilege. Errors are
+ * those of login_identify_caller(), and INSUFFICIENT_PRIVILEGE. */
+status MAY_YIELD guard_caller(struct call *c) MUST_CHECK;
+
+#endif

@@ -1,0 +1,42 @@
+/* Rolling upgrades. */
+#include "cluster/upgrade.h"
+#include "control/call.h"
+
+static const char *state_of(struct node_versions v, uint32_t wanted)
+{
+    if (v.program < wanted)
+        return "old";
+    if (v.active == v.program)
+        return "finalized";
+    return v.store == v.program ? "pinned" : "moved";
+}
+
+status serve_upgrade(struct call *c)
+{
+    const struct cluster *cluster = c->plane->cluster;
+    uint32_t              wanted = cluster_node_versions(cluster, cluster_self(cluster)).program;
+    cJSON                *list = cJSON_AddArrayToObject(c->answer, "nodes");
+    struct cluster_node   n;
+
+    for (uint64_t id = 0; cluster_next_node(cluster, id, &n); id = n.id) {
+        struct node_versions v = cluster_node_versions(cluster, n.id);
+        cJSON               *o;
+
+        if (n.state >= NODE_LOST)
+            continue;
+        cJSON_AddItemToArray(list, o = cJSON_CreateObject());
+        http_add_number(o, "node", n.id);
+        cJSON_AddBoolToObject(o, "live", n.live);
+        http_add_text(o, "release", n.version);
+        http_add_number(o, "program_version", v.program);
+        http_add_number(o, "active_version", v.active);
+        http_add_text(o, "state", state_of(v, wanted));
+    }
+    return STATUS_OK;
+}
+
+status serve_upgrade_finalize(struct call *c)
+{
+    TRY_RETURN(cluster_finalize(c->plane->cluster));
+    return serve_upgrade(c);
+}

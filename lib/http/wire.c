@@ -1,0 +1,382 @@
+#include "http/wire.h"
+
+#include <strings.h>
+
+#include "auth/words.h"
+#include "base/ascii.h"
+#include "http/reply.h"
+
+enum { READ_SIZE = 4096, REQUEST_LINE_MAX = 4 * HTTP_PATH_MAX, CHUNK_LINE_MAX = 256 };
+
+static const struct {
+    const char      *name;
+    enum http_method method;
+} methods[] = {
+    {"GET", HTTP_GET}, {"HEAD", HTTP_GET},      {"POST", HTTP_POST},
+    {"PUT", HTTP_PUT}, {"DELETE", HTTP_DELETE},
+};
+
+/* One request on its way in. */
+struct reading {
+    struct http_wire    *wire;
+    struct arena        *arena;
+    uint64_t             deadline_us;
+    struct http_request *request;
+    struct http_reply   *problem;
+    size_t               headers_size;
+    const char          *content_length, *transfer_encoding, *expect;
+};
+
+/* ---- refusals: none repeats what was sent, which may be a secret ---- */
+
+static status refused(const struct reading *r)
+{
+    r->wire->is_last = true;
+    return status_new(ST_PROTOCOL_VIOLATION, "the request was refused with %d", r->problem->code);
+}
+
+static status malformed(const struct reading *r, const char *what)
+{
+    http_problem(r->problem, 400, "malformed request", "%s", what);
+    return refused(r);
+}
+
+static status path_too_long(const struct reading *r)
+{
+    http_problem(r->problem, 414, "too long", "the path may have %d bytes", HTTP_PATH_MAX);
+    return refused(r);
+}
+
+static status headers_too_large(const struct reading *r)
+{
+    http_problem(r->problem, 431, "too large", "the headers may have %d bytes", HTTP_HEADERS_MAX);
+    return refused(r);
+}
+
+static status body_too_large(const struct reading *r)
+{
+    http_problem(r->problem, 413, "too large", "the body may have %d bytes", HTTP_BODY_MAX);
+    return refused(r);
+}
+
+static status bad_chunk(const struct reading *r)
+{
+    return malformed(r, "a chunk must be a hexadecimal size, a line end, the data and a line end");
+}
+
+/* ---- bytes and lines ---- */
+
+static slice unread(const struct http_wire *w)
+{
+    return slice_from(buf_slice(&w->in), w->taken);
+}
+
+static status receive(const struct reading *r)
+{
+    struct http_wire *w = r->wire;
+    slice             rest = unread(w);
+    size_t            size;
+
+    if (rest.size > 0)
+        memmove(w->in.data, rest.data, rest.size);
+    buf_cut(&w->in, rest.size);
+    w->taken = 0;
+    TRY_RETURN(
+        conn_read(w->conn, buf_reserve(&w->in, READ_SIZE), READ_SIZE, r->deadline_us, &size));
+    buf_advance(&w->in, size);
+    return size > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+static bool has_control_bytes(slice text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (((uint8_t)text.data[i] < ' ' && text.data[i] != '\t') || text.data[i] == 0x7f)
+            return true;
+    return false;
+}
+
+/* *line, without its end, lives until the next read. RFC 9112 §2.2 allows a bare line feed. */
+static status read_line(const struct reading *r, size_t                    size_max,
+                        status (*too_long)(const struct reading *), slice *line)
+{
+    for (slice rest; rest = unread(r->wire), !words_take_until(&rest, '\n', line);) {
+        if (line->size > size_max)
+            return too_long(r);
+        TRY_RETURN(receive(r));
+    }
+    r->wire->taken += line->size + 1;
+    if (line->size > size_max)
+        return too_long(r);
+    line->size -= line->size > 0 && line->data[line->size - 1] == '\r';
+    return has_control_bytes(*line) ? malformed(r, "a line has a control character") : STATUS_OK;
+}
+
+/* ---- the request line ---- */
+
+/* NULL: an escape is wrong, or stands for a zero byte. */
+static char *unescape(struct arena *a, slice text, char plus)
+{
+    char *out = arena_cstr(a, text), *to = out;
+
+    for (const char *at = out; *at != '\0'; at++) {
+        if (*at != '%') {
+            *to++ = *at == '+' ? plus : *at;
+            continue;
+        }
+        if (ascii_hex_value(at[1]) < 0 || ascii_hex_value(at[2]) < 0 ||
+            (at[1] == '0' && at[2] == '0'))
+            return NULL;
+        *to++ = (char)(16 * ascii_hex_value(at[1]) + ascii_hex_value(at[2]));
+        at += 2;
+    }
+    *to = '\0';
+    return out;
+}
+
+static status take_target(const struct reading *r, slice target)
+{
+    struct http_request *out = r->request;
+    slice                path, pair, name;
+    bool                 is_valid;
+
+    words_take_until(&target, '?', &path);
+    out->path = unescape(r->arena, path, '+');
+    is_valid = out->path != NULL;
+    while (is_valid && target.size > 0) {
+        struct http_argument *next = &out->arguments[out->argument_count];
+
+        words_take_until(&target, '&', &pair);
+        if (pair.size == 0)
+            continue;
+        if (out->argument_count++ == HTTP_ARGUMENTS_MAX)
+            return malformed(r, "the query has too many arguments");
+        words_take_until(&pair, '=', &name);
+        *next =
+            (struct http_argument){unescape(r->arena, name, ' '), unescape(r->arena, pair, ' ')};
+        is_valid = next->name != NULL && next->value != NULL;
+    }
+    if (!is_valid)
+        return malformed(r, "\"%\" must be followed by two hexadecimal digits other than 00");
+    return strlen(out->path) > HTTP_PATH_MAX ? path_too_long(r) : STATUS_OK;
+}
+
+static status read_request_line(const struct reading *r)
+{
+    slice line, method, target;
+
+    TRY_RETURN(read_line(r, REQUEST_LINE_MAX, path_too_long, &line));
+    if (line.size == 0) /* RFC 9112 §2.2: some clients end a body with one more line end */
+        TRY_RETURN(read_line(r, REQUEST_LINE_MAX, path_too_long, &line));
+    if (!words_take_until(&line, ' ', &method) || !words_take_until(&line, ' ', &target) ||
+        !slice_starts_with(target, SLICE_LIT("/")) ||
+        (!slice_eq_cstr(line, "HTTP/1.1") && !slice_eq_cstr(line, "HTTP/1.0")))
+        return malformed(r, "the first line must be \"METHOD /PATH HTTP/1.1\"");
+    for (size_t i = 0; i < ARRAY_LEN(methods); i++)
+        if (slice_eq_cstr(method, methods[i].name))
+            r->request->method = methods[i].method;
+    r->wire->wants_no_body = slice_eq_cstr(method, "HEAD");
+    r->wire->is_last = slice_eq_cstr(line, "HTTP/1.0");
+    return take_target(r, target);
+}
+
+/* ---- headers ---- */
+
+static slice trim(slice text)
+{
+    while (text.size > 0 && ascii_is_space(text.data[0]))
+        text = slice_from(text, 1);
+    while (text.size > 0 && ascii_is_space(text.data[text.size - 1]))
+        text.size--;
+    return text;
+}
+
+static bool is_named(slice name, const char *wanted)
+{
+    return name.size == strlen(wanted) && strncasecmp(name.data, wanted, name.size) == 0;
+}
+
+static status take_header(struct reading *r, slice line)
+{
+    const struct {
+        const char *name, **value;
+    } known[] = {
+        {"Host", &r->request->host},
+        {"Origin", &r->request->origin},
+        {"Authorization", &r->request->authorization},
+        {"Idempotency-Key", &r->request->idempotency_key},
+        {"Content-Length", &r->content_length},
+        {"Transfer-Encoding", &r->transfer_encoding},
+        {"Expect", &r->expect},
+    };
+    slice name;
+
+    if (!words_take_until(&line, ':', &name) || name.size == 0 || trim(name).size != name.size)
+        return malformed(r, "a header must be \"Name: value\" on one line");
+    if (is_named(name, "Connection"))
+        r->wire->is_last |= strcasestr(arena_cstr(r->arena, line), "close") != NULL;
+    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+        if (!is_named(name, known[i].name))
+            continue;
+        if (*known[i].value != NULL)
+            return malformed(r, arena_printf(r->arena, "there are two headers %s", known[i].name));
+        *known[i].value = arena_cstr(r->arena, trim(line));
+    }
+    return STATUS_OK;
+}
+
+/* Trailers are read and dropped. */
+static status read_headers(struct reading *r, bool are_trailers)
+{
+    for (;;) {
+        slice line;
+
+        TRY_RETURN(read_line(r, HTTP_HEADERS_MAX - r->headers_size, headers_too_large, &line));
+        if (line.size == 0)
+            return STATUS_OK;
+        r->headers_size += line.size;
+        if (!are_trailers)
+            TRY_RETURN(take_header(r, line));
+    }
+}
+
+/* ---- the body ---- */
+
+/* A size above HTTP_BODY_MAX is not exact. */
+static bool parse_size(slice digits, int base, size_t *out)
+{
+    *out = 0;
+    for (size_t i = 0; i < digits.size; i++) {
+        int digit = ascii_hex_value(digits.data[i]);
+
+        if (digit < 0 || digit >= base)
+            return false;
+        *out = MIN(*out * base + digit, (size_t)HTTP_BODY_MAX + 1);
+    }
+    return digits.size > 0;
+}
+
+static status read_data(const struct reading *r, size_t size)
+{
+    if (size > HTTP_BODY_MAX - r->request->body.size)
+        return body_too_large(r);
+    while (unread(r->wire).size < size)
+        TRY_RETURN(receive(r));
+    buf_append(&r->request->body, unread(r->wire).data, size);
+    r->wire->taken += size;
+    return STATUS_OK;
+}
+
+static status read_chunks(struct reading *r)
+{
+    for (;;) {
+        slice  line, digits;
+        size_t size;
+
+        TRY_RETURN(read_line(r, CHUNK_LINE_MAX, bad_chunk, &line));
+        words_take_until(&line, ';', &digits);
+        if (!parse_size(digits, 16, &size))
+            return bad_chunk(r);
+        if (size == 0)
+            return read_headers(r, true);
+        TRY_RETURN(read_data(r, size));
+        TRY_RETURN(read_line(r, 1, bad_chunk, &line));
+        if (line.size > 0)
+            return bad_chunk(r);
+    }
+}
+
+static status read_body(struct reading *r)
+{
+    size_t size = 0;
+
+    if (r->transfer_encoding != NULL &&
+        (r->content_length != NULL || strcasecmp(r->transfer_encoding, "chunked") != 0))
+        return malformed(r, "Transfer-Encoding must be \"chunked\", without a Content-Length");
+    if (r->content_length != NULL && !parse_size(slice_cstr(r->content_length), 10, &size))
+        return malformed(r, "Content-Length must be a number");
+    if (r->expect != NULL && strcasecmp(r->expect, "100-continue") == 0 && size <= HTTP_BODY_MAX)
+        TRY_RETURN(conn_write(r->wire->conn, &SLICE_LIT("HTTP/1.1 100 Continue\r\n\r\n"), 1,
+                              r->deadline_us));
+    return r->transfer_encoding != NULL ? read_chunks(r) : read_data(r, size);
+}
+
+status http_wire_read(struct http_wire *w, struct arena *a, uint64_t deadline_us,
+                      struct http_request *out, struct http_reply *problem)
+{
+    struct reading r = {
+        .wire = w, .arena = a, .deadline_us = deadline_us, .request = out, .problem = problem};
+
+    w->wants_no_body = false;
+    TRY_RETURN(read_request_line(&r));
+    TRY_RETURN(read_headers(&r, false));
+    return read_body(&r);
+}
+
+/* ---- replies ---- */
+
+static const char *reason_phrase(int code)
+{
+    static const struct {
+        int         code;
+        const char *phrase;
+    } phrases[] = {
+        {200, "OK"},
+        {201, "Created"},
+        {204, "No Content"},
+        {400, "Bad Request"},
+        {401, "Unauthorized"},
+        {403, "Forbidden"},
+        {404, "Not Found"},
+        {405, "Method Not Allowed"},
+        {409, "Conflict"},
+        {413, "Content Too Large"},
+        {414, "URI Too Long"},
+        {422, "Unprocessable Content"},
+        {429, "Too Many Requests"},
+        {431, "Request Header Fields Too Large"},
+        {501, "Not Implemented"},
+        {503, "Service Unavailable"},
+        {504, "Gateway Timeout"},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(phrases); i++)
+        if (phrases[i].code == code)
+            return phrases[i].phrase;
+    return "Internal Server Error";
+}
+
+static void put_allow(struct buf *head, unsigned allowed)
+{
+    const char *separator = "Allow: ";
+
+    for (size_t i = 0; i < ARRAY_LEN(methods); i++) {
+        if ((allowed & methods[i].method) != 0) {
+            buf_printf(head, "%s%s", separator, methods[i].name);
+            separator = ", ";
+        }
+    }
+    buf_append_cstr(head, "\r\n");
+}
+
+status http_wire_write(struct http_wire *w, const struct http_reply *reply, uint64_t deadline_us)
+{
+    SCOPED(buf) struct buf head = {.heap = w->in.heap};
+    slice                  parts[2];
+
+    buf_printf(&head, "HTTP/1.1 %d %s\r\n", reply->code, reason_phrase(reply->code));
+    buf_append_cstr(&head, "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    if (reply->code != 204)
+        buf_printf(&head, "Content-Type: %s\r\nContent-Length: %zu\r\n", reply->content_type,
+                   reply->body.size);
+    if (reply->code == 401)
+        buf_append_cstr(&head, "WWW-Authenticate: Basic realm=\"LineraDB\", charset=\"UTF-8\"\r\n"
+                               "WWW-Authenticate: Bearer realm=\"LineraDB\"\r\n");
+    if (reply->code == 405)
+        put_allow(&head, reply->allowed);
+    if (reply->replayed)
+        buf_append_cstr(&head, "Idempotency-Replayed: true\r\n");
+    buf_append_cstr(&head, w->is_last ? "Connection: close\r\n\r\n" : "\r\n");
+    parts[0] = buf_slice(&head);
+    parts[1] = buf_slice(&reply->body);
+    return conn_write(w->conn, parts, w->wants_no_body || reply->code == 204 ? 1 : 2, deadline_us);
+}

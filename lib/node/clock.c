@@ -1,0 +1,130 @@
+/* The node's clock: its bound in the store, and its return after a jump. */
+#include "cluster/membership.h"
+#include "node/node_internal.h"
+
+enum {
+    CLOCK_PROOF_US = 2500 * 1000, /* within which all nodes have told their time again */
+    CLOCK_BOUND_AHEAD_US = 500 * 1000,
+    CLOCK_BOUND_FULL_AHEAD_US = 3 * 1000 * 1000, /* on a full disk, where log is scarce */
+};
+
+/* ---- the clock's persisted bound lives in the engine, as an unversioned key ---- */
+
+#define CLOCK_BOUND_KEY SLICE_LIT("clock-bound")
+
+static uint64_t wall_us(void *ctx)
+{
+    return env_wall_us(ctx);
+}
+
+static uint64_t mono_us(void *ctx)
+{
+    return env_mono_us(ctx);
+}
+
+/* Several fibers may be in here at once: the bound that is written only grows. On a full disk it
+ * is written further ahead and less often, so that what is left of the log lasts for hours; a
+ * crash then costs as long a wait at the next start. */
+static status persist_bound(void *ctx, hlc_ts bound)
+{
+    struct node        *n = ctx;
+    struct engine_batch b;
+    char                value[8];
+    status              st;
+
+    if (bound <= n->clock_bound_durable)
+        return STATUS_OK;
+    if (engine_state(n->engine) == ENGINE_READ_ONLY)
+        bound = hlc_make(hlc_wall_us(bound) + CLOCK_BOUND_FULL_AHEAD_US, 0);
+    n->clock_bound = MAX(n->clock_bound, bound);
+    bound = n->clock_bound;
+    put_u64le(value, bound);
+    engine_batch_init(&b, env_heap(n->env));
+    st = engine_batch_put_meta(&b, CLOCK_BOUND_KEY, slice_make(value, sizeof value));
+    if (st_ok(st) && n->clock == NULL) /* the first of this start, from hlc_new() */
+        st = cluster_keep_bound(n->env, n->engine, &n->clock_bound_found, &b);
+    if (st_ok(st))
+        st = engine_commit(n->engine, &b, true);
+    engine_batch_deinit(&b);
+    if (st_ok(st))
+        n->clock_bound_durable = MAX(n->clock_bound_durable, bound);
+    return st;
+}
+
+status node_clock_start(struct node *n)
+{
+    bool                durable = strcmp(n->options.store, "mem:") != 0;
+    struct engine_value v;
+    struct hlc_options  o = {.wall_us = wall_us,
+                             .mono_us = mono_us,
+                             .source_ctx = n->env,
+                             .max_offset_us = n->options.max_clock_offset_us,
+                             .persist = durable ? persist_bound : NULL,
+                             .persist_ctx = n,
+                             .bound_ahead_us = CLOCK_BOUND_AHEAD_US,
+                             .log = env_log(n->env)};
+
+    TRY_RETURN(engine_get_meta(n->engine, NULL, CLOCK_BOUND_KEY, &v));
+    if (v.found && v.value.size == 8)
+        o.bound = n->clock_bound_found = n->clock_bound = n->clock_bound_durable =
+            get_u64le(v.value.data);
+    else if (v.found)
+        return status_new(ST_CORRUPT, "the store's clock bound has %zu bytes instead of 8",
+                          v.value.size);
+    TRY_RETURN(hlc_new(env_heap(n->env), &o, &n->clock));
+    hlc_register_metrics(n->clock, n->metrics, NULL);
+    /* After a crash the clock starts above what it may have issued before, which is
+     * ahead of the wall clock by what is left of the bound: a quarter of a second of waiting at the
+     * most. */
+    for (uint64_t us; (us = hlc_ready_in_us(n->clock)) > 0;) {
+        if (us > CLOCK_BOUND_AHEAD_US)
+            log_warn(env_log(n->env),
+                     "the wall clock stands before the store's newest data; waiting",
+                     kv_u64("wait_us", us));
+        TRY_RETURN(env_sleep_us(n->env, us));
+    }
+    return STATUS_OK;
+}
+
+/* ---- a clock that has jumped ---- */
+
+/* Whether most nodes have the time that this one has. Nobody can say so of one that is alone: there
+ * an operator restarts it, lest timestamps of the far future get into its store by themselves. */
+static bool agrees_with_others(const struct node *n)
+{
+    int64_t             limit_us = (int64_t)hlc_max_offset_us(n->clock) / 2;
+    struct cluster_node other;
+    size_t              count = 1, agree = 1;
+
+    for (uint64_t id = 0; n->cluster != NULL && cluster_next_node(n->cluster, id, &other);
+         id = other.id) {
+        uint64_t round_trip_us;
+        int64_t  off_us;
+
+        if (other.id == cluster_self(n->cluster) || other.state >= NODE_LOST)
+            continue;
+        count++;
+        agree += rpc_is_connected(n->rpc, other.id) &&
+                 rpc_measured(n->rpc, other.id, &round_trip_us, &off_us) && off_us < limit_us &&
+                 off_us > -limit_us;
+    }
+    return count > 1 && agree > count / 2;
+}
+
+/* A jump may also be the end of an error, when the time service corrects a clock that was behind.
+ * So the node serves again once its time is proved. */
+void node_clock_watch(struct node *n)
+{
+    uint64_t now_us = env_mono_us(n->env);
+
+    if (!hlc_is_stopped(n->clock)) {
+        n->clock_stopped_us = 0;
+        return;
+    }
+    if (n->clock_stopped_us == 0)
+        n->clock_stopped_us = now_us;
+    if (now_us - n->clock_stopped_us < CLOCK_PROOF_US || !agrees_with_others(n))
+        return;
+    log_warn(env_log(n->env), "the clock has the time of most nodes, and goes on");
+    hlc_resume(n->clock);
+}

@@ -1,0 +1,145 @@
+/* What a running node does when its store is damaged or stops, or the cluster refuses it. */
+#include <unistd.h>
+
+#include "cluster/membership.h"
+#include "kv/store.h"
+#include "node/node_internal.h"
+
+enum {
+    PASS_AGAIN_US = 1000 * 1000,
+    DAMAGE_PATIENCE_US = 10 * 1000 * 1000, /* for others that could replace a store */
+};
+
+/* The next start may find the store damaged, and will have nothing else to go by. */
+void damage_note_peers(struct node *n)
+{
+    status st = n->cluster != NULL && !is_in_memory(n)
+                    ? rebuild_note_peers(n->env, n->options.store, n->cluster, &n->peers)
+                    : STATUS_OK;
+
+    if (!st_ok(st))
+        log_warn(env_log(n->env), "could not write down the other nodes", kv_status(st));
+    st_clear(st);
+}
+
+void damage_keep_state(struct node *n)
+{
+    status st = n->cluster != NULL && !is_in_memory(n)
+                    ? rebuild_keep_state(n->env, n->options.store, n->cluster, n->engine)
+                    : STATUS_OK;
+
+    if (!st_ok(st))
+        log_error(env_log(n->env), "could not keep the state of the store", kv_status(st));
+    st_clear(st);
+}
+
+uint64_t damage_count(const struct node *n)
+{
+    struct engine_stats stats;
+
+    engine_stats(n->engine, &stats);
+    return stats.damage;
+}
+
+/* Clients get on with the others, which have everything whole. False: the others could not do
+ * without this node, or there is no damage. */
+static bool give_way(struct node *n)
+{
+    status st;
+
+    if (n->is_damaged)
+        return true;
+    if (!n->is_started || n->store == NULL || n->options.on_damaged == NULL ||
+        (damage_count(n) == 0 && n->corrupt_us == 0) ||
+        !rebuild_is_safe(n->store, cluster_self(n->cluster)))
+        return false;
+    n->is_damaged = true; /* before anybody else runs: it is told once */
+    store_abdicate(n->store);
+    st = rebuild_mark(n->env, n->options.store);
+    log_error(env_log(n->env), "the store is damaged; it is to be rebuilt from the other nodes",
+              kv_u64("damage", damage_count(n)));
+    if (!st_ok(st))
+        log_error(env_log(n->env), "could not mark the damaged store", kv_status(st));
+    n->is_damaged = st_ok(st); /* else it is tried again */
+    st_clear(st);
+    if (n->is_damaged)
+        n->options.on_damaged(n->options.on_store_stopped_ctx);
+    return true;
+}
+
+/* The store has stopped for good: nothing can be promised any more, so the process
+ * ends, in the one place where that is meant. Restarting reads back what the disk really has. That
+ * would only meet the same damage again, though: there damage_watch() has the others replace the store.
+ */
+void damage_on_store_stopped(void *ctx, status reason)
+{
+    struct node *n = ctx;
+
+    if (status_code(reason) == ST_CORRUPT && n->options.on_damaged != NULL) {
+        n->corrupt_us = env_mono_us(n->env);
+        return;
+    }
+    log_error(env_log(n->env), "the store stopped; restart the node when the disk is sound",
+              kv_status(reason));
+    if (n->options.on_store_stopped == NULL)
+        _exit(1);
+    n->options.on_store_stopped(n->options.on_store_stopped_ctx, reason);
+}
+
+/* A store that has stopped hears nobody, as its clock stands still too. So when the others could
+ * not do without the node, or seem to, it is opened again after a while: it may serve until it
+ * meets the damage once more, and the others may be back by then. Nobody else may be there to start
+ * it. */
+void damage_watch(struct node *n)
+{
+    if (give_way(n) || n->corrupt_us == 0 ||
+        env_mono_us(n->env) - n->corrupt_us < DAMAGE_PATIENCE_US)
+        return;
+    log_error(env_log(n->env), "the store is damaged, and too few other nodes are there to replace "
+                               "it; opening it again");
+    n->is_damaged = true; /* it is told once */
+    n->options.on_damaged(n->options.on_store_stopped_ctx);
+}
+
+/* A store that cannot be replaced yet still votes, but lets another one serve the range. If the
+ * lease comes back at once, that one is damaged too, and the client gets the error. */
+bool damage_on_read(void *ctx, uint64_t range_id)
+{
+    struct node *n = ctx;
+
+    if (give_way(n))
+        return true;
+    if (!n->is_started || n->store == NULL || damage_count(n) == 0)
+        return false;
+    if (n->passed_range == range_id && env_mono_us(n->env) < n->passed_us + PASS_AGAIN_US)
+        return false;
+    if (!rebuild_pass_lease(n->store, n->rpc, n->cluster, range_id))
+        return false;
+    n->passed_range = range_id;
+    n->passed_us = env_mono_us(n->env);
+    return true;
+}
+
+void damage_succeed(struct env *env, void *arg)
+{
+    struct node *n = arg;
+
+    rebuild_succeed(env, n->options.store, n->cluster, n->txns, &n->former);
+}
+
+void damage_on_expelled(void *ctx, status reason)
+{
+    struct node *n = ctx;
+
+    log_error(env_log(n->env), "the cluster refuses this node", kv_status(reason));
+    if (rpc_was_given_up(reason) && n->options.on_damaged != NULL && n->is_started) {
+        n->is_damaged = true; /* it is told once */
+        if (n->store != NULL)
+            store_abdicate(n->store);
+        n->options.on_damaged(n->options.on_store_stopped_ctx);
+        return;
+    }
+    if (n->options.on_expelled == NULL)
+        _exit(1);
+    n->options.on_expelled(n->options.on_store_stopped_ctx, reason);
+}

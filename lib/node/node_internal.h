@@ -1,0 +1,86 @@
+/* lib/node/node_internal.h: for lib/node only. */
+#ifndef LINERA_NODE_NODE_INTERNAL_H
+#define LINERA_NODE_NODE_INTERNAL_H
+
+#include "base/log.h"
+#include "control/plane.h"
+#include "env/crash.h"
+#include "node/node.h"
+#include "node/rebuild.h"
+
+/* The layers in the order in which they start; they stop in reverse. */
+struct node {
+    struct env          *env;
+    struct node_options  options;
+    struct metrics      *metrics;
+    struct engine       *engine;
+    struct hlc          *clock;
+    struct fiber        *upkeep;
+    uint64_t             disk_free;        /* bytes, as of late */
+    uint64_t             clock_stopped_us; /* since when, as far as was seen; 0: it goes */
+    struct buf           peers;            /* that are written down */
+    bool                 peers_are_stale;
+    struct log_limit     shed_limit;
+    struct env_cond      upkeep_wake;
+    bool                 is_started;
+    bool                 is_damaged; /* and that was told */
+    uint64_t             corrupt_us; /* since when the store stands still for damage; 0: it runs */
+    uint64_t             passed_range, passed_us; /* the last lease that was passed on for damage */
+    struct former        former;                  /* whom it replaces; in `texts` */
+    struct arena        *texts;
+    struct fiber        *successor;           /* tells the others of it */
+    hlc_ts               clock_bound_found;   /* of the node's last life */
+    hlc_ts               clock_bound;         /* the largest that was asked for */
+    hlc_ts               clock_bound_durable; /* the largest that was written */
+    struct tls          *tls; /* of all three ports; NULL: the node has no certificates */
+    struct certs        *certs;
+    struct rpc          *rpc; /* does not listen for a store in memory */
+    struct cluster      *cluster;
+    struct store        *store;
+    struct replicator   *local; /* instead of `store`, in memory */
+    struct kv           *kv;
+    struct txn_system   *txns;
+    struct repair       *repair;
+    struct recovery     *recovery;
+    struct ranges       *ranges;
+    struct store_keys   *keys;
+    struct login        *login;
+    struct control_plane control;
+    struct faults       *faults; /* NULL: it takes none */
+    struct refusals     *refusals;
+    struct crash_record  last_life; /* of the process before this one */
+    struct catalog      *catalog;
+    struct sql_server   *sql;
+    struct pgwire_server *pgwire;
+    struct http_server   *http;
+};
+
+static inline bool is_in_memory(const struct node *n)
+{
+    return strcmp(n->options.store, "mem:") == 0;
+}
+
+/* ---- clock.c ---- */
+
+/* Returns when the clock has passed all that the store's last life may have issued. */
+status MAY_YIELD node_clock_start(struct node *n) MUST_CHECK;
+/* Resume a clock that has stopped after a jump, once most nodes agree with it. */
+void             node_clock_watch(struct node *n);
+
+/* ---- damage.c ---- */
+
+/* Write down what a start with a damaged store would need. */
+void MAY_YIELD damage_note_peers(struct node *n);
+void MAY_YIELD damage_keep_state(struct node *n);
+/* How often the engine has met damaged data. */
+uint64_t       damage_count(const struct node *n);
+/* Have a damaged store replaced or opened again, when it is time. */
+void MAY_YIELD damage_watch(struct node *n);
+
+/* Callbacks of the engine, of kv and of the cluster, and a fiber; `ctx` is the node. */
+void damage_on_store_stopped(void *ctx, status reason);
+bool damage_on_read(void *ctx, uint64_t range_id);
+void damage_on_expelled(void *ctx, status reason);
+void damage_succeed(struct env *env, void *arg);
+
+#endif
