@@ -32,7 +32,10 @@ paths:
   /metrics:
     get:
       summary: "Metrics in Prometheus' text format 0.0.4."
-      description: "For superusers and members of pg_monitor."
+      description: "Standard names begin with linera_ and count time in seconds. Most metrics also have a short name without the prefix, which counts
+        time in microseconds. For superusers and members of pg_monitor."
+      parameters:
+        - {name: names, in: query, description: "Standard leaves the short names out; default: all.", schema: {type: string, enum: [all, standard]}}
       responses: {"200": {$ref: "#/components/responses/Metrics"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/cluster:
     post:

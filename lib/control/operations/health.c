@@ -39,41 +39,52 @@ status serve_ready(struct call *c)
     return STATUS_OK;
 }
 
-static void print_sql_metrics(struct sql_server *sql, struct buf *out)
-{
-    struct sql_counters c;
+#define SQL_METRICS(X)                                                                             \
+    X(GAUGE, sessions, "sql_sessions", "Client connections.")                                      \
+    X(COUNTER, statements, "sql_statements_total", "Statements run.")                              \
+    X(COUNTER, errors, "sql_errors_total", "Statements that failed.")                              \
+    X(COUNTER, rows, "sql_rows_total", "Rows returned or changed.")                                \
+    X(GAUGE, memory_bytes, "sql_memory_bytes", "Memory held by sessions and statements.")          \
+    X(COUNTER, replays_attempted, "sql_replays_attempted_total",                                   \
+      "Tries to run a transaction again unseen after a conflict.")                                 \
+    X(COUNTER, replays_succeeded, "sql_replays_succeeded_total",                                   \
+      "Conflicts after which the transaction went on.")                                            \
+    X(COUNTER, replays_diverged, "sql_replays_diverged_total",                                     \
+      "Conflicts after which the client would have seen other results.")
 
-    sql_server_counters(sql, &c);
-    buf_printf(
-        out,
-        "# HELP sql_sessions Client connections.\n# TYPE sql_sessions gauge\nsql_sessions %llu\n"
-        "# HELP sql_statements_total Statements run.\n# TYPE sql_statements_total "
-        "counter\nsql_statements_total %llu\n"
-        "# HELP sql_errors_total Statements that failed.\n# TYPE sql_errors_total "
-        "counter\nsql_errors_total %llu\n"
-        "# HELP sql_rows_total Rows returned or changed.\n# TYPE sql_rows_total "
-        "counter\nsql_rows_total %llu\n"
-        "# HELP sql_memory_bytes Memory held by sessions and statements.\n# TYPE sql_memory_bytes "
-        "gauge\n"
-        "sql_memory_bytes %llu\n"
-        "# HELP sql_replays_attempted_total Tries to run a transaction again unseen after a "
-        "conflict.\n# TYPE sql_replays_attempted_total counter\nsql_replays_attempted_total %llu\n"
-        "# HELP sql_replays_succeeded_total Conflicts after which the transaction went on.\n"
-        "# TYPE sql_replays_succeeded_total counter\nsql_replays_succeeded_total %llu\n"
-        "# HELP sql_replays_diverged_total Conflicts after which the client would have seen other "
-        "results.\n# TYPE sql_replays_diverged_total counter\nsql_replays_diverged_total %llu\n",
-        (unsigned long long)c.sessions, (unsigned long long)c.statements,
-        (unsigned long long)c.errors, (unsigned long long)c.rows,
-        (unsigned long long)c.memory_bytes, (unsigned long long)c.replays_attempted,
-        (unsigned long long)c.replays_succeeded, (unsigned long long)c.replays_diverged);
-}
+struct sql_metrics {
+    SQL_METRICS(METRIC_FIELD)
+};
 
+#define X(...) METRIC_DESC(struct sql_metrics, __VA_ARGS__)
+static const struct metric_desc sql_descs[] = {SQL_METRICS(X)};
+#undef X
+
+static const struct metric_desc statement_us_desc = {
+    METRIC_HISTOGRAM, "linera_sql_statement_duration_us", "Time that a statement ran.", 0};
+
+/* The server counts in plain fields. A copy of them is registered while the page is printed. */
 status serve_metrics(struct call *c)
 {
+    struct metrics     *m = c->plane->metrics;
+    struct sql_counters n = {0};
+    struct sql_metrics  copy = {0};
+
+    if (c->plane->sql != NULL) {
+        sql_server_counters(c->plane->sql, &n);
+#define X(kind, field, ...) copy.field.value = n.field;
+        SQL_METRICS(X)
+#undef X
+        metrics_add(m, sql_descs, ARRAY_LEN(sql_descs), &copy, NULL);
+        metrics_add(m, &statement_us_desc, 1, n.statement_us, NULL);
+    }
     c->reply->code = 200;
     c->reply->content_type = "text/plain; version=0.0.4";
-    metrics_print(c->plane->metrics, &c->reply->body);
-    if (c->plane->sql != NULL)
-        print_sql_metrics(c->plane->sql, &c->reply->body);
+    if (call_choice(c, "names") == 0)
+        metrics_print(m, &c->reply->body);
+    else
+        metrics_print_standard(m, &c->reply->body);
+    metrics_remove(m, n.statement_us);
+    metrics_remove(m, &copy);
     return STATUS_OK;
 }

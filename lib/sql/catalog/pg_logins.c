@@ -107,6 +107,8 @@ status scan_pg_stat_ssl(struct rows *r)
     for (size_t i = 0; i < all.session_count; i++) {
         const struct session_info *s = &all.sessions[i];
 
+        if (s->is_hidden)
+            continue;
         row_begin(r);
         row_int(r, COLUMN_AT(pg_stat_ssl, pid), s->process_id);
         row_bool(r, COLUMN_AT(pg_stat_ssl, ssl), s->tls.version != NULL);
