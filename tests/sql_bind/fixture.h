@@ -5,6 +5,7 @@
 #ifndef LINERA_TESTS_SQL_BIND_FIXTURE_H
 #define LINERA_TESTS_SQL_BIND_FIXTURE_H
 
+#include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/types/type.h"
@@ -99,6 +100,20 @@ status catalog_view_prove(struct catalog_view *v)
 {
     (void)v;
     return STATUS_OK;
+}
+
+status access_check_function(struct catalog_view *v, uint32_t role, uint32_t oid)
+{
+    (void)v;
+    (void)role;
+    (void)oid;
+    return STATUS_OK;
+}
+
+const struct schema_desc *catalog_peek_schema(const struct catalog_view *v, uint32_t oid)
+{
+    (void)v;
+    return oid == OID_SCHEMA_PUBLIC ? &public_schema : NULL;
 }
 
 status catalog_table_by_name(struct catalog_view *v, const char *schema, const char *name,

@@ -1,6 +1,7 @@
 #include "sql/bind/bind.h"
 
 #include "env/env.h"
+#include "sql/access/access.h"
 #include "sql/bind/bind_internal.h"
 
 /* clang-format off */
@@ -27,6 +28,7 @@ static const struct {
     [CLAUSE_RETURNING]        = {"RETURNING", "RETURNING", NULL, false, false, true},
     [CLAUSE_VALUES]           = {"VALUES", "VALUES", NULL, false, false, true},
     [CLAUSE_VALUES_SINGLE]    = {"VALUES", "VALUES", NULL, false, true, true},
+    [CLAUSE_POLICY]           = {"POLICY", "policy expressions", NULL, false, false, true},
     [CLAUSE_CHECK]            = {"CHECK", "check constraints", "check constraint", false, false, true},
     [CLAUSE_DEFAULT]          = {"DEFAULT", "DEFAULT expressions", "DEFAULT expression", false, false, false},
     [CLAUSE_INDEX_EXPRESSION] = {"index expression", "index expressions", "index expression", false, false, true},
@@ -322,9 +324,10 @@ static status coerce_alone(struct binder *b, struct expr *e, uint32_t type, int3
     return coerce_to_target(b, e, type, typmod, CAST_ASSIGNMENT, true, -1, out);
 }
 
-status bind_expression_node(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
-                            const char *text, const struct table_desc *table, uint32_t target_type,
-                            int32_t target_typmod, const char *what, struct expr **out)
+static status bind_and_coerce(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
+                              const char *text, const struct table_desc *table,
+                              uint32_t target_type, int32_t target_typmod, const char *what,
+                              struct expr **out)
 {
     struct binder b = {.c = c, .a = a, .text = slice_cstr(text == NULL ? "" : text)};
     struct expr  *e;
@@ -340,6 +343,35 @@ status bind_expression_node(struct sql_context *c, struct arena *a, const PgQuer
     return arena_check(a);
 }
 
+struct callable {
+    struct sql_context *c;
+    status              st;
+};
+
+static bool may_call(struct expr **child, void *ctx)
+{
+    struct callable       *w = ctx;
+    const struct function *fn = expr_function(*child);
+
+    if (fn != NULL)
+        w->st = access_check_function(w->c->catalog, w->c->user_oid, fn->oid);
+    return st_ok(w->st) && expr_walk_children(*child, may_call, ctx);
+}
+
+/* Checks and index expressions run for every writer, and in jobs as the bootstrap role. So the role
+ * that writes one down must be able to call its functions. */
+status bind_expression_node(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
+                            const char *text, const struct table_desc *table, uint32_t target_type,
+                            int32_t target_typmod, const char *what, struct expr **out)
+{
+    struct callable w = {.c = c};
+
+    TRY_RETURN(bind_and_coerce(c, a, node, text, table, target_type, target_typmod, what, out));
+    if (c->catalog != NULL)
+        (void)may_call(out, &w);
+    return w.st;
+}
+
 status bind_expression_text(struct sql_context *c, struct arena *a, const char *expression_text,
                             const struct table_desc *table, uint32_t target_type,
                             int32_t target_typmod, struct expr **out)
@@ -351,9 +383,9 @@ status bind_expression_text(struct sql_context *c, struct arena *a, const char *
     if (parsed.count != 1 || parsed.statements[0].node->node_case != NODE(SELECT_STMT) ||
         parsed.statements[0].node->select_stmt->n_target_list != 1)
         return status_new(ST_CORRUPT, "a stored expression cannot be read: %s", expression_text);
-    return bind_expression_node(
-        c, a, parsed.statements[0].node->select_stmt->target_list[0]->res_target->val, text, table,
-        target_type, target_typmod, NULL, out);
+    return bind_and_coerce(c, a,
+                           parsed.statements[0].node->select_stmt->target_list[0]->res_target->val,
+                           text, table, target_type, target_typmod, NULL, out);
 }
 
 status bind_type_name(struct sql_context *c, const PgQuery__Node *type_name, const char *text,

@@ -48,7 +48,8 @@ status bind_view_text(struct sql_context *c, struct arena *a, const struct table
  * are those of `table` (NULL: none), as EXPR_COLUMN of entry 0. `target_type` 0: as it comes, else
  * coerced by assignment. `what` says what it is, and so what it may hold: "check constraint",
  * "DEFAULT expression", "index expression", "index predicate", "column generation expression"; else
- * (NULL) the limits of any expression. Checks and index predicates come out as bool. */
+ * (NULL) the limits of any expression. Checks and index predicates come out as bool. A node is new
+ * text: the role needs EXECUTE on its functions. */
 status bind_expression_text(struct sql_context *c, struct arena *a, const char *expression_text,
                             const struct table_desc *table, uint32_t target_type,
                             int32_t target_typmod, struct expr **out) MUST_CHECK;
@@ -82,6 +83,9 @@ enum deparse_form { DEPARSE_STORED, DEPARSE_PLAIN, DEPARSE_PRETTY };
 status deparse_expr(struct sql_context *c, struct arena *a, const struct expr *e,
                     const struct table_desc *table, enum deparse_form form, struct buf *out)
     MUST_CHECK;
+/* The WHERE of a query over one table, as an expression of that table. */
+status deparse_condition(struct sql_context *c, struct arena *a, const struct query *q,
+                         enum deparse_form form, struct buf *out) MUST_CHECK;
 /* Lists of columns and tables go on in a new line behind column `wrap`; -1: never. */
 status deparse_query(struct sql_context *c, struct arena *a, const struct query *q,
                      enum deparse_form form, int wrap, struct buf *out) MUST_CHECK;

@@ -3,6 +3,7 @@
 #define LINERA_SQL_BIND_BIND_INTERNAL_H
 
 #include "base/assert.h"
+#include "sql/access/acl.h"
 #include "sql/bind/bind.h"
 #include "sql/types/type.h"
 
@@ -37,6 +38,7 @@ enum clause {
     CLAUSE_RETURNING,
     CLAUSE_VALUES,
     CLAUSE_VALUES_SINGLE, /* the one row of INSERT ... VALUES: sets are allowed */
+    CLAUSE_POLICY,
     CLAUSE_CHECK,
     CLAUSE_DEFAULT,
     CLAUSE_INDEX_EXPRESSION,
@@ -139,6 +141,8 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const c
 struct table_ref *table_ref_of_relation(struct binder *b, const struct table_desc *t,
                                         const char *alias, bool alias_written);
 struct table_ref *table_ref_of_query(struct binder *b, struct query *q, const char *alias);
+/* The statement needs `privilege` on a column (0: a system column) of the relation or view. */
+void table_ref_need(struct arena *a, struct table_ref *t, int column, uint32_t privilege);
 
 /* In the stored text of a view, a list of columns' names may begin with this and a number: how many
  * of them were written. The others are only there to tell columns apart. */
@@ -200,6 +204,7 @@ status bind_on_conflict(struct scope *s, const PgQuery__OnConflictClause *n) MUS
 status bind_returning(struct scope *s, PgQuery__Node *const *nodes, size_t count) MUST_CHECK;
 status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                      struct assignment **out, size_t *out_count) MUST_CHECK;
+void   query_add_row_check(struct query *q, const struct row_check *check);
 /* The column's default, or a null; identity columns take the next value of their sequence. */
 status bind_column_default(struct scope *s, const struct table_desc *t,
                            const struct column_desc *column, struct expr **out) MUST_CHECK;
@@ -324,7 +329,13 @@ status bind_collation(struct binder *b, PgQuery__Node *const *names, size_t coun
 /* Call `visit` for each expression that stands at the top of a clause of `q` (targets, where, on,
  * sub-selects in FROM and their own clauses with `levels` + 1). False stops. */
 typedef bool (*query_visit)(struct expr **e, int levels, void *ctx);
-bool         query_walk(struct query *q, int levels, query_visit visit, void *ctx);
+bool query_walk(struct query *q, int levels, query_visit visit, void *ctx);
+/* The same for `q` alone. Each query directly inside goes to `inner`, with its entry if it stands in
+ * FROM; those in expressions are left to `visit`. */
+typedef bool (*inner_visit)(struct query *q, struct table_ref *t, void *ctx);
+bool         query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx);
+/* `e` reads the only table of its query: let it read entry `table` of another one. */
+void         expr_move_to_table(struct expr *e, int table);
 /* Add `by` to the level of all that `q` takes from queries around it, CTEs too: it moves inwards. */
 void         query_shift_outer(struct query *q, int by);
 /* Add `by` to the level of each column that is not the expression's own. */
@@ -336,10 +347,5 @@ struct expr *expr_find(struct expr *e, enum expr_kind kind); /* the first such p
 /* What was written, below the casts that the binder has put around it. */
 const struct expr *expr_without_implicit(const struct expr *e);
 bool               expr_is_collate(const struct expr *e); /* x COLLATE y */
-
-static inline bool clause_in_query(enum clause c)
-{
-    return c < CLAUSE_CHECK;
-}
 
 #endif

@@ -469,6 +469,8 @@ static void lock_table_ref(struct scope *s, struct query *q, int table, enum row
 {
     struct table_ref *t = q->tables[table];
 
+    if (t->table != NULL)
+        t->privileges |= ACL_UPDATE;
     if (t->kind == TABLE_REF_RELATION && t->table->virtual_table == NULL) {
         struct scope inner = {.b = s->b, .q = q};
 

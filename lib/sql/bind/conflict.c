@@ -19,6 +19,21 @@ static status no_arbiter(void)
                       "specification");
 }
 
+/* Whether there is a conflict tells something of the columns that decide it. */
+static void need_select(struct scope *s, int16_t column)
+{
+    table_ref_need(s->b->a, s->q->tables[s->q->target_table], column, ACL_SELECT);
+}
+
+static bool need_columns(struct expr **child, void *scope)
+{
+    if (*child == NULL)
+        return true;
+    if ((*child)->kind == EXPR_COLUMN && (*child)->column.levels_up == 0)
+        need_select(scope, (*child)->column.column);
+    return expr_walk_children(*child, need_columns, scope);
+}
+
 /* Equality is the same in all collations. */
 static struct expr *without_collate(struct expr *e)
 {
@@ -75,6 +90,7 @@ static status infer_part(struct scope *s, const PgQuery__IndexElem *p, struct in
         ref.location = location;
         TRY_RETURN(scope_column_ref(s, &ref, &e));
     }
+    (void)need_columns(&e, s);
     return add_part(inf, without_collate(e));
 }
 
@@ -214,6 +230,7 @@ static status arbiters_by_inference(struct scope *s, const PgQuery__InferClause 
     for (size_t i = 0; i < n->n_index_elems; i++)
         TRY_RETURN(infer_part(s, n->index_elems[i]->index_elem, &inf, n->location));
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_INDEX_PREDICATE, &inf.where));
+    (void)need_columns(&inf.where, s);
     for (size_t i = 0; i < t->index_count && oc->arbiter_count < ARRAY_LEN(oc->arbiters); i++) {
         bool fits;
 
@@ -240,6 +257,8 @@ static status arbiter_by_name(struct scope *s, const PgQuery__InferClause *n,
         if (c->deferrable)
             return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
                                               "constraints/exclusion constraints as arbiters");
+        for (size_t k = 0; k < c->column_count; k++)
+            need_select(s, c->columns[k]);
         oc->arbiters[oc->arbiter_count++] = c->index_oid;
         return STATUS_OK;
     }

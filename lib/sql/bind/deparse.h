@@ -44,6 +44,7 @@ struct deparse {
     struct buf                 *out;
     const struct deparse_level *level; /* NULL: an expression of its own */
     const struct table_desc    *table; /* then: whose columns it uses */
+    const struct deparse_level *bare;  /* outside of subqueries its columns need no table name */
     struct deparse_names        names;
     /* For EXPLAIN: the query is planned, so that its joins are no longer those that were written.
      * What values handed in from outer rows (EXPR_OUTER) stand for, in which query. */

@@ -186,7 +186,9 @@ const char *deparse_column_name(const struct deparse *d, const struct expr *e)
 
 static void put_column(struct deparse *d, const struct printed_column *c)
 {
-    const char *table = c->table != NULL   ? c->table->alias
+    bool        is_bare = d->level == d->bare && c->name != NULL;
+    const char *table = is_bare            ? NULL
+                        : c->table != NULL ? c->table->alias
                         : c->name != NULL  ? NULL
                         : d->table != NULL ? d->table->name
                                            : NULL;
@@ -782,17 +784,35 @@ void deparse_put(struct deparse *d, const struct expr *e)
     d->depth--;
 }
 
+static struct deparse deparse_alone(struct sql_context *c, struct arena *a, enum deparse_form form,
+                                    struct buf *out)
+{
+    return (struct deparse){.c = c,
+                            .a = a,
+                            .out = out,
+                            .qualify = form == DEPARSE_STORED,
+                            .pretty = form == DEPARSE_PRETTY,
+                            .breaks = form != DEPARSE_STORED};
+}
+
 status deparse_expr(struct sql_context *c, struct arena *a, const struct expr *e,
                     const struct table_desc *table, enum deparse_form form, struct buf *out)
 {
-    struct deparse d = {.c = c,
-                        .a = a,
-                        .out = out,
-                        .table = table,
-                        .qualify = form == DEPARSE_STORED,
-                        .pretty = form == DEPARSE_PRETTY,
-                        .breaks = form != DEPARSE_STORED};
+    struct deparse d = deparse_alone(c, a, form, out);
 
+    d.table = table;
     deparse_put_shown(&d, e, false);
+    return d.st;
+}
+
+status deparse_condition(struct sql_context *c, struct arena *a, const struct query *q,
+                         enum deparse_form form, struct buf *out)
+{
+    struct deparse       d = deparse_alone(c, a, form, out);
+    struct deparse_level level = {.q = q};
+
+    deparse_name_tables(&d, &level);
+    d.level = d.bare = &level;
+    deparse_put_shown(&d, q->where, false);
     return d.st;
 }

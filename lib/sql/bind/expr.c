@@ -182,6 +182,25 @@ struct expr *expr_copy(struct arena *a, const struct expr *e)
     return copy;
 }
 
+const struct function *expr_function(const struct expr *e)
+{
+    switch (e->kind) {
+    case EXPR_CALL:
+    case EXPR_SET_CALL:
+        return e->call.fn;
+    case EXPR_AGGREGATE:
+        return e->aggregate.fn;
+    case EXPR_WINDOW:
+        return e->window.fn;
+    case EXPR_NULLIF:
+    case EXPR_DISTINCT:
+    case EXPR_ARRAY_OP:
+        return e->binary.op != NULL ? e->binary.op->fn : NULL;
+    default:
+        return NULL;
+    }
+}
+
 /* ---- volatility ---- */
 
 static enum volatility volatility_max(enum volatility a, enum volatility b)

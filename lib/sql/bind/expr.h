@@ -71,6 +71,8 @@ struct expr {
     /* For printing: written as column `join_column` of the join tables[join_table - 1]; 0: not. */
     int            join_table;
     int16_t        join_column;
+    /* Planner: a condition of a policy. It runs before any condition beside it that can fail. */
+    bool           is_guard;
     union {
         struct {
             datum value;
@@ -212,6 +214,9 @@ bool         expr_equal(const struct expr *a, const struct expr *b); /* location
 /* Call `visit` for each direct child (subqueries' queries are not entered). A visitor may replace
  * the child through the pointer. Stops and returns false when a visit returns false. */
 bool expr_walk_children(struct expr *e, bool (*visit)(struct expr **child, void *ctx), void *ctx);
+
+/* The function that the node itself calls, also as an operator; NULL: none. */
+const struct function *expr_function(const struct expr *e);
 
 /* Highest volatility of any function in it; a subquery counts as volatile. */
 enum volatility expr_volatility(const struct expr *e);

@@ -60,6 +60,15 @@ struct table_ref *table_ref_of_query(struct binder *b, struct query *q, const ch
     return t;
 }
 
+void table_ref_need(struct arena *a, struct table_ref *t, int column, uint32_t privilege)
+{
+    ASSERT((size_t)column <= t->table->column_count);
+    if (t->column_privileges == NULL)
+        t->column_privileges = ARENA_ARRAY(a, uint8_t, t->table->column_count + 1);
+    t->column_privileges[column] |= (uint8_t)privilege;
+    t->privileges |= privilege;
+}
+
 static size_t live_columns(const struct table_ref *t)
 {
     size_t live = 0;
@@ -160,16 +169,40 @@ static const struct view_source *source_called(const struct binder *b, const PgQ
     return NULL;
 }
 
+/* The OID behind a name in the text of a view; 0: look the name up. The reader of a view needs no
+ * USAGE on the schemas that it reads. */
+static uint32_t oid_in_view(const struct binder *b, const PgQuery__RangeVar *r)
+{
+    const struct view_source *source = source_called(b, r);
+
+    if (source != NULL)
+        return source->oid;
+    for (size_t i = 0; b->view != NULL && i < b->view->depends_count; i++) {
+        const struct schema_desc *schema;
+        uint32_t                  oid = b->view->depends[i].table_oid, schema_oid;
+        const char               *name;
+
+        if (b->view->source_count > 0 ||
+            !catalog_relation_name(b->c->catalog, oid, &schema_oid, &name))
+            continue;
+        schema = catalog_peek_schema(b->c->catalog, schema_oid);
+        if (schema != NULL && strcmp(name, r->relname) == 0 &&
+            strcmp(schema->name, r->schemaname) == 0)
+            return oid;
+    }
+    return 0;
+}
+
 static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum table_hold hold,
                             const struct table_desc **out)
 {
-    struct binder            *b = s->b;
-    const char               *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-    const struct view_source *source = source_called(b, r);
+    struct binder *b = s->b;
+    const char    *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
+    uint32_t       oid = oid_in_view(b, r);
 
     *out = NULL;
-    if (source != NULL) {
-        TRY_RETURN(catalog_hold_by_oid(b->c->catalog, source->oid, hold, out));
+    if (oid != 0) {
+        TRY_RETURN(catalog_hold_by_oid(b->c->catalog, oid, hold, out));
         return *out != NULL ? STATUS_OK : relation_missing(s, r);
     }
     if (r->catalogname[0] != '\0' && strcmp(r->catalogname, b->c->database) != 0)
@@ -360,6 +393,9 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const c
                           d->kind == RELATION_SEQUENCE ? "sequence" : "relation", d->name);
     t = table_ref_of_relation(s->b, d, r->relname, false);
     t->used_for_write = true;
+    t->privileges = s->q->kind == QUERY_INSERT   ? ACL_INSERT
+                    : s->q->kind == QUERY_UPDATE ? ACL_UPDATE
+                                                 : ACL_DELETE;
     if (r->alias != NULL) {
         t->alias = r->alias->aliasname;
         t->alias_written = true;

@@ -360,6 +360,9 @@ status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
     in.table = s->target_desc;
     TRY_RETURN(find_columns(s, &in));
     TRY_RETURN(bind_source(s, &in));
+    for (size_t i = 0; i < in.count; i++)
+        table_ref_need(s->b->a, s->q->tables[s->q->target_table], in.columns[i]->number,
+                       ACL_INSERT);
     TRY_RETURN(make_assignments(s, &in));
     /* Only now may names mean the new row's columns: the source must not see them. */
     TRY_RETURN(scope_add_item(s, s->q->target_table));

@@ -202,6 +202,7 @@ status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                                     "assigning to an element or a field is not supported");
             break;
         }
+        table_ref_need(s->b->a, s->q->tables[s->q->target_table], column->number, ACL_UPDATE);
         st = check_twice(&l, column);
         if (st_ok(st))
             st = bind_set_value(s, column, r->val, &e);
@@ -216,6 +217,12 @@ status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
 }
 
 /* ---- the statements ---- */
+
+void query_add_row_check(struct query *q, const struct row_check *check)
+{
+    ARENA_GROW(q->arena, q->row_checks, q->row_check_count, q->row_check_capacity);
+    q->row_checks[q->row_check_count++] = *check;
+}
 
 status bind_returning(struct scope *s, PgQuery__Node *const *nodes, size_t count)
 {

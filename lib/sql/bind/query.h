@@ -50,6 +50,13 @@ struct table_ref {
     int                 left, right;  /* JOIN: entries of its inputs */
     bool is_using_alias; /* JOIN ... USING (a) AS x: a name for merged columns of the next entry */
     bool used_for_write; /* the target of INSERT, UPDATE, DELETE */
+
+    /* Relations and views. The binder notes what is written or locked, authorize.h the rest. */
+    uint32_t     privileges;        /* that the statement needs: access/acl.h */
+    uint8_t     *column_privileges; /* the same by column number; 0: a system column. NULL: none */
+    struct expr *visible;           /* the rows that policies leave to it; NULL: all */
+    bool         is_barrier;        /* a view with security_barrier */
+    bool         has_secrets;       /* such a view, and the role does not own it */
 };
 
 struct join_column {
@@ -156,6 +163,23 @@ struct on_conflict {
     int                excluded_table; /* its entry in query->tables: same columns as the target */
 };
 
+/* Which row must fulfil a condition, or else the statement fails. */
+enum row_check_kind {
+    ROW_CHECK_INSERT,          /* the new one, also if it meets a conflict */
+    ROW_CHECK_UPDATE,          /* the changed one */
+    ROW_CHECK_CONFLICT_READ,   /* the one in the way, before the WHERE of DO UPDATE sees it */
+    ROW_CHECK_CONFLICT_UPDATE, /* the same after that */
+    ROW_CHECK_VIEW,            /* any that was written: WITH CHECK OPTION */
+};
+
+struct row_check {
+    enum row_check_kind kind;
+    const char         *name;      /* of the restrictive policy or the view; NULL: neither */
+    struct expr        *condition; /* over the target table */
+};
+
+struct query_access; /* authorize.h */
+
 struct query {
     enum query_kind    kind;
     struct arena      *arena;
@@ -206,6 +230,10 @@ struct query {
     struct on_conflict *on_conflict;
     size_t              returning_count;
     struct target      *returning;
+    size_t              row_check_count, row_check_capacity;
+    struct row_check   *row_checks;
+
+    const struct query_access *access; /* of a whole statement, once it is authorized */
 
     /* Parameters: types by number, from position 0 = $1; decided by the time binding ends. */
     size_t    param_count;

@@ -170,9 +170,8 @@ static struct expr *oid_of_row(struct scope *s, struct expr *column, struct expr
 }
 
 /* A relation's own OID is known here; the rest speaks of PostgreSQL's pages and transactions. */
-static status system_column(struct scope *s, const struct scope_item *item,
-                            const struct table_ref *t, const char *name, int levels, int location,
-                            struct expr **out)
+static status system_column(struct scope *s, const struct scope_item *item, struct table_ref *t,
+                            const char *name, int levels, int location, struct expr **out)
 {
     int column;
 
@@ -182,6 +181,7 @@ static status system_column(struct scope *s, const struct scope_item *item,
     if (strcmp(name, "tableoid") != 0)
         return binder_unsupported(
             s->b, location, arena_printf(s->b->a, "system column \"%s\" is not supported", name));
+    table_ref_need(s->b->a, t, 0, ACL_SELECT);
     *out = expr_const(s->b->a, OID_OID, (datum){.i = t->table->oid}, location);
     if (!item->nullable)
         return STATUS_OK;
@@ -197,8 +197,8 @@ static status system_column(struct scope *s, const struct scope_item *item,
 static status item_column(struct scope *s, struct scope *at, const struct scope_item *item,
                           const char *name, int levels, int location, struct expr **out)
 {
-    const struct table_ref *t = at->q->tables[item->table];
-    int                     column;
+    struct table_ref *t = at->q->tables[item->table];
+    int               column;
 
     *out = NULL;
     TRY_RETURN(column_in_table(s, t, name, location, &column));

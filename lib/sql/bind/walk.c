@@ -5,6 +5,7 @@ struct walk {
     query_visit visit;
     void       *ctx;
     void (*enter)(struct query *q, int levels, void *ctx); /* NULL, or called for each query */
+    inner_visit inner; /* NULL, or called for each inner query in place of walking it */
 };
 
 static bool walk_query(struct query *q, const struct walk *w);
@@ -13,6 +14,8 @@ static bool walk_inner(struct query *q, const struct walk *w)
 {
     struct walk inner = *w;
 
+    if (q != NULL && w->inner != NULL)
+        return w->inner(q, NULL, w->ctx);
     inner.levels++;
     return q == NULL || walk_query(q, &inner);
 }
@@ -39,7 +42,9 @@ static bool walk_targets(struct target *targets, size_t count, struct walk *w)
 
 static bool walk_table(struct table_ref *t, struct walk *w)
 {
-    if (t->kind == TABLE_REF_SUBQUERY && !walk_inner(t->query, w))
+    if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
+        return w->inner != NULL ? w->inner(t->query, t, w->ctx) : walk_inner(t->query, w);
+    if (!walk_one(&t->visible, w))
         return false;
     if (t->kind == TABLE_REF_FUNCTION && !walk_one(&t->function, w))
         return false;
@@ -94,6 +99,9 @@ static bool walk_query(struct query *q, const struct walk *how)
         !(walk_assignments(q->on_conflict->sets, q->on_conflict->set_count, &w) &&
           walk_one(&q->on_conflict->where, &w)))
         return false;
+    for (size_t i = 0; i < q->row_check_count; i++)
+        if (!walk_one(&q->row_checks[i].condition, &w))
+            return false;
     return walk_clauses(q, &w);
 }
 
@@ -102,6 +110,43 @@ bool query_walk(struct query *q, int levels, query_visit visit, void *ctx)
     struct walk w = {.levels = levels, .visit = visit, .ctx = ctx};
 
     return walk_query(q, &w);
+}
+
+bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx)
+{
+    struct walk w = {.visit = visit, .ctx = ctx, .inner = inner};
+
+    return walk_query(q, &w);
+}
+
+/* ---- moving to another table ---- */
+
+struct move {
+    int table, levels;
+};
+
+static bool move_child(struct expr **child, void *ctx);
+
+static bool move_in_query(struct expr **e, int levels, void *ctx)
+{
+    return move_child(e, &(struct move){.table = ((struct move *)ctx)->table, .levels = levels});
+}
+
+static bool move_child(struct expr **child, void *ctx)
+{
+    const struct move *m = ctx;
+    struct expr       *e = *child;
+
+    if (e->kind == EXPR_COLUMN && e->column.levels_up == m->levels)
+        e->column.table = m->table;
+    if (e->kind == EXPR_SUBQUERY)
+        query_walk(e->subquery.query, m->levels + 1, move_in_query, ctx);
+    return expr_walk_children(e, move_child, ctx);
+}
+
+void expr_move_to_table(struct expr *e, int table)
+{
+    move_child(&e, &(struct move){.table = table});
 }
 
 /* ---- shifting levels ---- */

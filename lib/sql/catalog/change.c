@@ -5,6 +5,7 @@
 #include "kv/keys.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/policy.h"
 
 /* ---- the transaction's events ---- */
 
@@ -247,6 +248,7 @@ struct table_desc *table_desc_copy(struct arena *a, const struct table_desc *t, 
     COPY_ARRAY(a, copy->constraints, t->constraints, t->constraint_count, extra);
     COPY_ARRAY(a, copy->inbound, t->inbound, t->inbound_count, extra);
     COPY_ARRAY(a, copy->depends, t->depends, t->depends_count, extra);
+    COPY_ARRAY(a, copy->policies, t->policies, t->policy_count, extra);
     return copy;
 }
 

@@ -2,6 +2,7 @@
  * back: numbers point at what is there, and enumerations have values of this version. */
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
+#include "sql/catalog/policy.h"
 
 static status damaged(const struct table_desc *t, const char *what)
 {
@@ -123,5 +124,11 @@ status table_desc_check(const struct table_desc *t)
         TRY_RETURN(check_index(t, &t->indexes[i], i == 0));
     for (size_t i = 0; i < t->constraint_count; i++)
         TRY_RETURN(check_constraint(t, &t->constraints[i]));
+    for (size_t i = 0; i < t->policy_count; i++) {
+        const struct policy_desc *p = &t->policies[i];
+
+        if (p->name == NULL || p->role_count == 0 || policy_command_name(p->command) == NULL)
+            return damaged(t, "a policy without its name, its roles or its command");
+    }
     return STATUS_OK;
 }

@@ -11,6 +11,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/virtual.h"
 #include "sql/catalog/encode_access.h"
+#include "sql/catalog/encode_query.h"
 
 enum { FORMAT_CURRENT = 1, DESCRIPTOR_VERSION_FIELD = 3 };
 
@@ -95,6 +96,8 @@ struct unknown_fields {
     N(job)                                                                                         \
     N(log_key_id)                                                                                  \
     N(is_being_copied)                                                                             \
+    N(row_security)                                                                                \
+    N(forces_row_security)                                                                         \
     S(view_text)
 #define SCHEMA_FIELDS(N, S)                                                                        \
     S(name)                                                                                        \
@@ -237,26 +240,6 @@ static void encode_inbound(struct arena *a, const struct inbound_fk *d,
     m->constraint_oid = d->constraint_oid;
 }
 
-static void encode_dependency(struct arena *a, const struct relation_dependency *d,
-                              Linera__Catalog__Dependency *m)
-{
-    (void)a;
-    m->table_oid = d->table_oid;
-    m->column = d->column;
-}
-
-static void encode_source(struct arena *a, const struct view_source *d,
-                          Linera__Catalog__ViewSource *m)
-{
-    m->oid = d->oid;
-    m->schema = borrowed(d->schema);
-    m->name = borrowed(d->name);
-    m->n_columns = d->column_count;
-    m->columns = ARENA_ARRAY(a, char *, d->column_count + 1);
-    for (size_t i = 0; i < d->column_count; i++)
-        m->columns[i] = borrowed(d->columns[i] == NULL ? "" : d->columns[i]);
-}
-
 static void encode_sequence(const struct sequence_desc *d, Linera__Catalog__Sequence *m)
 {
     SEQUENCE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
@@ -269,6 +252,7 @@ static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_
     linera__catalog__table__init(m);
     TABLE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
     m->acl = encode_acl(a, d->acl);
+    encode_table_queries(a, d, m);
     ENCODE_EACH(a, m, columns, d->column_count, d->columns, linera__catalog__column__init,
                 encode_column);
     ENCODE_EACH(a, m, indexes, d->index_count, d->indexes, linera__catalog__index__init,
@@ -277,10 +261,6 @@ static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_
                 linera__catalog__constraint__init, encode_constraint);
     ENCODE_EACH(a, m, inbound, d->inbound_count, d->inbound,
                 linera__catalog__inbound_foreign_key__init, encode_inbound);
-    ENCODE_EACH(a, m, depends, d->depends_count, d->depends, linera__catalog__dependency__init,
-                encode_dependency);
-    ENCODE_EACH(a, m, view_sources, d->source_count, d->sources, linera__catalog__view_source__init,
-                encode_source);
     if (d->kind == RELATION_SEQUENCE) {
         m->sequence = arena_alloc(a, sizeof *m->sequence);
         linera__catalog__sequence__init(m->sequence);
@@ -463,37 +443,13 @@ static status decode_constraint(struct arena *a, const Linera__Catalog__Constrai
                           d->on_delete_set);
 }
 
-static void decode_lists(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
+static void decode_inbound(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
 {
     d->inbound_count = m->n_inbound;
     d->inbound = ARENA_ARRAY(a, struct inbound_fk, m->n_inbound + 1);
     for (size_t i = 0; i < m->n_inbound; i++) {
         d->inbound[i].table_oid = m->inbound[i]->table_oid;
         d->inbound[i].constraint_oid = m->inbound[i]->constraint_oid;
-    }
-    d->depends_count = m->n_depends;
-    d->depends = ARENA_ARRAY(a, struct relation_dependency, m->n_depends + 1);
-    for (size_t i = 0; i < m->n_depends; i++) {
-        d->depends[i].table_oid = m->depends[i]->table_oid;
-        d->depends[i].column = (int16_t)m->depends[i]->column;
-    }
-}
-
-static void decode_sources(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
-{
-    d->source_count = m->n_view_sources;
-    d->sources = ARENA_ARRAY(a, struct view_source, m->n_view_sources + 1);
-    for (size_t i = 0; i < m->n_view_sources; i++) {
-        const Linera__Catalog__ViewSource *from = m->view_sources[i];
-        struct view_source                *to = &d->sources[i];
-
-        *to = (struct view_source){.oid = from->oid,
-                                   .schema = from->schema,
-                                   .name = from->name,
-                                   .column_count = from->n_columns};
-        to->columns = ARENA_ARRAY(a, const char *, from->n_columns + 1);
-        for (size_t k = 0; k < from->n_columns; k++)
-            to->columns[k] = text_or_null(from->columns[k]);
     }
 }
 
@@ -518,8 +474,8 @@ static status decode_table(struct arena *a, const Linera__Catalog__Table *m, str
     d->constraints = ARENA_ARRAY(a, struct constraint_desc, m->n_constraints + 1);
     for (size_t i = 0; i < m->n_constraints; i++)
         TRY_RETURN(decode_constraint(a, m->constraints[i], &d->constraints[i]));
-    decode_lists(a, m, d);
-    decode_sources(a, m, d);
+    decode_inbound(a, m, d);
+    decode_table_queries(a, m, d);
     if (m->sequence != NULL)
         decode_sequence(m->sequence, &d->sequence);
     if (d->kind == RELATION_SEQUENCE)

@@ -2,14 +2,31 @@
  * and what else is written in terms of the column. */
 #include "sql/ddl/alter.h"
 
+#include "sql/catalog/policy.h"
+
 /* ---- what stands in the way ---- */
 
-static status refuse_views(const struct ddl *d, const struct table_desc *t, int16_t number)
+static status refuse_policies(const struct table_desc *of, const struct table_desc *t,
+                              int16_t number)
+{
+    for (size_t i = 0; i < of->policy_count; i++)
+        if (policy_reads(&of->policies[i], t->oid, number))
+            return status_detail(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "cannot alter type of a column used in a policy definition"),
+                "policy %s on table %s depends on column \"%s\"", of->policies[i].name, of->name,
+                t->columns[number - 1].name);
+    return STATUS_OK;
+}
+
+static status refuse_readers(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
     const struct table_desc **tables;
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(refuse_policies(tables[i], t, number));
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < tables[i]->depends_count; j++)
             if (tables[i]->depends[j].table_oid == t->oid && tables[i]->depends[j].column == number)
@@ -44,7 +61,7 @@ static status refuse_change(const struct ddl *d, const struct table_desc *t, int
     if (d->alteration->retyped[number - 1])
         return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%s\" twice",
                           t->columns[number - 1].name);
-    TRY_RETURN(refuse_views(d, t, number));
+    TRY_RETURN(refuse_readers(d, t, number));
     return refuse_generated(d, t, number);
 }
 
@@ -213,7 +230,7 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
 
 status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
-    TRY_RETURN(refuse_views(d, t, number)); /* one may have been made while the job ran */
+    TRY_RETURN(refuse_readers(d, t, number)); /* one may have been made while the job ran */
     TRY_RETURN(retype_identity(d, &t->columns[number - 1]));
     return catalog_put_table(d->v, t);
 }

@@ -1,6 +1,11 @@
 /* CREATE VIEW: the query's text, and the relations and columns that it reads. */
 #include "sql/ddl/view.h"
 
+#include <strings.h>
+
+#include "cluster/version.h"
+#include "sql/ddl/privileges.h"
+
 /* ---- what a query reads ---- */
 
 struct reads {
@@ -184,25 +189,35 @@ static status describe_source(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
-/* The text, what it reads, and what that is called today. */
-static status store_query(const struct ddl *d, struct query *q, struct table_desc *t)
+status query_store(const struct ddl *d, const struct query *q, struct stored_query *out)
 {
     struct reads             r = {.d = d};
     const struct table_desc *read;
 
-    TRY_RETURN(print_query(d, q, &t->view_text));
     read_query(&r, q, NULL);
-    t->depends = r.items;
-    t->depends_count = r.count;
-    t->source_count = 0;
-    t->sources = ARENA_ARRAY(d->a, struct view_source, r.count + 1);
+    *out = (struct stored_query){.depends = r.items, .depends_count = r.count};
+    TRY_RETURN(print_query(d, q, &out->text));
+    out->sources = ARENA_ARRAY(d->a, struct view_source, r.count + 1);
     for (size_t i = 0; i < r.count; i++) {
         if (r.items[i].column != 0 || r.items[i].table_oid < OID_FIRST_USER)
             continue;
-        TRY_RETURN(catalog_table_by_oid(d->v, r.items[i].table_oid, &read));
+        TRY_RETURN(catalog_hold_by_oid(d->v, r.items[i].table_oid, HOLD_READ, &read));
         if (read != NULL)
-            TRY_RETURN(describe_source(d, read, &t->sources[t->source_count++]));
+            TRY_RETURN(describe_source(d, read, &out->sources[out->source_count++]));
     }
+    return STATUS_OK;
+}
+
+static status store_query(const struct ddl *d, const struct query *q, struct table_desc *t)
+{
+    struct stored_query stored;
+
+    TRY_RETURN(query_store(d, q, &stored));
+    t->view_text = stored.text;
+    t->depends = stored.depends;
+    t->depends_count = stored.depends_count;
+    t->sources = stored.sources;
+    t->source_count = stored.source_count;
     return STATUS_OK;
 }
 
@@ -262,36 +277,100 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
     return STATUS_OK;
 }
 
-/* Conditions are never moved past those of a view where it would show, so that every view has the
- * first of these. */
-status view_check_options(const struct ddl *d, PgQuery__Node *const *options, size_t count)
+/* ---- options ---- */
+
+static void remove_option(const struct ddl *d, struct table_desc *t, const char *name)
+{
+    const char **kept = ARENA_ARRAY(d->a, const char *, t->option_count + 1);
+    const char  *prefix = arena_printf(d->a, "%s=", name);
+    size_t       count = 0;
+
+    for (size_t i = 0; i < t->option_count; i++)
+        if (strncmp(t->options[i], prefix, strlen(prefix)) != 0)
+            kept[count++] = t->options[i];
+    t->options = kept; /* with room for one more */
+    t->option_count = count;
+}
+
+static void set_option(const struct ddl *d, struct table_desc *t, const char *name,
+                       const char *value)
+{
+    remove_option(d, t, name);
+    t->options[t->option_count++] = arena_printf(d->a, "%s=%s", name, value);
+}
+
+/* The value as it is stored. A node of the first release takes security_barrier too, and carries it
+ * on unread, so that option waits for no gate. */
+static status option_value(const struct ddl *d, const PgQuery__DefElem *option, const char **out)
+{
+    const char *name = option->defname;
+    const char *text = option->arg == NULL ? "true" : defelem_text(d, option);
+    bool        is_on;
+
+    if (ddl_equal(name, "check_option")) {
+        *out = text != NULL && strcasecmp(text, "local") == 0 ? "local" : "cascaded";
+        if (text == NULL || strcasecmp(text, *out) != 0)
+            return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
+                                            "invalid value for enum option \"%s\": %s", name, text),
+                                 "Valid values are \"local\" and \"cascaded\".");
+        return ddl_unsupported("WITH CHECK OPTION is not supported");
+    }
+    if (ddl_equal(name, "security_invoker"))
+        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_PRIVILEGES));
+    else if (!ddl_equal(name, "security_barrier"))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", name);
+    if (text == NULL || !option_bool(text, &is_on))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid value for boolean option \"%s\": %s",
+                          name, text);
+    *out = is_on ? "true" : "false";
+    return STATUS_OK;
+}
+
+static status set_options(const struct ddl *d, PgQuery__Node *const *options, size_t count,
+                          struct table_desc *t)
 {
     for (size_t i = 0; i < count; i++) {
-        const char *name = options[i]->def_elem->defname;
+        const char *name = options[i]->def_elem->defname, *value = NULL;
 
-        if (ddl_equal(name, "security_barrier")) {
-            const PgQuery__Node *arg = options[i]->def_elem->arg;
-            bool                 ignored;
-            const char *text = arg == NULL ? "true" : defelem_text(d, options[i]->def_elem);
-
-            if (text != NULL && option_bool(text, &ignored))
-                continue;
-            return status_new(ST_INVALID_PARAMETER_VALUE,
-                              "invalid value for boolean option \"%s\": %s", name, text);
-        }
-        if (ddl_equal(name, "security_invoker") || ddl_equal(name, "check_option"))
-            return ddl_unsupported("view option \"%s\" is not supported", name);
-        return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", name);
+        for (size_t k = 0; k < i; k++)
+            if (ddl_equal(name, options[k]->def_elem->defname))
+                return status_new(ST_INVALID_PARAMETER_VALUE,
+                                  "parameter \"%s\" specified more than once", name);
+        TRY_RETURN(option_value(d, options[i]->def_elem, &value));
+        set_option(d, t, name, value);
     }
     return STATUS_OK;
 }
 
-static status refuse_extras(const struct ddl *d, const PgQuery__ViewStmt *s)
+status view_alter_options(const struct ddl *d, const struct table_desc *before,
+                          const PgQuery__AlterTableCmd *cmd)
+{
+    const PgQuery__List *options = cmd->def->list;
+    struct table_desc   *t = table_desc_copy(d->a, before, 0);
+
+    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions) {
+        TRY_RETURN(set_options(d, options->items, options->n_items, t));
+    } else {
+        TRY_RETURN(options_check_reset(options->items, options->n_items));
+        for (size_t i = 0; i < options->n_items; i++)
+            remove_option(d, t, options->items[i]->def_elem->defname);
+    }
+    return catalog_put_table(d->v, t);
+}
+
+status view_check_options(const struct ddl *d, PgQuery__Node *const *options, size_t count)
+{
+    return set_options(d, options, count, &(struct table_desc){0});
+}
+
+static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, struct table_desc *t)
 {
     if (s->with_check_option > PG_QUERY__VIEW_CHECK_OPTION__NO_CHECK_OPTION)
         return ddl_unsupported("WITH CHECK OPTION is not supported");
-    return view_check_options(d, s->options, s->n_options);
+    return set_options(d, s->options, s->n_options, t);
 }
+
+/* ---- the statement ---- */
 
 static status finish_view(const struct ddl *d, struct query *q, struct table_desc *t)
 {
@@ -313,10 +392,12 @@ static status refuse_same_names(const struct table_desc *t)
 }
 
 /* What the old columns had beside their definition. */
-static void keep_comments(const struct table_desc *before, struct table_desc *t)
+static void keep_columns(const struct table_desc *before, struct table_desc *t)
 {
-    for (size_t i = 0; i < before->column_count; i++)
+    for (size_t i = 0; i < before->column_count; i++) {
         t->columns[i].comment = before->columns[i].comment;
+        t->columns[i].acl = before->columns[i].acl;
+    }
 }
 
 status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
@@ -328,7 +409,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
     bool                      taken;
 
     d->result->tag = "CREATE VIEW";
-    TRY_RETURN(refuse_extras(d, s));
+    TRY_RETURN(take_options(d, s, t));
     TRY_RETURN(ddl_target_schema(d, s->view, &schema));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
     TRY_RETURN(view_columns(d, s, q, t));
@@ -341,7 +422,8 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
         t->oid = before->oid;
         t->owner_oid = before->owner_oid;
         t->comment = before->comment;
-        keep_comments(before, t);
+        t->acl = before->acl;
+        keep_columns(before, t);
     } else {
         TRY_RETURN(catalog_new_oid(d->v, &t->oid));
         t->owner_oid = d->c->user_oid;

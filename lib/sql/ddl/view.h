@@ -2,12 +2,17 @@
 #ifndef LINERA_SQL_DDL_VIEW_H
 #define LINERA_SQL_DDL_VIEW_H
 
+#include "sql/catalog/policy.h"
 #include "sql/ddl/internal.h"
 
+/* The text of a bound query, what it reads, and what that is called today. */
+status query_store(const struct ddl *d, const struct query *q, struct stored_query *out) MUST_CHECK;
 /* Whether the view groups by the table's primary key and uses other columns of it. */
 status view_needs_key(const struct ddl *d, const struct table_desc *view, uint32_t table,
                       bool *needs) MUST_CHECK;
-/* What stands in WITH (...) of a view. */
+/* ALTER VIEW ... SET (...) or RESET (...), for a view that is held. */
+status view_alter_options(const struct ddl *d, const struct table_desc *before,
+                          const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
 status view_check_options(const struct ddl *d, PgQuery__Node *const *options, size_t count)
     MUST_CHECK;
 /* Store the query again if its text is an old one, which means something else once a relation, a

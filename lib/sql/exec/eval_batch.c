@@ -184,6 +184,23 @@ static status batch_null_test(struct eval *e, const struct column *columns,
     return STATUS_OK;
 }
 
+static status batch_is_true(struct eval *e, const struct column *columns, const uint16_t *selected,
+                            size_t count, struct arena *a, const struct column **out)
+{
+    struct column       *r = result_column(e);
+    const struct column *c;
+
+    TRY_RETURN(eval_batch(e->args[0], columns, selected, count, a, &c));
+    for (size_t i = 0; i < count; i++) {
+        size_t at = row_at(selected, i);
+
+        r->nulls[at] = false;
+        r->values[at].b = !c->nulls[at] && c->values[at].b;
+    }
+    *out = r;
+    return STATUS_OK;
+}
+
 static status batch_once(struct eval *e, const struct column *columns, const uint16_t *selected,
                          size_t count, struct arena *a, const struct column **out)
 {
@@ -230,6 +247,10 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
         return batch_and_or(e, columns, selected, count, a, out);
     case EXPR_NOT:
         return batch_not(e, columns, selected, count, a, out);
+    case EXPR_BOOL_TEST:
+        if (e->expr->unary.test == TEST_TRUE)
+            return batch_is_true(e, columns, selected, count, a, out);
+        return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_NULL_TEST:
         if (e->expr->unary.arg->kind != EXPR_ROW && e->expr->unary.arg->type != OID_RECORD)
             return batch_null_test(e, columns, selected, count, a, out);

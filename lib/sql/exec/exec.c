@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/bind/authorize.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/op.h"
 
@@ -23,6 +24,8 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
                              struct mem_account *account, bool instrument, struct row_feed *feed,
                              struct execution **out)
 {
+    TRY_RETURN(query_refusal(p->query));
+
     struct arena     *a = arena_new(heap_of(c), account);
     struct execution *x = ARENA_NEW(a, struct execution);
     status            st;

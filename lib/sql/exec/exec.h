@@ -8,7 +8,8 @@
 struct execution;
 
 /* Prepare to run: `params` are the values of $1..$n (types as bound). Everything the run needs is
- * charged to `account` and freed by execution_close(). */
+ * charged to `account` and freed by execution_close(). INSUFFICIENT_PRIVILEGE: the refusal that
+ * bind/authorize.h has noted. */
 status execution_open(struct sql_context *c, const struct plan *p, const datum *params,
                       const bool *param_nulls, size_t param_count, struct mem_account *account,
                       bool instrument, struct execution **out) MUST_CHECK;

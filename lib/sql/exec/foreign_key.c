@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
 #include "sql/exec/write_internal.h"
 
@@ -237,11 +238,13 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
 
 /* ---- texts ---- */
 
-/* "(a, b)=(1, 2)" */
+/* "(a, b)=(1, 2) ", or nothing if the role may not read the columns. */
 static void describe(struct sql_context *c, const struct table_desc *names, const int16_t *columns,
                      const struct table_layout *types, const datum *values, size_t count,
                      struct buf *out)
 {
+    if (!may_disclose(c, names, columns, count))
+        return;
     buf_put_u8(out, '(');
     for (size_t i = 0; i < count; i++)
         buf_printf(out, "%s%s", i > 0 ? ", " : "", names->columns[columns[i] - 1].name);
@@ -252,7 +255,7 @@ static void describe(struct sql_context *c, const struct table_desc *names, cons
         buf_append_cstr(out, i > 0 ? ", " : "");
         st_clear(t->output(c, t, values[i], out));
     }
-    buf_put_u8(out, ')');
+    buf_append_cstr(out, ") ");
 }
 
 static status child_violation(struct write_session *s, const struct fk_event *e,
@@ -267,7 +270,7 @@ static status child_violation(struct write_session *s, const struct fk_event *e,
     buf_init(&b, NULL);
     describe(s->c, e->child, e->constraint->columns, child, e->new_values,
              e->constraint->column_count, &b);
-    st = status_detail(st, "Key %s is not present in table \"%s\".", buf_cstr(&b), parent->name);
+    st = status_detail(st, "Key %sis not present in table \"%s\".", buf_cstr(&b), parent->name);
     buf_deinit(&b);
     return status_object_names(st, table_schema_name(s->c, e->child), e->child->name, NULL, NULL,
                                e->constraint->name);
@@ -286,7 +289,7 @@ static status parent_violation(struct write_session *s, const struct fk_event *e
     buf_init(&b, NULL);
     describe(s->c, parent->desc, e->constraint->ref_columns, parent, e->old_values,
              e->constraint->column_count, &b);
-    st = status_detail(st, "Key %s is still referenced from table \"%s\".", buf_cstr(&b),
+    st = status_detail(st, "Key %sis still referenced from table \"%s\".", buf_cstr(&b),
                        e->child->name);
     buf_deinit(&b);
     return status_object_names(st, table_schema_name(s->c, e->child), e->child->name, NULL, NULL,
@@ -646,7 +649,8 @@ static status act_on_row(struct write_session *s, struct write_target *child,
     memcpy(row.values, old.values, l->column_count * sizeof *row.values);
     memcpy(row.nulls, old.nulls, l->column_count);
     TRY_RETURN(set_columns(s, e, action, l, a, &row));
-    TRY_RETURN(write_check_row(child, a, &row));
+    TRY_RETURN(write_generate(child, a, &row));
+    TRY_RETURN(write_check_row(child, a, &row, NULL));
     return write_update(child, &old, &row);
 }
 

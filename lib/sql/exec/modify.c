@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/exec/disclose.h"
 #include "sql/exec/op.h"
 #include "sql/exec/write.h"
 
@@ -16,7 +17,7 @@ struct modify_op {
     struct write_session     *session;
     struct write_target      *target;
     size_t                    columns, inputs; /* of the target; of the input */
-    struct eval             **assignments, **returning, **conflict_sets;
+    struct eval             **assignments, **returning, **conflict_sets, **checks;
     struct eval              *recheck, *conflict_where;
     datum                    *wide; /* columns + MAX(inputs, columns) */
     bool                     *wide_nulls;
@@ -92,6 +93,9 @@ static status modify_open(struct op *op)
     TRY_RETURN(compile_all(op, m->returning, m->returning_count, &o->returning));
     if (m->recheck != NULL)
         TRY_RETURN(eval_compile(&x->eval, m->recheck, &o->recheck));
+    o->checks = ARENA_ARRAY(x->arena, struct eval *, m->check_count);
+    for (size_t i = 0; i < m->check_count; i++)
+        TRY_RETURN(eval_compile(&x->eval, m->checks[i].condition, &o->checks[i]));
     TRY_RETURN(open_conflict(o));
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);
@@ -131,12 +135,57 @@ static struct eval_row wide_row(const struct modify_op *o)
     return (struct eval_row){.values = o->wide, .nulls = o->wide_nulls};
 }
 
+/* ---- what a row must fulfil ---- */
+
+static status check_failed(struct modify_op *o, const struct row_check *check,
+                           const struct table_row *row)
+{
+    const struct table_layout *l = o->plan->layout;
+    bool                       is_old =
+        check->kind == ROW_CHECK_CONFLICT_READ || check->kind == ROW_CHECK_CONFLICT_UPDATE;
+
+    if (check->kind == ROW_CHECK_VIEW)
+        return with_failing_row(status_new(ST_WITH_CHECK_VIOLATION,
+                                           "new row violates check option for view \"%s\"",
+                                           check->name),
+                                o->op.x->c, l, row, o->plan->given);
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "new row violates row-level security policy%s%s for table \"%s\"",
+                      check->name != NULL ? arena_printf(o->op.rows, " \"%s\"", check->name) : "",
+                      is_old ? " (USING expression)" : "", l->desc->name);
+}
+
+static status run_checks(struct modify_op *o, enum row_check_kind kind, const struct table_row *row)
+{
+    struct eval_row columns = {.values = row->values, .nulls = row->nulls};
+
+    for (size_t i = 0; i < o->plan->check_count; i++) {
+        bool holds = true;
+
+        if (o->plan->checks[i].kind == kind)
+            TRY_RETURN(eval_condition(o->checks[i], &columns, o->op.rows, &holds));
+        if (!holds)
+            return check_failed(o, &o->plan->checks[i], row);
+    }
+    return STATUS_OK;
+}
+
+/* Policies come first: a role that may not write the row learns nothing from constraints. */
+static status complete_row(struct modify_op *o, enum row_check_kind kind)
+{
+    TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
+    TRY_RETURN(run_checks(o, kind, &o->row));
+    return write_check_row(o->target, o->op.rows, &o->row, o->plan->given);
+}
+
+/* The row is written or deleted. */
 static status keep_returning(struct modify_op *o, const struct table_row *row)
 {
     size_t          n = o->plan->returning_count;
     struct eval_row wide = wide_row(o);
     struct kept_row r;
 
+    TRY_RETURN(run_checks(o, ROW_CHECK_VIEW, row));
     o->op.x->row_count++;
     if (n == 0)
         return STATUS_OK;
@@ -166,7 +215,7 @@ static status compute_insert(struct modify_op *o)
         TRY_RETURN(
             eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]));
     }
-    return write_check_row(o->target, o->op.rows, &o->row);
+    return complete_row(o, ROW_CHECK_INSERT);
 }
 
 static status cannot_affect_twice(void)
@@ -198,6 +247,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         return STATUS_OK;
     if (lock.own_command)
         return cannot_affect_twice();
+    TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     wide_target(o, &o->old);
     memcpy(o->wide + o->columns, proposed.values, o->columns * sizeof *o->wide);
     memcpy(o->wide_nulls + o->columns, proposed.nulls, o->columns);
@@ -205,6 +255,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         TRY_RETURN(eval_condition(o->conflict_where, &wide, o->op.rows, &holds));
     if (!holds)
         return STATUS_OK;
+    TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
     memcpy(o->row.nulls, o->old.nulls, o->columns);
     for (size_t i = 0; i < k->set_count; i++) {
@@ -213,7 +264,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         TRY_RETURN(eval_one(o->conflict_sets[i], &wide, o->op.rows, &o->row.values[at],
                             &o->row.nulls[at]));
     }
-    TRY_RETURN(write_check_row(o->target, o->op.rows, &o->row));
+    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
     TRY_RETURN(write_update(o->target, &o->old, &o->row));
     return keep_returning(o, &o->row);
 }
@@ -290,7 +341,7 @@ static status update_row(struct modify_op *o)
         TRY_RETURN(
             eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]));
     }
-    TRY_RETURN(write_check_row(o->target, o->op.rows, &o->row));
+    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
     TRY_RETURN(write_update(o->target, &o->old, &o->row));
     return keep_returning(o, &o->row);
 }

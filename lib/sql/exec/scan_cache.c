@@ -75,6 +75,8 @@ static status try_key(struct scan_cache *c, const struct expr *side, struct expr
 
 static status find_keys(struct scan_cache *c, const struct expr *e)
 {
+    if (e->kind == EXPR_BOOL_TEST && e->unary.test == TEST_TRUE)
+        return find_keys(c, e->unary.arg);
     for (size_t i = 0; e->kind == EXPR_AND && i < e->list.count; i++)
         TRY_RETURN(find_keys(c, e->list.args[i]));
     if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.op->order != '=' ||

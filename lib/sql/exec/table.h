@@ -187,12 +187,13 @@ status table_backfill_index(struct sql_context *c, const struct table_desc *desc
 status table_wipe(struct sql_context *c, const struct table_desc *desc, size_t index_position)
     MUST_CHECK;
 
-/* "(id, name)=(1, x)" as PostgreSQL's details show a key; and "(1, x, null)" for a failing row. */
+/* "(id, name)=(1, x)" as PostgreSQL's details show a key. Errors ask disclose.h first. */
 void        table_describe_key(struct sql_context *c, const struct table_layout *l,
                                const struct index_layout *ix, const datum *parts, const bool *nulls,
                                struct buf *out);
-void        table_describe_row(struct sql_context *c, const struct table_layout *l,
-                               const struct table_row *row, struct buf *out);
+/* One value, cut behind `size_max` bytes (0: never). */
+void        table_describe_value(struct sql_context *c, const struct type *type, datum v, bool null,
+                                 size_t size_max, struct buf *out);
 /* For the fields of errors: the schema a table stands in, NULL where no catalog is at hand. */
 const char *table_schema_name(struct sql_context *c, const struct table_desc *t);
 

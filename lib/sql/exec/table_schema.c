@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "kv/keys.h"
+#include "sql/exec/disclose.h"
 #include "sql/exec/entry_batch.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
@@ -10,14 +11,10 @@ enum { ROWS_PER_TURN = 64, PIECE_SIZE_MAX = 64 << 20 };
 
 status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
-    struct buf b;
-    status     st =
+    status st =
         status_new(ST_UNIQUE_VIOLATION, "could not create unique index \"%s\"", ix->desc->name);
 
-    buf_init(&b, NULL);
-    table_describe_key(t->c, t->layout, ix, e->values, e->nulls, &b);
-    st = status_detail(st, "Key %s is duplicated.", buf_cstr(&b));
-    buf_deinit(&b);
+    st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "is duplicated");
     return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,
                                NULL, NULL, ix->desc->name);
 }

@@ -5,12 +5,13 @@
 #include "env/env.h"
 #include "kv/keys.h"
 #include "sql/catalog/catalog.h"
+#include "sql/exec/disclose.h"
 #include "sql/exec/table_internal.h"
 
 /* ---- texts ---- */
 
-static void describe_value(struct sql_context *c, const struct type *type, datum v, bool null,
-                           size_t size_max, struct buf *out)
+void table_describe_value(struct sql_context *c, const struct type *type, datum v, bool null,
+                          size_t size_max, struct buf *out)
 {
     size_t from = out->size;
 
@@ -44,23 +45,7 @@ void table_describe_key(struct sql_context *c, const struct table_layout *l,
     buf_append_cstr(out, ")=(");
     for (size_t i = 0; i < ix->part_count; i++) {
         buf_append_cstr(out, i > 0 ? ", " : "");
-        describe_value(c, ix->parts[i].type, parts[i], nulls[i], 0, out);
-    }
-    buf_put_u8(out, ')');
-}
-
-void table_describe_row(struct sql_context *c, const struct table_layout *l,
-                        const struct table_row *row, struct buf *out)
-{
-    bool first = true;
-
-    buf_put_u8(out, '(');
-    for (size_t i = 0; i < l->column_count; i++) {
-        if (l->desc->columns[i].dropped)
-            continue;
-        buf_append_cstr(out, first ? "" : ", ");
-        describe_value(c, l->types[i], row->values[i], row->nulls[i], 64, out);
-        first = false;
+        table_describe_value(c, ix->parts[i].type, parts[i], nulls[i], 0, out);
     }
     buf_put_u8(out, ')');
 }
@@ -76,14 +61,10 @@ const char *table_schema_name(struct sql_context *c, const struct table_desc *t)
 
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
-    struct buf b;
-    status     st = status_new(ST_UNIQUE_VIOLATION,
-                               "duplicate key value violates unique constraint \"%s\"", ix->desc->name);
+    status st = status_new(ST_UNIQUE_VIOLATION,
+                           "duplicate key value violates unique constraint \"%s\"", ix->desc->name);
 
-    buf_init(&b, NULL);
-    table_describe_key(t->c, t->layout, ix, e->values, e->nulls, &b);
-    st = status_detail(st, "Key %s already exists.", buf_cstr(&b));
-    buf_deinit(&b);
+    st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "already exists");
     return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,
                                NULL, NULL, ix->desc->name);
 }

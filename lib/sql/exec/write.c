@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/exec/disclose.h"
 #include "sql/exec/write_internal.h"
 
 /* ---- plans ---- */
@@ -150,18 +151,8 @@ status write_target_for(struct write_session *s, const struct table_desc *desc,
 
 /* ---- what holds for each row ---- */
 
-static status with_row(struct write_target *t, status st, const struct table_row *row)
-{
-    struct buf b;
-
-    buf_init(&b, NULL);
-    table_describe_row(t->session->c, t->plan->layout, row, &b);
-    st = status_detail(st, "Failing row contains %s.", buf_cstr(&b));
-    buf_deinit(&b);
-    return st;
-}
-
-static status check_not_null(struct write_target *t, const struct table_row *row)
+static status check_not_null(struct write_target *t, const struct table_row *row,
+                             const uint8_t *given)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
@@ -175,19 +166,20 @@ static status check_not_null(struct write_target *t, const struct table_row *row
                         "null value in column \"%s\" of relation \"%s\" violates not-null "
                         "constraint",
                         d->columns[i].name, d->name);
-        st = with_row(t, st, row);
+        st = with_failing_row(st, t->session->c, t->plan->layout, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name,
                                    d->columns[i].name, NULL, NULL);
     }
     return STATUS_OK;
 }
 
-static status check_checks(struct write_target *t, struct arena *scratch,
-                           const struct table_row *row)
+status write_check_row(struct write_target *t, struct arena *scratch, const struct table_row *row,
+                       const uint8_t *given)
 {
     const struct table_desc *d = t->plan->layout->desc;
     struct eval_row          r = {.values = row->values, .nulls = row->nulls};
 
+    TRY_RETURN(check_not_null(t, row, given));
     for (size_t i = 0; i < t->plan->check_count; i++) {
         datum  v;
         bool   null;
@@ -199,14 +191,14 @@ static status check_checks(struct write_target *t, struct arena *scratch,
         st = status_new(ST_CHECK_VIOLATION,
                         "new row for relation \"%s\" violates check constraint \"%s\"", d->name,
                         t->plan->checks[i].constraint->name);
-        st = with_row(t, st, row);
+        st = with_failing_row(st, t->session->c, t->plan->layout, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name, NULL, NULL,
                                    t->plan->checks[i].constraint->name);
     }
     return STATUS_OK;
 }
 
-status write_check_row(struct write_target *t, struct arena *scratch, struct table_row *row)
+status write_generate(struct write_target *t, struct arena *scratch, struct table_row *row)
 {
     struct eval_row r = {.values = row->values, .nulls = row->nulls};
 
@@ -215,8 +207,7 @@ status write_check_row(struct write_target *t, struct arena *scratch, struct tab
 
         TRY_RETURN(eval_one(t->generated[i], &r, scratch, &row->values[at], &row->nulls[at]));
     }
-    TRY_RETURN(check_not_null(t, row));
-    return check_checks(t, scratch, row);
+    return STATUS_OK;
 }
 
 /* ---- writing ---- */

@@ -41,10 +41,12 @@ status        write_target_open(struct write_session *s, const struct write_plan
                                 struct write_target **out) MUST_CHECK;
 struct table *write_target_table(struct write_target *t);
 
-/* Compute generated columns and check NOT NULL and CHECK, in PostgreSQL's words. `scratch` holds
- * what they compute, so it must live as long as the row is used. */
-status write_check_row(struct write_target *t, struct arena *scratch, struct table_row *row)
+/* Compute generated columns. `scratch` holds them, so it must live as long as the row is used. */
+status write_generate(struct write_target *t, struct arena *scratch, struct table_row *row)
     MUST_CHECK;
+/* Then check NOT NULL and CHECK, in PostgreSQL's words. `given`: see with_failing_row(). */
+status write_check_row(struct write_target *t, struct arena *scratch, const struct table_row *row,
+                       const uint8_t *given) MUST_CHECK;
 
 /* Write a row that was checked. Foreign keys are remembered for write_session_finish(). */
 status write_insert(struct write_target *t, struct table_row *row) MUST_CHECK;

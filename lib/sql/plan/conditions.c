@@ -56,7 +56,7 @@ static bool cost_visit(struct expr **place, void *ctx)
     return plan_walk_children(e, cost_visit, ctx);
 }
 
-struct expr *conditions_in_order(struct planner *p, struct expr *e)
+static struct expr *cheapest_first(struct planner *p, struct expr *e)
 {
     struct expr **args, *sorted;
     double       *costs;
@@ -83,6 +83,44 @@ struct expr *conditions_in_order(struct planner *p, struct expr *e)
     *sorted = *e;
     sorted->list.args = args;
     return sorted;
+}
+
+static bool has_guard(const struct expr *e)
+{
+    for (size_t i = 0; e != NULL && e->kind == EXPR_AND && i < e->list.count; i++)
+        if (e->list.args[i]->is_guard)
+            return true;
+    return false;
+}
+
+struct expr *conditions_in_order(struct planner *p, struct expr *e)
+{
+    struct exprs early = {0}, late = {0};
+    struct expr *passed;
+
+    if (!has_guard(e))
+        return cheapest_first(p, e);
+    for (size_t i = 0; i < e->list.count; i++) {
+        struct expr *part = e->list.args[i];
+
+        exprs_add(p->a, part->is_guard || expr_is_leakproof(part) ? &early : &late, part);
+    }
+    if (late.count == 0)
+        return cheapest_first(p, e);
+    /* AND continues after a null, and a guard that is null hides its row. */
+    passed = expr_new(p->a, EXPR_BOOL_TEST, OID_BOOL, -1, -1);
+    passed->unary.test = TEST_TRUE;
+    passed->unary.arg = cheapest_first(p, exprs_and(p->a, &early));
+    return expr_and(p->a, passed, cheapest_first(p, exprs_and(p->a, &late)));
+}
+
+struct expr *recheck_condition(struct level *lv, int table)
+{
+    struct expr *guards = exprs_and(lv->p->a, &lv->rels[lv->rel_of_table[table]].guards);
+
+    if (guards == NULL)
+        return lv->q->where;
+    return conditions_in_order(lv->p, expr_and(lv->p->a, guards, lv->q->where));
 }
 
 /* ---- common factors ---- */

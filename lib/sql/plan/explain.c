@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/authorize.h"
 #include "sql/bind/deparse.h"
 #include "sql/plan/explain_internal.h"
 #include "sql/plan/planner_internal.h"
@@ -253,14 +254,14 @@ static void put_name(struct explain *x, const struct plan_node *n)
 
 const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n)
 {
-    return x->x != NULL && x->x->stats != NULL ? x->x->stats[n->id] : NULL;
+    return x->x != NULL && x->x->stats != NULL && !n->is_secret ? x->x->stats[n->id] : NULL;
 }
 
 static void put_actual(struct explain *x, const struct plan_node *n)
 {
     const struct op_stats *s = explain_stats(x, n);
 
-    if (!x->o->analyze)
+    if (!x->o->analyze || n->is_secret)
         return;
     if (s == NULL || s->loops == 0) {
         buf_append_cstr(x->out, " (never executed)");
@@ -288,7 +289,7 @@ static void put_removed(struct explain *x, const struct plan_node *n, int indent
 {
     const struct op_stats *s = explain_stats(x, n);
 
-    if (!x->o->analyze || s == NULL || s->filtered == 0 || n->filter == NULL)
+    if (!x->o->analyze || s == NULL || s->filtered == 0 || n->filter == NULL || n->hides_rows)
         return;
     put_indent(x, indent);
     buf_printf(x->out, "Rows Removed by Filter: %llu\n", (unsigned long long)s->filtered);
@@ -439,6 +440,7 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
 {
     struct explain x = {.c = c, .plan = p, .x = execution, .o = options, .out = out};
 
+    TRY_RETURN(query_refusal(p->query));
     x.a = arena_new(heap_current(), NULL);
     if (options->format == EXPLAIN_JSON) {
         explain_json(&x);

@@ -17,7 +17,7 @@ struct explain {
 void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e);
 /* One key of a sort, with its direction. */
 void explain_key(struct explain *x, const struct plan_node *n, const struct plan_key *k);
-/* What was measured for the node; NULL: nothing. */
+/* What was measured for the node; NULL: nothing, or it is secret. */
 const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n);
 /* "Seq Scan", "Index Scan", "Index Only Scan". */
 const char            *explain_scan_name(const struct plan_node *n);

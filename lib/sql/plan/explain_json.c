@@ -302,7 +302,7 @@ static void put_numbers(struct json *j, const struct plan_node *n, double startu
         put_number(j, "Plan Rows", n->rows, 0);
         put_number(j, "Plan Width", n->width, 0);
     }
-    if (!j->x->o->analyze)
+    if (!j->x->o->analyze || n->is_secret)
         return;
     if (j->x->o->timing) {
         put_number(j, "Actual Startup Time", loops > 0 ? (double)s->first_us / 1000 / loops : 0, 3);
@@ -353,7 +353,7 @@ static void put_details(struct json *j, const struct plan_node *n)
         break;
     }
     put_expr(j, n, "Filter", n->shown_filter);
-    if (j->x->o->analyze && n->filter != NULL && s != NULL)
+    if (j->x->o->analyze && n->filter != NULL && s != NULL && !n->hides_rows)
         put_number(j, "Rows Removed by Filter",
                    s->loops > 0 ? (double)s->filtered / (double)s->loops : 0, 0);
 }

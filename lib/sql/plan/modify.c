@@ -24,6 +24,8 @@ static status prepare_modification(struct level *lv)
     }
     for (size_t i = 0; i < q->returning_count; i++)
         TRY_RETURN(prepare_expr(lv, &q->returning[i].expr));
+    for (size_t i = 0; i < q->row_check_count; i++)
+        TRY_RETURN(prepare_policy_expr(lv, &q->row_checks[i].condition));
     return STATUS_OK;
 }
 
@@ -104,6 +106,10 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
     for (size_t i = 0; i < q->returning_count; i++)
         take_from(lv, row, l, q->returning[i].expr);
     take_from(lv, row, l, q->where);
+    for (size_t i = 0; i < q->row_check_count; i++)
+        take_from(lv, row, l, q->row_checks[i].condition);
+    if (q->kind != QUERY_INSERT)
+        take_from(lv, row, l, recheck_condition(lv, q->target_table));
     if (q->on_conflict == NULL)
         return;
     for (size_t i = 0; i < q->on_conflict->set_count; i++)
@@ -139,6 +145,17 @@ static status resolve_returning(struct level *lv, struct plan_modify *m, const s
     m->returning = ARENA_ARRAY(lv->p->a, struct expr *, q->returning_count);
     for (size_t i = 0; i < q->returning_count; i++)
         TRY_RETURN(wide_expr(lv, wide, q->returning[i].expr, &m->returning[i]));
+    return STATUS_OK;
+}
+
+static status resolve_checks(struct level *lv, struct plan_modify *m, struct expr **row)
+{
+    m->check_count = lv->q->row_check_count;
+    m->checks = ARENA_ARRAY(lv->p->a, struct row_check, m->check_count);
+    for (size_t i = 0; i < m->check_count; i++) {
+        m->checks[i] = lv->q->row_checks[i];
+        TRY_RETURN(resolve_expr(lv->p, &m->checks[i].condition, row, m->layout->column_count));
+    }
     return STATUS_OK;
 }
 
@@ -207,6 +224,7 @@ static status target_of(struct level *lv, struct plan_modify *m)
     plan_note_table(lv->p, ref->table->oid);
     m->kind = lv->q->kind;
     m->alias = ref->alias;
+    m->given = ref->column_privileges;
     TRY_RETURN(table_layout_new(lv->p->c, lv->p->a, ref->table, &m->layout));
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
 }
@@ -245,11 +263,12 @@ status plan_modification(struct level *lv, struct plan_node **out)
     exprs_add_all(lv->p->a, &wide, &want);
     /* The condition as it is now, before the scan below takes its parts. */
     if (m->kind != QUERY_INSERT)
-        TRY_RETURN(wide_expr(lv, &wide, lv->q->where, &m->recheck));
+        TRY_RETURN(wide_expr(lv, &wide, recheck_condition(lv, lv->q->target_table), &m->recheck));
     TRY_RETURN(resolve_plan(lv->p, input, want.items, want.count));
     TRY_RETURN(resolve_assignments(lv, m, &wide));
     TRY_RETURN(resolve_returning(lv, m, &wide));
     TRY_RETURN(resolve_conflict(lv, m, row));
+    TRY_RETURN(resolve_checks(lv, m, row));
     m->locks_key = touches_key(m);
     n = node_new(lv->p, PLAN_MODIFY);
     n->left = input;

@@ -125,7 +125,9 @@ struct plan_node {
     struct expr **outputs;
     struct expr **provides;                       /* outputs in the planner's terms */
     struct expr  *shown_filter, *shown_condition; /* as EXPLAIN prints them */
-    bool          identity;                       /* outputs are the raw columns */
+    bool          hides_rows; /* the filter drops rows that the role may not see */
+    bool          is_secret;  /* it returns such rows, or runs for them: EXPLAIN shows no counts */
+    bool          identity;   /* outputs are the raw columns */
 
     /* planner */
     size_t           want_count; /* top of a query level: its targets, in the level's terms */
@@ -272,6 +274,9 @@ struct plan_modify {
     struct on_conflict *on_conflict; /* expressions already over the wide row; NULL: none */
     size_t              returning_count;
     struct expr       **returning;
+    size_t              check_count;
+    struct row_check   *checks;     /* conditions over the target's columns in the wide row */
+    const uint8_t      *given;      /* the target's column_privileges, for errors */
     const struct write_plan *write; /* exec/write.h: what holds for every row written */
 };
 

@@ -460,6 +460,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     double            matched;
 
     n->rels = UINT64_C(1) << lv->rel_of_table[r->table];
+    n->hides_rows = r->guards.count > 0;
     s->table = r->table;
     s->layout = r->layout;
     s->index = ix;
@@ -514,6 +515,7 @@ static struct plan_node *union_node(struct level *lv, struct rel *r, const struc
     n->children = finders;
     n->child_count = count;
     for (size_t i = 0; i < count; i++) {
+        finders[i]->is_secret |= n->hides_rows;
         n->startup += finders[i]->total;
         found += finders[i]->rows;
     }
@@ -837,6 +839,10 @@ status rel_setup(struct level *lv, struct rel *r)
         if (r->layout != NULL)
             r->stats = catalog_statistics(lv->p->c->catalog, ref->table->oid);
         r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
+        /* An estimate would tell how often a value occurs among the hidden rows. Their number is
+         * no secret: pg_class has it. */
+        if (ref->visible != NULL || lv->p->secret_depth > 0)
+            r->stats = NULL;
         return STATUS_OK;
     case TABLE_REF_SUBQUERY:
         push_into_subquery(lv, r);

@@ -65,6 +65,7 @@ struct rel {
     struct table_ref              *ref;
     const struct table_layout     *layout; /* stored tables */
     struct exprs                   quals;
+    struct exprs                   guards; /* those of the quals that policies have added */
     double                         rows, raw_rows;
     const struct table_statistics *stats; /* NULL: never analyzed */
     size_t                         lateral_count;
@@ -115,7 +116,8 @@ struct planner {
     size_t              outer_scans;  /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
     const struct plan_values *values; /* of the parameters; NULL: not known */
-    unsigned                  breaths;
+    int      secret_depth; /* more than 0 inside of a policy, and of a view with secrets */
+    unsigned breaths;
     uint64_t yielded_us; /* monotonic: when others last had their turn; 0: not yet */
 };
 
@@ -201,6 +203,8 @@ struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *pres
 status        simplify(struct level *lv, struct expr **e) MUST_CHECK;
 /* subquery.c: outer columns to EXPR_OUTER, inner queries to plans; then simplify. */
 status        prepare_expr(struct level *lv, struct expr **e) MUST_CHECK;
+/* The same for a condition of a policy. */
+status        prepare_policy_expr(struct level *lv, struct expr **e) MUST_CHECK;
 status        prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e) MUST_CHECK;
 status        plan_subquery_in_from(struct level *lv, struct rel *r) MUST_CHECK;
 status        plan_ctes(struct level *lv) MUST_CHECK;
@@ -220,8 +224,17 @@ bool         exprs_equal_in(const struct level *lv, const struct expr *x, const 
  * of relations says as much as all of them: each relation has one member at most. 0: none. */
 int          equality_class(const struct level *lv, const struct expr *e);
 
-/* conditions.c: an AND's parts in the order in which they run: the cheapest first. NULL: NULL. */
+/* leaks.c: whether it may be computed for a row that the role may not see. */
+bool expr_is_leakproof(struct expr *e);
+/* The same for what stands behind an output column of a query that is not planned yet. */
+bool query_column_is_leakproof(const struct query *q, int16_t column);
+
+/* conditions.c: an AND's parts in the order in which they run: the cheapest first, but none that
+ * can fail before a guard. NULL: NULL. */
 struct expr *conditions_in_order(struct planner *p, struct expr *e);
+/* WHERE of the level and the guards of `table`, for a row that has changed while it was waited for.
+ * NULL: nothing. */
+struct expr *recheck_condition(struct level *lv, int table);
 /* (a and b) or (a and c) is a and (b or c). */
 void         take_out_common_factors(struct arena *a, struct expr **place);
 /* Add what ORs over several relations say of each of them. */

@@ -183,6 +183,19 @@ static void limit_by_row_number(struct arena *a, struct query *q, const struct e
         q->limit = expr_const(a, OID_INT8, n->constant.value, -1);
 }
 
+static bool reads_leakproof_columns(struct expr **place, void *sub)
+{
+    if ((*place)->kind == EXPR_COLUMN)
+        return query_column_is_leakproof(sub, (*place)->column.column);
+    return expr_walk_children(*place, reads_leakproof_columns, sub);
+}
+
+/* Inside of a barrier the condition meets the rows that the view hides. */
+static bool passes_barrier(const struct table_ref *ref, struct expr *e)
+{
+    return !ref->is_barrier || (expr_is_leakproof(e) && reads_leakproof_columns(&e, ref->query));
+}
+
 void push_into_subquery(struct level *lv, struct rel *r)
 {
     struct exprs kept = {0};
@@ -190,7 +203,8 @@ void push_into_subquery(struct level *lv, struct rel *r)
     for (size_t i = 0; i < r->quals.count; i++) {
         struct expr *e = r->quals.items[i];
 
-        if (expr_is_stable(e) && query_takes(r->ref->query, e) && afford_copies(lv, r->table, e))
+        if (expr_is_stable(e) && query_takes(r->ref->query, e) && passes_barrier(r->ref, e) &&
+            afford_copies(lv, r->table, e))
             give(lv->p->a, r->ref->query, e);
         else
             exprs_add(lv->p->a, &kept, e);

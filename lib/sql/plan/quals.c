@@ -498,12 +498,30 @@ static void place_all(struct level *lv, struct join_node *n)
         place_all(lv, n->items[i]);
 }
 
+/* Policies filter a table where it is read: no join above, inner or outer, sees a hidden row. */
+static status place_guards(struct level *lv, struct rel *r)
+{
+    struct expr *visible = r->ref->visible;
+
+    TRY_RETURN(prepare_policy_expr(lv, &visible));
+    if (visible == NULL ||
+        (visible->kind == EXPR_CONST && !visible->constant.is_null && visible->constant.value.b))
+        return STATUS_OK;
+    exprs_add_conjuncts(lv->p->a, &r->guards, visible);
+    for (size_t i = 0; i < r->guards.count; i++)
+        r->guards.items[i]->is_guard = true;
+    exprs_add_all(lv->p->a, &r->quals, &r->guards);
+    return STATUS_OK;
+}
+
 status build_join_tree(struct level *lv, struct join_node **out)
 {
     struct query     *q = lv->q;
     struct join_node *top, *tree;
 
     TRY_RETURN(number_rels(lv, q->from));
+    for (size_t i = 0; i < lv->rel_count; i++)
+        TRY_RETURN(place_guards(lv, &lv->rels[i]));
     TRY_RETURN(prepare_from(lv, q->from));
     TRY_RETURN(prepare_expr(lv, &q->where));
     reduce_outer_joins(lv, q->from, q->where != NULL ? nonnullable(lv, q->where) : 0);

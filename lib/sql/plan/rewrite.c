@@ -197,7 +197,7 @@ static bool may_pull_up(struct level *lv, const struct table_ref *ref, bool null
 {
     const struct query *sub = ref->query;
 
-    if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || !query_is_simple(sub))
+    if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || ref->is_barrier || !query_is_simple(sub))
         return false;
     /* Behind an outer join, what is computed must be null where the row is missing: only plain
      * columns are. */

@@ -256,6 +256,16 @@ status prepare_expr(struct level *lv, struct expr **e)
     return simplify(lv, e);
 }
 
+status prepare_policy_expr(struct level *lv, struct expr **e)
+{
+    status st;
+
+    lv->p->secret_depth++;
+    st = prepare_expr(lv, e);
+    lv->p->secret_depth--;
+    return st;
+}
+
 status prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e)
 {
     struct prepare w = {.lv = lv, .lateral = r};
@@ -272,8 +282,12 @@ status prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e)
 status plan_subquery_in_from(struct level *lv, struct rel *r)
 {
     struct level *inner;
+    status        st;
 
-    TRY_RETURN(plan_inner(lv, r->ref->query, &inner, &r->subquery));
+    lv->p->secret_depth += r->ref->has_secrets;
+    st = plan_inner(lv, r->ref->query, &inner, &r->subquery);
+    lv->p->secret_depth -= r->ref->has_secrets;
+    TRY_RETURN(st);
     for (size_t i = 0; i < inner->used_count; i++) {
         if (lv->p->outer[inner->used[i]].owner == lv)
             add_lateral(lv, r, inner->used[i]);

@@ -559,8 +559,8 @@ static status plan_locks(struct level *lv, struct plan_node **n)
         l->table = q->locks[i].table;
     }
     node->lock.single = lv->rel_count == 1;
-    if (node->lock.single && q->where != NULL)
-        node->lock.recheck = plan_copy_expr(lv->p->a, q->where);
+    if (node->lock.single)
+        node->lock.recheck = recheck_condition(lv, lv->rels[0].table);
     if (node->lock.count > 0)
         *n = node;
     return STATUS_OK;

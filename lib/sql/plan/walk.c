@@ -269,6 +269,7 @@ static void map_table(struct table_ref *t, int depth, map_fn *fn, void *ctx)
 {
     if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
         query_map_columns(t->query, depth + 1, fn, ctx);
+    t->visible = expr_map_columns(t->visible, depth, fn, ctx);
     if (t->function != NULL)
         t->function = expr_map_columns(t->function, depth, fn, ctx);
     for (size_t i = 0; i < t->value_row_count; i++) {
@@ -298,5 +299,7 @@ void query_map_columns(struct query *q, int depth, map_fn *fn, void *ctx)
         map_assignments(q->on_conflict->sets, q->on_conflict->set_count, depth, fn, ctx);
         q->on_conflict->where = expr_map_columns(q->on_conflict->where, depth, fn, ctx);
     }
+    for (size_t i = 0; i < q->row_check_count; i++)
+        q->row_checks[i].condition = expr_map_columns(q->row_checks[i].condition, depth, fn, ctx);
     map_targets(q->returning, q->returning_count, depth, fn, ctx);
 }

@@ -4,7 +4,6 @@
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/exec.h"
-#include "sql/statement/relations.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
 
@@ -82,6 +81,21 @@ void prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t 
 
 /* ---- planning ---- */
 
+static void list_tables(struct planned *planned)
+{
+    const struct query_access *access = planned->query->access;
+
+    planned->table_oids = ARENA_ARRAY(planned->arena, uint32_t, access->count);
+    for (size_t i = 0; i < access->count; i++) {
+        size_t at = 0;
+
+        while (at < planned->table_count && planned->table_oids[at] != access->relations[i].oid)
+            at++;
+        if (at == planned->table_count)
+            planned->table_oids[planned->table_count++] = access->relations[i].oid;
+    }
+}
+
 static status bind_into(struct sql_context *c, struct prepared *p, struct planned *planned)
 {
     struct arena      *a = planned->arena;
@@ -99,7 +113,13 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     if (q->param_count > 0)
         prepared_set_param_types(p, q->param_types, q->param_count);
     planned->query = q;
-    planned->table_oids = query_relations(a, q, &planned->table_count);
+    /* Authorizing and planning let others run; what they change from here on makes the plan stale. */
+    planned->version = catalog_version(c->catalog);
+    planned->settings = c->settings.generation;
+    planned->role = c->user_oid;
+    planned->row_security = c->settings.row_security;
+    TRY_RETURN(query_authorize(c, a, q));
+    list_tables(planned);
     if (q->target_table >= 0)
         planned->target_oid = q->tables[q->target_table]->table->oid;
     return STATUS_OK;
@@ -147,9 +167,6 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
         TRY_RETURN(prepared_bind(c, p));
     planned = p->bound;
     p->bound = NULL;
-    /* Planning lets others run; what they change from here on makes the plan stale. */
-    planned->version = catalog_version(c->catalog);
-    planned->settings = c->settings.generation;
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
     if (!st_ok(st)) {
         planned_unref(planned);
@@ -159,6 +176,21 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     p->planned = planned;
     p->has_rows = returns_rows(p);
     return STATUS_OK;
+}
+
+static bool is_for_role(const struct sql_context *c, const struct planned *p)
+{
+    return p->role == c->user_oid && p->row_security == c->settings.row_security;
+}
+
+/* Let others[i] change places with the plan at hand. */
+static void take_other(struct prepared *p, size_t i)
+{
+    struct planned *other = p->others[i];
+
+    memmove(&p->others[1], &p->others[0], i * sizeof *p->others);
+    p->others[0] = p->planned;
+    p->planned = other;
 }
 
 /* The plan at hand steps back behind the one to come. */
@@ -183,11 +215,9 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
         struct planned *other = p->others[i];
 
         if (other->version != before->version || other->settings != before->settings ||
-            !plan_suits(c, other->plan, values, a))
+            !is_for_role(c, other) || !plan_suits(c, other->plan, values, a))
             continue;
-        memmove(&p->others[1], &p->others[0], i * sizeof *p->others);
-        p->others[0] = before;
-        p->planned = other;
+        take_other(p, i);
         return STATUS_OK;
     }
     before->references++;
@@ -205,12 +235,23 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
 static bool plan_is_current(const struct sql_context *c, const struct prepared *p)
 {
     return p->planned != NULL && p->planned->version == catalog_version(c->catalog) &&
-           p->planned->settings == c->settings.generation;
+           p->planned->settings == c->settings.generation && is_for_role(c, p->planned);
+}
+
+/* A pool that serves several roles on one connection plans once for each of them. */
+static void take_plan_of_role(const struct sql_context *c, struct prepared *p)
+{
+    for (size_t i = 0; i < p->other_count && !is_for_role(c, p->planned); i++)
+        if (is_for_role(c, p->others[i]) && p->others[i]->version == p->planned->version &&
+            p->others[i]->settings == p->planned->settings)
+            take_other(p, i);
 }
 
 status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
 {
     TRY_RETURN(txn_begin_queries(c->txn));
+    if (p->planned != NULL)
+        take_plan_of_role(c, p);
     if (p->planned != NULL && p->planned->uses_catalog)
         TRY_RETURN(catalog_view_prove(c->catalog));
     /* Each hold may wait for a change, which makes the plan stale. */
@@ -233,7 +274,14 @@ static status revalidate(struct sql_context *c, struct prepared *p)
     TRY_RETURN(prepared_hold(c, p, &current));
     if (current)
         return STATUS_OK;
-    forget_others(p);
+    if (p->planned != NULL && !is_for_role(c, p->planned) &&
+        p->planned->version == catalog_version(c->catalog) &&
+        p->planned->settings == c->settings.generation) {
+        p->planned->references++;
+        keep_other(p, p->planned);
+    } else {
+        forget_others(p);
+    }
     return prepared_plan(c, p, NULL);
 }
 

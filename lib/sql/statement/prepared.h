@@ -3,6 +3,7 @@
 #ifndef LINERA_SQL_STATEMENT_PREPARED_H
 #define LINERA_SQL_STATEMENT_PREPARED_H
 
+#include "sql/bind/authorize.h"
 #include "sql/bind/bind.h"
 #include "sql/plan/plan.h"
 
@@ -17,6 +18,8 @@ struct planned {
     struct plan  *plan;
     uint64_t      version;      /* catalog_version() that it is good for */
     uint64_t      settings;     /* settings generation likewise (search_path) */
+    uint32_t      role;         /* likewise: query->access and the policies are this role's */
+    bool          row_security; /* likewise */
     bool          uses_catalog; /* something was looked up for it */
     size_t        table_count;
     uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
@@ -28,20 +31,20 @@ enum { OTHER_PLANS_MAX = 3 };
 /* A statement that was parsed, and planned once its plan was needed. Runners hold references:
  * replacing the unnamed statement must not pull the plan from under an open portal. */
 struct prepared {
-    int                         references;
-    char                       *name;  /* "" for the unnamed one */
-    struct arena               *arena; /* text and parse tree */
-    slice                       text;
-    const PgQuery__Node        *node; /* NULL: an empty statement */
-    size_t                      param_count;
-    uint32_t                   *param_types;
-    struct bind_literals        literals;       /* without an arena: read anew each time */
-    bool                        forbids_params; /* $1 is an error */
-    struct planned             *bound;          /* between prepared_bind() and prepared_plan() */
-    struct planned             *planned;        /* NULL: not planned */
-    size_t                      other_count;    /* made for other values, the last used first */
-    struct planned             *others[OTHER_PLANS_MAX];
-    size_t                      column_count; /* of utility statements with rows: in `arena` */
+    int                  references;
+    char                *name;  /* "" for the unnamed one */
+    struct arena        *arena; /* text and parse tree */
+    slice                text;
+    const PgQuery__Node *node; /* NULL: an empty statement */
+    size_t               param_count;
+    uint32_t            *param_types;
+    struct bind_literals literals;       /* without an arena: read anew each time */
+    bool                 forbids_params; /* $1 is an error */
+    struct planned      *bound;          /* between prepared_bind() and prepared_plan() */
+    struct planned      *planned;        /* NULL: not planned */
+    size_t               other_count;    /* made for other values or roles, the last used first */
+    struct planned      *others[OTHER_PLANS_MAX];
+    size_t               column_count; /* of utility statements with rows: in `arena` */
     const struct result_column *columns;
     bool                        has_rows;
     bool                        plan_used; /* by an earlier run */

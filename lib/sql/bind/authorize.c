@@ -1,0 +1,291 @@
+/* One walk over a bound statement. Entering a query lists its relations, its expressions say which
+ * columns are read, and leaving it adds the policies, whose subqueries are walked in turn. */
+#include "sql/bind/authorize.h"
+
+#include "sql/access/access.h"
+#include "sql/bind/bind_internal.h"
+#include "sql/bind/policy.h"
+
+struct authorizer {
+    struct sql_context  *c;
+    struct arena        *a;
+    struct query_access *access;
+    struct table_ref   **refs; /* beside access->relations */
+    size_t               capacity, ref_capacity;
+    uint32_t            *functions;
+    size_t               function_count, function_capacity;
+    status               st;
+};
+
+/* A query, inside of others. */
+struct frame {
+    struct authorizer  *z;
+    const struct frame *outer;
+    struct query       *q;
+    uint32_t            role;
+    uint32_t            policy_of; /* the query is a clause of a policy of this table; 0: not */
+    bool                is_unread; /* in a WITH query that nothing reads: it needs no privilege */
+};
+
+static bool authorize_query(struct frame *f);
+
+/* ---- what is needed ---- */
+
+static void note_column(const struct frame *f, const struct expr *e)
+{
+    struct table_ref *t;
+
+    for (int up = e->column.levels_up; up > 0; up--)
+        f = f->outer;
+    t = f->q->tables[e->column.table];
+    if (t->table == NULL)
+        return;
+    if (e->column.column != 0) {
+        table_ref_need(f->z->a, t, e->column.column, ACL_SELECT);
+        return;
+    }
+    t->privileges |= ACL_SELECT;
+    for (size_t i = 0; i < t->table->column_count; i++)
+        if (!t->table->columns[i].dropped)
+            table_ref_need(f->z->a, t, (int)i + 1, ACL_SELECT);
+}
+
+static void note_function(struct authorizer *z, const struct function *fn)
+{
+    for (size_t i = 0; i < z->function_count; i++)
+        if (z->functions[i] == fn->oid)
+            return;
+    ARENA_GROW(z->a, z->functions, z->function_count, z->function_capacity);
+    z->functions[z->function_count++] = fn->oid;
+}
+
+static bool is_unread_cte(const struct query *q, const struct query *inner)
+{
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (q->ctes[i].query == inner)
+            return q->ctes[i].ref_count == 0;
+    return false;
+}
+
+static bool visit_inner(struct query *q, struct table_ref *t, void *ctx)
+{
+    const struct frame *f = ctx;
+    struct sql_context *c = f->z->c;
+    struct frame        inner = {.z = f->z, .outer = f, .q = q, .role = f->role};
+
+    inner.is_unread = f->is_unread || is_unread_cte(f->q, q);
+    if (t != NULL && t->table != NULL) {
+        inner.role =
+            view_option_is_on(t->table, "security_invoker") ? c->user_oid : t->table->owner_oid;
+        t->is_barrier = view_option_is_on(t->table, "security_barrier");
+        t->has_secrets =
+            t->is_barrier && !access_has_role(c->catalog, c->user_oid, t->table->owner_oid);
+    }
+    return authorize_query(&inner);
+}
+
+static bool visit_child(struct expr **child, void *ctx)
+{
+    const struct frame    *f = ctx;
+    struct expr           *e = *child;
+    const struct function *fn = expr_function(e);
+
+    if (e->kind == EXPR_COLUMN)
+        note_column(f, e);
+    if (fn != NULL && !f->is_unread)
+        note_function(f->z, fn);
+    if (e->kind == EXPR_SUBQUERY && !visit_inner(e->subquery.query, NULL, ctx))
+        return false;
+    return expr_walk_children(e, visit_child, ctx);
+}
+
+static bool visit_clause(struct expr **e, int levels, void *ctx)
+{
+    (void)levels;
+    mem_account_pause(arena_account(((const struct frame *)ctx)->z->a));
+    return visit_child(e, ctx);
+}
+
+/* The row that ON CONFLICT proposes needs SELECT on the columns that are read, and no policy. */
+static bool is_excluded(const struct query *q, size_t table)
+{
+    return q->on_conflict != NULL && q->on_conflict->excluded_table == (int)table;
+}
+
+static bool has_policies(const struct frame *f, size_t table)
+{
+    const struct table_desc *d = f->q->tables[table]->table;
+
+    return d != NULL && !is_excluded(f->q, table) && policies_apply(f->z->c->catalog, f->role, d);
+}
+
+static void list_relation(const struct frame *f, size_t table)
+{
+    struct authorizer   *z = f->z;
+    struct query_access *access = z->access;
+    struct table_ref    *t = f->q->tables[table];
+
+    if (!t->used_for_write && !is_excluded(f->q, table))
+        t->privileges |= ACL_SELECT;
+    ARENA_GROW(z->a, access->relations, access->count, z->capacity);
+    ARENA_GROW(z->a, z->refs, access->count, z->ref_capacity);
+    z->refs[access->count] = f->is_unread ? NULL : t;
+    access->relations[access->count++] =
+        (struct relation_access){.oid = t->table->oid,
+                                 .schema_oid = t->table->schema_oid,
+                                 .kind = t->table->kind,
+                                 .name = arena_strdup(z->a, t->table->name),
+                                 .role = f->role,
+                                 .has_policies = has_policies(f, table)};
+}
+
+/* ---- policies ---- */
+
+static status refuse_circle(const struct frame *f, const struct table_desc *t)
+{
+    for (; f != NULL; f = f->outer)
+        if (f->policy_of == t->oid)
+            return status_new(ST_INVALID_OBJECT_DEFINITION,
+                              "infinite recursion detected in policy for relation \"%s\"", t->name);
+    return STATUS_OK;
+}
+
+/* A clause reads its own table without privileges, and other relations with those of the role that
+ * the policy limits. */
+static status authorize_clause(struct query *clause, void *ctx)
+{
+    const struct frame      *f = ctx;
+    const struct table_desc *t = clause->tables[0]->table;
+    struct frame             own = *f;
+    status                   st;
+
+    if (clause->has_subqueries)
+        TRY_RETURN(refuse_circle(f, t));
+    own.outer = f;
+    own.q = clause;
+    own.policy_of = t->oid;
+    (void)visit_child(&clause->where, &own);
+    st = f->z->st;
+    f->z->st = STATUS_OK;
+    return st;
+}
+
+static status refuse_filtering(const struct frame *f, const struct table_desc *t)
+{
+    status st = status_new(ST_INSUFFICIENT_PRIVILEGE,
+                           "query would be affected by row-level security policy for table \"%s\"",
+                           t->name);
+
+    if (!access_has_role(f->z->c->catalog, f->role, t->owner_oid))
+        return st;
+    return status_hint(st, "To disable the policy for the table's owner, use ALTER TABLE NO FORCE "
+                           "ROW LEVEL SECURITY.");
+}
+
+static status add_policies(struct frame *f)
+{
+    for (size_t i = 0; i < f->q->table_count; i++) {
+        struct policy_use use = {.c = f->z->c,
+                                 .a = f->z->a,
+                                 .q = f->q,
+                                 .table = (int)i,
+                                 .role = f->role,
+                                 .authorize = authorize_clause,
+                                 .ctx = f};
+
+        if (!has_policies(f, i))
+            continue;
+        if (!f->z->c->settings.row_security)
+            return refuse_filtering(f, f->q->tables[i]->table);
+        TRY_RETURN(policies_add(&use));
+    }
+    return STATUS_OK;
+}
+
+/* False: f->z->st is the error. */
+static bool authorize_query(struct frame *f)
+{
+    struct authorizer *z = f->z;
+
+    z->st = sql_check_stack(z->c);
+    if (!st_ok(z->st))
+        return false;
+    for (size_t i = 0; i < f->q->table_count; i++)
+        if (f->q->tables[i]->table != NULL)
+            list_relation(f, i);
+    if (!query_walk_level(f->q, visit_clause, visit_inner, f))
+        return false;
+    z->st = add_policies(f);
+    return st_ok(z->st);
+}
+
+/* ---- the verdict ---- */
+
+/* Grants on columns serve if each column that is used has one. Where no column is used, as in
+ * count(*) and FOR UPDATE, a grant on any column serves. */
+static bool has_privilege(const struct catalog_view *v, uint32_t role, const struct table_ref *t,
+                          uint32_t privilege)
+{
+    bool uses_any = false;
+
+    if (access_has_relation(v, role, t->table, privilege))
+        return true;
+    for (size_t i = 0; t->column_privileges != NULL && i <= t->table->column_count; i++) {
+        if ((t->column_privileges[i] & privilege) == 0)
+            continue;
+        if (i == 0 || !access_has_column(v, role, t->table, (int16_t)i, privilege))
+            return false;
+        uses_any = true;
+    }
+    return uses_any ||
+           (privilege != ACL_DELETE && access_has_column(v, role, t->table, 0, privilege));
+}
+
+/* Takes `st` over. */
+static void note_refusal(struct authorizer *z, status st)
+{
+    if (z->access->refusal == NULL)
+        z->access->refusal = arena_strdup(z->a, status_message(st));
+    st_clear(st);
+}
+
+static void judge_relation(struct authorizer *z, struct relation_access *r,
+                           const struct table_ref *t)
+{
+    r->privileges = t->privileges;
+    for (uint32_t left = r->privileges; left != 0 && !r->is_refused; left &= left - 1)
+        r->is_refused = !has_privilege(z->c->catalog, r->role, t, left & -left);
+    if (r->is_refused)
+        note_refusal(z, access_denied(t->table));
+}
+
+status query_authorize(struct sql_context *c, struct arena *a, struct query *q)
+{
+    struct authorizer z = {.c = c, .a = a, .access = ARENA_NEW(a, struct query_access)};
+    struct frame      top = {.z = &z, .q = q, .role = c->user_oid};
+
+    ASSERT(q->access == NULL);
+    if (!authorize_query(&top))
+        return z.st;
+    for (size_t i = 0; i < z.access->count; i++)
+        if (z.refs[i] != NULL)
+            judge_relation(&z, &z.access->relations[i], z.refs[i]);
+    /* Functions run as the statement's role, also in a view. */
+    for (size_t i = 0; i < z.function_count; i++) {
+        status st = access_check_function(c->catalog, c->user_oid, z.functions[i]);
+
+        if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+            note_refusal(&z, st);
+        else
+            TRY_RETURN(st);
+    }
+    q->access = z.access;
+    return arena_check(a);
+}
+
+status query_refusal(const struct query *q)
+{
+    if (q->access == NULL || q->access->refusal == NULL)
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", q->access->refusal);
+}

@@ -1,0 +1,13 @@
+/* lib/sql/catalog/encode_query.h: the stored form of the queries in a descriptor, for encode.c: what
+ * a view reads, its options, and policies. Results live in `a`, and may borrow from their source. */
+#ifndef LINERA_SQL_CATALOG_ENCODE_QUERY_H
+#define LINERA_SQL_CATALOG_ENCODE_QUERY_H
+
+#include "base/arena.h"
+#include "sql/catalog/descriptor.h"
+#include "sql/catalog/descriptor.pb-c.h"
+
+void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__Catalog__Table *m);
+void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d);
+
+#endif

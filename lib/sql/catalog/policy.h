@@ -1,0 +1,64 @@
+/* lib/sql/catalog/policy.h: a table's policies, a view's options, and to whom policies apply
+ * (docs/design/30-row-security.md). */
+#ifndef LINERA_SQL_CATALOG_POLICY_H
+#define LINERA_SQL_CATALOG_POLICY_H
+
+#include "sql/catalog/catalog.h"
+
+/* Stored; the letters are those of pg_policy.polcmd. */
+enum policy_command {
+    POLICY_ALL = '*',
+    POLICY_SELECT = 'r',
+    POLICY_INSERT = 'a',
+    POLICY_UPDATE = 'w',
+    POLICY_DELETE = 'd',
+};
+
+enum policy_clause { POLICY_USING, POLICY_CHECK, POLICY_CLAUSES };
+
+/* A query with what it reads, as a view stores its own. */
+struct stored_query {
+    const char                 *text;
+    size_t                      source_count;
+    struct view_source         *sources;
+    size_t                      depends_count;
+    struct relation_dependency *depends;
+};
+
+struct policy_desc {
+    uint32_t            oid;
+    const char         *name;
+    enum policy_command command;
+    bool                is_restrictive;
+    size_t              role_count; /* at least one; OID_ROLE_PUBLIC stands alone */
+    uint32_t           *roles;
+    /* Each is SELECT FROM the table WHERE the condition. Without a text: it was not given. */
+    struct stored_query clauses[POLICY_CLAUSES];
+    const char         *comment;
+};
+
+/* "ALL", "SELECT" ...; NULL: `command` is none. */
+const char               *policy_command_name(enum policy_command command);
+/* NULL: the table has no such policy. */
+const struct policy_desc *policy_by_name(const struct table_desc *t, const char *name);
+const struct policy_desc *policy_by_oid(const struct table_desc *t, uint32_t oid);
+bool                      policy_names_role(const struct policy_desc *p, uint32_t role);
+/* Whether a clause reads the column of that relation; 0: the relation in any way. */
+bool policy_reads(const struct policy_desc *p, uint32_t relation, int16_t column);
+
+/* What pg_policy shows of a clause, for pg_get_expr(); NULL: it was not given. */
+const char                *policy_clause_tree(struct arena *a, const struct policy_desc *p,
+                                              enum policy_clause clause);
+/* The clause of `t` behind such a text; NULL: there is none. */
+const struct stored_query *policy_clause_of_tree(struct arena *a, const struct table_desc *t,
+                                                 slice tree);
+
+/* Whether the table's policies limit what `role` reads and writes. The view must be proved, as for
+ * access/access.h. */
+bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
+
+/* The value of an option of a view, in lower case; NULL: it is not set. */
+const char *view_option(const struct table_desc *view, const char *name);
+bool        view_option_is_on(const struct table_desc *view, const char *name);
+
+#endif

@@ -1,0 +1,23 @@
+/* lib/sql/ddl/policy.h: statements about row security. Each needs the table's owner, and holds the
+ * table exclusively: no statement runs under a policy that has been changed. */
+#ifndef LINERA_SQL_DDL_POLICY_H
+#define LINERA_SQL_DDL_POLICY_H
+
+#include "sql/catalog/policy.h"
+#include "sql/ddl/internal.h"
+
+status ddl_create_policy(const struct ddl *d, const PgQuery__CreatePolicyStmt *s) MUST_CHECK;
+status ddl_alter_policy(const struct ddl *d, const PgQuery__AlterPolicyStmt *s) MUST_CHECK;
+status ddl_rename_policy(const struct ddl *d, const PgQuery__RenameStmt *s) MUST_CHECK;
+status ddl_drop_policy(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+status ddl_comment_on_policy(const struct ddl *d, const PgQuery__CommentStmt *s) MUST_CHECK;
+/* ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY, for a table that is held. */
+status alter_row_security(const struct ddl *d, const struct table_desc *before,
+                          PgQuery__AlterTableType change) MUST_CHECK;
+
+/* For CASCADE: remove a policy, whoever owns its table. */
+status policy_remove(const struct ddl *d, uint32_t table, uint32_t policy) MUST_CHECK;
+/* For DROP OWNED: take the role out of the table's policies, and remove those that name no other. */
+status policies_forget_role(const struct ddl *d, uint32_t table, uint32_t role) MUST_CHECK;
+
+#endif
