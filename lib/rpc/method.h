@@ -35,7 +35,8 @@ enum rpc_class {
     X(STORE_KEYS, 49, KV, CALL, NODE, "lists and rotates the keys of the store")                   \
     X(CATALOG, 50, KV, CALL, NODE, "takes back the lease on the catalog's version")                \
     X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
-    X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")
+    X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")                    \
+    X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),
