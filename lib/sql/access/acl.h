@@ -50,6 +50,11 @@ const char *acl_kind_name(enum acl_kind kind);
 uint32_t    acl_kind_privileges(enum acl_kind kind);
 uint32_t    acl_kind_public(enum acl_kind kind);
 
+static inline enum acl_kind acl_kind_of(const struct table_desc *t)
+{
+    return t->kind == RELATION_SEQUENCE ? ACL_ON_SEQUENCE : ACL_ON_TABLE;
+}
+
 /* What a NULL list stands for. */
 const struct acl *acl_default(struct arena *a, enum acl_kind kind, uint32_t owner);
 

@@ -93,13 +93,18 @@ static void find_relation(const struct table_desc *t, struct securable *s)
             return;
         s->acl = t->columns[column - 1].acl;
     } else {
-        s->target.kind = t->kind == RELATION_SEQUENCE ? ACL_ON_SEQUENCE : ACL_ON_TABLE;
+        s->target.kind = acl_kind_of(t);
         s->acl = t->acl;
         s->initial = s->is_stored ? NULL : system_table_acl(t->name);
     }
     s->noun = relation_kind_name(t->kind);
     s->name = t->name;
     s->owner = t->owner_oid;
+}
+
+bool schema_is_initial(const struct schema_desc *schema)
+{
+    return schema->owner_oid == OID_ROLE_DATABASE_OWNER && strcmp(schema->name, "public") == 0;
 }
 
 static void find_schema(const struct schema_desc *schema, struct securable *s)
@@ -112,7 +117,7 @@ static void find_schema(const struct schema_desc *schema, struct securable *s)
     s->is_stored = schema->database_oid != 0;
     if (!s->is_stored)
         s->initial = &system_schema;
-    else if (s->owner == OID_ROLE_DATABASE_OWNER && strcmp(s->name, "public") == 0)
+    else if (schema_is_initial(schema))
         s->initial = &public_schema;
 }
 

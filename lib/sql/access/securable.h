@@ -8,6 +8,12 @@
 
 #include "sql/access/access.h"
 
+/* Whether the role can never be dropped. */
+static inline bool role_is_pinned(uint32_t oid)
+{
+    return oid == OID_ROLE_BOOTSTRAP || role_is_predefined(oid);
+}
+
 /* Borrows from descriptors, as catalog_peek_table() does. */
 struct securable {
     struct acl_target target;
@@ -20,6 +26,8 @@ struct securable {
 
 /* False: there is no such object. ACL_ON_TABLE finds sequences too, and corrects the kind. */
 bool securable_find(const struct catalog_view *v, struct acl_target target, struct securable *out);
+/* Whether the schema counts as the one that a new database has, which PUBLIC may use. */
+bool schema_is_initial(const struct schema_desc *schema);
 /* The type whose list counts for a type: an array has its element's. */
 uint32_t acl_type_of(uint32_t type);
 /* The OID of a language or a tablespace; UNDEFINED_OBJECT. */

@@ -189,6 +189,10 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
                              .connection_limit = -1};
 
     TRY_RETURN(catalog_put_role(v, &role));
+    role.oid = OID_ROLE_POSTGRES; /* dumps and scripts take this role for granted */
+    role.name = "postgres";
+    if (strcmp(superuser, role.name) != 0)
+        TRY_RETURN(catalog_put_role(v, &role));
     for (size_t i = 0; i < ARRAY_LEN(databases); i++) {
         struct schema_desc schema = {.oid = OID_SCHEMA_PUBLIC + (uint32_t)i,
                                      .database_oid = databases[i].oid,

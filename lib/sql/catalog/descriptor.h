@@ -275,6 +275,9 @@ struct stored_setting {
     const char *name, *value;
 };
 
+/* In place of a database, among the settings of the bootstrap role: ALTER ROLE ALL SET. */
+#define STORED_FOR_EVERYBODY UINT32_MAX
+
 struct stored_settings {
     size_t                       count;
     const struct stored_setting *items;

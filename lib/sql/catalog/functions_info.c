@@ -1,6 +1,7 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
 #include "sql/catalog/facts.h"
+#include "sql/access/access.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
 #include "sql/func/implement.h"
@@ -68,31 +69,30 @@ FN(pg_get_userbyid)
 
 /* ---- other sessions ---- */
 
-static void warn_unless(const struct fn_call *call, bool found, int64_t process_id)
+static status signal_session(const struct fn_call *call, enum session_signal signal,
+                             int64_t process_id, bool *found)
 {
-    if (!found && call->context->notice != NULL)
-        call->context->notice(call->context, "WARNING",
-                              status_new(ST_SUCCESS, "PID %lld is not a PostgreSQL server process",
-                                         (long long)process_id));
+    struct sql_context *c = call->context;
+
+    *found = false;
+    if (c->facts != NULL)
+        TRY_RETURN(c->facts->signal(c, signal, (uint32_t)process_id, found));
+    if (!*found && c->notice != NULL)
+        c->notice(c, "WARNING",
+                  status_new(ST_SUCCESS, "PID %lld is not a PostgreSQL server process",
+                             (long long)process_id));
+    return STATUS_OK;
 }
 
 FN(pg_cancel_backend)
 {
-    const struct sql_facts *facts = call->context->facts;
-
-    out->b = facts != NULL && facts->cancel(call->context, (uint32_t)args[0].i);
-    warn_unless(call, out->b, args[0].i);
-    return STATUS_OK;
+    return signal_session(call, SIGNAL_CANCEL, args[0].i, &out->b);
 }
 
-/* The second argument says how long to wait for the end; who is told to end does so at once. */
+/* The second argument says how long to wait for the end; a session ends at once. */
 FN(pg_terminate_backend)
 {
-    const struct sql_facts *facts = call->context->facts;
-
-    out->b = facts != NULL && facts->terminate(call->context, (uint32_t)args[0].i);
-    warn_unless(call, out->b, args[0].i);
-    return STATUS_OK;
+    return signal_session(call, SIGNAL_TERMINATE, args[0].i, &out->b);
 }
 
 /* ---- descriptions ---- */
@@ -309,6 +309,8 @@ FN(pg_sequence_last_value)
     if (o == NULL || o->table->kind != RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "relation %u is not a sequence",
                           (uint32_t)args[0].i);
+    TRY_RETURN(access_check_relation(call->context->catalog, call->context->user_oid, o->table,
+                                     ACL_SELECT | ACL_USAGE));
     TRY_RETURN(sequence_read(call->context->catalog, o->table, &out->i, &is_called));
     *null = !is_called;
     return STATUS_OK;

@@ -2,6 +2,7 @@
  * keys, old versions included, so the number falls when garbage is collected. Like PostgreSQL's
  * they look at what is committed. */
 #include "kv/keys.h"
+#include "sql/access/access.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
 
@@ -109,10 +110,22 @@ FN(pg_indexes_size)
 
 /* ---- databases and tablespaces ---- */
 
-static status database_size(struct catalog_view *v, struct arena *a, uint32_t oid, int64_t *total)
+static status check_size(const struct sql_context *c, enum acl_kind kind, uint32_t oid,
+                         uint32_t any)
 {
-    size_t          count;
-    struct object **list = view_list(v, a, OBJECT_TABLE, oid, &count);
+    TRY_RETURN(catalog_view_prove(c->catalog));
+    return access_has_role(c->catalog, c->user_oid, OID_ROLE_READ_ALL_STATS)
+               ? STATUS_OK
+               : access_check(c->catalog, c->user_oid, kind, oid, any);
+}
+
+static status database_size(struct fn_call *call, uint32_t oid, int64_t *total)
+{
+    struct catalog_view *v = call->context->catalog;
+    size_t               count;
+
+    TRY_RETURN(check_size(call->context, ACL_ON_DATABASE, oid, ACL_CONNECT));
+    struct object **list = view_list(v, call->arena, OBJECT_TABLE, oid, &count);
 
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(index_size(v, list[i]->table, 0, total));
@@ -129,7 +142,7 @@ FN(pg_database_size_name)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%.*s\" does not exist",
                           SLICE_FMT(args[0].s));
     out->i = 0;
-    return database_size(v, call->arena, oid, &out->i);
+    return database_size(call, oid, &out->i);
 }
 
 FN(pg_database_size_oid)
@@ -140,7 +153,7 @@ FN(pg_database_size_oid)
     if (v == NULL || view_peek(v, OBJECT_DATABASE, oid) == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database with OID %u does not exist", oid);
     out->i = 0;
-    return database_size(v, call->arena, oid, &out->i);
+    return database_size(call, oid, &out->i);
 }
 
 /* pg_default has the tables of all databases, pg_global the descriptors. */
@@ -150,6 +163,8 @@ static status tablespace_size(struct fn_call *call, bool global, datum *out)
 
     buf_init(&prefix, NULL);
     out->i = 0;
+    if (global)
+        TRY_RETURN(check_size(call->context, ACL_ON_TABLESPACE, OID_TABLESPACE_GLOBAL, ACL_CREATE));
     if (global)
         key_append_system(&prefix);
     else

@@ -16,6 +16,7 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
     TRY_RETURN(catalog_view_prove(c->catalog));
     switch (type) {
     case OID_REGCLASS:
+        TRY_RETURN(catalog_check_usage(c->catalog, schema));
         *oid = catalog_relation_oid(c->catalog, schema, name);
         return STATUS_OK;
     case OID_REGNAMESPACE:

@@ -1,5 +1,6 @@
 #include "sql/catalog/sequence.h"
 
+#include "sql/access/access.h"
 #include "sql/catalog/rows.h"
 
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
@@ -61,14 +62,30 @@ void sequence_session_free(struct sequence_session *s)
     heap_free(s);
 }
 
-static status find_sequence(struct sql_context *c, uint32_t oid, const struct table_desc **out)
+/* Whether the sequence is an identity column's, in a table that the user may write. */
+static bool serves_identity(const struct sql_context *c, const struct table_desc *sequence)
+{
+    const struct table_desc *t = catalog_peek_table(c->catalog, sequence->sequence.owner_table_oid);
+
+    return t != NULL && t->columns[sequence->sequence.owner_column - 1].identity != IDENTITY_NONE &&
+           access_has_column(c->catalog, c->user_oid, t, 0, ACL_INSERT | ACL_UPDATE);
+}
+
+/* What each function needs: one of these. */
+enum { TO_READ = ACL_USAGE | ACL_SELECT, TO_ADVANCE = ACL_USAGE | ACL_UPDATE, TO_SET = ACL_UPDATE };
+
+static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
+                            const struct table_desc **out)
 {
     TRY_RETURN(catalog_table_by_oid(c->catalog, oid, out));
     if (*out == NULL)
         return status_new(ST_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
     if ((*out)->kind != RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", (*out)->name);
-    return STATUS_OK;
+    if (access_has_relation(c->catalog, c->user_oid, *out, any) ||
+        (any == TO_ADVANCE && serves_identity(c, *out)))
+        return STATUS_OK;
+    return access_denied(*out);
 }
 
 static status refuse_read_only(struct sql_context *c, const char *function)
@@ -97,7 +114,7 @@ status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
     struct taken            *t;
     struct sequence_run      run;
 
-    TRY_RETURN(find_sequence(c, oid, &d));
+    TRY_RETURN(find_sequence(c, oid, TO_ADVANCE, &d));
     TRY_RETURN(refuse_read_only(c, "nextval"));
     t = umap_get(&c->sequences->taken, oid);
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
@@ -122,7 +139,7 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
     const struct table_desc *d;
     const struct taken      *t;
 
-    TRY_RETURN(find_sequence(c, oid, &d));
+    TRY_RETURN(find_sequence(c, oid, TO_READ, &d));
     t = umap_get(&c->sequences->taken, oid);
     if (t == NULL)
         return status_new(ST_WRONG_STATE,
@@ -148,7 +165,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     struct catalog          *catalog = catalog_view_catalog(c->catalog);
     const struct table_desc *d;
 
-    TRY_RETURN(find_sequence(c, oid, &d));
+    TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
     TRY_RETURN(refuse_read_only(c, "setval"));
     if (value < d->sequence.min || value > d->sequence.max)
         return status_new(ST_NUMERIC_OUT_OF_RANGE,

@@ -68,6 +68,10 @@ status acl_hold(const struct ddl *d, struct acl_target target, struct securable 
 void acl_batch_add(const struct ddl *d, struct acl_batch *b, const struct securable *s,
                    const struct acl *acl)
 {
+    /* A column or a parameter has a list only while somebody was granted something. */
+    if ((s->target.kind == ACL_ON_COLUMN || s->target.kind == ACL_ON_PARAMETER) &&
+        acl_equal(acl, acl_default(d->a, s->target.kind, s->owner)))
+        acl = NULL;
     ARENA_GROW(d->a, b->items, b->count, b->capacity);
     b->items[b->count] = *s;
     b->items[b->count++].acl = acl;

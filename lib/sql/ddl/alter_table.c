@@ -1,6 +1,7 @@
 /* ALTER TABLE: its commands, in the order of their passes (alter.h), each on the descriptor that the
  * one before has left. What concerns one column is in alter_column.c and alter_type.c. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/privileges.h"
 #include "sql/ddl/view.h"
 
 #include "kv/keys.h"
@@ -96,30 +97,6 @@ static status alter_constraint(const struct ddl *d, const struct table_desc *bef
 
 /* ---- commands ---- */
 
-static status change_owner(const struct ddl *d, const struct table_desc *before,
-                           const PgQuery__RoleSpec *owner)
-{
-    struct table_desc *t = table_desc_copy(d->a, before, 0);
-
-    TRY_RETURN(ddl_role(d, owner, &t->owner_oid));
-    TRY_RETURN(catalog_put_table(d->v, t));
-    /* Sequences of its columns follow. */
-    for (size_t i = 0; i < t->column_count; i++) {
-        const struct table_desc *sequence = NULL;
-        struct table_desc       *copy;
-
-        if (t->columns[i].sequence_oid == 0)
-            continue;
-        TRY_RETURN(catalog_table_by_oid_for_change(d->v, t->columns[i].sequence_oid, &sequence));
-        if (sequence == NULL)
-            continue;
-        copy = table_desc_copy(d->a, sequence, 0);
-        copy->owner_oid = t->owner_oid;
-        TRY_RETURN(catalog_put_table(d->v, copy));
-    }
-    return STATUS_OK;
-}
-
 static status run_table_command(const struct ddl *d, const struct table_desc *t,
                                 const PgQuery__AlterTableCmd *cmd)
 {
@@ -133,7 +110,7 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterConstraint:
         return alter_constraint(d, t, cmd->def->constraint);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
-        return change_owner(d, t, cmd->newowner);
+        return relation_set_owner(d, t, cmd->newowner);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
         return t->kind == RELATION_VIEW ? STATUS_OK
                                         : options_check(d, cmd->def->list->items,

@@ -44,7 +44,7 @@ status column_type(const struct ddl *d, const PgQuery__TypeName *name, uint32_t 
                       status_new(ST_INVALID_TABLE_DEFINITION, "column cannot have pseudo-type %s",
                                  type_format(d->a, *type, -1)),
                       name->location);
-    return STATUS_OK;
+    return ddl_check(d, ACL_ON_TYPE, *type, ACL_USAGE);
 }
 
 status column_collation(const struct ddl *d, const PgQuery__CollateClause *clause, uint32_t type,

@@ -440,6 +440,13 @@ status foreign_key_unlink(const struct ddl *d, struct table_desc *t, uint32_t re
     return catalog_put_table(d->v, changed);
 }
 
+static status may_reference(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                            const char *index)
+{
+    (void)index;
+    return access_has_column(v, role, t, 0, ACL_REFERENCES) ? STATUS_OK : access_denied(t);
+}
+
 static status find_referenced(const struct ddl *d, const struct table_desc *t,
                               const PgQuery__Constraint *k, const struct table_desc **out)
 {
@@ -458,9 +465,7 @@ static status find_referenced(const struct ddl *d, const struct table_desc *t,
             return STATUS_OK;
         }
     }
-    TRY_RETURN(catalog_hold_by_name(d->v, schema, k->pktable->relname, HOLD_EXTEND, out));
-    if (*out == NULL)
-        return catalog_relation_missing(d->v, schema, k->pktable->relname);
+    TRY_RETURN(ddl_guarded_relation(d, k->pktable, HOLD_EXTEND, may_reference, out));
     if ((*out)->oid < OID_FIRST_USER)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", (*out)->name);
@@ -483,6 +488,9 @@ static status add_foreign_key(const struct ddl *d, struct table_desc *t,
     TRY_RETURN(fk_columns(d, t, k->fk_attrs, k->n_fk_attrs, c.columns));
     TRY_RETURN(fk_columns(d, ref, k->pk_attrs, k->n_pk_attrs, c.ref_columns));
     TRY_RETURN(find_target(ref, k, &c));
+    for (size_t i = 0; i < c.column_count; i++)
+        if (!access_has_column(d->v, d->c->user_oid, ref, c.ref_columns[i], ACL_REFERENCES))
+            return access_denied(ref);
     c.name = fk_name(d, t, k, &c);
     TRY_RETURN(foreign_key_check_types(d, t, ref, &c));
     TRY_RETURN(fk_actions(d, t, k, &c));

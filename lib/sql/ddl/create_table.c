@@ -62,21 +62,26 @@ struct like_later {
     struct like_later              *next;
 };
 
+static status may_read(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                       const char *index)
+{
+    (void)index;
+    return access_check_relation(v, role, t, ACL_SELECT);
+}
+
 static status like_columns(const struct ddl *d, struct table_desc *t,
                            const PgQuery__TableLikeClause *like, struct like_later ***tail)
 {
     const struct table_desc *from;
     struct like_later       *later = ARENA_NEW(d->a, struct like_later);
-    const char              *schema;
 
-    TRY_RETURN(ddl_schema_name(d, like->relation, &schema));
-    TRY_RETURN(catalog_hold_by_name(d->v, schema, like->relation->relname, HOLD_READ, &from));
+    TRY_RETURN(ddl_at(d, ddl_guarded_relation(d, like->relation, HOLD_READ, may_read, &from),
+                      like->relation->location));
     /* Wait for a job that adds an index or a constraint: it may still fail. */
-    if (from != NULL && from->job != 0 && !from->is_being_copied && like->options != 0)
+    if (from->job != 0 && !from->is_being_copied && like->options != 0)
         TRY_RETURN(catalog_hold_by_oid(d->v, from->oid, HOLD_EXTEND, &from));
     if (from == NULL)
-        return ddl_at(d, catalog_relation_missing(d->v, schema, like->relation->relname),
-                      like->relation->location);
+        return catalog_relation_missing(d->v, NULL, like->relation->relname);
     if (from->kind == RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "relation \"%s\" is invalid in LIKE clause",
                           from->name);
@@ -254,6 +259,7 @@ static status new_table(const struct ddl *d, const struct schema_desc *schema, c
     t->schema_oid = schema->oid;
     t->database_oid = schema->database_oid;
     t->owner_oid = d->c->user_oid;
+    t->acl = default_privileges_for(d, ACL_ON_TABLE, t->owner_oid, schema->oid);
     t->next_key_id = 2;
     *out = t;
     return STATUS_OK;

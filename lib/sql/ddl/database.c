@@ -1,5 +1,5 @@
 /* Databases and schemas. */
-#include "sql/ddl/internal.h"
+#include "sql/ddl/privileges.h"
 
 #include "env/env.h"
 #include "sql/catalog/facts.h"
@@ -69,8 +69,10 @@ static status run_elements(const struct ddl *d, const PgQuery__CreateSchemaStmt 
 }
 
 /* The elements see each other, whatever the search path is. */
-static status run_inside(const struct ddl *d, const PgQuery__CreateSchemaStmt *s, const char *name)
+static status run_inside(const struct ddl *d, const PgQuery__CreateSchemaStmt *s, const char *name,
+                         uint32_t owner)
 {
+    struct actor       user = ddl_act_as(d, owner);
     size_t             count;
     const char *const *path = catalog_view_search_path(d->v, &count);
     const char       **names = ARENA_ARRAY(d->a, const char *, count + 1);
@@ -82,7 +84,16 @@ static status run_inside(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
     catalog_view_set_search_path(d->v, names, count + 1);
     st = run_elements(d, s, name);
     catalog_view_set_search_path(d->v, path, count);
+    ddl_act_again(d, user);
     return st;
+}
+
+status schema_put(const struct ddl *d, struct schema_desc *schema)
+{
+    /* Its name and owner alone must not open it to PUBLIC. */
+    if (schema->acl == NULL && schema_is_initial(schema) && privileges_are_stored(d))
+        schema->acl = acl_default(d->a, ACL_ON_SCHEMA, schema->owner_oid);
+    return catalog_put_schema(d->v, schema);
 }
 
 status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s)
@@ -94,9 +105,12 @@ status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
     d->result->tag = "CREATE SCHEMA";
     if (s->authrole != NULL)
         TRY_RETURN(ddl_role(d, s->authrole, &schema.owner_oid));
-    schema.name = given(s->schemaname)                                  ? s->schemaname
-                  : s->authrole != NULL && given(s->authrole->rolename) ? s->authrole->rolename
-                                                                        : d->c->user;
+    TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, schema.database_oid, ACL_CREATE));
+    TRY_RETURN(role_check_member(d, schema.owner_oid));
+    TRY_RETURN(role_hold(d, schema.owner_oid));
+    schema.name = given(s->schemaname)
+                      ? s->schemaname
+                      : arena_strdup(d->a, catalog_peek_role(d->v, schema.owner_oid)->name);
     TRY_RETURN(refuse_reserved(schema.name));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, 0, schema.name, &builtin));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, schema.database_oid, schema.name, &taken));
@@ -108,23 +122,42 @@ status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
         return STATUS_OK;
     }
     TRY_RETURN(catalog_new_oid(d->v, &schema.oid));
-    TRY_RETURN(catalog_put_schema(d->v, &schema));
-    return run_inside(d, s, schema.name);
+    schema.acl = default_privileges_for(d, ACL_ON_SCHEMA, schema.owner_oid, 0);
+    TRY_RETURN(schema_put(d, &schema));
+    return run_inside(d, s, schema.name, schema.owner_oid);
 }
 
 /* ---- databases ---- */
 
-/* Options that ask for what every database here has. */
-static status check_option(const struct ddl *d, const PgQuery__DefElem *e,
+static status apply_admission(const struct ddl *d, const PgQuery__DefElem *e,
+                              struct database_desc *out)
+{
+    bool allows = true;
+
+    if (ddl_equal(e->defname, "connection_limit")) {
+        TRY_RETURN(defelem_connection_limit(d, e, &out->connection_limit));
+        out->has_connection_limit = out->connection_limit >= 0;
+    } else {
+        TRY_RETURN(defelem_bool(d, e, &allows));
+        out->refuses_connections = !allows;
+    }
+    if (!allows && out->oid == catalog_view_database(d->v))
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "cannot disallow connections for current database");
+    return out->has_connection_limit || !allows ? privileges_require(d) : STATUS_OK;
+}
+
+/* Most options ask for what every database here has. */
+static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
                            struct database_desc *out)
 {
     const char             *text = defelem_text(d, e);
     const struct role_desc *role;
 
     if (ddl_equal(e->defname, "owner") && text != NULL) {
-        TRY_RETURN(catalog_role_by_name(d->v, text, &role));
-        if (role == NULL)
-            return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", text);
+        if (out->oid != 0)
+            return status_new(ST_SYNTAX_ERROR, "option \"owner\" not recognized");
+        TRY_RETURN(role_named(d, text, &role));
         out->owner_oid = role->oid;
         return STATUS_OK;
     }
@@ -139,10 +172,17 @@ static status check_option(const struct ddl *d, const PgQuery__DefElem *e,
             return STATUS_OK;
         return ddl_unsupported("copying database \"%s\" is not supported", text);
     }
-    if (ddl_equal(e->defname, "connection_limit") && text != NULL && !ddl_equal(text, "-1"))
-        return ddl_unsupported("connection limits of databases are not supported");
+    if (ddl_equal(e->defname, "connection_limit") || ddl_equal(e->defname, "allow_connections"))
+        return apply_admission(d, e, out);
     /* lc_collate, lc_ctype, locale, tablespace ...: names of what there is only one of. */
     return STATUS_OK;
+}
+
+status database_need_create(const struct ddl *d, const char *to)
+{
+    return access_may_create_databases(d->v, d->c->user_oid)
+               ? STATUS_OK
+               : status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to %s database", to);
 }
 
 status ddl_create_database(const struct ddl *d, const PgQuery__CreatedbStmt *s)
@@ -153,7 +193,10 @@ status ddl_create_database(const struct ddl *d, const PgQuery__CreatedbStmt *s)
 
     d->result->tag = "CREATE DATABASE";
     for (size_t i = 0; i < s->n_options; i++)
-        TRY_RETURN(check_option(d, s->options[i]->def_elem, &database));
+        TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
+    TRY_RETURN(database_need_create(d, "create"));
+    TRY_RETURN(role_check_member(d, database.owner_oid));
+    TRY_RETURN(role_hold(d, database.owner_oid));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, database.name, &taken));
     if (taken != 0)
         return status_new(ST_DUPLICATE_DATABASE, "database \"%s\" already exists", database.name);
@@ -197,13 +240,33 @@ static status drop_schemas(const struct ddl *d, uint32_t database)
     return STATUS_OK;
 }
 
-static status find_database(const struct ddl *d, const char *name, const struct database_desc **out)
+/* The owner may change during the wait, so check before it and after it. */
+static status hold_own(const struct ddl *d, enum acl_kind kind, uint32_t oid, bool exclusive)
 {
-    TRY_RETURN(catalog_database_by_name(d->v, name, out));
-    if (*out == NULL)
-        return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", name);
-    TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, (*out)->oid, true));
-    return catalog_database_by_oid(d->v, (*out)->oid, out);
+    enum object_kind object = kind == ACL_ON_SCHEMA ? OBJECT_SCHEMA : OBJECT_DATABASE;
+
+    TRY_RETURN(ddl_check_owns(d, kind, oid));
+    TRY_RETURN(exclusive ? catalog_hold(d->v, object, oid, true)
+                         : catalog_hold_for_update(d->v, object, oid));
+    return ddl_check_owns(d, kind, oid);
+}
+
+static status hold_database(const struct ddl *d, const char *name, bool exclusive,
+                            struct database_desc *copy)
+{
+    const struct database_desc *database;
+    uint32_t                    oid;
+
+    TRY_RETURN(ddl_database_oid(d, name, &oid));
+    TRY_RETURN(hold_own(d, ACL_ON_DATABASE, oid, exclusive));
+    TRY_RETURN(catalog_database_by_oid(d->v, oid, &database));
+    *copy = *database;
+    return STATUS_OK;
+}
+
+status database_for_update(const struct ddl *d, const char *name, struct database_desc *copy)
+{
+    return hold_database(d, name, false, copy);
 }
 
 /* ---- databases in use ---- */
@@ -214,6 +277,7 @@ static status count_others(const struct ddl *d, uint32_t database, bool end, siz
     SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), d->c->account);
     struct activity_query       q = {.sessions = true, .database_oid = database};
     struct activity             all = {0};
+    bool                        found;
 
     *others = 0;
     if (d->c->facts != NULL)
@@ -223,7 +287,8 @@ static status count_others(const struct ddl *d, uint32_t database, bool end, siz
             continue;
         ++*others;
         if (end)
-            (void)d->c->facts->terminate(d->c, all.sessions[i].process_id);
+            TRY_RETURN(
+                d->c->facts->signal(d->c, SIGNAL_TERMINATE, all.sessions[i].process_id, &found));
     }
     return STATUS_OK;
 }
@@ -272,96 +337,79 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
                                  s->dbname));
         return STATUS_OK;
     }
-    if (database != NULL && database->oid == catalog_view_database(d->v))
-        return status_new(ST_OBJECT_IN_USE, "cannot drop the currently open database");
-    if (database != NULL) /* before it is held: its sessions may hold it */
-        TRY_RETURN(refuse_in_use(d, database, is_forced(s)));
-    TRY_RETURN(find_database(d, s->dbname, &database));
     if (database == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", s->dbname);
+    TRY_RETURN(ddl_check_owns(d, ACL_ON_DATABASE, database->oid));
+    if (database->oid == catalog_view_database(d->v))
+        return status_new(ST_OBJECT_IN_USE, "cannot drop the currently open database");
+    TRY_RETURN(refuse_in_use(d, database, is_forced(s))); /* first: its sessions may hold it */
+    TRY_RETURN(hold_own(d, ACL_ON_DATABASE, database->oid, true));
     TRY_RETURN(drop_contents(d, database->oid));
     TRY_RETURN(drop_schemas(d, database->oid));
+    TRY_RETURN(role_settings_forget(d, database->oid));
     return catalog_remove(d->v, OBJECT_DATABASE, database->oid);
 }
 
 status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt *s)
 {
-    const struct database_desc *before;
-    struct database_desc        copy;
+    struct database_desc copy;
 
     d->result->tag = "ALTER DATABASE";
-    TRY_RETURN(find_database(d, s->dbname, &before));
-    copy = *before;
+    TRY_RETURN(database_for_update(d, s->dbname, &copy));
     for (size_t i = 0; i < s->n_options; i++)
-        TRY_RETURN(check_option(d, s->options[i]->def_elem, &copy));
-    return STATUS_OK;
+        TRY_RETURN(apply_option(d, s->options[i]->def_elem, &copy));
+    return catalog_put_database(d->v, &copy);
 }
 
-/* ---- renaming and owners, for rename.c ---- */
+/* ---- renaming, for rename.c ---- */
 
 status database_rename(const struct ddl *d, const char *name, const char *new_name)
 {
-    const struct database_desc *before;
-    struct database_desc        copy;
-    uint32_t                    taken;
+    struct database_desc copy;
+    uint32_t             taken;
 
-    TRY_RETURN(find_database(d, name, &before));
-    if (before->oid == catalog_view_database(d->v))
+    TRY_RETURN(hold_database(d, name, true, &copy));
+    TRY_RETURN(database_need_create(d, "rename"));
+    if (copy.oid == catalog_view_database(d->v))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "current database cannot be renamed");
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, new_name, &taken));
     if (taken != 0)
         return status_new(ST_DUPLICATE_DATABASE, "database \"%s\" already exists", new_name);
-    TRY_RETURN(refuse_in_use(d, before, false));
-    copy = *before;
+    TRY_RETURN(refuse_in_use(d, &copy, false));
     copy.name = new_name;
     return catalog_put_database(d->v, &copy);
 }
 
-status database_set_owner(const struct ddl *d, const char *name, uint32_t owner)
+status schema_for_update(const struct ddl *d, const char *name, struct schema_desc *copy)
 {
-    const struct database_desc *before;
-    struct database_desc        copy;
+    const struct schema_desc *schema;
+    struct securable          s;
+    uint32_t                  oid;
 
-    TRY_RETURN(find_database(d, name, &before));
-    copy = *before;
-    copy.owner_oid = owner;
-    return catalog_put_database(d->v, &copy);
-}
-
-static status find_schema(const struct ddl *d, const char *name, const struct schema_desc **out)
-{
-    TRY_RETURN(catalog_schema_by_name(d->v, name, out));
-    if (*out == NULL)
-        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
-    if ((*out)->database_oid == 0)
+    TRY_RETURN(ddl_schema_oid(d, name, &oid));
+    if (catalog_peek_schema(d->v, oid)->database_oid == 0)
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of schema %s", name);
-    TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, (*out)->oid, true));
-    return catalog_schema_by_oid(d->v, (*out)->oid, out);
+    TRY_RETURN(hold_own(d, ACL_ON_SCHEMA, oid, true));
+    TRY_RETURN(catalog_schema_by_oid(d->v, oid, &schema));
+    *copy = *schema;
+    /* The list of "public" must survive another name or owner. */
+    if (privileges_are_stored(d) &&
+        securable_find(d->v, (struct acl_target){.kind = ACL_ON_SCHEMA, .oid = oid}, &s))
+        copy->acl = s.acl;
+    return STATUS_OK;
 }
 
 status schema_rename(const struct ddl *d, const char *name, const char *new_name)
 {
-    const struct schema_desc *before;
-    struct schema_desc        copy;
-    uint32_t                  taken;
+    struct schema_desc copy;
+    uint32_t           taken;
 
     TRY_RETURN(refuse_reserved(new_name));
-    TRY_RETURN(find_schema(d, name, &before));
-    TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, before->database_oid, new_name, &taken));
+    TRY_RETURN(schema_for_update(d, name, &copy));
+    TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, copy.database_oid, ACL_CREATE));
+    TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, copy.database_oid, new_name, &taken));
     if (taken != 0)
         return status_new(ST_DUPLICATE_SCHEMA, "schema \"%s\" already exists", new_name);
-    copy = *before;
     copy.name = new_name;
-    return catalog_put_schema(d->v, &copy);
-}
-
-status schema_set_owner(const struct ddl *d, const char *name, uint32_t owner)
-{
-    const struct schema_desc *before;
-    struct schema_desc        copy;
-
-    TRY_RETURN(find_schema(d, name, &before));
-    copy = *before;
-    copy.owner_oid = owner;
-    return catalog_put_schema(d->v, &copy);
+    return schema_put(d, &copy);
 }

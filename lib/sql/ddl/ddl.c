@@ -34,6 +34,11 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_ALTER_ROLE_STMT:
     case PG_QUERY__NODE__NODE_DROP_ROLE_STMT:
     case PG_QUERY__NODE__NODE_GRANT_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_ROLE_SET_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_DATABASE_SET_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_DEFAULT_PRIVILEGES_STMT:
+    case PG_QUERY__NODE__NODE_REASSIGN_OWNED_STMT:
+    case PG_QUERY__NODE__NODE_DROP_OWNED_STMT:
     case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
         return true;
     default:
@@ -129,6 +134,16 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_grant(d, n->grant_stmt);
     case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
         return ddl_grant_role(d, n->grant_role_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_ROLE_SET_STMT:
+        return ddl_alter_role_set(d, n->alter_role_set_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_DATABASE_SET_STMT:
+        return ddl_alter_database_set(d, n->alter_database_set_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_DEFAULT_PRIVILEGES_STMT:
+        return ddl_alter_default_privileges(d, n->alter_default_privileges_stmt);
+    case PG_QUERY__NODE__NODE_REASSIGN_OWNED_STMT:
+        return ddl_reassign_owned(d, n->reassign_owned_stmt);
+    case PG_QUERY__NODE__NODE_DROP_OWNED_STMT:
+        return ddl_drop_owned(d, n->drop_owned_stmt);
     default:
         return ddl_missing_statement(n);
     }
@@ -141,6 +156,7 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
     status     st;
 
     memset(out, 0, sizeof *out);
+    TRY_RETURN(catalog_view_prove(d.v)); /* checks of privileges do not */
     st = online_try(&d, node, run);
     if (st == STATUS_NO_DATA)
         st = run(&d, node);

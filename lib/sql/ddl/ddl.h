@@ -26,12 +26,6 @@ struct ddl_hooks {
      * the caller commits, and waits for result.job. */
     slice job_text;
     bool  tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
-    /* For ALTER ROLE and ALTER DATABASE: check a SET or RESET of one setting, and that the current
-     * user may make it. Gives the name and the value to store, in `a`; *value NULL: remove the
-     * setting. A refusal is INSUFFICIENT_PRIVILEGE. */
-    status (*check_setting)(struct sql_context *c, struct arena *a,
-                            const PgQuery__VariableSetStmt *s, const char **name,
-                            const char **value);
 };
 
 struct ddl_result {

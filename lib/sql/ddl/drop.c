@@ -446,6 +446,18 @@ static status refuse_by_kind(struct drop *p, const struct drop_item *item)
     return STATUS_OK;
 }
 
+/* The search binds stored texts of all owners. */
+static status find_dependents(struct drop *p, const struct drop_item *items, size_t count)
+{
+    struct actor user = ddl_act_as(p->d, OID_ROLE_BOOTSTRAP);
+    status       st = STATUS_OK;
+
+    for (size_t i = 0; i < count && st_ok(st); i++)
+        st = dependents(p, &items[i], i);
+    ddl_act_again(p->d, user);
+    return st;
+}
+
 status drop_items(const struct ddl *d, const struct drop_item *items, size_t count, bool cascade)
 {
     struct drop p = {.d = d};
@@ -459,8 +471,7 @@ status drop_items(const struct ddl *d, const struct drop_item *items, size_t cou
         p.entries[p.count++] = (struct entry){.item = items[i], .wanted = true, .cause = i};
         p.capacity++;
     }
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(dependents(&p, &items[i], i));
+    TRY_RETURN(find_dependents(&p, items, count));
     TRY_RETURN(tell(&p, items, count, cascade));
     return carry_out(&p);
 }
@@ -505,48 +516,35 @@ static status wrong_kind(const struct table_desc *t, const char *name, const cha
         is[0] == 'i' ? "an" : "a", is);
 }
 
+/* The owner of a schema may drop what is in it. */
+static status may_drop(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                       const char *index)
+{
+    const struct schema_desc *schema = catalog_peek_schema(v, t->schema_oid);
+
+    if (schema != NULL && access_has_role(v, role, schema->owner_oid))
+        return STATUS_OK;
+    return catalog_guard_owner(v, role, t, index);
+}
+
 static status find_relation(const struct ddl *d, const PgQuery__DropStmt *s,
                             const PgQuery__Node *node, enum relation_kind kind,
                             struct drop_item *out, bool *found)
 {
-    const struct table_desc *t, *indexed;
-    const char              *schema, *name, *kind_name = relation_kind_name(kind);
-    size_t                   position;
-
-    *found = false;
-    node_names(node, &schema, &name);
-    TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, name, &t));
-    if (t == NULL) {
-        TRY_RETURN(catalog_index_by_name_for_change(d->v, schema, name, &indexed, &position));
-        if (indexed != NULL)
-            return wrong_kind(NULL, name, kind_name);
-        return missing(d, s, kind_name, schema, name);
-    }
-    if (t->kind != kind)
-        return wrong_kind(t, name, kind_name);
-    if (t->oid < OID_FIRST_USER)
-        return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                          "permission denied: \"%s\" is a system catalog", name);
-    *out = (struct drop_item){.kind = DROP_RELATION, .oid = t->oid};
-    *found = true;
-    return STATUS_OK;
-}
-
-static status find_index(const struct ddl *d, const PgQuery__DropStmt *s, const PgQuery__Node *node,
-                         struct drop_item *out, bool *found)
-{
     const struct table_desc *t;
-    const char              *schema, *name;
-    size_t                   position;
+    const char              *schema, *name, *kind_name = relation_kind_name(kind);
+    size_t                   index;
 
     *found = false;
     node_names(node, &schema, &name);
-    TRY_RETURN(catalog_index_by_name_for_change(d->v, schema, name, &t, &position));
-    if (t == NULL) {
-        TRY_RETURN(catalog_table_by_name(d->v, schema, name, &t));
-        return t != NULL ? wrong_kind(t, name, "index") : missing(d, s, "index", schema, name);
-    }
-    *out = (struct drop_item){.kind = DROP_INDEX, .oid = t->oid, .sub = t->indexes[position].oid};
+    TRY_RETURN(catalog_hold_guarded(d->v, schema, name, HOLD_CHANGE, may_drop, &t, &index));
+    if (t == NULL)
+        return missing(d, s, kind_name, schema, name);
+    if (kind != (index != SIZE_MAX ? RELATION_INDEX : t->kind))
+        return wrong_kind(index != SIZE_MAX ? NULL : t, name, kind_name);
+    TRY_RETURN(ddl_check_kind(t, WANT_ANY));
+    *out = index != SIZE_MAX ? (struct drop_item){DROP_INDEX, t->oid, t->indexes[index].oid}
+                             : (struct drop_item){DROP_RELATION, t->oid, 0};
     *found = true;
     return STATUS_OK;
 }
@@ -565,11 +563,14 @@ static status find_schema(const struct ddl *d, const PgQuery__DropStmt *s,
         ddl_notice(d, status_new(ST_SUCCESS, "schema \"%s\" does not exist, skipping", name));
         return STATUS_OK;
     }
+    TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, schema->oid));
     if (schema->database_oid == 0)
         return status_new(ST_DEPENDENT_OBJECTS,
                           "cannot drop schema %s because it is required by the database system",
                           name);
     TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, schema->oid, true));
+    if (catalog_peek_schema(d->v, schema->oid) != NULL) /* it may have another owner now */
+        TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, schema->oid));
     *out = (struct drop_item){.kind = DROP_SCHEMA, .oid = schema->oid};
     *found = true;
     return STATUS_OK;
@@ -590,7 +591,7 @@ static status find_target(const struct ddl *d, const PgQuery__DropStmt *s,
         return find_relation(d, s, node, RELATION_SEQUENCE, out, found);
     case PG_QUERY__OBJECT_TYPE__OBJECT_INDEX:
         d->result->tag = "DROP INDEX";
-        return find_index(d, s, node, out, found);
+        return find_relation(d, s, node, RELATION_INDEX, out, found);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         d->result->tag = "DROP SCHEMA";
         return find_schema(d, s, node, out, found);

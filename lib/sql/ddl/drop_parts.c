@@ -2,6 +2,7 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/statistics.h"
+#include "sql/ddl/privileges.h"
 #include "sql/exec/table.h"
 
 static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
@@ -158,6 +159,7 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
     case DROP_RELATION:
         return drop_relation(d, item->oid);
     case DROP_SCHEMA:
+        TRY_RETURN(default_privileges_forget(d, 0, item->oid));
         return catalog_remove(d->v, OBJECT_SCHEMA, item->oid);
     case DROP_CONSTRAINT:
         return drop_constraint(d, item->oid, item->sub);

@@ -88,10 +88,6 @@ static status change_object(const struct ddl *d, const struct grant *g, uint32_t
     struct securable s = *before;
 
     TRY_RETURN(change_list(d, g, privileges, before, NULL, &s));
-    /* A parameter is listed only while somebody has a privilege on it. */
-    if (s.target.kind == ACL_ON_PARAMETER &&
-        acl_equal(s.acl, acl_default(d->a, s.target.kind, s.owner)))
-        s.acl = NULL;
     acl_batch_add(d, batch, &s, s.acl);
     return STATUS_OK;
 }
@@ -113,7 +109,7 @@ static status change_column(const struct ddl *d, const struct grant *g, uint32_t
     rights.acl = acl_merge(d->a, table->acl, s.acl);
     TRY_RETURN(change_list(d, g, privileges, &rights, column->name, &s));
     if (!acl_equal(before, s.acl))
-        acl_batch_add(d, batch, &s, acl_count(s.acl) > 0 ? s.acl : NULL);
+        acl_batch_add(d, batch, &s, s.acl);
     return STATUS_OK;
 }
 
@@ -201,8 +197,8 @@ static status check_before_hold(const struct ddl *d, struct acl_target target)
     return securable_denied(&s);
 }
 
-status grant_on(const struct ddl *d, const struct grant *g, struct acl_target target,
-                struct acl_batch *batch)
+static status grant_on(const struct ddl *d, const struct grant *g, struct acl_target target,
+                       struct acl_batch *batch)
 {
     struct securable s;
     bool             found;

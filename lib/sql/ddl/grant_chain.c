@@ -124,3 +124,13 @@ status grant_apply(const struct ddl *d, const struct grant *g, uint32_t privileg
     }
     return STATUS_OK;
 }
+
+status grant_remove_role(const struct ddl *d, uint32_t role, struct securable *s)
+{
+    const struct acl *before = s->acl;
+
+    for (size_t i = 0; i < acl_count(before); i++)
+        if (before->items[i].grantee == role || before->items[i].grantor == role)
+            TRY_RETURN(revoke_item(d, s, before->items[i], true));
+    return STATUS_OK;
+}

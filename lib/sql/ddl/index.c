@@ -284,6 +284,18 @@ static status index_name(const struct ddl *d, const struct table_desc *t,
     return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", x->name);
 }
 
+/* The expressions are the owner's, so they run with the owner's rights. */
+static status fill(const struct ddl *d, const struct table_desc *t, size_t position)
+{
+    TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(index_is_new(d, t, position));
+    struct actor user = ddl_act_as(d, t->owner_oid);
+    status       st = table_backfill_index(d->c, t, position);
+
+    ddl_act_again(d, user);
+    return st;
+}
+
 status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 {
     const struct table_desc *before;
@@ -313,9 +325,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     *draft_add_index(d, t) = *x;
     if (d->job != NULL)
         return online_begin_index(d, t);
-    TRY_RETURN(catalog_put_table(d->v, t));
-    TRY_RETURN(index_is_new(d, t, t->index_count - 1));
-    return table_backfill_index(d->c, t, t->index_count - 1);
+    return fill(d, t, t->index_count - 1);
 }
 
 /* ---- REINDEX ---- */
@@ -324,9 +334,7 @@ static status rebuild(const struct ddl *d, struct table_desc *t, size_t position
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
-    TRY_RETURN(catalog_put_table(d->v, t));
-    TRY_RETURN(index_is_new(d, t, position));
-    return table_backfill_index(d->c, t, position);
+    return fill(d, t, position);
 }
 
 /* The primary index is the table, so only the others can be built anew. */
@@ -349,6 +357,7 @@ static status reindex_many(const struct ddl *d, const PgQuery__ReindexStmt *s)
         TRY_RETURN(catalog_schema_by_name(d->v, s->name, &schema));
         if (schema == NULL)
             return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", s->name);
+        TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, schema->oid));
     }
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
@@ -369,6 +378,9 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     size_t                   position;
 
     d->result->tag = "REINDEX";
+    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM ||
+        s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_DATABASE)
+        TRY_RETURN(ddl_check_owns(d, ACL_ON_DATABASE, catalog_view_database(d->v)));
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM)
         return STATUS_OK; /* system tables have no indexes */
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE) {

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "jobs/job.h"
+#include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/ddl.h"
@@ -60,23 +61,46 @@ status      defelem_connection_limit(const struct ddl *d, const PgQuery__DefElem
 status ddl_schema_oid(const struct ddl *d, const char *name, uint32_t *oid) MUST_CHECK;
 status ddl_database_oid(const struct ddl *d, const char *name, uint32_t *oid) MUST_CHECK;
 
-/* The schema that a new relation goes to, held against being dropped. */
+/* Keep a schema from being dropped; UNDEFINED_SCHEMA if it has been. */
+status ddl_hold_schema(const struct ddl *d, uint32_t oid, const char *name) MUST_CHECK;
+
+/* Whether the current user has one of the privileges, or owns the object. */
+status ddl_check(const struct ddl *d, enum acl_kind kind, uint32_t oid, uint32_t any) MUST_CHECK;
+status ddl_check_owns(const struct ddl *d, enum acl_kind kind, uint32_t oid) MUST_CHECK;
+
+/* Work as another role until ddl_act_again() gets the result. */
+struct actor {
+    uint32_t    oid;
+    const char *name;
+};
+struct actor ddl_act_as(const struct ddl *d, uint32_t role);
+void         ddl_act_again(const struct ddl *d, struct actor before);
+
+/* The list of a new object of `owner`; NULL: the default of its kind. */
+const struct acl *default_privileges_for(const struct ddl *d, enum acl_kind kind, uint32_t owner,
+                                         uint32_t schema);
+
+/* The schema that a new relation of the current user goes to. Both are held against being dropped. */
 status ddl_target_schema(const struct ddl *d, const PgQuery__RangeVar *rv,
                          const struct schema_desc **out) MUST_CHECK;
-/* Claim a relation's name: DUPLICATE_TABLE when it is taken, unless `taken` is not NULL. */
+/* Claim a relation's name, which needs CREATE on the schema: DUPLICATE_TABLE when it is taken, unless `taken` is not NULL. */
 status ddl_claim_relation(const struct ddl *d, const struct schema_desc *schema, const char *name,
                           bool *taken) MUST_CHECK;
 
 /* What a statement's relation must be: bits of 1 << kind. */
 enum { WANT_TABLE = 1, WANT_VIEW = 2, WANT_SEQUENCE = 4, WANT_ANY = 7 };
+status ddl_check_kind(const struct table_desc *t, unsigned want) MUST_CHECK;
 /* Find the relation and hold it exclusively. UNDEFINED_TABLE, or *out NULL with `missing_ok`;
- * WRONG_OBJECT_TYPE; INSUFFICIENT_PRIVILEGE for system tables. */
+ * WRONG_OBJECT_TYPE; INSUFFICIENT_PRIVILEGE for system tables, and for all but the owner. */
 status ddl_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
                     bool missing_ok, const struct table_desc **out) MUST_CHECK;
 /* The same with any hold. */
 status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
                          bool missing_ok, enum table_hold hold, const struct table_desc **out)
     MUST_CHECK;
+/* A relation of any kind, for the roles that the guard lets in. */
+status ddl_guarded_relation(const struct ddl *d, const PgQuery__RangeVar *rv, enum table_hold hold,
+                            hold_guard *guard, const struct table_desc **out) MUST_CHECK;
 /* The schema name to look a RangeVar up in, NULL for the path; checks its database. */
 status ddl_schema_name(const struct ddl *d, const PgQuery__RangeVar *rv, const char **out)
     MUST_CHECK;
@@ -331,9 +355,7 @@ status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s) MUST_CHECK;
 /* A statement inside another, whose tag and count do not matter. */
 status ddl_run_nested(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
 status database_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;
-status database_set_owner(const struct ddl *d, const char *name, uint32_t owner) MUST_CHECK;
 status schema_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;
-status schema_set_owner(const struct ddl *d, const char *name, uint32_t owner) MUST_CHECK;
 status role_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;
 
 /* Names in the relation's own statements: rename.c also serves ALTER TABLE ... ADD ... USING INDEX.

@@ -188,6 +188,16 @@ static status publish(struct online *o)
     return wipe(o, online_prefix(o->d.a, o->table->storage_id, o->table->log_key_id));
 }
 
+/* The expressions are the owner's, so they run with the owner's rights. */
+static status work_as_owner(struct online *o)
+{
+    struct actor system = ddl_act_as(&o->d, o->table->owner_oid);
+    status       st = online_work(o);
+
+    ddl_act_again(&o->d, system);
+    return st;
+}
+
 /* Rows of two types cannot be in use at once, so this step takes the table for itself. */
 static status swap(struct online *o)
 {
@@ -210,7 +220,7 @@ static status swap(struct online *o)
     }
     TRY_RETURN(st);
     txn_step(txn);
-    TRY_RETURN(online_work(o));
+    TRY_RETURN(work_as_owner(o));
     TRY_RETURN(alter_type_publish(&o->d, o->copy, (int16_t)o->change->column));
     job_end(o->job);
     return wipe(o, online_prefix(o->d.a, o->table->storage_id, 0));
@@ -276,7 +286,7 @@ static status advance(struct online *o)
     case STAGE_SWAP:
         return swap(o);
     default:
-        return online_work(o);
+        return work_as_owner(o);
     }
 }
 

@@ -21,9 +21,43 @@ status roles_hold(const struct ddl *d, PgQuery__Node *const *specs, size_t count
                   bool allows_public, uint32_t **out) MUST_CHECK;
 /* A copy to change and put. */
 status role_for_update(const struct ddl *d, uint32_t oid, struct role_desc *copy) MUST_CHECK;
-status role_refuse_reserved(const PgQuery__RoleSpec *spec) MUST_CHECK;
+/* Finds a role that is not predefined. */
+status role_to_alter(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid) MUST_CHECK;
+/* "must be superuser to ..." */
+status role_need_superuser(const struct ddl *d, const char *to) MUST_CHECK;
+status role_need_create_role(const struct ddl *d, const char *refusal) MUST_CHECK;
 /* "must be member of role ..." unless the current user is. */
 status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;
+
+/* ---- role_settings.c ---- */
+
+status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
+status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
+    MUST_CHECK;
+/* Remove what roles have set for a database that is being dropped. */
+status role_settings_forget(const struct ddl *d, uint32_t database) MUST_CHECK;
+
+/* ---- owner.c, drop_role.c ---- */
+
+struct role_dependencies;
+/* What depends on a role in this database or in none, if the user may `verb` `what`. */
+status owned_by(const struct ddl *d, uint32_t role, const char *verb, const char *what,
+                struct role_dependencies *out) MUST_CHECK;
+status relation_set_owner(const struct ddl *d, const struct table_desc *t,
+                          const PgQuery__RoleSpec *spec) MUST_CHECK;
+status ddl_reassign_owned(const struct ddl *d, const PgQuery__ReassignOwnedStmt *s) MUST_CHECK;
+status ddl_drop_owned(const struct ddl *d, const PgQuery__DropOwnedStmt *s) MUST_CHECK;
+
+/* ---- database.c ---- */
+
+/* For the owner alone: a copy to change and put. */
+status database_for_update(const struct ddl *d, const char *name, struct database_desc *copy)
+    MUST_CHECK;
+status schema_for_update(const struct ddl *d, const char *name, struct schema_desc *copy)
+    MUST_CHECK;
+status schema_put(const struct ddl *d, struct schema_desc *schema) MUST_CHECK;
+/* "permission denied to ... database" without CREATEDB. */
+status database_need_create(const struct ddl *d, const char *to) MUST_CHECK;
 
 /* ---- membership.c ---- */
 
@@ -45,7 +79,8 @@ status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s) MUST
 /* ---- acl_store.c ---- */
 
 /* Keep other changes of the target's list out, and find the newest list. *found is false when the
- * object has been dropped. Unlike those of securable_find(), the result lasts for the statement. */
+ * object has been dropped. The result lasts for the statement. A statement that is all of its
+ * transaction gets a weak lock on a relation, and must not change the relation in another way. */
 status acl_hold(const struct ddl *d, struct acl_target target, struct securable *out, bool *found)
     MUST_CHECK;
 /* The same for a target that is an entry, whether it has an object or not. */
@@ -92,9 +127,6 @@ struct grant {
 /* `allowed`: the privileges that the statement may name. */
 status grant_read(const struct ddl *d, const PgQuery__GrantStmt *s, uint32_t allowed,
                   struct grant *out) MUST_CHECK;
-/* Change a list as the current user. */
-status grant_on(const struct ddl *d, const struct grant *g, struct acl_target target,
-                struct acl_batch *batch) MUST_CHECK;
 
 /* ---- grant_chain.c ---- */
 
@@ -104,5 +136,16 @@ uint32_t grant_choose_grantor(const struct ddl *d, const struct securable *s, ui
 /* Change s->acl, which is not the default's NULL, for all grantees. */
 status   grant_apply(const struct ddl *d, const struct grant *g, uint32_t privileges,
                      uint32_t grantor, struct securable *s) MUST_CHECK;
+/* Remove all that the role has been granted, and all that it has granted. */
+status   grant_remove_role(const struct ddl *d, uint32_t role, struct securable *s) MUST_CHECK;
+
+/* ---- default_privileges.c ---- */
+
+status default_privileges_change(const struct ddl *d, const struct grant *g,
+                                 struct acl_target target) MUST_CHECK;
+/* Remove the entries of a creator, or with `creator` 0 those of a schema. */
+status default_privileges_forget(const struct ddl *d, uint32_t creator, uint32_t schema) MUST_CHECK;
+status ddl_alter_default_privileges(const struct ddl                          *d,
+                                    const PgQuery__AlterDefaultPrivilegesStmt *s) MUST_CHECK;
 
 #endif

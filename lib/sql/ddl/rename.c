@@ -1,4 +1,4 @@
-/* ALTER ... RENAME, SET SCHEMA and OWNER TO. */
+/* ALTER ... RENAME and SET SCHEMA. */
 #include "sql/ddl/view.h"
 
 /* ---- stored texts ---- */
@@ -43,8 +43,7 @@ static status number_texts(const struct ddl *d, struct table_desc *t, bool *chan
     return STATUS_OK;
 }
 
-/* Before anything gets another name: no stored text may rely on the old one. */
-static status settle_texts(const struct ddl *d)
+static status settle_each_text(const struct ddl *d)
 {
     const struct table_desc **tables, *before;
     size_t                    count;
@@ -68,6 +67,16 @@ static status settle_texts(const struct ddl *d)
         TRY_RETURN(catalog_put_table(d->v, t));
     }
     return STATUS_OK;
+}
+
+/* Before anything gets another name: no stored text may rely on the old one, whoever owns it. */
+static status settle_texts(const struct ddl *d)
+{
+    struct actor user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
+    status       st = settle_each_text(d);
+
+    ddl_act_again(d, user);
+    return st;
 }
 
 /* ---- relations ---- */
@@ -212,6 +221,16 @@ static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *
     return catalog_put_table(d->v, t);
 }
 
+static status rename_schema(const struct ddl *d, const PgQuery__RenameStmt *s)
+{
+    uint32_t oid;
+
+    TRY_RETURN(ddl_schema_oid(d, s->subname, &oid));
+    TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, oid));
+    TRY_RETURN(settle_texts(d));
+    return schema_rename(d, s->subname, s->newname);
+}
+
 status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
 {
     d->result->tag = "ALTER TABLE";
@@ -235,8 +254,7 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
         return rename_constraint(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         d->result->tag = "ALTER SCHEMA";
-        TRY_RETURN(settle_texts(d));
-        return schema_rename(d, s->subname, s->newname);
+        return rename_schema(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:
         d->result->tag = "ALTER DATABASE";
         return database_rename(d, s->subname, s->newname);
@@ -298,27 +316,9 @@ status ddl_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt 
                           "cannot move an owned sequence into another schema");
     if (schema->oid == t->schema_oid)
         return STATUS_OK;
-    TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, schema->oid, false));
+    TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, schema->oid, ACL_CREATE));
+    TRY_RETURN(ddl_hold_schema(d, schema->oid, schema->name));
     TRY_RETURN(settle_texts(d));
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, t->oid, &t));
     return move_relation(d, t, schema->oid);
-}
-
-/* ---- OWNER TO ---- */
-
-status ddl_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
-{
-    uint32_t owner;
-
-    TRY_RETURN(ddl_role(d, s->newowner, &owner));
-    switch (s->object_type) {
-    case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
-        d->result->tag = "ALTER SCHEMA";
-        return schema_set_owner(d, ddl_node_string(s->object), owner);
-    case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:
-        d->result->tag = "ALTER DATABASE";
-        return database_set_owner(d, ddl_node_string(s->object), owner);
-    default:
-        return ddl_missing_object("OWNER TO", s->object_type);
-    }
 }

@@ -33,7 +33,7 @@ status role_hold(const struct ddl *d, uint32_t oid)
 {
     const struct role_desc *role;
 
-    if (oid == OID_ROLE_BOOTSTRAP || role_is_predefined(oid))
+    if (role_is_pinned(oid))
         return STATUS_OK;
     TRY_RETURN(catalog_hold(d->v, OBJECT_ROLE, oid, false));
     return find_held(d, oid, &role);
@@ -82,11 +82,30 @@ static status refuse_reserved(const char *name)
                          "Role names starting with \"pg_\" are reserved.");
 }
 
-status role_refuse_reserved(const PgQuery__RoleSpec *spec)
+status role_to_alter(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid)
 {
-    status st = refuse_reserved(spec->rolename);
+    const struct role_desc *role;
+    status                  st = refuse_reserved(spec->rolename);
 
-    return st_ok(st) ? st : status_detail(st, "Cannot alter reserved roles.");
+    if (!st_ok(st))
+        return status_detail(st, "Cannot alter reserved roles.");
+    TRY_RETURN(ddl_role(d, spec, oid));
+    TRY_RETURN(find_held(d, *oid, &role));
+    return refuse_reserved(role->name); /* CURRENT_USER may be a predefined role */
+}
+
+status role_need_superuser(const struct ddl *d, const char *to)
+{
+    return access_is_superuser(d->v, d->c->user_oid)
+               ? STATUS_OK
+               : status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to %s", to);
+}
+
+status role_need_create_role(const struct ddl *d, const char *refusal)
+{
+    return access_may_create_roles(d->v, d->c->user_oid)
+               ? STATUS_OK
+               : status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", refusal);
 }
 
 /* ---- options ---- */
@@ -179,20 +198,6 @@ static status apply_members(const struct ddl *d, const PgQuery__DefElem *e,
                      : membership_change(d, &m, e->arg->list->items, e->arg->list->n_items);
 }
 
-static status need_superuser(const struct ddl *d, const char *to)
-{
-    return access_is_superuser(d->v, d->c->user_oid)
-               ? STATUS_OK
-               : status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to %s", to);
-}
-
-static status need_create_role(const struct ddl *d, const char *refusal)
-{
-    return access_may_create_roles(d->v, d->c->user_oid)
-               ? STATUS_OK
-               : status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", refusal);
-}
-
 static status claim_name(const struct ddl *d, const char *name)
 {
     uint32_t taken;
@@ -208,12 +213,12 @@ static status claim_name(const struct ddl *d, const char *name)
 static status check_create(const struct ddl *d, const struct role_desc *role)
 {
     if (role->superuser)
-        return need_superuser(d, "create superusers");
+        return role_need_superuser(d, "create superusers");
     if (role->replication)
-        return need_superuser(d, "create replication users");
+        return role_need_superuser(d, "create replication users");
     if (role->bypass_rls)
-        return need_superuser(d, "create bypassrls users");
-    return need_create_role(d, "permission denied to create role");
+        return role_need_superuser(d, "create bypassrls users");
+    return role_need_create_role(d, "permission denied to create role");
 }
 
 /* IN ROLE */
@@ -236,11 +241,8 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     d->result->tag = "CREATE ROLE";
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
     role.is_unchecked = !privileges_are_stored(d);
-    TRY_RETURN(catalog_view_prove(d->v));
     TRY_RETURN(apply_attributes(d, o, &role));
     TRY_RETURN(check_create(d, &role));
-    if (role.is_unchecked)
-        TRY_RETURN(need_superuser(d, "create roles until the upgrade is finalized"));
     TRY_RETURN(claim_name(d, role.name));
     TRY_RETURN(apply_password(d, o, &role));
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
@@ -259,14 +261,17 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
 static status check_alter(const struct ddl *d, const struct role_desc *role, struct options o)
 {
     if (role_is_superuser(role) || find_option(o, "superuser") != NULL)
-        return need_superuser(d, "alter superuser roles or change superuser attribute");
+        return role_need_superuser(d, "alter superuser roles or change superuser attribute");
     if (role->replication || find_option(o, "isreplication") != NULL)
-        return need_superuser(d, "alter replication roles or change replication attribute");
+        return role_need_superuser(d, "alter replication roles or change replication attribute");
     if (find_option(o, "bypassrls") != NULL)
-        return need_superuser(d, "change bypassrls attribute");
+        return role_need_superuser(d, "change bypassrls attribute");
+    if (find_option(o, "connectionlimit") != NULL &&
+        (role->oid == d->c->user_oid || role->oid == d->c->session_user_oid))
+        return role_need_superuser(d, "change one's own connection limit");
     if (role->oid == d->c->user_oid && o.count == 1 && find_option(o, "password") != NULL)
         return STATUS_OK;
-    return need_create_role(d, "permission denied");
+    return role_need_create_role(d, "permission denied");
 }
 
 status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
@@ -277,10 +282,8 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
     uint32_t                oid;
 
     d->result->tag = "ALTER ROLE";
-    TRY_RETURN(role_refuse_reserved(s->role));
-    TRY_RETURN(ddl_role(d, s->role, &oid));
+    TRY_RETURN(role_to_alter(d, s->role, &oid));
     TRY_RETURN(find_held(d, oid, &role));
-    TRY_RETURN(refuse_reserved(role->name)); /* CURRENT_USER may be a predefined role */
     TRY_RETURN(check_alter(d, role, o));
     TRY_RETURN(role_for_update(d, oid, &copy));
     TRY_RETURN(check_alter(d, &copy, o)); /* the role may have changed during the wait */
@@ -302,8 +305,8 @@ static status check_rename(const struct ddl *d, const struct role_desc *role)
     if (role->oid == d->c->user_oid)
         return ddl_unsupported("current user cannot be renamed");
     TRY_RETURN(refuse_reserved(role->name));
-    return role_is_superuser(role) ? need_superuser(d, "rename superusers")
-                                   : need_create_role(d, "permission denied to rename role");
+    return role_is_superuser(role) ? role_need_superuser(d, "rename superusers")
+                                   : role_need_create_role(d, "permission denied to rename role");
 }
 
 status role_rename(const struct ddl *d, const char *name, const char *new_name)
@@ -319,65 +322,4 @@ status role_rename(const struct ddl *d, const char *name, const char *new_name)
     copy.name = new_name;
     ddl_rename_password(d, &copy);
     return catalog_put_role(d->v, &copy);
-}
-
-/* ---- DROP ROLE ---- */
-
-static status refuse_owner(const struct ddl *d, const struct role_desc *role)
-{
-    const struct table_desc    **tables;
-    const struct schema_desc   **schemas;
-    const struct database_desc **databases;
-    const char                  *what = NULL;
-    size_t                       count;
-
-    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count && what == NULL; i++)
-        if (tables[i]->owner_oid == role->oid)
-            what = arena_printf(d->a, "owner of %s %s", relation_kind_name(tables[i]->kind),
-                                ddl_relation_name(d, tables[i]));
-    TRY_RETURN(catalog_list_all_schemas(d->v, d->a, &schemas, &count));
-    for (size_t i = 0; i < count && what == NULL; i++)
-        if (schemas[i]->owner_oid == role->oid)
-            what = arena_printf(d->a, "owner of schema %s", schemas[i]->name);
-    TRY_RETURN(catalog_list_databases(d->v, d->a, &databases, &count));
-    for (size_t i = 0; i < count && what == NULL; i++)
-        if (databases[i]->owner_oid == role->oid)
-            what = arena_printf(d->a, "owner of database %s", databases[i]->name);
-    if (what == NULL)
-        return STATUS_OK;
-    return status_detail(status_new(ST_DEPENDENT_OBJECTS,
-                                    "role \"%s\" cannot be dropped because "
-                                    "some objects depend on it",
-                                    role->name),
-                         "%s", what);
-}
-
-status ddl_drop_role(const struct ddl *d, const PgQuery__DropRoleStmt *s)
-{
-    d->result->tag = "DROP ROLE";
-    for (size_t i = 0; i < s->n_roles; i++) {
-        const char             *name = s->roles[i]->role_spec->rolename;
-        const struct role_desc *role;
-
-        TRY_RETURN(catalog_role_by_name(d->v, name, &role));
-        if (role == NULL && s->missing_ok) {
-            ddl_notice(
-                d, status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist, skipping", name));
-            continue;
-        }
-        if (role == NULL)
-            return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
-        if (role->oid == d->c->user_oid)
-            return status_new(ST_OBJECT_IN_USE, "current user cannot be dropped");
-        if (role->oid < OID_FIRST_USER)
-            return status_new(ST_DEPENDENT_OBJECTS,
-                              "cannot drop role %s because it is required by the database system",
-                              name);
-        TRY_RETURN(catalog_hold(d->v, OBJECT_ROLE, role->oid, true));
-        TRY_RETURN(refuse_owner(d, role));
-        TRY_RETURN(membership_forget(d, role->oid));
-        TRY_RETURN(catalog_remove(d->v, OBJECT_ROLE, role->oid));
-    }
-    return STATUS_OK;
 }

@@ -168,6 +168,8 @@ static status set_owner(const struct ddl *d, struct table_desc *t, const PgQuery
                                         "sequence cannot be owned by relation \"%s\"", owner->name),
                              "This operation is not supported for %ss.",
                              relation_kind_name(owner->kind));
+    if (owner->owner_oid != t->owner_oid)
+        return status_new(ST_WRONG_STATE, "sequence must have same owner as table it is linked to");
     if (owner->schema_oid != t->schema_oid)
         return status_new(ST_WRONG_STATE,
                           "sequence must be in same schema as table it is linked to");
@@ -236,7 +238,7 @@ status sequence_apply_options(const struct ddl *d, struct table_desc *sequence,
 }
 
 static status new_sequence(const struct ddl *d, const struct schema_desc *schema, const char *name,
-                           uint32_t type, struct table_desc **out)
+                           uint32_t type, uint32_t owner, struct table_desc **out)
 {
     static const char *const columns[] = {"last_value", "log_cnt", "is_called"};
     struct table_desc       *t = ARENA_NEW(d->a, struct table_desc);
@@ -249,7 +251,8 @@ static status new_sequence(const struct ddl *d, const struct schema_desc *schema
     t->name = name;
     t->schema_oid = schema->oid;
     t->database_oid = schema->database_oid;
-    t->owner_oid = d->c->user_oid;
+    t->owner_oid = owner;
+    t->acl = default_privileges_for(d, ACL_ON_SEQUENCE, owner, schema->oid);
     t->sequence = (struct sequence_desc){.type = type, .increment = 1, .cache = 1};
     for (size_t i = 0; i < ARRAY_LEN(columns); i++) {
         struct column_desc *c = draft_add_column(d, t);
@@ -288,8 +291,7 @@ status sequence_create_owned(const struct ddl *d, const struct table_desc *t,
     if (name == NULL)
         name = choose_relation_name(d, t, column->name, "seq");
     TRY_RETURN(ddl_claim_relation(d, schema, name, NULL));
-    TRY_RETURN(new_sequence(d, schema, name, type, &sequence));
-    sequence->owner_oid = t->owner_oid;
+    TRY_RETURN(new_sequence(d, schema, name, type, t->owner_oid, &sequence));
     TRY_RETURN(sequence_apply_options(d, sequence, options, option_count, true));
     sequence->sequence.owner_table_oid = t->oid;
     sequence->sequence.owner_column = column->number;
@@ -332,7 +334,7 @@ status ddl_create_sequence(const struct ddl *d, const PgQuery__CreateSeqStmt *s)
                                  s->sequence->relname));
         return STATUS_OK;
     }
-    TRY_RETURN(new_sequence(d, schema, s->sequence->relname, OID_INT8, &t));
+    TRY_RETURN(new_sequence(d, schema, s->sequence->relname, OID_INT8, d->c->user_oid, &t));
     TRY_RETURN(sequence_apply_options(d, t, s->options, s->n_options, true));
     return catalog_put_table(d->v, t);
 }

@@ -26,6 +26,7 @@ static status define_columns(const struct ddl *d, const PgQuery__IntoClause *int
         c = draft_add_column(d, t);
         c->name = name;
         c->type = targets[i].expr->type == OID_UNKNOWN ? OID_TEXT : targets[i].expr->type;
+        TRY_RETURN(ddl_check(d, ACL_ON_TYPE, c->type, ACL_USAGE));
         c->typmod = targets[i].expr->typmod;
         c->collation = targets[i].expr->collation;
         if (c->collation == 0 && type_by_oid(c->type)->collatable)

@@ -1,5 +1,5 @@
 /* TRUNCATE and COMMENT ON. */
-#include "sql/ddl/internal.h"
+#include "sql/ddl/privileges.h"
 
 #include "sql/exec/table.h"
 
@@ -24,6 +24,13 @@ static void targets_add(const struct ddl *d, struct targets *p, const struct tab
     p->items[p->count++] = t;
 }
 
+static status may_truncate(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                           const char *index)
+{
+    (void)index;
+    return access_check_relation(v, role, t, ACL_TRUNCATE);
+}
+
 /* Tables that reference what is truncated come along with CASCADE, and are a reason to refuse
  * without: their rows would point at nothing. */
 static status add_referencing(const struct ddl *d, struct targets *p, bool cascade)
@@ -34,8 +41,11 @@ static status add_referencing(const struct ddl *d, struct targets *p, bool casca
 
             if (targets_have(p, p->items[i]->inbound[j].table_oid))
                 continue;
-            TRY_RETURN(
-                catalog_table_by_oid_for_change(d->v, p->items[i]->inbound[j].table_oid, &from));
+            from = catalog_peek_table(d->v, p->items[i]->inbound[j].table_oid);
+            if (from != NULL && cascade)
+                TRY_RETURN(may_truncate(d->v, d->c->user_oid, from, NULL));
+            TRY_RETURN(catalog_hold_by_oid(d->v, p->items[i]->inbound[j].table_oid,
+                                           cascade ? HOLD_CHANGE : HOLD_READ, &from));
             if (from == NULL)
                 continue;
             if (!cascade)
@@ -64,9 +74,12 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));
-    for (size_t i = 0; restart && i < t->column_count; i++)
-        if (t->columns[i].sequence_oid != 0)
-            TRY_RETURN(sequence_restart(d, t->columns[i].sequence_oid));
+    for (size_t i = 0; restart && i < t->column_count; i++) {
+        if (t->columns[i].sequence_oid == 0)
+            continue;
+        TRY_RETURN(ddl_check_owns(d, ACL_ON_SEQUENCE, t->columns[i].sequence_oid));
+        TRY_RETURN(sequence_restart(d, t->columns[i].sequence_oid));
+    }
     return STATUS_OK;
 }
 
@@ -77,7 +90,9 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
 
     d->result->tag = "TRUNCATE TABLE";
     for (size_t i = 0; i < s->n_relations; i++) {
-        TRY_RETURN(ddl_relation(d, s->relations[i]->range_var, WANT_TABLE, false, &t));
+        TRY_RETURN(
+            ddl_guarded_relation(d, s->relations[i]->range_var, HOLD_CHANGE, may_truncate, &t));
+        TRY_RETURN(ddl_check_kind(t, WANT_TABLE));
         targets_add(d, &p, t);
     }
     TRY_RETURN(add_referencing(d, &p, s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
@@ -109,7 +124,8 @@ static status find_part(const struct ddl *d, const PgQuery__Node *list,
     schema = n > 2 ? ddl_node_string(items[n - 3]) : NULL;
     name = ddl_node_string(items[n - 2]);
     TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, name, out));
-    return *out != NULL ? STATUS_OK : catalog_relation_missing(d->v, schema, name);
+    return *out != NULL ? ddl_check_kind(*out, WANT_ANY)
+                        : catalog_relation_missing(d->v, schema, name);
 }
 
 static status comment_on_column(const struct ddl *d, const PgQuery__CommentStmt *s)
@@ -180,49 +196,39 @@ static status comment_on_relation(const struct ddl *d, const PgQuery__CommentStm
 
 static status comment_on_schema(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
-    const struct schema_desc *before;
-    struct schema_desc        copy;
-    const char               *name = ddl_node_string(s->object);
+    struct schema_desc copy;
 
-    TRY_RETURN(catalog_schema_by_name(d->v, name, &before));
-    if (before == NULL || before->database_oid == 0)
-        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
-    TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, before->oid, true));
-    copy = *before;
+    TRY_RETURN(schema_for_update(d, ddl_node_string(s->object), &copy));
     copy.comment = comment_text(s);
-    return catalog_put_schema(d->v, &copy);
+    return schema_put(d, &copy);
 }
 
 static status comment_on_database(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
-    const struct database_desc *before;
-    struct database_desc        copy;
-    const char                 *name = ddl_node_string(s->object);
+    struct database_desc copy;
+    status               st = database_for_update(d, ddl_node_string(s->object), &copy);
 
-    TRY_RETURN(catalog_database_by_name(d->v, name, &before));
-    if (before == NULL) { /* so that dumps load under another name */
-        status st = status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", name);
-
-        if (d->c->notice == NULL)
-            return st;
-        d->c->notice(d->c, "WARNING", st);
+    if (status_code(st) == ST_UNDEFINED_DATABASE) { /* so that dumps load under another name */
+        ddl_warning(d, st);
         return STATUS_OK;
     }
-    copy = *before;
+    TRY_RETURN(st);
     copy.comment = comment_text(s);
     return catalog_put_database(d->v, &copy);
 }
 
 static status comment_on_role(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
-    const struct role_desc *before;
+    const struct role_desc *role;
     struct role_desc        copy;
-    const char             *name = ddl_node_string(s->object);
 
-    TRY_RETURN(catalog_role_by_name(d->v, name, &before));
-    if (before == NULL)
-        return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
-    copy = *before;
+    TRY_RETURN(role_named(d, ddl_node_string(s->object), &role));
+    TRY_RETURN(role_is_superuser(role)
+                   ? role_need_superuser(d, "comment on superusers")
+                   : role_need_create_role(d, "must have CREATEROLE privilege"));
+    if (role_is_predefined(role->oid))
+        return ddl_unsupported("comments on predefined roles are not supported");
+    TRY_RETURN(role_for_update(d, role->oid, &copy));
     copy.comment = comment_text(s);
     return catalog_put_role(d->v, &copy);
 }

@@ -151,7 +151,43 @@ status defelem_connection_limit(const struct ddl *d, const PgQuery__DefElem *e, 
     return STATUS_OK;
 }
 
+/* ---- privileges ---- */
+
+status ddl_check(const struct ddl *d, enum acl_kind kind, uint32_t oid, uint32_t any)
+{
+    return access_check(d->v, d->c->user_oid, kind, oid, any);
+}
+
+status ddl_check_owns(const struct ddl *d, enum acl_kind kind, uint32_t oid)
+{
+    return access_check_owns(d->v, d->c->user_oid, kind, oid);
+}
+
+struct actor ddl_act_as(const struct ddl *d, uint32_t role)
+{
+    const struct role_desc *r = catalog_peek_role(d->v, role);
+    struct actor            before = {d->c->user_oid, d->c->user};
+
+    d->c->user_oid = role;
+    d->c->user = r != NULL ? arena_strdup(d->a, r->name) : "";
+    return before;
+}
+
+void ddl_act_again(const struct ddl *d, struct actor before)
+{
+    d->c->user_oid = before.oid;
+    d->c->user = before.name;
+}
+
 /* ---- names ---- */
+
+status ddl_hold_schema(const struct ddl *d, uint32_t oid, const char *name)
+{
+    TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, oid, false));
+    return catalog_peek_schema(d->v, oid) != NULL
+               ? STATUS_OK
+               : status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
+}
 
 status ddl_schema_oid(const struct ddl *d, const char *name, uint32_t *oid)
 {
@@ -211,12 +247,14 @@ status ddl_target_schema(const struct ddl *d, const PgQuery__RangeVar *rv,
         TRY_RETURN(catalog_schema_by_name(d->v, name, out));
     if (*out == NULL)
         return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
+    TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, (*out)->oid, ACL_CREATE));
     if ((*out)->oid == OID_SCHEMA_PG_CATALOG || (*out)->oid == OID_SCHEMA_INFORMATION)
         return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
                                         "permission denied to create \"%s.%s\"", (*out)->name,
                                         rv->relname),
                              "System catalog modifications are currently disallowed.");
-    TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, (*out)->oid, false));
+    TRY_RETURN(role_hold(d, d->c->user_oid));
+    TRY_RETURN(ddl_hold_schema(d, (*out)->oid, (*out)->name));
     return catalog_schema_by_oid(d->v, (*out)->oid, out);
 }
 
@@ -227,6 +265,7 @@ status ddl_claim_relation(const struct ddl *d, const struct schema_desc *schema,
 
     if (schema == NULL)
         return status_new(ST_UNDEFINED_SCHEMA, "the schema of \"%s\" was dropped meanwhile", name);
+    TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, schema->oid, ACL_CREATE));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_TABLE, schema->oid, name, &oid));
     if (taken != NULL)
         *taken = oid != 0;
@@ -247,7 +286,7 @@ const char *ddl_relation_name(const struct ddl *d, const struct table_desc *t)
     return schema == NULL ? t->name : arena_printf(d->a, "%s.%s", schema->name, t->name);
 }
 
-static status check_kind(const struct table_desc *t, unsigned want)
+status ddl_check_kind(const struct table_desc *t, unsigned want)
 {
     unsigned is = t->kind == RELATION_TABLE  ? WANT_TABLE
                   : t->kind == RELATION_VIEW ? WANT_VIEW
@@ -278,11 +317,23 @@ status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsig
     TRY_RETURN(ddl_schema_name(d, rv, &schema));
     TRY_RETURN(catalog_hold_by_name(d->v, schema, rv->relname, hold, out));
     if (*out != NULL)
-        return check_kind(*out, want);
+        return ddl_check_kind(*out, want);
     if (!missing_ok)
         return catalog_relation_missing(d->v, schema, rv->relname);
     ddl_notice(d, status_new(ST_SUCCESS, "relation \"%s\" does not exist, skipping", rv->relname));
     return STATUS_OK;
+}
+
+status ddl_guarded_relation(const struct ddl *d, const PgQuery__RangeVar *rv, enum table_hold hold,
+                            hold_guard *guard, const struct table_desc **out)
+{
+    const char *schema;
+    size_t      index;
+
+    TRY_RETURN(ddl_schema_name(d, rv, &schema));
+    TRY_RETURN(catalog_hold_guarded(d->v, schema, rv->relname, hold, guard, out, &index));
+    return *out != NULL && index == SIZE_MAX ? STATUS_OK
+                                             : catalog_relation_missing(d->v, schema, rv->relname);
 }
 
 status ddl_role(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid)

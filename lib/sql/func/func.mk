@@ -1,6 +1,6 @@
 # The catalogue of types, functions, operators and casts: tables made from the .def files (see README.md).
 CATALOGUE_DEF := $(sort $(wildcard lib/sql/types/*.def lib/sql/func/*.def))
-ifneq ($(BUILD),release)
+ifneq ($(filter -DLINERA_DEBUG,$(OPT)),)
 CATALOGUE_DEF += lib/sql/func/debug/functions.def
 endif
 GEN_SRC += $(OUT)/gen/lib/sql/func/catalogue.c

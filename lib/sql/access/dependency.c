@@ -1,0 +1,92 @@
+#include "sql/access/dependency.h"
+
+#include "sql/access/securable.h"
+#include "sql/catalog/change.h"
+
+struct search {
+    struct arena             *a;
+    uint32_t                  role;
+    struct role_dependencies *found;
+};
+
+static void note(const struct search *s, struct role_dependency d)
+{
+    if (s->role != 0 ? d.role != s->role : d.role == OID_ROLE_PUBLIC || role_is_pinned(d.role))
+        return;
+    ARENA_GROW(s->a, s->found->items, s->found->count, s->found->capacity);
+    s->found->items[s->found->count++] = d;
+}
+
+static void in_object(const struct search *s, uint32_t database, struct acl_target target,
+                      uint32_t owner, const struct acl *acl)
+{
+    struct role_dependency d = {owner, DEPENDS_AS_OWNER, database, target, NULL};
+
+    if (target.kind != ACL_ON_COLUMN)
+        note(s, d);
+    d.kind = DEPENDS_BY_ACL;
+    for (size_t i = 0; i < acl_count(acl); i++) {
+        const struct acl_item *item = &acl->items[i];
+        struct acl             earlier = {.count = i, .items = acl->items};
+
+        d.role = item->grantee;
+        if (d.role != owner && !acl_names_role(&earlier, d.role))
+            note(s, d);
+        d.role = item->grantor;
+        if (d.role != owner && d.role != item->grantee && !acl_names_role(&earlier, d.role))
+            note(s, d);
+    }
+}
+
+static void in_entries(const struct search *s, uint32_t database, struct acl_entries entries)
+{
+    for (size_t i = 0; i < entries.count; i++) {
+        const struct acl_entry *e = &entries.items[i];
+
+        in_object(s, database, e->target,
+                  e->target.creator != 0 ? e->target.creator : OID_ROLE_BOOTSTRAP, e->acl);
+    }
+}
+
+static void in_relation(const struct search *s, const struct table_desc *t)
+{
+    struct acl_target target = {.kind = acl_kind_of(t), .oid = t->oid};
+
+    in_object(s, t->database_oid, target, t->owner_oid, t->acl);
+    for (size_t i = 0; i < t->column_count; i++)
+        in_object(s, t->database_oid,
+                  (struct acl_target){ACL_ON_COLUMN, t->oid, t->columns[i].number, 0, NULL},
+                  t->owner_oid, t->columns[i].acl);
+}
+
+status role_dependencies(struct catalog_view *v, struct arena *a, uint32_t role,
+                         struct role_dependencies *out)
+{
+    const struct database_desc **databases;
+    const struct schema_desc   **schemas;
+    const struct table_desc    **tables;
+    const struct role_desc      *bootstrap;
+    const struct search          s = {a, role, out};
+    size_t                       count;
+
+    *out = (struct role_dependencies){0};
+    TRY_RETURN(catalog_role_by_oid(v, OID_ROLE_BOOTSTRAP, &bootstrap));
+    in_entries(&s, 0, bootstrap->entries);
+    TRY_RETURN(catalog_list_databases(v, a, &databases, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct database_desc *d = databases[i];
+
+        in_object(&s, 0, (struct acl_target){.kind = ACL_ON_DATABASE, .oid = d->oid}, d->owner_oid,
+                  d->acl);
+        in_entries(&s, d->oid, d->entries);
+    }
+    TRY_RETURN(catalog_list_all_schemas(v, a, &schemas, &count));
+    for (size_t i = 0; i < count; i++)
+        in_object(&s, schemas[i]->database_oid,
+                  (struct acl_target){.kind = ACL_ON_SCHEMA, .oid = schemas[i]->oid},
+                  schemas[i]->owner_oid, schemas[i]->acl);
+    TRY_RETURN(catalog_list_all_tables(v, a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        in_relation(&s, tables[i]);
+    return STATUS_OK;
+}

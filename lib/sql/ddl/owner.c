@@ -1,0 +1,166 @@
+/* OWNER TO and REASSIGN OWNED. The new owner takes the old one's place in the lists too. */
+#include "sql/access/dependency.h"
+#include "sql/ddl/privileges.h"
+
+static const struct acl *handed_over(const struct ddl *d, const struct acl *acl, uint32_t from,
+                                     uint32_t to)
+{
+    return acl != NULL ? acl_replace_role(d->a, acl, from, to) : NULL;
+}
+
+/* ---- relations ---- */
+
+static status put_relation(const struct ddl *d, const struct table_desc *before, uint32_t owner)
+{
+    struct table_desc *t = table_desc_copy(d->a, before, 0);
+
+    t->owner_oid = owner;
+    t->acl = handed_over(d, t->acl, before->owner_oid, owner);
+    for (size_t i = 0; i < t->column_count; i++)
+        t->columns[i].acl = handed_over(d, t->columns[i].acl, before->owner_oid, owner);
+    return catalog_put_table(d->v, t);
+}
+
+/* The sequences of its columns follow. */
+static status give_relation(const struct ddl *d, const struct table_desc *t, uint32_t owner)
+{
+    TRY_RETURN(put_relation(d, t, owner));
+    for (size_t i = 0; i < t->column_count; i++) {
+        const struct table_desc *sequence = NULL;
+
+        if (t->columns[i].sequence_oid != 0)
+            TRY_RETURN(
+                catalog_table_by_oid_for_change(d->v, t->columns[i].sequence_oid, &sequence));
+        if (sequence != NULL)
+            TRY_RETURN(put_relation(d, sequence, owner));
+    }
+    return STATUS_OK;
+}
+
+status relation_set_owner(const struct ddl *d, const struct table_desc *t,
+                          const PgQuery__RoleSpec *spec)
+{
+    const struct table_desc *linked;
+    uint32_t                 owner;
+
+    TRY_RETURN(ddl_role(d, spec, &owner));
+    if (owner == t->owner_oid)
+        return STATUS_OK;
+    linked = catalog_peek_table(d->v, t->sequence.owner_table_oid);
+    if (linked != NULL && linked->owner_oid != owner)
+        return status_detail(ddl_unsupported("cannot change owner of sequence \"%s\"", t->name),
+                             "Sequence \"%s\" is linked to table \"%s\".", t->name, linked->name);
+    TRY_RETURN(role_check_member(d, owner));
+    if (!access_is_superuser(d->v, d->c->user_oid))
+        TRY_RETURN(access_check(d->v, owner, ACL_ON_SCHEMA, t->schema_oid, ACL_CREATE));
+    TRY_RETURN(role_hold(d, owner));
+    return give_relation(d, t, owner);
+}
+
+/* ---- schemas and databases ---- */
+
+static status schema_set_owner(const struct ddl *d, const char *name, uint32_t owner)
+{
+    struct schema_desc schema;
+
+    TRY_RETURN(schema_for_update(d, name, &schema));
+    if (schema.owner_oid == owner)
+        return STATUS_OK;
+    TRY_RETURN(role_check_member(d, owner));
+    TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, schema.database_oid, ACL_CREATE));
+    TRY_RETURN(role_hold(d, owner));
+    schema.acl = handed_over(d, schema.acl, schema.owner_oid, owner);
+    schema.owner_oid = owner;
+    return schema_put(d, &schema);
+}
+
+static status database_set_owner(const struct ddl *d, const char *name, uint32_t owner)
+{
+    struct database_desc database;
+
+    TRY_RETURN(database_for_update(d, name, &database));
+    if (database.owner_oid == owner)
+        return STATUS_OK;
+    TRY_RETURN(role_check_member(d, owner));
+    TRY_RETURN(database_need_create(d, "change owner of"));
+    TRY_RETURN(role_hold(d, owner));
+    database.acl = handed_over(d, database.acl, database.owner_oid, owner);
+    database.owner_oid = owner;
+    return catalog_put_database(d->v, &database);
+}
+
+status ddl_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
+{
+    uint32_t owner;
+
+    TRY_RETURN(ddl_role(d, s->newowner, &owner));
+    switch (s->object_type) {
+    case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
+        d->result->tag = "ALTER SCHEMA";
+        return schema_set_owner(d, ddl_node_string(s->object), owner);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:
+        d->result->tag = "ALTER DATABASE";
+        return database_set_owner(d, ddl_node_string(s->object), owner);
+    default:
+        return ddl_missing_object("OWNER TO", s->object_type);
+    }
+}
+
+/* ---- REASSIGN OWNED ---- */
+
+static status reassign(const struct ddl *d, const struct role_dependency *x, uint32_t owner)
+{
+    const struct table_desc *t;
+    struct securable         s;
+
+    if (x->target.creator != 0 || !securable_find(d->v, x->target, &s) || s.owner != x->role)
+        return STATUS_OK;
+    if (x->target.kind == ACL_ON_SCHEMA)
+        return schema_set_owner(d, arena_strdup(d->a, s.name), owner);
+    if (x->target.kind == ACL_ON_DATABASE)
+        return database_set_owner(d, arena_strdup(d->a, s.name), owner);
+    TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));
+    return t != NULL && t->owner_oid == x->role ? give_relation(d, t, owner) : STATUS_OK;
+}
+
+status owned_by(const struct ddl *d, uint32_t role, const char *verb, const char *what,
+                struct role_dependencies *out)
+{
+    size_t count = 0;
+
+    if (!access_has_role(d->v, d->c->user_oid, role))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to %s objects", verb);
+    if (role_is_pinned(role))
+        return status_new(ST_DEPENDENT_OBJECTS,
+                          "cannot %s %s owned by role %s because they are required by the database "
+                          "system",
+                          verb, what, catalog_peek_role(d->v, role)->name);
+    TRY_RETURN(role_dependencies(d->v, d->a, role, out));
+    for (size_t i = 0; i < out->count; i++)
+        if (out->items[i].database_oid == 0 ||
+            out->items[i].database_oid == catalog_view_database(d->v))
+            out->items[count++] = out->items[i];
+    out->count = count;
+    return STATUS_OK;
+}
+
+status ddl_reassign_owned(const struct ddl *d, const PgQuery__ReassignOwnedStmt *s)
+{
+    uint32_t *roles, owner;
+
+    d->result->tag = "REASSIGN OWNED";
+    TRY_RETURN(roles_hold(d, s->roles, s->n_roles, false, &roles));
+    TRY_RETURN(ddl_role(d, s->newrole, &owner));
+    if (!access_has_role(d->v, d->c->user_oid, owner))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects");
+    TRY_RETURN(role_hold(d, owner));
+    for (size_t i = 0; i < s->n_roles; i++) {
+        struct role_dependencies list;
+
+        TRY_RETURN(owned_by(d, roles[i], "reassign", "ownership of objects", &list));
+        for (size_t k = 0; k < list.count; k++)
+            if (list.items[k].kind == DEPENDS_AS_OWNER)
+                TRY_RETURN(reassign(d, &list.items[k], owner));
+    }
+    return STATUS_OK;
+}
