@@ -5,6 +5,7 @@
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
+#include "sql/bind/policy.h"
 
 /* ---- texts ---- */
 
@@ -66,6 +67,23 @@ static bool is_pretty(const struct fn_call *call, const datum *args, size_t at)
 
 /* ---- pg_get_expr ---- */
 
+/* Its subqueries name relations, which are held while it is printed. So is the table. */
+static status print_policy(struct fn_call *call, const datum *args, datum *out, bool *null)
+{
+    SCOPED(buf) struct buf     text = {0};
+    const struct table_desc   *t;
+    const struct stored_query *clause;
+
+    TRY_RETURN(catalog_hold_by_oid(call->context->catalog, (uint32_t)args[1].i, HOLD_READ, &t));
+    clause = t != NULL ? policy_clause_of_tree(call->arena, t, args[0].s) : NULL;
+    if (clause == NULL)
+        return STATUS_OK;
+    TRY_RETURN(deparse_policy(call->context, call->arena, clause,
+                              is_pretty(call, args, 2) ? DEPARSE_PRETTY : DEPARSE_PLAIN, &text));
+    put_text(call, out, null, &text);
+    return STATUS_OK;
+}
+
 FN(pg_get_expr)
 {
     SCOPED(buf) struct buf   text = {0};
@@ -76,6 +94,8 @@ FN(pg_get_expr)
     *null = true;
     if (call->context->catalog == NULL || args[0].s.size == 0)
         return STATUS_OK;
+    if (args[0].s.data[0] == '{') /* no expression begins so: policy_clause_tree() */
+        return print_policy(call, args, out, null);
     if (args[1].i != 0) {
         o = view_peek(call->context->catalog, OBJECT_TABLE, (uint32_t)args[1].i);
         if (o == NULL)

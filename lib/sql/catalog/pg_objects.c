@@ -228,7 +228,7 @@ status scan_pg_tables(struct rows *r)
                  t->index_count > 1 || (t->index_count == 1 && t->indexes[0].oid != 0));
         row_bool(r, COLUMN_AT(pg_tables, hasrules), false);
         row_bool(r, COLUMN_AT(pg_tables, hastriggers), has_foreign_keys(t));
-        row_bool(r, COLUMN_AT(pg_tables, rowsecurity), false);
+        row_bool(r, COLUMN_AT(pg_tables, rowsecurity), t->row_security);
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;

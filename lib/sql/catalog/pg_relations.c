@@ -1,5 +1,6 @@
 /* pg_class, pg_attribute, pg_attrdef, pg_index, pg_constraint, pg_sequence, pg_depend, pg_rewrite,
  * pg_description: what is in table descriptors. */
+#include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/statistics.h"
 #include "sql/func/function.h"
@@ -12,6 +13,7 @@ enum {
     CLASS_PG_CONSTRAINT = 2606,
     CLASS_PG_NAMESPACE = 2615,
     CLASS_PG_REWRITE = 2618,
+    CLASS_PG_POLICY = 3256,
     CLASS_PG_ATTRDEF = 2604
 };
 
@@ -106,6 +108,17 @@ static bool has_indexes(const struct table_desc *t)
     return t->index_count > 1 || (t->index_count == 1 && t->indexes[0].oid != 0);
 }
 
+static status row_options(struct rows *r, const struct table_desc *t)
+{
+    const char *text = "";
+
+    if (t->option_count == 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < t->option_count; i++)
+        text = arena_printf(r->a, "%s%s%s", text, i > 0 ? "," : "", t->options[i]);
+    return row_input(r, COLUMN_AT(pg_class, reloptions), arena_printf(r->a, "{%s}", text));
+}
+
 static status class_of_table(struct rows *r, const struct table_desc *t)
 {
     const struct table_statistics *stats = catalog_statistics(r->v, t->oid);
@@ -128,6 +141,9 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
     if (stats != NULL)
         row_float(r, COLUMN_AT(pg_class, reltuples), (float)stats->rows);
+    row_bool(r, COLUMN_AT(pg_class, relrowsecurity), t->row_security);
+    row_bool(r, COLUMN_AT(pg_class, relforcerowsecurity), t->forces_row_security);
+    TRY_RETURN(row_options(r, t));
     return row_end(r);
 }
 
@@ -616,6 +632,30 @@ static status depends_of_view(struct rows *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
+static status depends_of_policy(struct rows *r, const struct table_desc *t,
+                                const struct policy_desc *p)
+{
+    struct depend d = {CLASS_PG_POLICY, p->oid, 0, CLASS_PG_CLASS, t->oid, 0, 'a'};
+
+    TRY_RETURN(depend_row(r, d));
+    d.type = 'n';
+    for (int k = 0; k < POLICY_CLAUSES; k++) {
+        const struct stored_query *q = &p->clauses[k];
+
+        for (size_t i = 0; i < q->depends_count; i++) {
+            bool has_column = false; /* which stands for its relation, too */
+
+            d.ref_object = q->depends[i].table_oid;
+            d.ref_part = q->depends[i].column;
+            for (size_t j = 0; j < q->depends_count; j++)
+                has_column |= q->depends[j].table_oid == d.ref_object && q->depends[j].column != 0;
+            if (d.ref_part != 0 || (!has_column && d.ref_object != t->oid))
+                TRY_RETURN(depend_row(r, d));
+        }
+    }
+    return STATUS_OK;
+}
+
 status scan_pg_depend(struct rows *r)
 {
     const struct table_desc **list;
@@ -631,6 +671,8 @@ status scan_pg_depend(struct rows *r)
         TRY_RETURN(depends_of_columns(r, list[i]));
         TRY_RETURN(depends_of_constraints(r, list[i]));
         TRY_RETURN(depends_of_view(r, list[i]));
+        for (size_t k = 0; k < list[i]->policy_count; k++)
+            TRY_RETURN(depends_of_policy(r, list[i], &list[i]->policies[k]));
     }
     return STATUS_OK;
 }
@@ -659,6 +701,9 @@ static status descriptions_of_table(struct rows *r, const struct table_desc *t)
     for (size_t i = 0; i < t->constraint_count; i++)
         TRY_RETURN(description_row(r, t->constraints[i].oid, CLASS_PG_CONSTRAINT, 0,
                                    t->constraints[i].comment));
+    for (size_t i = 0; i < t->policy_count; i++)
+        TRY_RETURN(
+            description_row(r, t->policies[i].oid, CLASS_PG_POLICY, 0, t->policies[i].comment));
     return STATUS_OK;
 }
 

@@ -68,6 +68,8 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v);
     X(pg_index)                                                                                    \
     X(pg_constraint)                                                                               \
     X(pg_sequence)                                                                                 \
+    X(pg_policy)                                                                                   \
+    X(pg_policies)                                                                                 \
     X(pg_rewrite)                                                                                  \
     X(pg_depend)                                                                                   \
     X(pg_description)                                                                              \

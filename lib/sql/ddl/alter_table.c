@@ -3,6 +3,7 @@
 #include "sql/ddl/alter.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/view.h"
+#include "sql/ddl/policy.h"
 
 #include "kv/keys.h"
 
@@ -112,11 +113,18 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
         return relation_set_owner(d, t, cmd->newowner);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
-        return t->kind == RELATION_VIEW ? STATUS_OK
+        return t->kind == RELATION_VIEW ? view_alter_options(d, t, cmd)
                                         : options_check(d, cmd->def->list->items,
                                                         cmd->def->list->n_items, OPTIONS_OF_TABLE);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions:
-        return options_check_reset(cmd->def->list->items, cmd->def->list->n_items);
+        return t->kind == RELATION_VIEW
+                   ? view_alter_options(d, t, cmd)
+                   : options_check_reset(cmd->def->list->items, cmd->def->list->n_items);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRowSecurity:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ForceRowSecurity:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_NoForceRowSecurity:
+        return alter_row_security(d, t, cmd->subtype);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetUnLogged:
         ddl_notice(d, status_new(ST_SUCCESS,
                                  "UNLOGGED has no effect: relation \"%s\" is stored like any other",
@@ -200,6 +208,10 @@ static const char *action_name(PgQuery__AlterTableType type)
         {PG_QUERY__ALTER_TABLE_TYPE__AT_DropConstraint, " DROP CONSTRAINT"},
         {PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged, " SET LOGGED"},
         {PG_QUERY__ALTER_TABLE_TYPE__AT_SetUnLogged, " SET UNLOGGED"},
+        {PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity, " ENABLE ROW SECURITY"},
+        {PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRowSecurity, " DISABLE ROW SECURITY"},
+        {PG_QUERY__ALTER_TABLE_TYPE__AT_ForceRowSecurity, " FORCE ROW SECURITY"},
+        {PG_QUERY__ALTER_TABLE_TYPE__AT_NoForceRowSecurity, " NO FORCE ROW SECURITY"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
@@ -208,15 +220,14 @@ static const char *action_name(PgQuery__AlterTableType type)
     return "";
 }
 
-static status refuse_kind(const struct ddl *d, const struct table_desc *t,
-                          const PgQuery__AlterTableCmd *cmd)
+static status refuse_kind(const struct table_desc *t, const PgQuery__AlterTableCmd *cmd)
 {
     if (t->kind == RELATION_VIEW && cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault)
         return ddl_unsupported("defaults of view columns are not supported");
     if (t->kind == RELATION_VIEW &&
         (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions ||
          cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions))
-        return view_check_options(d, cmd->def->list->items, cmd->def->list->n_items);
+        return STATUS_OK;
     if (t->kind == RELATION_TABLE || cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner)
         return STATUS_OK;
     if (t->kind == RELATION_SEQUENCE &&
@@ -308,7 +319,7 @@ static status alter(const struct ddl *d, const struct table_desc *t,
     for (size_t i = 0; i < s->n_cmds; i++) {
         const PgQuery__AlterTableCmd *cmd = s->cmds[i]->alter_table_cmd;
 
-        TRY_RETURN(refuse_kind(d, t, cmd));
+        TRY_RETURN(refuse_kind(t, cmd));
         if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType) {
             int16_t number;
 

@@ -1,6 +1,7 @@
 /* Which function takes which statement. */
 #include "sql/ddl/online.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/policy.h"
 
 static bool selects_into(const PgQuery__Node *node)
 {
@@ -18,6 +19,8 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_CREATE_SEQ_STMT:
     case PG_QUERY__NODE__NODE_ALTER_SEQ_STMT:
     case PG_QUERY__NODE__NODE_VIEW_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:
     case PG_QUERY__NODE__NODE_DROP_STMT:
     case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
     case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
@@ -100,6 +103,10 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_alter_sequence(d, n->alter_seq_stmt);
     case PG_QUERY__NODE__NODE_VIEW_STMT:
         return ddl_create_view(d, n->view_stmt);
+    case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
+        return ddl_create_policy(d, n->create_policy_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:
+        return ddl_alter_policy(d, n->alter_policy_stmt);
     case PG_QUERY__NODE__NODE_DROP_STMT:
         return ddl_drop(d, n->drop_stmt);
     case PG_QUERY__NODE__NODE_TRUNCATE_STMT:

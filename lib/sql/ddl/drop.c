@@ -4,6 +4,7 @@
  * dependents. What belongs to an object without a life of its own (an owned sequence, an index over
  * a dropped column) goes silently; the rest needs CASCADE. */
 #include "sql/ddl/view.h"
+#include "sql/ddl/policy.h"
 
 struct entry {
     struct drop_item item;
@@ -71,6 +72,8 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
     case DROP_DEFAULT:
         return arena_printf(d->a, "default value for column %s of %s %s",
                             t->columns[item->sub - 1].name, kind, name);
+    case DROP_POLICY:
+        return arena_printf(d->a, "policy %s on table %s", policy_by_oid(t, item->sub)->name, name);
     case DROP_INDEX:
         return arena_printf(d->a, "index %s", index_name(t, item->sub));
     default:
@@ -100,11 +103,18 @@ static bool view_reads(const struct table_desc *view, uint32_t table, int16_t co
     return false;
 }
 
-static status add_views(struct drop *p, uint32_t table, int16_t column, size_t cause)
+/* Views and policies. */
+static status add_readers(struct drop *p, uint32_t table, int16_t column, size_t cause)
 {
-    for (size_t i = 0; i < p->table_count; i++)
-        if (p->tables[i]->kind == RELATION_VIEW && view_reads(p->tables[i], table, column))
-            TRY_RETURN(add_item(p, DROP_RELATION, p->tables[i]->oid, 0, false, cause));
+    for (size_t i = 0; i < p->table_count; i++) {
+        const struct table_desc *t = p->tables[i];
+
+        if (t->kind == RELATION_VIEW && view_reads(t, table, column))
+            TRY_RETURN(add_item(p, DROP_RELATION, t->oid, 0, false, cause));
+        for (size_t k = 0; k < t->policy_count; k++)
+            if (policy_reads(&t->policies[k], table, column))
+                TRY_RETURN(add_item(p, DROP_POLICY, t->oid, t->policies[k].oid, false, cause));
+    }
     return STATUS_OK;
 }
 
@@ -199,7 +209,7 @@ static status refuse_identity_sequence(struct drop *p, const struct table_desc *
 
 static status relation_dependents(struct drop *p, const struct table_desc *t, size_t at)
 {
-    TRY_RETURN(add_views(p, t->oid, 0, at));
+    TRY_RETURN(add_readers(p, t->oid, 0, at));
     TRY_RETURN(add_references(p, t, 0, at));
     TRY_RETURN(add_defaults(p, t->oid, at));
     TRY_RETURN(add_checks(p, t->oid, at));
@@ -264,7 +274,7 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
 {
     bool uses;
 
-    TRY_RETURN(add_views(p, t->oid, column, at));
+    TRY_RETURN(add_readers(p, t->oid, column, at));
     for (size_t i = 0; i < t->constraint_count; i++)
         if (constraint_uses(&t->constraints[i], column))
             TRY_RETURN(add_item(p, DROP_CONSTRAINT, t->oid, t->constraints[i].oid, true, at));
@@ -310,8 +320,9 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
             TRY_RETURN(add_grouping_views(p, t, at));
         return add_references(p, t, c->index_oid, at);
     case DROP_INDEX:
-        TRY_RETURN(add_views(p, item->sub, 0, at));
+        TRY_RETURN(add_readers(p, item->sub, 0, at));
         return add_references(p, t, item->sub, at);
+    case DROP_POLICY:
     case DROP_DEFAULT:
         break;
     }
@@ -418,8 +429,8 @@ static status tell(const struct drop *p, const struct drop_item *items, size_t c
  * so that what needs an object goes after what it needs was looked up. */
 static status carry_out(const struct drop *p)
 {
-    static const enum drop_kind order[] = {DROP_CONSTRAINT, DROP_INDEX,    DROP_DEFAULT,
-                                           DROP_COLUMN,     DROP_RELATION, DROP_SCHEMA};
+    static const enum drop_kind order[] = {DROP_POLICY, DROP_CONSTRAINT, DROP_INDEX, DROP_DEFAULT,
+                                           DROP_COLUMN, DROP_RELATION,   DROP_SCHEMA};
 
     for (size_t k = 0; k < ARRAY_LEN(order); k++)
         for (size_t i = p->count; i-- > 0;)
@@ -655,6 +666,8 @@ status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
     const char       *kind = absent_kind(s->remove_type, &d->result->tag);
     size_t            count = 0;
 
+    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_POLICY)
+        return ddl_drop_policy(d, s);
     if (kind != NULL)
         return drop_absent(d, s, kind);
     for (size_t i = 0; i < s->n_objects; i++) {

@@ -4,6 +4,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/privileges.h"
 #include "sql/exec/table.h"
+#include "sql/ddl/policy.h"
 
 static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
 {
@@ -167,6 +168,8 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
         return drop_index(d, item->oid, item->sub);
     case DROP_COLUMN:
         return drop_column(d, item->oid, item->sub);
+    case DROP_POLICY:
+        return policy_remove(d, item->oid, item->sub);
     case DROP_DEFAULT:
         return drop_default(d, item->oid, item->sub);
     }

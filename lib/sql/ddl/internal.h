@@ -301,12 +301,13 @@ enum drop_kind {
     DROP_CONSTRAINT,
     DROP_COLUMN,
     DROP_INDEX,
+    DROP_POLICY,
     DROP_DEFAULT
 };
 struct drop_item {
     enum drop_kind kind;
     uint32_t       oid; /* of the relation or schema */
-    uint32_t       sub; /* OID of the constraint or index, number of the column */
+    uint32_t       sub; /* OID of the constraint, index or policy, number of the column */
 };
 /* Drop the items with all that depends on them, or refuse. */
 status drop_items(const struct ddl *d, const struct drop_item *items, size_t count, bool cascade)

@@ -1,5 +1,6 @@
 /* ALTER ... RENAME and SET SCHEMA. */
 #include "sql/ddl/view.h"
+#include "sql/ddl/policy.h"
 
 /* ---- stored texts ---- */
 
@@ -252,6 +253,8 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
         return rename_column(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABCONSTRAINT:
         return rename_constraint(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_POLICY:
+        return ddl_rename_policy(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         d->result->tag = "ALTER SCHEMA";
         return rename_schema(d, s);

@@ -2,6 +2,7 @@
 #include "sql/ddl/privileges.h"
 
 #include "sql/exec/table.h"
+#include "sql/ddl/policy.h"
 
 struct targets {
     const struct table_desc **items;
@@ -252,6 +253,8 @@ status ddl_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
         return comment_on_column(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABCONSTRAINT:
         return comment_on_constraint(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_POLICY:
+        return ddl_comment_on_policy(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         return comment_on_schema(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:

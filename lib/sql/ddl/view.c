@@ -358,11 +358,6 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
     return catalog_put_table(d->v, t);
 }
 
-status view_check_options(const struct ddl *d, PgQuery__Node *const *options, size_t count)
-{
-    return set_options(d, options, count, &(struct table_desc){0});
-}
-
 static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, struct table_desc *t)
 {
     if (s->with_check_option > PG_QUERY__VIEW_CHECK_OPTION__NO_CHECK_OPTION)

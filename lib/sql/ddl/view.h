@@ -13,8 +13,6 @@ status view_needs_key(const struct ddl *d, const struct table_desc *view, uint32
 /* ALTER VIEW ... SET (...) or RESET (...), for a view that is held. */
 status view_alter_options(const struct ddl *d, const struct table_desc *before,
                           const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
-status view_check_options(const struct ddl *d, PgQuery__Node *const *options, size_t count)
-    MUST_CHECK;
 /* Store the query again if its text is an old one, which means something else once a relation, a
  * column or a schema in it has another name. */
 status view_keep_names(const struct ddl *d, const struct table_desc *view) MUST_CHECK;
