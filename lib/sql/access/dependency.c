@@ -2,6 +2,7 @@
 
 #include "sql/access/securable.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/policy.h"
 
 struct search {
     struct arena             *a;
@@ -57,6 +58,10 @@ static void in_relation(const struct search *s, const struct table_desc *t)
         in_object(s, t->database_oid,
                   (struct acl_target){ACL_ON_COLUMN, t->oid, t->columns[i].number, 0, NULL},
                   t->owner_oid, t->columns[i].acl);
+    for (size_t i = 0; i < t->policy_count; i++)
+        for (size_t k = 0; k < t->policies[i].role_count; k++)
+            note(s, (struct role_dependency){t->policies[i].roles[k], DEPENDS_BY_POLICY,
+                                             t->database_oid, target, &t->policies[i]});
 }
 
 status role_dependencies(struct catalog_view *v, struct arena *a, uint32_t role,

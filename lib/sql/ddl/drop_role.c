@@ -1,5 +1,6 @@
 /* DROP ROLE and DROP OWNED. */
 #include "sql/access/dependency.h"
+#include "sql/ddl/policy.h"
 #include "sql/ddl/privileges.h"
 
 enum { DEPENDENCIES_TOLD_MAX = 100 };
@@ -31,6 +32,8 @@ static const char *describe(const struct ddl *d, const struct role_dependency *x
                             s.noun, ddl_relation_name(d, t));
     if (x->target.kind == ACL_ON_TABLE || x->target.kind == ACL_ON_SEQUENCE)
         s.name = ddl_relation_name(d, t);
+    if (x->policy != NULL)
+        return arena_printf(d->a, "policy %s on table %s", x->policy->name, s.name);
     return arena_printf(d->a, "%s %s", s.noun, s.name);
 }
 
@@ -211,7 +214,12 @@ static status strip_role(const struct ddl *d, uint32_t role, struct doomed *doom
     for (size_t i = 0; i < list.count; i++) {
         const struct role_dependency *x = &list.items[i];
 
-        TRY_RETURN(x->kind == DEPENDS_AS_OWNER ? doom_owned(d, x, doomed) : revoke_all(d, x));
+        if (x->kind == DEPENDS_AS_OWNER)
+            TRY_RETURN(doom_owned(d, x, doomed));
+        else if (x->kind == DEPENDS_BY_ACL)
+            TRY_RETURN(revoke_all(d, x));
+        else
+            TRY_RETURN(policies_forget_role(d, x->target.oid, role));
     }
     return default_privileges_forget(d, role, 0);
 }

@@ -422,6 +422,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
     } else {
         TRY_RETURN(catalog_new_oid(d->v, &t->oid));
         t->owner_oid = d->c->user_oid;
+        t->acl = default_privileges_for(d, ACL_ON_TABLE, t->owner_oid, schema->oid);
     }
     TRY_RETURN(refuse_same_names(t));
     if (taken && !s->replace)
