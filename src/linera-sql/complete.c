@@ -1,5 +1,5 @@
-/* What the Tab key offers: commands behind a backslash, names of the catalogue by what stands
- * before them, keywords otherwise. */
+/* What the Tab key offers: commands behind a backslash; otherwise the names and keywords that
+ * places.def lists for the words before the cursor. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,24 +9,129 @@
 
 #include "shell.h"
 
-static const char *const keywords[] = {
-    "ABORT",      "ADD",        "ALL",       "ALTER",     "ANALYZE", "AND",      "ANY",
-    "AS",         "ASC",        "BEGIN",     "BETWEEN",   "BY",      "CASCADE",  "CASE",
-    "CAST",       "CHECK",      "CLOSE",     "COLUMN",    "COMMENT", "COMMIT",   "CONFLICT",
-    "CONSTRAINT", "COPY",       "CREATE",    "CROSS",     "CURSOR",  "DATABASE", "DEALLOCATE",
-    "DECLARE",    "DEFAULT",    "DELETE",    "DESC",      "DISCARD", "DISTINCT", "DO",
-    "DROP",       "ELSE",       "END",       "EXCEPT",    "EXECUTE", "EXISTS",   "EXPLAIN",
-    "FALSE",      "FETCH",      "FOR",       "FOREIGN",   "FROM",    "FULL",     "GROUP",
-    "HAVING",     "ILIKE",      "IN",        "INDEX",     "INNER",   "INSERT",   "INTERSECT",
-    "INTO",       "IS",         "ISOLATION", "JOIN",      "KEY",     "LEFT",     "LEVEL",
-    "LIKE",       "LIMIT",      "LOCK",      "NATURAL",   "NOT",     "NOTHING",  "NULL",
-    "NULLS",      "OFFSET",     "ON",        "OR",        "ORDER",   "OUTER",    "PREPARE",
-    "PRIMARY",    "REFERENCES", "REINDEX",   "RELEASE",   "RENAME",  "RESET",    "RETURNING",
-    "RIGHT",      "ROLE",       "ROLLBACK",  "SAVEPOINT", "SCHEMA",  "SELECT",   "SEQUENCE",
-    "SET",        "SHOW",       "START",     "TABLE",     "THEN",    "TO",       "TRANSACTION",
-    "TRUE",       "TRUNCATE",   "UNION",     "UNIQUE",    "UPDATE",  "USING",    "VACUUM",
-    "VALUES",     "VIEW",       "WHEN",      "WHERE",     "WITH",
+enum names {
+    TABLES = 1 << 0,
+    VIEWS = 1 << 1,
+    INDEXES = 1 << 2,
+    SEQUENCES = 1 << 3,
+    COLUMNS = 1 << 4, /* of the relations that the statement names */
+    CONSTRAINTS = 1 << 5,
+    POLICIES = 1 << 6,
+    SCHEMAS = 1 << 7,
+    DATABASES = 1 << 8,
+    ROLES = 1 << 9,
+    SETTINGS = 1 << 10,
+    TYPES = 1 << 11,
+    FUNCTIONS = 1 << 12, /* only once something is typed: there are many */
+    VARIABLES = 1 << 13,
+    FILES = 1 << 14,
+    AS_WRITTEN = 1 << 15, /* the keywords do not follow the case that is typed */
+    RELATIONS = TABLES | VIEWS,
 };
+
+static const struct place {
+    const char *pattern;
+    unsigned    names;
+    const char *keywords;
+} places[] = {
+#define PLACE(pattern, names, keywords) {pattern, names, keywords},
+#include "places.def"
+#undef PLACE
+};
+
+/* ---- the place ---- */
+
+enum { WORDS_MAX = 256 };
+
+/* Of one statement or command. Of a longer one the middle is left out. */
+struct words {
+    slice  items[WORDS_MAX];
+    size_t count;
+};
+
+static bool is_name(const struct token *t)
+{
+    return t->kind == TOKEN_WORD || t->kind == TOKEN_QUOTED_NAME || t->text.data[0] == '.';
+}
+
+static void close_bracket(struct words *w)
+{
+    for (size_t i = w->count; i-- > 0;) {
+        if (word_is_among(w->items[i], "(")) {
+            w->items[i] = SLICE_LIT("()");
+            w->count = i + 1;
+            return;
+        }
+    }
+}
+
+static void push_word(struct words *w, slice word)
+{
+    enum { HALF = WORDS_MAX / 2 };
+
+    if (w->count == WORDS_MAX) {
+        memmove(&w->items[HALF], &w->items[HALF + 1], (HALF - 1) * sizeof *w->items);
+        w->count--;
+    }
+    w->items[w->count++] = word;
+}
+
+/* The words of the last statement in `text`, without what stands in closed brackets. A qualified
+ * name is one word, and so is a backslash with its command. */
+static void split(const char *text, struct words *w)
+{
+    struct token t, next;
+
+    w->count = 0;
+    while (scan_token(&text, &t)) {
+        if (t.text.data[0] == '\\')
+            text += strcspn(text, " \t\n");
+        text += t.text.data[0] == ':' && *text == ':';
+        for (const char *at = text; is_name(&t) && scan_token(&at, &next) && is_name(&next);)
+            text = at;
+        if (t.text.data[0] == ';')
+            w->count = 0;
+        else if (t.text.data[0] == ')')
+            close_bracket(w);
+        else if (t.kind != TOKEN_SPACE && t.kind != TOKEN_COMMENT)
+            push_word(w, slice_make(t.text.data, (size_t)(text - t.text.data)));
+    }
+}
+
+static bool matches_pattern(const char *pattern, const slice *words, size_t count)
+{
+    size_t      n = strcspn(pattern, " ");
+    const char *rest = pattern + n + (pattern[n] == ' ');
+    char        choices[128];
+
+    if (n == 0)
+        return count == 0;
+    snprintf(choices, sizeof choices, "%.*s", (int)n, pattern);
+    if (strcmp(choices, "...") == 0) {
+        for (size_t i = 0; i <= count; i++) {
+            if (matches_pattern(rest, words + i, count - i))
+                return true;
+        }
+        return false;
+    }
+    return count > 0 && (strcmp(choices, "_") == 0 || word_is_among(words[0], choices)) &&
+           matches_pattern(rest, words + 1, count - 1);
+}
+
+/* NULL: nothing is offered there. */
+static const struct place *find_place(const char *before)
+{
+    struct words w;
+
+    split(before, &w);
+    for (size_t i = 0; i < ARRAY_LEN(places); i++) {
+        if (matches_pattern(places[i].pattern, w.items, w.count))
+            return &places[i];
+    }
+    return NULL;
+}
+
+/* ---- words of the shell and of SQL ---- */
 
 /* The list that readline wants: first what all begin with, then each, then NULL. */
 struct matches {
@@ -36,8 +141,13 @@ struct matches {
 
 static void add(struct matches *m, const char *text)
 {
-    char **items = realloc(m->items, ((size_t)m->count + 3) * sizeof *items);
+    char **items;
 
+    for (int i = 1; i <= m->count; i++) {
+        if (strcmp(m->items[i], text) == 0)
+            return;
+    }
+    items = realloc(m->items, ((size_t)m->count + 3) * sizeof *items);
     if (items == NULL)
         abort();
     m->items = items;
@@ -70,19 +180,20 @@ static char **finish(struct matches *m)
 }
 
 /* In the case that is being typed. */
-static void add_keywords(struct matches *m, const char *text)
+static void add_keywords(struct matches *m, const struct place *p, const char *text)
 {
-    bool lower = text[0] != '\0' && islower((unsigned char)text[0]);
+    bool lower = islower((unsigned char)text[0]) && !(p->names & AS_WRITTEN);
 
-    for (size_t i = 0; i < ARRAY_LEN(keywords); i++) {
-        char word[32];
+    for (const char *at = p->keywords; *at != '\0'; at += *at == '|') {
+        size_t n = strcspn(at, "|");
+        char   word[40];
 
-        if (strncasecmp(keywords[i], text, strlen(text)) != 0)
-            continue;
-        snprintf(word, sizeof word, "%s", keywords[i]);
-        for (char *p = word; lower && *p != '\0'; p++)
-            *p = (char)tolower((unsigned char)*p);
-        add(m, word);
+        snprintf(word, sizeof word, "%.*s", (int)n, at);
+        at += n;
+        for (char *c = word; lower && *c != '\0'; c++)
+            *c = (char)tolower((unsigned char)*c);
+        if (strncasecmp(word, text, strlen(text)) == 0)
+            add(m, word);
     }
 }
 
@@ -99,192 +210,192 @@ static void add_commands(struct matches *m, const char *text)
     }
 }
 
+static void add_variables(const struct shell *s, struct matches *m, const char *text)
+{
+    for (const struct variable *v = s->variables; v != NULL; v = v->next) {
+        if (strncmp(v->name, text, strlen(text)) == 0)
+            add(m, v->name);
+    }
+}
+
 /* ---- names of the catalogue ---- */
 
-/* Names that begin with `text`, by a query with @ for it; a failed transaction can ask nothing. */
-static void add_names(struct shell *s, struct matches *m, const char *query, const char *text)
+static void put_literal(struct shell *s, struct buf *out, const char *text)
 {
-    char      *quoted = PQescapeLiteral(s->conn, text, strlen(text));
-    struct buf sql;
-    PGresult  *r;
+    char *quoted = PQescapeLiteral(s->conn, text, strlen(text));
 
-    if (quoted == NULL || PQtransactionStatus(s->conn) == PQTRANS_INERROR ||
-        PQstatus(s->conn) != CONNECTION_OK) {
-        PQfreemem(quoted);
-        return;
-    }
-    buf_init(&sql, NULL);
-    for (const char *p = query; *p != '\0'; p++) {
-        if (*p == '@')
-            buf_append_cstr(&sql, quoted);
-        else
-            buf_put_u8(&sql, (uint8_t)*p);
-    }
-    buf_append_cstr(&sql, " ORDER BY 1 LIMIT 500");
-    r = PQexec(s->conn, buf_cstr(&sql));
-    for (int i = 0; PQresultStatus(r) == PGRES_TUPLES_OK && i < PQntuples(r); i++)
-        add(m, PQgetvalue(r, i, 0));
-    PQclear(r);
-    buf_deinit(&sql);
+    buf_append_cstr(out, quoted != NULL ? quoted : "NULL");
     PQfreemem(quoted);
 }
 
-#define RELATIONS                                                                                  \
-    "SELECT pg_catalog.quote_ident(relname) FROM pg_catalog.pg_class WHERE relkind IN ('r', 'v') " \
-    "AND starts_with(pg_catalog.quote_ident(relname), @) AND pg_catalog.pg_table_is_visible(oid) " \
-    "AND (relnamespace <> 11 OR starts_with(@, 'pg_'))"
-#define SCHEMAS                                                                                    \
-    " UNION SELECT nspname || '.' FROM pg_catalog.pg_namespace WHERE starts_with(nspname || '.', " \
-    "@)"
-#define RELATIONS_OF_SCHEMAS                                                                       \
-    " UNION SELECT nspname || '.' || pg_catalog.quote_ident(relname) FROM pg_catalog.pg_class c "  \
-    "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE relkind IN ('r', 'v') AND "    \
-    "starts_with(nspname || '.' || pg_catalog.quote_ident(relname), @)"
-#define COLUMNS                                                                                    \
-    "SELECT pg_catalog.quote_ident(attname) FROM pg_catalog.pg_attribute a JOIN "                  \
-    "pg_catalog.pg_class c ON c.oid = a.attrelid WHERE attnum > 0 AND NOT attisdropped AND "       \
-    "starts_with(pg_catalog.quote_ident(attname), @) AND pg_catalog.pg_table_is_visible(c.oid) "   \
-    "AND c.relkind IN ('r', 'v')"
-
-static bool is_name_byte(char c)
+/* Add the names that `query` gives in its one column, if they begin with `text` behind its first
+ * `kept` bytes. Those stay in front of each name. */
+static void add_names(struct shell *s, struct matches *m, const char *query, const char *text,
+                      size_t kept)
 {
-    return isalnum((unsigned char)c) || c == '_' || c == '"' || c == '.' || (unsigned char)c >= 128;
-}
+    SCOPED(buf) struct buf sql = {0};
+    PGresult              *r;
 
-/* The word before `at`, in capitals; where it begins. */
-static size_t word_before(const char *text, size_t at, char *word, size_t size)
-{
-    size_t end, n = 0;
-
-    while (at > 0 && !is_name_byte(text[at - 1]) && text[at - 1] != '\\')
-        at--;
-    end = at;
-    while (at > 0 && (is_name_byte(text[at - 1]) || text[at - 1] == '\\'))
-        at--;
-    for (size_t i = at; i < end && n + 1 < size; i++)
-        word[n++] = (char)toupper((unsigned char)text[i]);
-    word[n] = '\0';
-    return at;
-}
-
-static bool is_one_of(const char *word, const char *const *list, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(list[i], word) == 0)
-            return true;
+    buf_printf(&sql, "SELECT DISTINCT n FROM (%s) names (n) WHERE starts_with(lower(n), lower(",
+               query);
+    put_literal(s, &sql, text + kept);
+    buf_append_cstr(&sql, ")) ORDER BY 1 LIMIT 500");
+    r = PQexec(s->conn, buf_cstr(&sql));
+    for (int i = 0; PQresultStatus(r) == PGRES_TUPLES_OK && i < PQntuples(r); i++) {
+        buf_reset(&sql);
+        buf_printf(&sql, "%.*s%s", (int)kept, text, PQgetvalue(r, i, 0));
+        add(m, buf_cstr(&sql));
     }
-    return false;
+    PQclear(r);
 }
 
-/* The names that stand behind FROM, JOIN, UPDATE and INTO: their columns come first. */
-static void put_tables(struct shell *s, const char *statement, struct buf *out)
-{
-    static const char *const before[] = {"FROM", "JOIN", "UPDATE", "INTO", "TABLE", ","};
-    char                     word[128] = "", last[128] = "";
-
-    for (const char *p = statement; *p != '\0';) {
-        size_t n = 0;
-
-        while (*p != '\0' && !is_name_byte(*p) && *p != ',')
-            p++;
-        if (*p == ',')
-            word[n++] = *p++;
-        else
-            while (is_name_byte(*p) && n + 1 < sizeof word)
-                word[n++] = *p++;
-        while (n + 1 == sizeof word && is_name_byte(*p))
-            p++;
-        word[n] = '\0';
-        if (n > 0 && is_one_of(last, before, ARRAY_LEN(before))) {
-            const char *dot = strrchr(word, '.'), *name = dot != NULL ? dot + 1 : word;
-            char       *quoted = PQescapeLiteral(s->conn, name, strlen(name));
-
-            buf_printf(out, "%s%s", out->size > 0 ? "," : "", quoted);
-            PQfreemem(quoted);
-        }
-        for (size_t i = 0; i <= n; i++)
-            last[i] = (char)toupper((unsigned char)word[i]);
-    }
-}
-
-static void add_columns(struct shell *s, struct matches *m, const char *statement, const char *text)
+/* The size of "schema." or "alias." at the start of a name. */
+static size_t qualifier_size(const char *text)
 {
     const char *dot = strrchr(text, '.');
-    struct buf  sql, tables;
-    int         before = m->count;
 
-    buf_init(&sql, NULL);
-    buf_init(&tables, NULL);
-    put_tables(s, statement, &tables);
-    if (tables.size > 0) {
-        buf_printf(&sql, "%s AND c.relname IN (%s)", COLUMNS, buf_cstr(&tables));
-        add_names(s, m, buf_cstr(&sql), dot != NULL ? dot + 1 : text);
-    } else if (text[0] != '\0') {
-        add_names(s, m, COLUMNS, text);
-    }
-    for (int i = before + 1; dot != NULL && i <= m->count; i++) { /* alias.column stays so */
-        buf_reset(&sql);
-        buf_append(&sql, text, (size_t)(dot - text) + 1);
-        buf_append_cstr(&sql, m->items[i]);
-        free(m->items[i]);
-        m->items[i] = strdup(buf_cstr(&sql));
-    }
-    buf_deinit(&sql);
-    buf_deinit(&tables);
+    return dot != NULL ? (size_t)(dot + 1 - text) : 0;
 }
 
-/* ---- where the cursor is ---- */
-
-static void add_by_place(struct shell *s, struct matches *m, const char *statement,
-                         const char *text)
+/* The system's relations and schemas appear only once their names are begun. */
+static void add_relations(struct shell *s, struct matches *m, unsigned names, const char *text)
 {
-    static const char *const tables[] = {"FROM",    "JOIN",  "INTO", "UPDATE",   "TABLE",
-                                         "VIEW",    "\\D",   "\\DT", "TRUNCATE", "REFERENCES",
-                                         "COPY",    "\\D+",  "\\DV", "\\COPY",   "\\RANGES",
-                                         "ANALYZE", "VACUUM"};
-    static const char *const settings[] = {"SHOW", "RESET"};
-    char                     word[64], before[64];
-    size_t                   at = word_before(statement, strlen(statement), word, sizeof word);
+    SCOPED(buf) struct buf sql = {0};
+    size_t                 kept = qualifier_size(text);
+    bool                   system = strncasecmp(text, "pg_", 3) == 0;
 
-    word_before(statement, at, before, sizeof before);
-    if (word[0] == '\0') {
-        add_keywords(m, text);
-        return;
-    }
-    if (is_one_of(word, tables, ARRAY_LEN(tables))) {
-        add_names(s, m,
-                  strchr(text, '.') != NULL ? RELATIONS RELATIONS_OF_SCHEMAS : RELATIONS SCHEMAS,
-                  text);
-    } else if (is_one_of(word, settings, ARRAY_LEN(settings)) ||
-               (strcmp(word, "SET") == 0 && before[0] == '\0')) {
-        add_names(s, m, "SELECT name FROM pg_catalog.pg_settings WHERE starts_with(name, @)", text);
-        add_keywords(m, text);
-    } else if (strcmp(word, "\\C") == 0 || strcmp(word, "DATABASE") == 0) {
-        add_names(s, m,
-                  "SELECT pg_catalog.quote_ident(datname) FROM pg_catalog.pg_database WHERE "
-                  "starts_with(datname, @)",
-                  text);
+    buf_printf(
+        &sql,
+        "SELECT pg_catalog.quote_ident(relname) FROM pg_catalog.pg_class c JOIN "
+        "pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE relkind IN ('-'%s%s%s%s) AND ",
+        names & TABLES ? ", 'r'" : "", names & VIEWS ? ", 'v'" : "", names & INDEXES ? ", 'i'" : "",
+        names & SEQUENCES ? ", 'S'" : "");
+    if (kept > 0) {
+        buf_append_cstr(&sql, "starts_with(");
+        put_literal(s, &sql, text);
+        buf_append_cstr(&sql, ", pg_catalog.quote_ident(nspname) || '.')");
     } else {
-        add_columns(s, m, statement, text);
-        if (text[0] != '\0')
-            add_names(s, m, RELATIONS, text);
-        add_keywords(m, text);
+        buf_printf(&sql,
+                   "pg_catalog.pg_table_is_visible(c.oid)%s UNION ALL SELECT "
+                   "pg_catalog.quote_ident(nspname) || '.' FROM pg_catalog.pg_namespace%s",
+                   system ? "" : " AND nspname <> 'pg_catalog'",
+                   system ? "" : " WHERE NOT starts_with(nspname, 'pg_')");
     }
+    add_names(s, m, buf_cstr(&sql), text, kept);
+}
+
+/* A list for IN: the words of the statement that stand where a relation can, without their schemas.
+ * With an alias, only the relation that has it, if there is one. */
+static void put_relations(struct shell *s, const char *statement, slice alias, struct buf *out)
+{
+    struct words w;
+
+    split(statement, &w);
+    for (size_t i = 1; i < w.count; i++) {
+        size_t behind = i + 1 + (i + 2 < w.count && word_is_among(w.items[i + 1], "as"));
+        char   name[160], *bare;
+        bool   is_meant;
+
+        if (!word_is_among(w.items[i - 1],
+                           "from|join|update|into|table|on|using|references|copy|\\copy|,"))
+            continue;
+        snprintf(name, sizeof name, "%.*s", SLICE_FMT(w.items[i]));
+        bare = name + qualifier_size(name);
+        is_meant = alias.size > 0 && (slice_eq(alias, slice_cstr(bare)) ||
+                                      (behind < w.count && slice_eq(alias, w.items[behind])));
+        if (is_meant)
+            buf_reset(out);
+        name_fold(bare);
+        buf_append_cstr(out, out->size > 0 ? ", " : "");
+        put_literal(s, out, bare);
+        if (is_meant)
+            return;
+    }
+}
+
+/* Columns or constraints. `query` joins them to pg_class c. Where the statement names no relation
+ * yet, those of all visible ones that begin with what is typed. */
+static void add_parts(struct shell *s, struct matches *m, const char *query, const char *statement,
+                      const char *text)
+{
+    SCOPED(buf) struct buf sql = {0};
+    SCOPED(buf) struct buf relations = {0};
+    size_t                 kept = qualifier_size(text);
+
+    put_relations(s, statement, slice_make(text, kept > 0 ? kept - 1 : 0), &relations);
+    if (relations.size > 0)
+        buf_printf(&sql, "%s AND c.relname IN (%s)", query, buf_cstr(&relations));
+    else if (text[kept] != '\0')
+        buf_printf(&sql, "%s AND pg_catalog.pg_table_is_visible(c.oid) AND c.relnamespace <> 11",
+                   query);
+    if (sql.size > 0)
+        add_names(s, m, buf_cstr(&sql), text, kept);
+}
+
+static void add_catalogue(struct shell *s, struct matches *m, unsigned names, const char *statement,
+                          const char *text)
+{
+    static const struct {
+        enum names  kind;
+        const char *query;
+    } lists[] = {
+        {POLICIES, "SELECT pg_catalog.quote_ident(polname) FROM pg_catalog.pg_policy"},
+        {SCHEMAS, "SELECT pg_catalog.quote_ident(nspname) FROM pg_catalog.pg_namespace"},
+        {DATABASES, "SELECT pg_catalog.quote_ident(datname) FROM pg_catalog.pg_database"},
+        {ROLES, "SELECT pg_catalog.quote_ident(rolname) FROM pg_catalog.pg_roles"},
+        {SETTINGS, "SELECT lower(name) FROM pg_catalog.pg_settings"},
+        {TYPES, "SELECT pg_catalog.format_type(oid, NULL) FROM pg_catalog.pg_type "
+                "WHERE typtype = 'b' AND typcategory <> 'A'"},
+    };
+    int before = m->count;
+
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        if (names & lists[i].kind)
+            add_names(s, m, lists[i].query, text, 0);
+    }
+    if (names & (RELATIONS | INDEXES | SEQUENCES))
+        add_relations(s, m, names, text);
+    if (names & COLUMNS)
+        add_parts(
+            s, m,
+            "SELECT pg_catalog.quote_ident(attname) FROM pg_catalog.pg_attribute a JOIN "
+            "pg_catalog.pg_class c ON c.oid = a.attrelid WHERE attnum > 0 AND NOT attisdropped "
+            "AND c.relkind IN ('r', 'v')",
+            statement, text);
+    if (names & CONSTRAINTS)
+        add_parts(s, m,
+                  "SELECT pg_catalog.quote_ident(conname) FROM pg_catalog.pg_constraint k JOIN "
+                  "pg_catalog.pg_class c ON c.oid = k.conrelid WHERE true",
+                  statement, text);
+    if ((names & FUNCTIONS) && text[0] != '\0' && m->count == before)
+        add_names(s, m, "SELECT proname FROM pg_catalog.pg_proc", text, 0);
 }
 
 char **complete_line(struct shell *s, const char *line, const char *text, int start)
 {
-    struct matches m = {0};
-    struct buf     statement;
+    SCOPED(buf) struct buf statement = {0};
+    struct matches         m = {0};
+    const struct place    *p;
 
     if (text[0] == '\\') {
         add_commands(&m, text);
         return finish(&m);
     }
-    buf_init(&statement, NULL);
-    buf_append(&statement, s->buffer.data, s->buffer.size);
+    if (line[strspn(line, " \t")] != '\\')
+        buf_append(&statement, s->buffer.data, s->buffer.size);
     buf_append(&statement, line, (size_t)start);
-    add_by_place(s, &m, buf_cstr(&statement), text);
-    buf_deinit(&statement);
+    p = find_place(buf_cstr(&statement));
+    if (p == NULL)
+        return NULL;
+    rl_attempted_completion_over = !(p->names & FILES); /* readline completes file names itself */
+    line += (size_t)start + strlen(text); /* "select | from t": the relation is behind the cursor */
+    buf_append(&statement, line, strcspn(line, ";"));
+    if (PQstatus(s->conn) == CONNECTION_OK && PQtransactionStatus(s->conn) != PQTRANS_INERROR)
+        add_catalogue(s, &m, p->names, buf_cstr(&statement), text);
+    if (p->names & VARIABLES)
+        add_variables(s, &m, text);
+    add_keywords(&m, p, text);
+    if (m.count == 1 && strchr(".(", m.items[1][strlen(m.items[1]) - 1]) != NULL)
+        rl_completion_suppress_append = 1;
     return finish(&m);
 }

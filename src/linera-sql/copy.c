@@ -172,7 +172,7 @@ static bool converse(struct shell *s, const struct copy *c, FILE *f, const char 
             copy_receive(s, f);
             break;
         case PGRES_COMMAND_OK:
-            if (s->interactive && !(f == stdout && !c->from))
+            if (shell_confirms(s) && !(f == stdout && !c->from))
                 fprintf(s->out, "%s\n", PQcmdStatus(r));
             variable_set(s, "ROW_COUNT", PQcmdTuples(r));
             break;

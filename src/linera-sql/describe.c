@@ -53,11 +53,19 @@ static void pattern_deinit(struct pattern *p)
     buf_deinit(&p->name);
 }
 
-static void put_like(struct shell *s, struct buf *sql, const char *column, struct buf *pattern)
+/* `columns` are divided by |: one of them must match. */
+static void put_like(struct shell *s, struct buf *sql, const char *columns, struct buf *pattern)
 {
     char *quoted = PQescapeLiteral(s->conn, buf_cstr(pattern), strlen(buf_cstr(pattern)));
 
-    buf_printf(sql, " AND %s LIKE %s", column, quoted);
+    buf_append_cstr(sql, " AND (");
+    while (*columns != '\0') {
+        size_t n = strcspn(columns, "|");
+
+        buf_printf(sql, "%.*s LIKE %s%s", (int)n, columns, quoted != NULL ? quoted : "NULL",
+                   columns[n] == '|' ? " OR " : ")");
+        columns += n + (columns[n] == '|');
+    }
     PQfreemem(quoted);
 }
 
@@ -90,10 +98,44 @@ static void show_titled(struct shell *s, PGresult *r, const char *title, const c
 
 /* ---- lists ---- */
 
+/* The names in pg_policy.polroles, or null for PUBLIC. */
+#define POLICY_ROLES(between)                                                                      \
+    "(SELECT string_agg(r.rolname, '" between "' ORDER BY r.rolname) FROM pg_catalog.pg_roles r "  \
+    "WHERE r.oid = ANY (p.polroles))"
+#define POLICY_USING "pg_catalog.pg_get_expr(p.polqual, p.polrelid)"
+#define POLICY_CHECK "pg_catalog.pg_get_expr(p.polwithcheck, p.polrelid)"
+
 /* A list of one kind. `from`, `schema`, `name` and `visible` say where the pattern applies. */
 static const struct listing {
     const char *command, *title, *select, *schema, *name, *visible, *hidden, *order;
 } lists[] = {
+    {"ddp", "Default access privileges",
+     "SELECT pg_catalog.pg_get_userbyid(d.defaclrole) AS \"Owner\", n.nspname AS \"Schema\", "
+     "CASE d.defaclobjtype WHEN 'r' THEN 'table' WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'function' "
+     "WHEN 'T' THEN 'type' WHEN 'n' THEN 'schema' END AS \"Type\", "
+     "array_to_string(d.defaclacl, E'\\n') AS \"Access privileges\" FROM pg_catalog.pg_default_acl "
+     "d "
+     "LEFT JOIN pg_catalog.pg_namespace n ON n.oid = d.defaclnamespace WHERE true",
+     NULL, "n.nspname|pg_catalog.pg_get_userbyid(d.defaclrole)", NULL, NULL, "1, 2, 3"},
+    {"dp", "Access privileges",
+     "SELECT n.nspname AS \"Schema\", c.relname AS \"Name\", CASE c.relkind WHEN 'r' THEN 'table' "
+     "WHEN 'v' THEN 'view' ELSE 'sequence' END AS \"Type\", "
+     "array_to_string(c.relacl, E'\\n') AS \"Access privileges\", "
+     "coalesce((SELECT string_agg(a.attname || E':\\n  ' || array_to_string(a.attacl, E'\\n  '), "
+     "E'\\n' "
+     "ORDER BY a.attnum) FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid "
+     "AND NOT a.attisdropped), '') AS \"Column privileges\", "
+     "coalesce((SELECT string_agg(concat(p.polname, CASE WHEN NOT p.polpermissive THEN ' "
+     "(RESTRICTIVE)' END, "
+     "' (' || nullif(p.polcmd::text, '*') || ')', ':', E'\\n  (u): ' || " POLICY_USING ", "
+     "E'\\n  (c): ' || " POLICY_CHECK ", E'\\n  to: ' || " POLICY_ROLES(
+         ", ") "), E'\\n' ORDER BY p.polname) "
+               "FROM pg_catalog.pg_policy p WHERE p.polrelid = c.oid), '') AS \"Policies\" "
+               "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = "
+               "c.relnamespace "
+               "WHERE c.relkind IN ('r', 'v', 'S')",
+     "n.nspname", "c.relname",
+     "n.nspname NOT LIKE 'pg\\_%' AND pg_catalog.pg_table_is_visible(c.oid)", NULL, "1, 2"},
     {"df", "List of functions",
      "SELECT n.nspname AS \"Schema\", p.proname AS \"Name\", "
      "pg_catalog.pg_get_function_result(p.oid) AS \"Result data type\", "
@@ -115,9 +157,21 @@ static const struct listing {
      NULL, "n.nspname", NULL, "n.nspname NOT LIKE 'pg\\_%' AND n.nspname <> 'information_schema'",
      "1"},
     {"du", "List of roles",
-     "SELECT r.rolname AS \"Role name\", CASE WHEN r.rolsuper THEN 'Superuser' ELSE '' END || "
-     "CASE WHEN r.rolcanlogin THEN '' WHEN r.rolsuper THEN ', Cannot login' ELSE 'Cannot login' "
-     "END AS \"Attributes\" FROM pg_catalog.pg_roles r WHERE true",
+     "SELECT r.rolname AS \"Role name\", concat_ws(E'\\n', nullif(concat_ws(', ', "
+     "CASE WHEN r.rolsuper THEN 'Superuser' END, CASE WHEN NOT r.rolinherit THEN 'No inheritance' "
+     "END, "
+     "CASE WHEN r.rolcreaterole THEN 'Create role' END, CASE WHEN r.rolcreatedb THEN 'Create DB' "
+     "END, "
+     "CASE WHEN NOT r.rolcanlogin THEN 'Cannot login' END, "
+     "CASE WHEN r.rolreplication THEN 'Replication' END, "
+     "CASE WHEN r.rolbypassrls THEN 'Bypass RLS' END), ''), "
+     "CASE WHEN r.rolconnlimit = 0 THEN 'No connections' WHEN r.rolconnlimit = 1 THEN '1 "
+     "connection' "
+     "WHEN r.rolconnlimit > 1 THEN r.rolconnlimit || ' connections' END, "
+     "'Password valid until ' || r.rolvaliduntil) AS \"Attributes\", "
+     "ARRAY(SELECT g.rolname FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles g "
+     "ON g.oid = m.roleid WHERE m.member = r.oid ORDER BY 1) AS \"Member of\" "
+     "FROM pg_catalog.pg_roles r WHERE true",
      NULL, "r.rolname", NULL, "r.rolname NOT LIKE 'pg\\_%'", "1"},
     {"l", "List of databases",
      "SELECT d.datname AS \"Name\", pg_catalog.pg_get_userbyid(d.datdba) AS \"Owner\", "
@@ -220,6 +274,8 @@ bool do_list(struct shell *s, const char *name, const char **args)
     snprintf(command, sizeof command, "%.*s", (int)n, name);
     if (strcmp(command, "dg") == 0)
         strcpy(command, "du");
+    if (strcmp(command, "z") == 0)
+        strcpy(command, "dp");
     for (size_t i = 0; i < ARRAY_LEN(lists) && !found; i++) {
         found = strcmp(lists[i].command, command) == 0;
         if (found)
@@ -233,9 +289,41 @@ bool do_list(struct shell *s, const char *name, const char **args)
     return go_on;
 }
 
+/* \drds [ROLE [DATABASE]] */
+bool do_role_settings(struct shell *s, const char *name, const char **args)
+{
+    static const char *const columns[] = {"r.rolname", "d.datname"};
+    SCOPED(buf) struct buf   sql = {0};
+    PGresult                *r;
+
+    (void)name;
+    buf_append_cstr(&sql, "SELECT r.rolname AS \"Role\", d.datname AS \"Database\", "
+                          "array_to_string(s.setconfig, E'\\n') AS \"Settings\" "
+                          "FROM pg_catalog.pg_db_role_setting s "
+                          "LEFT JOIN pg_catalog.pg_roles r ON r.oid = s.setrole "
+                          "LEFT JOIN pg_catalog.pg_database d ON d.oid = s.setdatabase WHERE true");
+    for (size_t i = 0; i < ARRAY_LEN(columns); i++) {
+        char          *text = word_next_sql(s, args);
+        struct pattern p;
+
+        pattern_init(&p,
+                     text != NULL && strcmp(text, "*") != 0 ? text : NULL); /* * takes nulls too */
+        put_pattern(s, &sql, &p, NULL, columns[i], NULL);
+        pattern_deinit(&p);
+        free(text);
+    }
+    buf_append_cstr(&sql, " ORDER BY 1, 2");
+    r = shell_query(s, buf_cstr(&sql));
+    if (r != NULL)
+        show_titled(s, r, "List of settings", NULL);
+    PQclear(r);
+    return r != NULL || !s->stop_on_error;
+}
+
 /* ---- one relation ---- */
 
-/* A heading and a line for each row of a query that asks about the relation `oid`. */
+/* A heading and a line for each row of a query that asks about the relation `oid`. Without a heading
+ * the rows have their own. */
 static void put_section(struct shell *s, struct buf *out, const char *heading, const char *oid,
                         const char *query)
 {
@@ -251,7 +339,8 @@ static void put_section(struct shell *s, struct buf *out, const char *heading, c
     }
     r = shell_query(s, buf_cstr(&sql));
     if (r != NULL && PQntuples(r) > 0) {
-        buf_printf(out, "%s:\n", heading);
+        if (heading != NULL)
+            buf_printf(out, "%s:\n", heading);
         for (int i = 0; i < PQntuples(r); i++)
             buf_printf(out, "%s\n", PQgetvalue(r, i, 0));
     }
@@ -283,6 +372,22 @@ static const struct {
      "pg_catalog.pg_get_constraintdef(k.oid, true) FROM pg_catalog.pg_constraint k "
      "JOIN pg_catalog.pg_class c ON c.oid = k.conrelid "
      "WHERE k.confrelid = @ AND k.contype = 'f' ORDER BY c.relname, k.conname"},
+    {NULL,
+     "SELECT concat('Policies', CASE WHEN NOT relrowsecurity THEN ' (row security disabled)' "
+     "WHEN relforcerowsecurity THEN ' (forced row security enabled)' "
+     "WHEN n = 0 THEN ' (row security enabled)' END, ':', CASE WHEN n = 0 THEN ' (none)' END) "
+     "FROM pg_catalog.pg_class, (SELECT count(*) FROM pg_catalog.pg_policy WHERE polrelid = @) p "
+     "(n) "
+     "WHERE oid = @ AND (relrowsecurity OR n > 0)"},
+    {NULL, "SELECT concat('    POLICY \"', p.polname, '\"', CASE WHEN NOT p.polpermissive THEN ' "
+           "AS RESTRICTIVE' END, "
+           "' FOR ' || CASE p.polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN "
+           "'UPDATE' "
+           "WHEN 'd' THEN 'DELETE' END, E'\\n      TO ' || " POLICY_ROLES(
+               ",") ", "
+                    "E'\\n      USING (' || " POLICY_USING
+                    " || ')', E'\\n      WITH CHECK (' || " POLICY_CHECK " || ')') "
+                    "FROM pg_catalog.pg_policy p WHERE p.polrelid = @ ORDER BY p.polname"},
 };
 
 static const char columns_query[] =

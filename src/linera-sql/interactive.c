@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <readline/history.h>
 #include <readline/readline.h>
 
 #include "shell.h"
@@ -106,29 +105,11 @@ static const char *prompt(struct shell *s, char *text, size_t size)
     return text;
 }
 
-/* ---- history ---- */
-
-enum { HISTORY_MAX = 2000 };
-
-/* A statement of several lines is one entry. In the file its line ends stand as another byte, since
- * each line there is an entry. */
-enum { LINE_END_IN_FILE = 1 };
-
-static void change_line_ends(char from, char to)
-{
-    HIST_ENTRY **entries = history_list();
-
-    for (int i = 0; entries != NULL && entries[i] != NULL; i++) {
-        for (char *p = entries[i]->line; *p != '\0'; p++)
-            *p = *p == from ? to : *p;
-    }
-}
+/* ---- lines ---- */
 
 /* `entry` collects lines until the statement is complete. */
 static void remember(struct shell *s, struct buf *entry, const char *line)
 {
-    const HIST_ENTRY *last;
-
     if (*line == '\0' && entry->size == 0)
         return;
     if (entry->size > 0)
@@ -136,19 +117,38 @@ static void remember(struct shell *s, struct buf *entry, const char *line)
     buf_append_cstr(entry, line);
     if (shell_pending(s))
         return;
-    last = history_length > 0 ? history_get(history_base + history_length - 1) : NULL;
-    if (last == NULL || strcmp(last->line, buf_cstr(entry)) != 0)
-        add_history(buf_cstr(entry));
+    history_remember(s, buf_cstr(entry));
     buf_reset(entry);
 }
 
-static bool history_path(char *path, size_t size)
+static void print_first_help(void)
 {
-    const char *own = getenv("LINERA_HISTORY"), *home = getenv("HOME");
+    printf("This is linera-sql, the SQL shell of LineraDB. A statement ends with a semicolon.\n"
+           "  \\h [STATEMENT]  the syntax of statements\n"
+           "  \\?              the commands of the shell\n"
+           "  \\d [NAME]       the tables, or one of them\n"
+           "  \\q              leave; so do exit and quit\n");
+}
 
-    if (own != NULL)
-        return (size_t)snprintf(path, size, "%s", own) < size;
-    return home != NULL && (size_t)snprintf(path, size, "%s/.linera_history", home) < size;
+/* A line that is only "exit", "quit" or "help". Within a statement it may be a name, so it stays
+ * there, with a hint. False: the line is for the statement. */
+static bool take_plain_word(struct shell *s, const char *line)
+{
+    const char *start = line + strspn(line, " \t");
+    slice       word = slice_make(start, strcspn(start, " \t;"));
+    bool        is_help = word_is_among(word, "help");
+
+    if (!word_is_among(word, "exit|quit|help") ||
+        start[word.size + strspn(start + word.size, " \t;")] != '\0')
+        return false;
+    if (shell_pending(s)) {
+        printf("A statement is open: Ctrl-C gives it up, Ctrl-D leaves.\n");
+        return false;
+    }
+    if (is_help)
+        print_first_help();
+    s->quit = !is_help;
+    return true;
 }
 
 /* ---- the loop ---- */
@@ -161,15 +161,14 @@ static void set_up(struct shell *s)
     sigaction(SIGINT, &action, NULL); /* no SA_RESTART: \watch's waiting ends with it */
     rl_readline_name = "linera-sql";
     rl_attempted_completion_function = complete;
-    rl_basic_word_break_characters = " \t\n(),;=<>+-*/'";
+    rl_basic_word_break_characters = " \t\n(),;=<>+-*:'";
     rl_catch_signals = 0; /* on_interrupt() has to see them first */
     rl_getc_function = get_key;
     rl_initialize(); /* reads ~/.inputrc, before the binding that must hold */
     rl_bind_key_in_map(CONTROL_C, give_up, emacs_standard_keymap);
     rl_bind_key_in_map(CONTROL_C, give_up, vi_insertion_keymap);
     rl_bind_key_in_map(CONTROL_C, give_up, vi_movement_keymap);
-    using_history();
-    stifle_history(HISTORY_MAX);
+    history_load();
 }
 
 /* NULL at the end of input. */
@@ -195,19 +194,16 @@ static void forget(struct shell *s, struct buf *entry)
 
 void interactive_loop(struct shell *s)
 {
-    char       history[4096], *line;
-    bool       has_history = history_path(history, sizeof history);
-    struct buf entry;
+    SCOPED(buf) struct buf entry = {0};
+    char                  *line;
 
-    buf_init(&entry, NULL);
     set_up(s);
-    if (has_history && read_history(history) == 0)
-        change_line_ends(LINE_END_IN_FILE, '\n');
-    printf("linera-sql: \\? lists commands, \\h the syntax of statements, \\q leaves.\n");
+    if (shell_confirms(s))
+        printf("linera-sql: \\? lists commands, \\h the syntax of statements, \\q leaves.\n");
     while (!s->quit && (line = read_line(s)) != NULL) {
         if (gave_up) {
             forget(s, &entry);
-        } else {
+        } else if (!take_plain_word(s, line)) {
             shell_line(s, line);
             remember(s, &entry, line);
         }
@@ -215,10 +211,5 @@ void interactive_loop(struct shell *s)
     }
     if (!s->quit)
         putchar('\n');
-    buf_deinit(&entry);
     signal(SIGINT, SIG_DFL);
-    if (!has_history)
-        return;
-    change_line_ends('\n', LINE_END_IN_FILE);
-    write_history(history);
 }

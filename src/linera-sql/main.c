@@ -3,10 +3,89 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli.h"
 #include "shell.h"
 
-#define PROGRAM "linera-sql"
+struct arguments {
+    struct connect_target target;
+    struct cli_list       commands, files, variables;
+    const char           *format, *on_error, *certs;
+    bool                  no_header, no_align, no_rc, expanded, quiet, list, ask_password;
+};
+
+/* A name alone is a database on the server of LINERA_URL, unless the PG variables name a server. */
+static void take_url_or_database(struct connect_target *t, const char *word)
+{
+    bool is_url = connect_is_url(word) || getenv("PGHOST") != NULL || getenv("PGPORT") != NULL;
+
+    if (is_url && t->url == NULL)
+        t->url = word;
+    else if (!is_url && t->database == NULL)
+        t->database = word;
+}
+
+/* False: the program ends with s->exit. */
+static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
+{
+    struct connect_target  *t = &a->target;
+    const struct cli_option options[] = {
+        {"command", 'c', CLI_LIST, "SQL", "run this and leave; may be given several times", NULL,
+         &a->commands},
+        {"file", 'f', CLI_LIST, "FILE", "run this file and leave; - is standard input", NULL,
+         &a->files},
+        {"list", 'l', CLI_FLAG, NULL, "list the databases and leave", NULL, &a->list},
+        {"single-transaction", '1', CLI_FLAG, NULL, "run all input in one transaction", NULL,
+         &s->single_transaction},
+        {"on-error", 0, CLI_CHOICE, "WHAT", "default stop, on a terminal go on", "stop|continue",
+         &a->on_error},
+        {"variable", 'v', CLI_LIST, "NAME=VALUE", "set a variable: :NAME stands for it", NULL,
+         &a->variables},
+        {"no-rc", 'X', CLI_FLAG, NULL, "do not read ~/.linerarc", NULL, &a->no_rc},
+        {"url", 0, CLI_TEXT, "URL",
+         "where to connect: postgresql://user@host:port/db; default LINERA_URL, then PG*", NULL,
+         &t->url},
+        {"host", 'h', CLI_TEXT, "HOST", "the node's host; default 127.0.0.1", NULL, &t->host},
+        {"port", 'p', CLI_TEXT, "PORT", "its port for SQL; default 5432", NULL, &t->port},
+        {"username", 'U', CLI_TEXT, "ROLE", "log in as this role; default your user name", NULL,
+         &t->user},
+        {"dbname", 'd', CLI_TEXT, "DATABASE", "default the role's name, or else defaultdb", NULL,
+         &t->database},
+        {"password", 'W', CLI_FLAG, NULL, "ask for a password before connecting", NULL,
+         &a->ask_password},
+        {"no-password", 'w', CLI_FLAG, NULL, "never ask for a password", NULL, &s->never_asks},
+        {"certs", 0, CLI_TEXT, "DIR",
+         "use TLS with ca.crt and the role's certificate there; default LINERA_CERTS", NULL,
+         &a->certs},
+        {"format", 'F', CLI_CHOICE, "FORMAT", "how to print; default table, in a pipe tsv",
+         TABLE_FORMATS, &a->format},
+        {"no-align", 'A', CLI_FLAG, NULL, "the format unaligned", NULL, &a->no_align},
+        {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out", NULL, &a->no_header},
+        {"tuples-only", 't', CLI_FLAG, NULL, "print only rows", NULL, &s->print.style.bare},
+        {"expanded", 'x', CLI_FLAG, NULL, "print one column a line", NULL, &a->expanded},
+        {"wide", 0, CLI_FLAG, NULL, "let tables be wider than the terminal", NULL, &s->print.wide},
+        {"quiet", 'q', CLI_FLAG, NULL, "print no greeting and no confirmations", NULL, &a->quiet},
+        {0},
+    };
+    const struct cli cli = {PROGRAM, "[URL|DATABASE] [options]", "The SQL shell of LineraDB.",
+                            options, 1};
+    const char     **positional;
+    size_t           count;
+
+    if (!cli_parse(&cli, argc, argv, &positional, &count, &s->exit))
+        return false;
+    if (t->url == NULL && t->database != NULL && connect_is_url(t->database)) {
+        t->url = t->database;
+        t->database = NULL;
+    }
+    if (count > 0)
+        take_url_or_database(t, positional[0]);
+    s->interactive = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && a->commands.count == 0 &&
+                     a->files.count == 0 && !a->list;
+    if (s->interactive && s->single_transaction) {
+        s->exit = cli_usage_error(PROGRAM, "--single-transaction needs -c, -f or a pipe");
+        return false;
+    }
+    return true;
+}
 
 static void set_variables(struct shell *s, const struct cli_list *list)
 {
@@ -20,20 +99,35 @@ static void set_variables(struct shell *s, const struct cli_list *list)
     }
 }
 
-static void run(struct shell *s, const struct cli_list *commands, const struct cli_list *files)
+static void set_up(struct shell *s, const struct arguments *a)
 {
-    bool go_on = true;
+    const char *format = a->format == NULL && a->no_align ? "unaligned" : a->format;
 
-    for (size_t i = 0; i < commands->count && go_on; i++)
-        go_on = shell_text(s, commands->items[i]);
-    for (size_t i = 0; i < files->count && go_on && !s->quit; i++)
-        go_on = shell_file(s, files->items[i]);
-    if (commands->count > 0 || files->count > 0)
-        return;
-    if (s->interactive)
-        interactive_loop(s);
-    else
-        shell_file(s, "-");
+    s->stop_on_error = a->on_error != NULL ? strcmp(a->on_error, "stop") == 0 : !s->interactive;
+    s->print.style.format = isatty(STDOUT_FILENO) ? TABLE_FORMAT_TABLE : TABLE_FORMAT_TSV;
+    if (format != NULL)
+        table_format_parse(format, &s->print.style.format);
+    s->print.style.header = !a->no_header && (format != NULL || isatty(STDOUT_FILENO));
+    s->print.expanded = a->expanded ? TOGGLE_ON : TOGGLE_OFF;
+    buf_init(&s->buffer, NULL);
+    buf_init(&s->previous, NULL);
+    if (a->quiet)
+        variable_set(s, "QUIET", "on");
+    set_variables(s, &a->variables);
+    if (a->certs != NULL)
+        setenv(CERTS_VARIABLE, a->certs, 1);
+}
+
+static enum cli_exit connect_first(struct shell *s, const struct arguments *a)
+{
+    struct connect_target t = a->target;
+    char                 *password = a->ask_password ? password_ask("Password: ") : NULL;
+    enum cli_exit         code;
+
+    t.password = password;
+    code = shell_connect(s, &t);
+    password_free(password);
+    return code;
 }
 
 static void read_rc(struct shell *s)
@@ -46,67 +140,74 @@ static void read_rc(struct shell *s)
         shell_file(s, path);
 }
 
+static void run(struct shell *s, const struct arguments *a)
+{
+    bool go_on = !a->list || shell_text(s, "\\l");
+
+    for (size_t i = 0; i < a->commands.count && go_on && !s->quit; i++)
+        go_on = shell_text(s, a->commands.items[i]);
+    for (size_t i = 0; i < a->files.count && go_on && !s->quit; i++)
+        go_on = shell_file(s, a->files.items[i]);
+    if (a->list || a->commands.count > 0 || a->files.count > 0)
+        return;
+    if (!s->interactive) {
+        shell_file(s, "-");
+        return;
+    }
+    if (!a->no_rc)
+        read_rc(s);
+    interactive_loop(s);
+}
+
+static bool run_hidden(struct shell *s, const char *sql)
+{
+    PGresult *r = shell_query(s, sql);
+
+    PQclear(r);
+    s->failed |= r == NULL;
+    return r != NULL;
+}
+
+/* Without COMMIT the transaction ends with the connection, and is rolled back. */
+static void run_in_transaction(struct shell *s, const struct arguments *a)
+{
+    if (!run_hidden(s, "BEGIN"))
+        return;
+    run(s, a);
+    if (s->exit == CLI_DONE)
+        run_hidden(s, "COMMIT");
+}
+
+static void tear_down(struct shell *s)
+{
+    PQfreeCancel(s->cancel);
+    PQclear(s->last_error);
+    PQfinish(s->conn);
+    buf_deinit(&s->buffer);
+    buf_deinit(&s->previous);
+    variables_free(s);
+    printing_free(&s->print);
+    free(s->restricted);
+    if (s->out != stdout)
+        target_close(s, s->out, s->out_pipe);
+}
+
 int main(int argc, char **argv)
 {
-    struct shell            s = {.out = stdout, .print = {.pager = TOGGLE_ON}};
-    struct cli_list         commands = {0}, files = {0}, variables = {0};
-    const char             *format = NULL, *on_error = NULL, *url = NULL;
-    bool                    no_header = false, no_rc = false;
-    const struct cli_option options[] = {
-        {"command", 'c', CLI_LIST, "SQL", "run this and leave; may be given several times", NULL,
-         &commands},
-        {"file", 'f', CLI_LIST, "FILE", "run this file and leave; - is standard input", NULL,
-         &files},
-        {"variable", 'v', CLI_LIST, "NAME=VALUE", "set a variable: :NAME stands for it", NULL,
-         &variables},
-        {"format", 'F', CLI_CHOICE, "FORMAT", "how to print; default table, in a pipe tsv",
-         TABLE_FORMATS, &format},
-        {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out", NULL, &no_header},
-        {"url", 0, CLI_TEXT, "URL",
-         "where to connect: postgresql://user@host:port/db; default LINERA_URL, then PG*", NULL,
-         &url},
-        {"on-error", 0, CLI_CHOICE, "WHAT", "default stop, on a terminal go on", "stop|continue",
-         &on_error},
-        {"no-rc", 'X', CLI_FLAG, NULL, "do not read ~/.linerarc", NULL, &no_rc},
-        {0},
-    };
-    const struct cli cli = {PROGRAM, "[URL] [options]", "The SQL shell of LineraDB.", options, 1};
-    const char     **positional;
-    size_t           count;
+    struct shell     s = {.out = stdout, .print = {.pager = TOGGLE_ON}};
+    struct arguments a = {.target = {.program = PROGRAM}};
 
     cli_start();
     cli_use_utf8();
-    if (!cli_parse(&cli, argc, argv, &positional, &count, &s.exit))
+    if (!parse(argc, argv, &a, &s))
         return s.exit;
-    s.interactive =
-        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && commands.count == 0 && files.count == 0;
-    s.stop_on_error = on_error != NULL ? strcmp(on_error, "stop") == 0 : !s.interactive;
-    s.print.style.format = isatty(STDOUT_FILENO) ? TABLE_FORMAT_TABLE : TABLE_FORMAT_TSV;
-    if (format != NULL)
-        table_format_parse(format, &s.print.style.format);
-    s.print.style.header = !no_header && (format != NULL || isatty(STDOUT_FILENO));
-    buf_init(&s.buffer, NULL);
-    buf_init(&s.previous, NULL);
-    if (url == NULL)
-        url = count > 0 ? positional[0] : getenv("LINERA_URL");
-    set_variables(&s, &variables);
-    if (shell_connect(&s, url)) {
-        if (s.interactive && !no_rc)
-            read_rc(&s);
-        run(&s, &commands, &files);
-    } else {
-        s.exit = CLI_NO_CONNECTION;
-    }
-    PQfreeCancel(s.cancel);
-    PQclear(s.last_error);
-    PQfinish(s.conn);
-    buf_deinit(&s.buffer);
-    buf_deinit(&s.previous);
-    variables_free(&s);
-    printing_free(&s.print);
-    free(s.restricted);
-    if (s.out != stdout)
-        target_close(&s, s.out, s.out_pipe);
+    set_up(&s, &a);
+    s.exit = connect_first(&s, &a);
+    if (s.exit == CLI_DONE && s.single_transaction)
+        run_in_transaction(&s, &a);
+    else if (s.exit == CLI_DONE)
+        run(&s, &a);
+    tear_down(&s);
     if (s.failed && !s.interactive && s.exit == CLI_DONE)
         s.exit = CLI_FAILED; /* --on-error continue */
     return cli_finish(PROGRAM, s.exit);

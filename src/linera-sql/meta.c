@@ -8,68 +8,7 @@
 #include "client/cli.h"
 #include "shell.h"
 
-/* ---- where ---- */
-
-/* "-" and what is left out stay as they are. */
-static void put_option(struct buf *url, const char *name, const char *word, const char *now)
-{
-    const char *value = word != NULL && strcmp(word, "-") != 0 && *word != '\0' ? word : now;
-
-    buf_printf(url, "%s='", name);
-    for (; value != NULL && *value != '\0'; value++) {
-        if (*value == '\'' || *value == '\\')
-            buf_put_u8(url, '\\');
-        buf_put_u8(url, (uint8_t)*value);
-    }
-    buf_append_cstr(url, "' ");
-}
-
-static bool do_connect(struct shell *s, const char *name, const char **args)
-{
-    char      *words[4] = {NULL};
-    struct buf url;
-    bool       good;
-    size_t     n;
-
-    (void)name;
-    for (size_t i = 0; i < ARRAY_LEN(words) && (i == 0 || words[i - 1] != NULL); i++)
-        words[i] = word_next(s, args);
-    n = words[0] != NULL ? strlen(words[0]) : 0;
-    if (n > 0 && words[0][n - 1] == ';') /* psql takes "\c name;" too */
-        words[0][n - 1] = '\0';
-    buf_init(&url, NULL);
-    if (words[0] != NULL && (strstr(words[0], "://") != NULL || strchr(words[0], '=') != NULL)) {
-        buf_append_cstr(&url, words[0]);
-    } else {
-        put_option(&url, "dbname", words[0], PQdb(s->conn));
-        put_option(&url, "user", words[1], PQuser(s->conn));
-        put_option(&url, "host", words[2], PQhost(s->conn));
-        put_option(&url, "port", words[3], PQport(s->conn));
-    }
-    good = shell_connect(s, buf_cstr(&url));
-    if (good && s->interactive)
-        fprintf(s->out, "You are now connected to database \"%s\" as user \"%s\".\n", PQdb(s->conn),
-                PQuser(s->conn));
-    else if (!good && s->interactive)
-        shell_error(s, "Previous connection kept");
-    buf_deinit(&url);
-    for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        free(words[i]);
-    if (!good && !s->interactive) {
-        s->exit = CLI_NO_CONNECTION;
-        s->quit = true;
-    }
-    return good || s->interactive;
-}
-
-static bool do_conninfo(struct shell *s, const char *name, const char **args)
-{
-    (void)name, (void)args;
-    fprintf(s->out,
-            "You are connected to database \"%s\" as user \"%s\" on host \"%s\" at port \"%s\".\n",
-            PQdb(s->conn), PQuser(s->conn), PQhost(s->conn), PQport(s->conn));
-    return true;
-}
+/* ---- files and programs ---- */
 
 static bool do_cd(struct shell *s, const char *name, const char **args)
 {
@@ -84,8 +23,6 @@ static bool do_cd(struct shell *s, const char *name, const char **args)
     free(path);
     return good;
 }
-
-/* ---- files and programs ---- */
 
 static bool do_include(struct shell *s, const char *name, const char **args)
 {
@@ -272,7 +209,7 @@ static bool do_timing(struct shell *s, const char *name, const char **args)
     free(word);
     if (!good)
         return shell_failed(s, "\\timing is on or off");
-    if (s->interactive)
+    if (shell_confirms(s))
         fprintf(s->out, "Timing is %s.\n", s->timing ? "on" : "off");
     return true;
 }
@@ -392,10 +329,14 @@ static const struct meta {
     {"endif", do_condition, "", NULL, false},
 
     {"d", do_describe, "[NAME]", "describe a table, view, index or sequence, or list them", false},
+    {"ddp", do_list, "[PATTERN]", "list default privileges", false},
     {"df", do_list, "[PATTERN]", "list functions; S with the system's", false},
     {"dg", do_list, "", NULL, false},
     {"di", do_list, "[PATTERN]", "list indexes", false},
     {"dn", do_list, "[PATTERN]", "list schemas", false},
+    {"dp", do_list, "[PATTERN]", "list privileges and policies of tables, views and sequences; also \\z", false},
+    {"z", do_list, "", NULL, false},
+    {"drds", do_role_settings, "[ROLE [DATABASE]]", "list the settings of roles and databases", false},
     {"ds", do_list, "[PATTERN]", "list sequences", false},
     {"dt", do_list, "[PATTERN]", "list tables", false},
     {"dT", do_list, "[PATTERN]", "list data types", false},
@@ -410,7 +351,7 @@ static const struct meta {
     {"f", do_separator, "[TEXT]", "what divides the columns of unaligned output", false},
     {"format", do_format, "[FORMAT]", "table unaligned csv tsv json ndjson markdown html vertical", false},
     {"H", do_html, "", "HTML, on or off", false},
-    {"pset", do_pset, "[NAME [VALUE]]", "border expanded fieldsep footer format null pager title tuples_only", false},
+    {"pset", do_pset, "[NAME [VALUE]]", "border columns expanded fieldsep footer format null pager title tuples_only", false},
     {"t", do_tuples_only, "[on|off]", "rows only", false},
     {"timing", do_timing, "[on|off]", "print how long each statement took", false},
     {"x", do_expanded, "[on|off|auto]", "one column a line", false},
@@ -418,6 +359,7 @@ static const struct meta {
     {"c", do_connect, "[DATABASE|URL [USER [HOST [PORT]]]]", "connect to another database", false},
     {"connect", do_connect, "", NULL, false},
     {"conninfo", do_conninfo, "", "say where we are connected", false},
+    {"password", do_password, "[ROLE]", "change a password; neither the node nor the history sees it", false},
 
     {"cd", do_cd, "[DIRECTORY]", "change the directory", false},
     {"getenv", do_getenv, "NAME ENVNAME", "a variable from the environment", false},

@@ -42,7 +42,7 @@ static struct winsize terminal_size(void)
 {
     struct winsize w;
 
-    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &w) != 0 || w.ws_row == 0)
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &w) != 0 || w.ws_row == 0 || w.ws_col == 0)
         w = (struct winsize){.ws_row = 24, .ws_col = 80};
     return w;
 }
@@ -90,6 +90,22 @@ void page_text(struct shell *s, const char *text, size_t size)
     signal(SIGPIPE, SIG_DFL);
 }
 
+/* A table that is too wide gets its long values wrapped. If that is not enough, or with \x auto, it
+ * is printed one column a line. */
+static void fit(const struct shell *s, const struct table *t, struct table_style *style)
+{
+    int  width = s->print.columns > 0 ? s->print.columns : terminal_size().ws_col;
+    bool is_table = style->format == TABLE_FORMAT_TABLE;
+
+    style->expanded =
+        s->go.expanded || s->print.expanded == TOGGLE_ON ||
+        (s->print.expanded == TOGGLE_AUTO && is_table && table_width(t, style) > width);
+    if (s->print.wide || (!style->terminal && s->print.columns == 0))
+        return;
+    style->width_max = width;
+    style->expanded = style->expanded || (is_table && table_width(t, style) > width);
+}
+
 void print_result(struct shell *s, const PGresult *r)
 {
     const struct table t = {
@@ -105,11 +121,9 @@ void print_result(struct shell *s, const PGresult *r)
     size_t             size = 0;
     FILE              *memory = may_page(s) ? open_memstream(&text, &size) : NULL;
 
-    style.expanded = s->go.expanded || s->print.expanded == TOGGLE_ON ||
-                     (s->print.expanded == TOGGLE_AUTO && style.format == TABLE_FORMAT_TABLE &&
-                      table_width(&t, &style) > terminal_size().ws_col);
     style.out = memory != NULL ? memory : s->out;
     style.terminal = s->out == stdout && isatty(STDOUT_FILENO);
+    fit(s, &t, &style);
     table_print(&t, &style);
     if (memory == NULL)
         return;

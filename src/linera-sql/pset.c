@@ -53,8 +53,10 @@ static bool set_toggle(enum toggle *what, const char *value, const char *third)
 
 static bool set_format(struct printing *p, const char *value)
 {
-    if (value != NULL && (strcmp(value, "aligned") == 0 || strcmp(value, "wrapped") == 0))
-        value = "table"; /* psql's names */
+    if (value != NULL && (strcmp(value, "aligned") == 0 || strcmp(value, "wrapped") == 0)) {
+        p->wide = strcmp(value, "aligned") == 0; /* psql's names */
+        value = "table";
+    }
     return value == NULL || table_format_parse(value, &p->style.format);
 }
 
@@ -68,6 +70,16 @@ static bool set_border(struct printing *p, const char *value)
     if (strlen(value) != 1 || value[0] < '0' || value[0] > '2')
         return false;
     p->style.frame = frames[value[0] - '0'];
+    return true;
+}
+
+static bool set_columns(struct printing *p, const char *value)
+{
+    if (value == NULL)
+        return true;
+    if (*value == '\0' || strlen(value) > 4 || value[strspn(value, "0123456789")] != '\0')
+        return false;
+    p->columns = atoi(value);
     return true;
 }
 
@@ -127,6 +139,11 @@ static void show_border(const struct printing *p, FILE *out)
                                                  : 1);
 }
 
+static void show_columns(const struct printing *p, FILE *out)
+{
+    fprintf(out, "Target width is %d.\n", p->columns);
+}
+
 static void show_expanded(const struct printing *p, FILE *out)
 {
     fprintf(out,
@@ -178,10 +195,12 @@ static const struct option {
     void (*show)(const struct printing *p, FILE *out);
 } options[] = {
     {"border", "0, 1, 2", set_border, show_border},
+    {"columns", "0 to 9999; 0 is the terminal's width", set_columns, show_columns},
     {"expanded", "on, off, auto", set_expanded, show_expanded},
     {"fieldsep", NULL, set_separator, show_separator},
     {"footer", "on, off", set_footer, show_footer},
-    {"format", "table (aligned), unaligned, csv, tsv, json, ndjson, markdown, html, vertical",
+    {"format",
+     "table, aligned, wrapped, unaligned, csv, tsv, json, ndjson, markdown, html, vertical",
      set_format, show_format},
     {"null", NULL, set_null, show_null},
     {"pager", "on, off, always", set_pager, show_pager},
@@ -200,7 +219,7 @@ static bool apply(struct shell *s, const char *name, const char *value)
             continue;
         if (!options[i].set(&s->print, value))
             return shell_failed(s, "\\pset: allowed for %s are %s", name, options[i].values);
-        if (s->interactive)
+        if (shell_confirms(s))
             options[i].show(&s->print, s->out);
         return true;
     }

@@ -161,12 +161,12 @@ static bool show(struct shell *s, PGresult *r)
         if (s->go.what == GO_SET)
             return keep_row(s, r);
         print_result(s, r);
-        if (s->interactive && strncmp(PQcmdStatus(r), "SELECT", 6) != 0 &&
+        if (shell_confirms(s) && strncmp(PQcmdStatus(r), "SELECT", 6) != 0 &&
             strncmp(PQcmdStatus(r), "SHOW", 4) != 0 && !s->print.style.bare)
             fprintf(s->out, "%s\n", PQcmdStatus(r)); /* INSERT ... RETURNING */
         return true;
     case PGRES_COMMAND_OK:
-        if (s->interactive && !s->print.style.bare && variable_get(s, "QUIET") == NULL)
+        if (shell_confirms(s) && !s->print.style.bare)
             fprintf(s->out, "%s\n", PQcmdStatus(r));
         return true;
     case PGRES_EMPTY_QUERY:
@@ -359,7 +359,7 @@ PGresult *shell_query(struct shell *s, const char *sql)
     if (!connection_stands(s))
         return NULL;
     r = PQexec(s->conn, sql);
-    if (PQresultStatus(r) == PGRES_TUPLES_OK)
+    if (PQresultStatus(r) == PGRES_TUPLES_OK || PQresultStatus(r) == PGRES_COMMAND_OK)
         return r;
     show(s, r);
     PQclear(r);

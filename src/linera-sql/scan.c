@@ -44,8 +44,10 @@ static void skip_open(struct scan *x, const char *t, size_t size)
         x->at++;
         switch (x->open) {
         case 'e':
-            x->at += *p == '\\' && left > 1;
-            x->open = *p == '\'' ? '\0' : 'e';
+            if (left > 1 && (*p == '\\' || (*p == '\'' && p[1] == '\'')))
+                x->at++;
+            else if (*p == '\'')
+                x->open = '\0';
             break;
         case '*':
             if (left > 1 && ((p[0] == '/' && p[1] == '*') || (p[0] == '*' && p[1] == '/'))) {
@@ -144,6 +146,52 @@ bool scan_is_empty(const char *text, size_t size)
             return false;
         at = x.at;
     }
+    return true;
+}
+
+/* ---- tokens ---- */
+
+/* A quote or a comment at x->at: moves behind it, and over doubled quotes. */
+static enum token_kind skip_quoted(struct scan *x, const char *t, size_t size)
+{
+    char first = x->open;
+
+    skip_open(x, t, size);
+    while (first != '*' && first != '$' && t[x->at] == first && first != 'e' &&
+           open_quote(x, t, size))
+        skip_open(x, t, size);
+    return first == '*' ? TOKEN_COMMENT : first == '"' ? TOKEN_QUOTED_NAME : TOKEN_STRING;
+}
+
+static enum token_kind skip_token(struct scan *x, const char *t)
+{
+    size_t size = strlen(t);
+    bool   is_number = isdigit((unsigned char)t[0]), is_parameter = t[0] == '$';
+
+    x->at = strchr("eEbBxXnN", t[0]) != NULL && t[1] == '\'';
+    if (open_quote(x, t, size))
+        return skip_quoted(x, t, size);
+    if (t[0] == '-' && t[1] == '-') {
+        x->at = strcspn(t, "\n");
+        return TOKEN_COMMENT;
+    }
+    x->at = 1;
+    if (!is_name_char(t[0]) && !is_parameter)
+        return isspace((unsigned char)t[0]) ? TOKEN_SPACE : TOKEN_OTHER;
+    while (is_name_char(t[x->at]) || t[x->at] == (is_number ? '.' : '$'))
+        x->at++;
+    return is_parameter ? TOKEN_PARAMETER : is_number ? TOKEN_NUMBER : TOKEN_WORD;
+}
+
+bool scan_token(const char **at, struct token *out)
+{
+    struct scan x = {0};
+
+    if (**at == '\0')
+        return false;
+    out->kind = skip_token(&x, *at);
+    out->text = slice_make(*at, x.at);
+    *at += x.at;
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* Messages, variables, the connection. */
+/* Messages and variables. */
 #include "shell.h"
 
 #include <stdarg.h>
@@ -123,92 +123,35 @@ bool bool_parse(const char *text, bool *out)
     return false;
 }
 
+bool variable_is_on(const struct shell *s, const char *name)
+{
+    const char *value = variable_get(s, name);
+    bool        on = true;
+
+    return value != NULL && (!bool_parse(value, &on) || on);
+}
+
+bool shell_confirms(const struct shell *s)
+{
+    return s->interactive && !variable_is_on(s, "QUIET");
+}
+
 void variable_assign(struct shell *s, const char *name, const char *value)
 {
-    bool on = true;
-
     variable_set(s, name, value);
     value = variable_get(s, name); /* what was given may have been the variable's own, freed now */
     if (strcmp(name, "ON_ERROR_STOP") == 0)
-        s->stop_on_error = value != NULL && (!bool_parse(value, &on) || on);
+        s->stop_on_error = variable_is_on(s, name);
+    if (strcmp(name, "SHOW_CONTEXT") == 0 && s->conn != NULL)
+        PQsetErrorContextVisibility(s->conn, value == NULL                 ? PQSHOW_CONTEXT_ERRORS
+                                             : strcmp(value, "never") == 0 ? PQSHOW_CONTEXT_NEVER
+                                             : strcmp(value, "always") == 0
+                                                 ? PQSHOW_CONTEXT_ALWAYS
+                                                 : PQSHOW_CONTEXT_ERRORS);
     if (strcmp(name, "VERBOSITY") == 0 && s->conn != NULL)
         PQsetErrorVerbosity(s->conn, value == NULL                    ? PQERRORS_DEFAULT
                                      : strcmp(value, "verbose") == 0  ? PQERRORS_VERBOSE
                                      : strcmp(value, "terse") == 0    ? PQERRORS_TERSE
                                      : strcmp(value, "sqlstate") == 0 ? PQERRORS_SQLSTATE
                                                                       : PQERRORS_DEFAULT);
-}
-
-/* ---- the connection ---- */
-
-static void on_notice(void *arg, const PGresult *r)
-{
-    struct shell *s = arg;
-
-    (void)cli_flush(s->out);
-    message_put(PQresultErrorMessage(r));
-}
-
-static void connected(struct shell *s)
-{
-    char number[16];
-
-    PQsetNoticeReceiver(s->conn, on_notice, s);
-    PQfreeCancel(s->cancel);
-    s->cancel = PQgetCancel(s->conn);
-    snprintf(number, sizeof number, "%d", PQserverVersion(s->conn));
-    variable_set(s, "DBNAME", PQdb(s->conn));
-    variable_set(s, "USER", PQuser(s->conn));
-    variable_set(s, "HOST", PQhost(s->conn));
-    variable_set(s, "PORT", PQport(s->conn));
-    variable_set(s, "SERVER_VERSION_NUM", number);
-    variable_set(s, "SERVER_VERSION_NAME", PQparameterStatus(s->conn, "server_version"));
-    variable_assign(s, "VERBOSITY",
-                    variable_get(s, "VERBOSITY") != NULL ? variable_get(s, "VERBOSITY")
-                                                         : "default");
-}
-
-/* A new connection takes the old one's place only when it stands. */
-bool shell_connect(struct shell *s, const char *url)
-{
-    const char *names[] = {"dbname", "fallback_application_name", "connect_timeout", NULL};
-    const char *values[] = {url, "linera-sql", "10", NULL};
-    /* several hosts: libpq takes the first that answers */
-    PGconn     *conn = PQconnectdbParams(names, values, 1);
-    const char *message;
-
-    if (PQstatus(conn) == CONNECTION_OK) {
-        PQfinish(s->conn);
-        s->conn = conn;
-        connected(s);
-        return true;
-    }
-    message = PQerrorMessage(conn);
-    /* FATAL is the server's word: then one is running. */
-    shell_error(s, "linera-sql: %.*s%s", (int)strcspn(message, "\n"), message,
-                strstr(message, "FATAL:") != NULL
-                    ? ""
-                    : "; is a node running there? see --help for the URL");
-    PQfinish(conn);
-    return false;
-}
-
-bool shell_reconnect(struct shell *s, bool sent)
-{
-    shell_error(s, sent ? "linera-sql: the connection broke; whether the statement took effect is "
-                          "not known"
-                        : "linera-sql: the connection broke");
-    PQreset(s->conn);
-    if (PQstatus(s->conn) == CONNECTION_OK) {
-        connected(s);
-        shell_error(s, "linera-sql: connected again to %s:%s", PQhost(s->conn), PQport(s->conn));
-        return true;
-    }
-    shell_error(s, "linera-sql: could not connect again: %.*s",
-                (int)strcspn(PQerrorMessage(s->conn), "\n"), PQerrorMessage(s->conn));
-    if (!s->interactive) { /* on a terminal the next statement tries once more */
-        s->exit = CLI_NO_CONNECTION;
-        s->quit = true;
-    }
-    return false;
 }

@@ -8,7 +8,11 @@
 #include <stdio.h>
 
 #include "base/buf.h"
+#include "client/cli.h"
+#include "client/connect.h"
 #include "client/table.h"
+
+#define PROGRAM "linera-sql"
 
 /* ON also for results of more columns than the terminal has, with AUTO only for those. */
 enum toggle { TOGGLE_OFF, TOGGLE_ON, TOGGLE_AUTO };
@@ -17,7 +21,9 @@ enum toggle { TOGGLE_OFF, TOGGLE_ON, TOGGLE_AUTO };
 struct printing {
     struct table_style style; /* `out` and `expanded` are set for each result */
     enum toggle        expanded;
-    enum toggle        pager; /* ON: when the result is longer than the terminal; AUTO: always */
+    enum toggle        pager;   /* ON: when the result is longer than the terminal; AUTO: always */
+    bool               wide;    /* tables may be wider than the terminal */
+    int                columns; /* the width that tables fit into; 0: the terminal's */
 };
 
 struct variable {
@@ -69,6 +75,8 @@ struct shell {
     PGcancel         *cancel;
     bool              interactive;
     bool              stop_on_error;
+    bool              single_transaction;
+    bool              never_asks; /* for a password */
     bool              timing;
     struct printing   print;
     FILE             *out;       /* \o */
@@ -89,7 +97,7 @@ struct shell {
     int               exit; /* what the program ends with */
 };
 
-/* ---- shell.c: messages, variables, the connection ---- */
+/* ---- shell.c: messages and variables ---- */
 
 /* One line on stderr, behind the file and line that are read. */
 void shell_error(struct shell *s, const char *fmt, ...) PRINTF(2, 3);
@@ -105,11 +113,23 @@ void        variables_free(struct shell *s);
 void        variable_assign(struct shell *s, const char *name, const char *value);
 /* psql's booleans: on, off, true, no, 1 ... and what they begin with. False: it is none. */
 bool        bool_parse(const char *text, bool *out);
+/* Set, and not to one of the words for false. */
+bool        variable_is_on(const struct shell *s, const char *name);
+/* Whether commands say what they have done: on a terminal, unless QUIET. */
+bool        shell_confirms(const struct shell *s);
 
-bool shell_connect(struct shell *s, const char *url);
+/* ---- connection.c, password.c ---- */
+
+/* The new connection replaces the old one only if it succeeds. Otherwise says why, and returns the
+ * exit code that fits. */
+enum cli_exit shell_connect(struct shell *s, const struct connect_target *t);
 /* The connection has gone: connect again, to whichever host of the URL answers. `sent`: a statement
  * was under way, and what became of it is not known. */
-bool shell_reconnect(struct shell *s, bool sent);
+bool          shell_reconnect(struct shell *s, bool sent);
+/* Read a line from the terminal without showing it. NULL: standard input is no terminal, or the user
+ * gave up. The caller ends it with password_free(), which accepts NULL. */
+char         *password_ask(const char *prompt);
+void          password_free(char *password);
 
 /* ---- input.c: lines, statements, files, conditions ---- */
 
@@ -136,7 +156,7 @@ void conditions_free(struct shell *s);
 /* Run SQL text (variables are put in) and print what it returns, as s->go says; false when it
  * failed and the shell shall stop. */
 bool      shell_run(struct shell *s, const char *sql);
-/* Run a query of the shell's own and give its rows; NULL when it failed, which was said. */
+/* Run a statement of the shell's own and give its result; NULL when it failed, which was said. */
 PGresult *shell_query(struct shell *s, const char *sql);
 void      go_reset(struct shell *s);
 /* A file, or with | a program, to write to; NULL: said why. *pipe tells which. */
@@ -166,6 +186,25 @@ size_t         scan_variable(const struct shell *s, const char *text, size_t at,
 /* Nothing but blanks and comments. */
 bool           scan_is_empty(const char *text, size_t size);
 
+enum token_kind {
+    TOKEN_SPACE,
+    TOKEN_COMMENT,
+    TOKEN_WORD,
+    TOKEN_QUOTED_NAME,
+    TOKEN_STRING,
+    TOKEN_NUMBER,
+    TOKEN_PARAMETER,
+    TOKEN_OTHER
+};
+
+struct token {
+    enum token_kind kind; /* SPACE and OTHER are one byte */
+    slice           text;
+};
+
+/* The token at *at, which moves behind it. An open quote reaches to the end. False: nothing is left. */
+bool scan_token(const char **at, struct token *out);
+
 /* ---- words.c: arguments of backslash commands ---- */
 
 /* The next argument, with quotes taken off and variables put in; NULL when there is none. *at moves
@@ -173,6 +212,12 @@ bool           scan_is_empty(const char *text, size_t size);
 char *word_next(struct shell *s, const char **at);
 /* As it stands, but with double quotes kept: a name that goes into a statement. */
 char *word_next_sql(struct shell *s, const char **at);
+/* As the name of an object: see name_fold(). */
+char *word_next_name(struct shell *s, const char **at);
+/* Read an identifier as SQL does, in place: lower case outside of double quotes, which go. */
+void  name_fold(char *name);
+/* Whether it is one of "a|b|c". Case matters only for choices that begin with a backslash. */
+bool  word_is_among(slice word, const char *choices);
 /* The rest of the line, blanks at its ends taken off. */
 char *word_rest(const char **at);
 
@@ -191,19 +236,25 @@ const char *meta_name(size_t position);
 
 typedef bool meta_fn(struct shell *s, const char *name, const char **args);
 
-meta_fn do_describe, do_list, do_list_databases, do_nodes, do_ranges; /* describe.c */
-meta_fn do_go, do_explain, do_watch, do_bind;                         /* go.c */
-meta_fn do_copy;                                                      /* copy.c */
-meta_fn do_edit, do_print_buffer, do_write_buffer, do_reset;          /* edit.c */
+meta_fn do_connect, do_conninfo;                                     /* connection.c */
+meta_fn do_password;                                                 /* password.c */
+meta_fn do_describe, do_list, do_role_settings, do_nodes, do_ranges; /* describe.c */
+meta_fn do_go, do_explain, do_watch, do_bind;                        /* go.c */
+meta_fn do_copy;                                                     /* copy.c */
+meta_fn do_edit, do_print_buffer, do_write_buffer, do_reset;         /* edit.c */
 meta_fn do_pset, do_aligned, do_tuples_only, do_separator, do_html, do_expanded, do_format,
     do_title; /* pset.c */
 /* Give back what the settings hold. */
 void    printing_free(struct printing *p);
 meta_fn do_sql_help; /* help.c */
 
-/* ---- interactive.c, complete.c: the terminal ---- */
+/* ---- interactive.c, history.c, complete.c: the terminal ---- */
 
 void   interactive_loop(struct shell *s);
+/* Read the history's file. */
+void   history_load(void);
+/* Add a whole statement or command to the history, and without its literals to the file. */
+void   history_remember(const struct shell *s, const char *entry);
 /* What may stand for text[start..end) of the line being edited, as readline wants it. */
 char **complete_line(struct shell *s, const char *line, const char *text, int start);
 

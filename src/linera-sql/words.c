@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "shell.h"
 
@@ -125,6 +126,46 @@ char *word_next(struct shell *s, const char **at)
 char *word_next_sql(struct shell *s, const char **at)
 {
     return next(s, at, true);
+}
+
+void name_fold(char *name)
+{
+    char *to = name;
+    bool  quoted = false;
+
+    for (; *name != '\0'; name++) {
+        if (*name == '"' && !(quoted && name[1] == '"')) {
+            quoted = !quoted;
+            continue;
+        }
+        name += *name == '"';
+        *to++ = quoted ? *name : (char)tolower((unsigned char)*name);
+    }
+    *to = '\0';
+}
+
+char *word_next_name(struct shell *s, const char **at)
+{
+    char *name = word_next_sql(s, at);
+
+    if (name != NULL)
+        name_fold(name);
+    return name;
+}
+
+bool word_is_among(slice word, const char *choices)
+{
+    while (*choices != '\0') {
+        size_t n = strcspn(choices, "|");
+        /* The case of a command's letters matters: \dt and \dT. */
+        int (*compare)(const char *, const char *, size_t) =
+            *choices == '\\' ? strncmp : strncasecmp;
+
+        if (n == word.size && compare(choices, word.data, n) == 0)
+            return true;
+        choices += n + (choices[n] == '|');
+    }
+    return false;
 }
 
 char *word_rest(const char **at)

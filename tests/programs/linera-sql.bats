@@ -2,6 +2,7 @@
 # linera-sql as a user drives it: pipes, formats, errors, the terminal.
 bats_require_minimum_version 1.5.0
 load common
+load terminal
 
 url() { echo "postgresql://postgres@127.0.0.1:$SQL_PORT/postgres"; }
 
@@ -239,26 +240,6 @@ SQL
     run --separate-stderr linera-sql "$(url)" --on-error continue <<<$'select nope;\n\\errverbose\n\\set VERBOSITY sqlstate\nselect 1/0;'
     [[ "$output" == *'ERROR:  42703: column "nope" does not exist'* ]]
     [[ "$stderr" == *'ERROR:  22012'* ]]
-}
-
-# terminal COMMANDS: an expect script against linera-sql on a pseudo-terminal, its home a directory of its own.
-terminal() {
-    export HOME=$BATS_TEST_TMPDIR/home TERM=xterm
-    mkdir -p "$HOME"
-    expect <<EXPECT
-set timeout 10
-proc want {text} {
-    expect {
-        -ex \$text {}
-        timeout { puts "MISSING: \$text"; exit 1 }
-        eof { puts "ENDED BEFORE: \$text"; exit 1 }
-    }
-}
-set stty_init "rows 24 columns 80"
-spawn linera-sql [lindex {$(url)} 0]
-want "postgres=> "
-$1
-EXPECT
 }
 
 @test "on a terminal: names are completed from the catalogue, keywords in the case they are typed in" {

@@ -1,0 +1,203 @@
+/* The connection: making it, making it again when it breaks, and \connect. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli.h"
+#include "shell.h"
+
+static void on_notice(void *arg, const PGresult *r)
+{
+    struct shell *s = arg;
+
+    (void)cli_flush(s->out);
+    message_put(PQresultErrorMessage(r));
+}
+
+static void connected(struct shell *s)
+{
+    char number[16];
+
+    PQsetNoticeReceiver(s->conn, on_notice, s);
+    PQfreeCancel(s->cancel);
+    s->cancel = PQgetCancel(s->conn);
+    snprintf(number, sizeof number, "%d", PQserverVersion(s->conn));
+    variable_set(s, "DBNAME", PQdb(s->conn));
+    variable_set(s, "USER", PQuser(s->conn));
+    variable_set(s, "HOST", PQhost(s->conn));
+    variable_set(s, "PORT", PQport(s->conn));
+    variable_set(s, "SERVER_VERSION_NUM", number);
+    variable_set(s, "SERVER_VERSION_NAME", PQparameterStatus(s->conn, "server_version"));
+    variable_assign(s, "VERBOSITY",
+                    variable_get(s, "VERBOSITY") != NULL ? variable_get(s, "VERBOSITY")
+                                                         : "default");
+    variable_assign(s, "SHOW_CONTEXT", variable_get(s, "SHOW_CONTEXT"));
+}
+
+/* Asks for a password if the node wants one that nothing else supplies. */
+static PGconn *attempt(const struct shell *s, struct connect_target t)
+{
+    SCOPED(buf) struct buf prompt = {0};
+    PGconn                *conn = connect_attempt(&t);
+    char                  *password;
+
+    if (!PQconnectionNeedsPassword(conn) || s->never_asks)
+        return conn;
+    buf_printf(&prompt, "Password for user %s: ", PQuser(conn));
+    password = password_ask(buf_cstr(&prompt));
+    if (password == NULL)
+        return conn;
+    PQfinish(conn);
+    t.password = password;
+    conn = connect_attempt(&t);
+    password_free(password);
+    return conn;
+}
+
+enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
+{
+    PGconn       *conn = attempt(s, *t);
+    status        st;
+    enum cli_exit code;
+    const char   *advice;
+
+    if (PQstatus(conn) == CONNECTION_OK) {
+        PQfinish(s->conn);
+        s->conn = conn;
+        connected(s);
+        return CLI_DONE;
+    }
+    st = connect_failure(conn);
+    code = status_code(st) == ST_INVALID_AUTHORIZATION ? CLI_NOT_AUTHORISED : CLI_NO_CONNECTION;
+    advice = PQconnectionNeedsPassword(conn)   ? "; put it into ~/.pgpass or PGPASSWORD"
+             : status_fields(st)->hint != NULL ? "; is a node running there? see --help for the URL"
+                                               : "";
+    shell_error(s, PROGRAM ": %s%s", status_message(st), advice);
+    st_clear(st);
+    PQfinish(conn);
+    return code;
+}
+
+bool shell_reconnect(struct shell *s, bool sent)
+{
+    shell_error(s, sent ? PROGRAM ": the connection broke; whether the statement took effect is "
+                                  "not known"
+                        : PROGRAM ": the connection broke");
+    /* On a new connection the rest of a single transaction would commit statement by statement. */
+    if (!s->single_transaction) {
+        PQreset(s->conn);
+        if (PQstatus(s->conn) == CONNECTION_OK) {
+            connected(s);
+            shell_error(s, PROGRAM ": connected again to %s:%s", PQhost(s->conn), PQport(s->conn));
+            return true;
+        }
+        shell_error(s, PROGRAM ": could not connect again: %.*s",
+                    (int)strcspn(PQerrorMessage(s->conn), "\n"), PQerrorMessage(s->conn));
+    }
+    if (!s->interactive) { /* on a terminal the next statement tries once more */
+        s->exit = CLI_NO_CONNECTION;
+        s->quit = true;
+    }
+    return false;
+}
+
+/* ---- \connect ---- */
+
+static void put_option(struct buf *url, const char *name, const char *value)
+{
+    buf_printf(url, "%s='", name);
+    for (; *value != '\0'; value++) {
+        if (*value == '\'' || *value == '\\')
+            buf_put_u8(url, '\\');
+        buf_put_u8(url, (uint8_t)*value);
+    }
+    buf_append_cstr(url, "' ");
+}
+
+/* Options such as sslmode stay in force. Credentials stay with their role, a password also with its
+ * server. */
+static void put_kept_options(PGconn *conn, const struct connect_target *t, struct buf *url)
+{
+    PQconninfoOption *options = PQconninfo(conn);
+    bool              other_role = t->user != NULL && strcmp(t->user, PQuser(conn)) != 0;
+    bool              other_server = t->host != NULL || t->port != NULL;
+
+    for (const PQconninfoOption *o = options; o != NULL && o->keyword != NULL; o++) {
+        bool dropped =
+            other_role && word_is_among(slice_cstr(o->keyword), "password|sslcert|sslkey");
+
+        dropped |= other_server && word_is_among(slice_cstr(o->keyword), "password|hostaddr");
+        if (o->val != NULL && *o->val != '\0' && !dropped)
+            put_option(url, o->keyword, o->val);
+    }
+    if (other_server) { /* in place of a list of hosts */
+        put_option(url, "host", PQhost(conn));
+        put_option(url, "port", PQport(conn));
+    }
+    PQconninfoFree(options);
+}
+
+/* "-" and what is left out stay as they are. */
+static const char *given(const char *word)
+{
+    return word != NULL && strcmp(word, "-") != 0 && *word != '\0' ? word : NULL;
+}
+
+static enum cli_exit connect_by_words(struct shell *s, char *const words[4])
+{
+    SCOPED(buf) struct buf url = {0};
+    struct connect_target  t = {.program = PROGRAM, .url = words[0]};
+
+    if (words[0] == NULL || !connect_is_url(words[0])) {
+        t.database = given(words[0]);
+        t.user = given(words[1]);
+        t.host = given(words[2]);
+        t.port = given(words[3]);
+        put_kept_options(s->conn, &t, &url);
+        t.url = buf_cstr(&url);
+    }
+    return shell_connect(s, &t);
+}
+
+bool do_connect(struct shell *s, const char *name, const char **args)
+{
+    char         *words[4] = {NULL};
+    enum cli_exit code;
+    size_t        n;
+
+    if (s->single_transaction) {
+        s->quit = true;
+        s->exit = CLI_FAILED;
+        return shell_failed(s, "\\%s: a single transaction cannot change its connection", name);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(words) && (i == 0 || words[i - 1] != NULL); i++)
+        words[i] = word_next(s, args);
+    n = words[0] != NULL ? strlen(words[0]) : 0;
+    if (n > 0 && words[0][n - 1] == ';') /* psql takes "\c name;" too */
+        words[0][n - 1] = '\0';
+    code = connect_by_words(s, words);
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        free(words[i]);
+    if (code == CLI_DONE) {
+        if (shell_confirms(s))
+            fprintf(s->out, "You are now connected to database \"%s\" as user \"%s\".\n",
+                    PQdb(s->conn), PQuser(s->conn));
+    } else if (s->interactive) {
+        shell_error(s, "Previous connection kept");
+    } else {
+        s->exit = code;
+        s->quit = true;
+    }
+    return !s->quit;
+}
+
+bool do_conninfo(struct shell *s, const char *name, const char **args)
+{
+    (void)name, (void)args;
+    fprintf(s->out,
+            "You are connected to database \"%s\" as user \"%s\" on host \"%s\" at port \"%s\".\n",
+            PQdb(s->conn), PQuser(s->conn), PQhost(s->conn), PQport(s->conn));
+    if (PQsslInUse(s->conn))
+        fprintf(s->out, "SSL connection (protocol: %s, cipher: %s)\n",
+                PQsslAttribute(s->conn, "protocol"), PQsslAttribute(s->conn, "cipher"));
+    return true;
+}

@@ -1,0 +1,169 @@
+/* The history. The running shell recalls entries as they were typed. The file outlives the session
+ * and ends up in backups, so it gets them without passwords and literals:
+ *
+ *     update cards set holder = 'Ann', number = 4111 where id = 7;   -- typed
+ *     update cards set holder = $1, number = $2 where id = 7;        -- in the file
+ *
+ * A statement with such placeholders fails if it is run as it is, so it cannot write wrong values. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <readline/history.h>
+
+#include "shell.h"
+
+enum {
+    HISTORY_MAX = 2000,
+    NUMBER_KEPT_MAX = 3, /* characters: LIMIT 100, varchar(20) and ORDER BY 1 belong to the shape */
+    LINE_END_IN_FILE =
+        1, /* each line of the file is an entry, so its own line ends are this byte */
+};
+
+/* Commands whose arguments are names and settings. So are those that begin with \d. */
+#define HARMLESS_COMMANDS                                                                          \
+    "?|a|c|cd|connect|e|edit|encoding|f|format|g|gset|gx|h|help|i|include|ir|l|l+|o|out|password|" \
+    "pset|ranges|t|timing|unset|w|watch|x|z"
+
+/* ---- what goes into the file ---- */
+
+/* `at` is behind a backslash. Returns where the command's arguments end. */
+static const char *put_command(const char *at, struct buf *out)
+{
+    slice       name = slice_make(at, strcspn(at, " \t\n\\"));
+    const char *args = at + name.size, *end = args + strcspn(args, "\n");
+    size_t      size = (size_t)(end - args);
+
+    buf_append(out, name.data, name.size);
+    if (word_is_among(name, "copy") || *at == ';')
+        return args;                         /* SQL follows */
+    if (word_is_among(name, "set|setenv")) { /* the variable's name */
+        size = strspn(args, " \t");
+        size += strcspn(args + size, " \t\n'\"`\\");
+    } else if (*at != 'd' && !word_is_among(name, HARMLESS_COMMANDS)) {
+        size = 0;
+    } else if (strcspn(args, "@=`|\\") < size) { /* a URL, a program, a further command */
+        size = 0;
+    }
+    buf_append(out, args, size);
+    return end;
+}
+
+static bool is_literal(const struct token *t)
+{
+    return t->kind == TOKEN_STRING || (t->kind == TOKEN_NUMBER && t->text.size > NUMBER_KEPT_MAX);
+}
+
+/* The highest $N that the entry has already. */
+static long last_parameter(const char *entry)
+{
+    struct token t;
+    long         last = 0;
+
+    while (scan_token(&entry, &t)) {
+        if (t.kind == TOKEN_PARAMETER && t.text.size < 8)
+            last = MAX(last, strtol(t.text.data + 1, NULL, 10));
+    }
+    return last;
+}
+
+static void put_without_literals(const char *entry, struct buf *out)
+{
+    long         parameter = last_parameter(entry);
+    bool         about_role = false, password_follows = false;
+    struct token t;
+
+    while (scan_token(&entry, &t)) {
+        if (t.kind == TOKEN_COMMENT) /* often a statement that is switched off */
+            buf_append_cstr(out, t.text.data[0] == '/' ? " " : "");
+        else if (is_literal(&t) ||
+                 (password_follows && t.kind != TOKEN_SPACE && t.kind != TOKEN_PARAMETER &&
+                  !word_is_among(t.text, "null|;|\\")))
+            buf_printf(out, "$%ld", ++parameter);
+        else
+            buf_append(out, t.text.data, t.text.size);
+        if (t.text.data[0] == '\\')
+            entry = put_command(entry, out);
+        /* Whatever follows PASSWORD goes: its quotes may have been forgotten. */
+        about_role |= word_is_among(t.text, "role|user|group");
+        password_follows |= about_role && word_is_among(t.text, "password");
+        if (t.text.data[0] == ';')
+            about_role = password_follows = false;
+    }
+}
+
+static bool may_keep_literals(const struct shell *s, const char *entry)
+{
+    return variable_is_on(s, "HISTORY_LITERALS") && strcasestr(entry, "passw") == NULL &&
+           strstr(entry, "://") == NULL;
+}
+
+/* ---- the file ---- */
+
+static bool history_path(char *path, size_t size)
+{
+    const char *own = getenv("LINERA_HISTORY"), *home = getenv("HOME");
+
+    if (own != NULL)
+        return (size_t)snprintf(path, size, "%s", own) < size;
+    return home != NULL && (size_t)snprintf(path, size, "%s/.linera_history", home) < size;
+}
+
+static void replace_bytes(char *text, size_t size, char from, char to)
+{
+    for (size_t i = 0; i < size; i++)
+        text[i] = text[i] == from ? to : text[i];
+}
+
+/* Entry by entry, so that shells that run at the same time do not overwrite each other. */
+static void save(const struct shell *s, const char *entry)
+{
+    SCOPED(buf) struct buf line = {0};
+    char                   path[PATH_MAX];
+    int                    fd;
+
+    if (may_keep_literals(s, entry))
+        buf_append_cstr(&line, entry);
+    else
+        put_without_literals(entry, &line);
+    while (line.size > 0 && line.data[line.size - 1] == ' ')
+        line.size--;
+    if (line.size == 0 || !history_path(path, sizeof path))
+        return;
+    replace_bytes(line.data, line.size, '\n', LINE_END_IN_FILE);
+    buf_put_u8(&line, '\n');
+    fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return; /* the shell works without a history */
+    if (write(fd, line.data, line.size) < 0)
+        perror(PROGRAM ": could not write the history");
+    close(fd);
+}
+
+void history_load(void)
+{
+    char         path[PATH_MAX];
+    HIST_ENTRY **entries;
+
+    using_history();
+    stifle_history(HISTORY_MAX);
+    if (!history_path(path, sizeof path) || read_history(path) != 0)
+        return;
+    if (history_length == HISTORY_MAX)
+        history_truncate_file(path, HISTORY_MAX);
+    entries = history_list();
+    for (int i = 0; entries != NULL && entries[i] != NULL; i++)
+        replace_bytes(entries[i]->line, strlen(entries[i]->line), LINE_END_IN_FILE, '\n');
+}
+
+void history_remember(const struct shell *s, const char *entry)
+{
+    const HIST_ENTRY *last =
+        history_length > 0 ? history_get(history_base + history_length - 1) : NULL;
+
+    if (last != NULL && strcmp(last->line, entry) == 0)
+        return;
+    add_history(entry);
+    save(s, entry);
+}

@@ -1,0 +1,119 @@
+/* Passwords: asking for one on the terminal, and \password. */
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "shell.h"
+
+void password_free(char *password)
+{
+    if (password != NULL)
+        explicit_bzero(password, strlen(password));
+    free(password);
+}
+
+static void on_interrupt(int signum)
+{
+    (void)signum; /* the read fails, and that is all it takes */
+}
+
+static char *read_unseen(FILE *terminal, const struct termios *before, const char *prompt)
+{
+    struct sigaction action = {.sa_handler = on_interrupt}, outer;
+    struct termios   unseen = *before;
+    char            *line = NULL;
+    size_t           capacity = 0;
+
+    unseen.c_lflag &= ~(tcflag_t)ECHO;
+    sigaction(SIGINT, &action, &outer);
+    tcsetattr(fileno(terminal), TCSAFLUSH, &unseen);
+    fputs(prompt, terminal);
+    if (getline(&line, &capacity, terminal) > 0 && !ferror(terminal)) {
+        line[strcspn(line, "\n")] = '\0';
+    } else {
+        free(line);
+        line = NULL;
+    }
+    tcsetattr(fileno(terminal), TCSANOW, before);
+    sigaction(SIGINT, &outer, NULL);
+    fputc('\n', terminal);
+    return line;
+}
+
+char *password_ask(const char *prompt)
+{
+    FILE          *terminal = isatty(STDIN_FILENO) ? fopen("/dev/tty", "r+e") : NULL;
+    struct termios before;
+    char          *password = NULL;
+
+    if (terminal == NULL)
+        return NULL;
+    setbuf(terminal, NULL); /* a buffer would keep a copy */
+    if (tcgetattr(fileno(terminal), &before) == 0)
+        password = read_unseen(terminal, &before, prompt);
+    fclose(terminal);
+    return password;
+}
+
+/* The server gets a verifier, never the password. */
+static bool set_password(struct shell *s, const char *role, const char *password)
+{
+    SCOPED(buf) struct buf sql = {0};
+    char     *verifier = PQencryptPasswordConn(s->conn, password, role, "scram-sha-256");
+    char     *name = PQescapeIdentifier(s->conn, role, strlen(role));
+    PGresult *r = NULL;
+
+    if (verifier != NULL && name != NULL) {
+        buf_printf(&sql, "ALTER ROLE %s PASSWORD '%s'", name, verifier);
+        r = shell_query(s, buf_cstr(&sql));
+    } else {
+        shell_error(s, "%.*s", (int)strcspn(PQerrorMessage(s->conn), "\n"),
+                    PQerrorMessage(s->conn));
+    }
+    PQfreemem(verifier);
+    PQfreemem(name);
+    PQclear(r);
+    return r != NULL;
+}
+
+/* NULL: it was changed. Otherwise why not. */
+static const char *change_password(struct shell *s, const char *role)
+{
+    SCOPED(buf) struct buf prompt = {0};
+    char                  *first, *second;
+    const char            *obstacle = NULL;
+
+    buf_printf(&prompt, "Enter new password for user \"%s\": ", role);
+    first = password_ask(buf_cstr(&prompt));
+    second = first != NULL ? password_ask("Enter it again: ") : NULL;
+    if (second == NULL)
+        obstacle = "none was entered";
+    else if (strcmp(first, second) != 0)
+        obstacle = "the two entries differ";
+    else if (*first == '\0')
+        obstacle = "it must not be empty";
+    else if (!set_password(s, role, first))
+        obstacle = "the statement failed";
+    password_free(first);
+    password_free(second);
+    return obstacle;
+}
+
+bool do_password(struct shell *s, const char *name, const char **args)
+{
+    char       *role = word_next_name(s, args);
+    PGresult   *r = role == NULL ? shell_query(s, "SELECT current_user") : NULL;
+    const char *obstacle = "the current role is not known";
+
+    (void)name;
+    if (!isatty(STDIN_FILENO))
+        obstacle = "asking for it needs a terminal; use ALTER ROLE";
+    else if (role != NULL || r != NULL)
+        obstacle = change_password(s, role != NULL ? role : PQgetvalue(r, 0, 0));
+    free(role);
+    PQclear(r);
+    return obstacle == NULL ||
+           shell_failed(s, "\\password: the password is unchanged: %s", obstacle);
+}
