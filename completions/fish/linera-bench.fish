@@ -2,6 +2,7 @@ complete -c linera-bench -f
 complete -c linera-bench -n '__fish_is_nth_token 1' -a 'init run engine'
 complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpch'
 complete -c linera-bench -l url -x -d 'where to connect'
+complete -c linera-bench -l certs -r -d 'directory of certificates'
 complete -c linera-bench -s c -l clients -x -d connections
 complete -c linera-bench -s d -l duration -x -d 'how long to measure'
 complete -c linera-bench -s w -l warmup -x -d 'how long to run before'

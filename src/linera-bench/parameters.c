@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "assertion.h"
+#include "client/credentials.h"
 #include "tpch.h"
 
 enum { CLIENTS_DEFAULT = 8, CLIENTS_MAX = 20000, DURATION_DEFAULT_US = 30000000 };
@@ -14,7 +15,7 @@ enum { CLIENTS_DEFAULT = 8, CLIENTS_MAX = 20000, DURATION_DEFAULT_US = 30000000 
 
 /* What the parser fills beside struct options. */
 struct words {
-    const char *protocol, *isolation, *on_error, *format, *scale;
+    const char *protocol, *isolation, *on_error, *format, *scale, *certs;
     bool        no_header;
 };
 
@@ -191,6 +192,9 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         {"url", 0, CLI_TEXT, "URL",
          "where to connect: postgresql://user@host:port/db; default LINERA_URL, then PG*", NULL,
          &o->url},
+        {"certs", 0, CLI_TEXT, "DIR",
+         "use TLS with ca.crt and the role's certificate there; default LINERA_CERTS", NULL,
+         &w.certs},
         {"clients", 'c', CLI_NUMBER, "N", "connections, each with one operation at a time; 8", NULL,
          &o->clients},
         {"duration", 'd', CLI_DURATION, "TIME", "how long to measure; default 30s", NULL,
@@ -255,6 +259,8 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
     if (!take_positional(p, positional, count))
         return false;
     take_words(o, &w);
+    if (w.certs != NULL)
+        setenv(CERTS_VARIABLE, w.certs, 1);
     tpch_defaults(p);
     if (o->clients == NOT_GIVEN)
         o->clients = CLIENTS_DEFAULT;
