@@ -145,6 +145,22 @@ has_replicas() {
     linera-admin doctor
 }
 
+@test "a node has the same number for linera-cluster and linera-admin, whatever its directory is called" {
+    start 5
+    [ "$(jq -c '[.nodes[].id]' "$LINERA_CLUSTER/cluster.json")" = '[1,2,3,4,5]' ]
+    linera-cluster stop
+    cd "$LINERA_CLUSTER"
+    mv n2 other && mv n3 n2 && mv other n3 # as if they had joined in the other order
+    linera-cluster start >"$BATS_TEST_TMPDIR/env" 3>&-
+    eval "$(cat "$BATS_TEST_TMPDIR/env")"
+    linera-cluster kill 2
+    only_two_is_down() { [ "$(linera-admin node list --format ndjson | jq 'select(.live | not) | .id')" = 2 ]; }
+    until_true 30 only_two_is_down
+    [ "$(linera-cluster status | awk '$2 == "down" { print $1 }')" = 2 ]
+    linera-cluster restart 2 3>&-
+    [ "$(linera-cluster status | grep -c ' up ')" = 5 ]
+}
+
 @test "env is for eval: the other programs find the cluster" {
     start 1
     eval "$(cat "$BATS_TEST_TMPDIR/env")"
