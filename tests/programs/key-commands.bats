@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# Store keys from HashiCorp Vault and AWS KMS: the commands of examples/ against key-server, which speaks both protocols.
+bats_require_minimum_version 1.5.0
+load common
+
+setup() {
+    unset "${!VAULT_@}" "${!AWS_@}"
+    export VAULT_TOKEN=test-token AWS_REGION=eu-west-1 AWS_ACCESS_KEY_ID=TESTID AWS_SECRET_ACCESS_KEY=test/secret+key AWS_SESSION_TOKEN=session/+=
+    PATH=$ROOT/examples:$PATH
+    cd "$BATS_TEST_TMPDIR"
+    mkfifo port
+    "$BATS_TEST_DIRNAME/key-server" >port 2>requests 3>&- &
+    SERVER_PID=$!
+    read -r PORT <port
+    export VAULT_ADDR=http://127.0.0.1:$PORT AWS_ENDPOINT_URL_KMS=http://127.0.0.1:$PORT
+}
+
+teardown() {
+    kill "$SERVER_PID"
+    end_node
+}
+
+# refused TEXT COMMAND...: it fails, says TEXT and prints no key.
+refused() {
+    run --separate-stderr "${@:2}"
+    [[ $status -eq 1 && -z $output && $stderr == *"$1"* ]] || { echo "exit $status: $output $stderr"; return 1; }
+}
+
+# serves_a_store COMMAND KEY
+serves_a_store() {
+    "$1" create "$2" first
+    start_node store --store-key "|$1 print $2 first"
+    q "create table t (v text); insert into t values ('a secret row')"
+    end_node
+    run -1 grep -rqaF -e 'a secret row' -e "$("$1" print "$2" first)" store first
+    ln -s first current
+    start_node store --store-key "|$1 print $2 current"
+    "$1" create "$2" second
+    ln -sf second current
+    linera-admin --http "http://127.0.0.1:$HTTP_PORT" key rotate
+    end_node
+    start_node store --store-key "|$1 print $2 second"
+    [ "$(q 'table t')" = 'a secret row' ]
+    refused 'first exists' "$1" create "$2" first
+    refused "$1 create" "$1" print "$2" missing
+}
+
+@test "a store opens with its key from Vault, and moves to another" {
+    serves_a_store vault-store-key linera
+}
+
+@test "a store opens with its key from AWS KMS, and moves to another" {
+    serves_a_store aws-kms-store-key alias/linera
+}
+
+@test "Vault's refusals are passed on, and the node does not start" {
+    vault-store-key create linera key
+    echo "$VAULT_TOKEN" >token
+    [[ $(VAULT_TOKEN='' VAULT_TOKEN_FILE=token vault-store-key print linera key) =~ ^[0-9a-f]{64}$ ]]
+    VAULT_TOKEN=wrong refused 'permission denied' vault-store-key print linera key
+    VAULT_TOKEN=wrong refused 'permission denied' vault-store-key create linera other
+    [ ! -e other ]
+    refused 'key not found' vault-store-key print nosuch key
+    echo vault:v1:AAAA >changed
+    refused 'authentication failed' vault-store-key print linera changed
+    VAULT_TOKEN=wrong run linera-node --store store --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 \
+        --store-key '|vault-store-key print linera key'
+    [[ $status -ne 0 && $output == *'permission denied'*'should print the store key'* ]]
+}
+
+@test "KMS refuses a wrong signature, region, session and ciphertext" {
+    aws-kms-store-key create alias/linera key
+    AWS_SECRET_ACCESS_KEY=wrong refused InvalidSignatureException aws-kms-store-key print alias/linera key
+    AWS_REGION=us-east-1 refused InvalidSignatureException aws-kms-store-key print alias/linera key
+    AWS_SESSION_TOKEN='' refused UnrecognizedClientException aws-kms-store-key print alias/linera key
+    echo AAAA >changed
+    refused InvalidCiphertextException aws-kms-store-key print alias/linera changed
+}
+
+@test "without an endpoint or credentials, or without TLS beyond loopback's usual names, nothing is sent" {
+    VAULT_ADDR='' refused VAULT_ADDR vault-store-key create linera key
+    VAULT_TOKEN='' refused VAULT_TOKEN vault-store-key create linera key
+    AWS_ENDPOINT_URL_KMS='' refused AWS_ENDPOINT_URL_KMS aws-kms-store-key create alias/linera key
+    AWS_ACCESS_KEY_ID='' refused AWS_ACCESS_KEY_ID aws-kms-store-key create alias/linera key
+    VAULT_ADDR=http://127.1:$PORT refused https vault-store-key create linera key # it would reach the same server
+    AWS_ENDPOINT_URL_KMS=http://127.1:$PORT refused https aws-kms-store-key create alias/linera key
+    [ ! -s requests ]
+}
