@@ -1,0 +1,34 @@
+#!/usr/bin/env bats
+# /metrics as Prometheus wants it: names, units, buckets.
+bats_require_minimum_version 1.5.0
+load common
+
+metrics() { curl -sf "http://127.0.0.1:$HTTP_PORT/metrics$1"; }
+value() { metrics | awk -v name="$1" '$1 == name { print $2 }'; }
+
+@test "standard names have the prefix and base units, and can be asked for alone" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    metrics '?names=standard' >"$BATS_TEST_TMPDIR/standard"
+    awk '/^# TYPE/ { n++; if ($3 !~ /^linera_[a-z0-9_]+$/ || $3 ~ /_(us|ms|ns|kb|mb)(_|$)/ || ($4 == "counter") != ($3 ~ /_total$/) || seen[$3]++) {
+        print "wrong name: " $3; wrong = 1 } } END { exit wrong || n < 80 }' "$BATS_TEST_TMPDIR/standard"
+    if command -v promtool; then promtool check metrics <"$BATS_TEST_TMPDIR/standard"; fi
+    [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$HTTP_PORT/metrics?names=other")" = 400 ]
+}
+
+@test "short names stay beside the standard ones, and statements have a latency" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q 'select pg_sleep(0.05)'
+    [ "$(value sql_statements_total)" -ge 1 ]
+    [ "$(value linera_sql_statements_total)" = "$(value sql_statements_total)" ]
+    [ "$(value linera_sql_statement_duration_seconds_count)" = 1 ]
+    [ "$(value 'linera_sql_statement_duration_seconds_bucket{le="0.049152"}')" = 0 ]
+    metrics | grep -q '^storage_log_sync_us_bucket{.*le="511"} '
+}
+
+@test "the series are the same before and after work" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    local before
+    before=$(metrics | cut -d' ' -f1)
+    q 'create table t (a int primary key); insert into t select generate_series(1, 10000)'
+    diff <(echo "$before") <(metrics | cut -d' ' -f1)
+}
