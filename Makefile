@@ -1,7 +1,8 @@
 # LineraDB. `make help` lists what there is to say; README.md and docs/development.md explain it.
 #
 # One tree of objects per configuration, build/<config>/: "release" (-O2, LTO) makes the programs in bin/,
-# "test" (no LTO, DASSERT on) makes what `make check` runs, "san-..." are the sanitizer builds (SAN=...).
+# "test" (no LTO, DASSERT on) makes what `make check` runs, "san-..." are the sanitizer builds (SAN=...),
+# "quick" (no optimisation) is for `make quickstart`.
 
 .DELETE_ON_ERROR:
 SHELL   := /bin/bash
@@ -15,10 +16,11 @@ ifeq ($(origin CC),default)
 CC      := gcc
 endif
 
-OUT := build/$(BUILD)
+OUT     := build/$(BUILD)
+VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/version.h)
 
 # ---- what comes from Debian: packages.txt is the one list, scripts/deps installs it -------------------
-PKGS      := libuv libssl libcrypto libsodium libmicrohttpd libcurl libcjson libpq readline liblz4 \
+PKGS      := libuv libssl libcrypto libsodium libcurl libcjson libpq readline liblz4 \
              libzstd zlib libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c
 PKG_CFLAGS := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(shell pkg-config --cflags-only-I $(PKGS) 2>/dev/null)))
 PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lpg_query -lboost_context -lpthread -lm
@@ -38,6 +40,12 @@ OPT     := -O2 -flto=auto -D_FORTIFY_SOURCE=2
 LDOPT   := -O2 -flto=auto
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
+else ifeq ($(BUILD),quick)
+OPT     := -O0 -g0 -pipe
+WARN    := -w
+HARDEN  :=
+LDOPT   :=
+PKG_LIBS += -lmimalloc
 else ifeq ($(BUILD),coverage)
 OPT     := -O0 --coverage -fprofile-update=atomic -DLINERA_DEBUG
 LDOPT   := --coverage
@@ -147,7 +155,7 @@ $(BENCH_BIN): $(OUT)/%: $(OUT)/%.o $(TEST_COMMON_OBJ) $(LIB)
 -include $(shell find $(OUT) -name '*.d' 2>/dev/null)
 
 # ---- what people type -----------------------------------------------------------------------------------
-.PHONY: deps quickstart check unit clean format format-check lint coverage fuzz bench crash install
+.PHONY: deps quickstart check unit clean format format-check lint coverage fuzz bench crash
 
 deps:           ## install what is missing (Debian packages)
 	@scripts/deps
@@ -188,7 +196,7 @@ raft-log:       ## the Raft logs under crashes, faults and flips: TIMES (20) as 
 	@for t in $(RAFT_LOG_BIN); do RAFT_LOG_TIMES=$(or $(TIMES),20) $(if $(SEED),LINERA_SEED=$(SEED)) $$t || exit 1; done
 .PHONY: raft-log
 
-C_FILES = $(shell git ls-files '*.c' '*.h')
+C_FILES = $(filter %.c %.h,$(shell scripts/list-sources))
 format:         ## rewrite the sources in the project's style
 	@clang-format -i $(C_FILES)
 
@@ -198,11 +206,11 @@ format-check:
 lint:           ## warnings as errors, layering, cppcheck, shellcheck, formatting
 	@scripts/lint
 
-# -fprofile-update=atomic: offload threads count as well, and lost updates make impossible numbers.
 docs:           ## write the tables of docs/sql.md anew from the sources
 	@scripts/sql-reference
 .PHONY: docs
 
+# -fprofile-update=atomic: offload threads count as well, and lost updates make impossible numbers.
 coverage:       ## line coverage of lib/ by all tests; fails below 80 %
 	@command -v gcovr >/dev/null || { echo "coverage: no gcovr: apt-get install gcovr" >&2; exit 1; }
 	@$(MAKE) -s -j2 BUILD=coverage CC=gcc tests
@@ -255,19 +263,28 @@ trials: all     ## clusters under load: the leader killed KILLS (100) times, nod
 	@tests/crash/partition
 .PHONY: trials
 
-install: all    ## install programs, man pages, completions and the systemd unit
-	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/lib/systemd/system \
-	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(PREFIX)/share/zsh/site-functions \
-	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
-	install $(PROGRAMS:%=bin/%) $(DESTDIR)$(PREFIX)/bin
-	install -m 644 man/*.1 $(DESTDIR)$(PREFIX)/share/man/man1
-	install -m 644 completions/bash/* $(DESTDIR)$(PREFIX)/share/bash-completion/completions
-	install -m 644 completions/zsh/* $(DESTDIR)$(PREFIX)/share/zsh/site-functions
-	install -m 644 completions/fish/* $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
-	install -m 644 examples/linera-node.service $(DESTDIR)$(PREFIX)/lib/systemd/system
+# ---- something to install: docs/design/34-installing.md -------------------------------------------------
+BINDIR  ?= $(PREFIX)/bin
+DOCDIR  ?= $(PREFIX)/share/doc/linera
+UNITDIR ?= $(PREFIX)/lib/systemd/system
+ZSHDIR  ?= $(PREFIX)/share/zsh/site-functions
+INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS,$(v)='$($(v))')
+.PHONY: install uninstall dist deb
+
+install: $(PROG_BIN) ## install programs, man pages, completions, documents, examples and the systemd unit under PREFIX (/usr/local)
+	@$(INSTALL_ENV) scripts/install-files
+
+uninstall:      ## remove what install has installed; stores and the user linera stay
+	@$(INSTALL_ENV) scripts/install-files --remove
+
+dist:           ## pack the sources into linera-VERSION.tar.gz
+	@scripts/make-dist $(VERSION) .
+
+deb:            ## build the Debian package linera_VERSION_ARCH.deb (installs the tools for it)
+	@scripts/make-deb $(VERSION) $(BUILD)
 
 clean:          ## remove everything that was built
-	rm -rf build $(PROGRAMS:%=bin/%)
+	rm -rf build $(PROGRAMS:%=bin/%) linera_*.deb linera-*.tar.gz
 
 help:           ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:[^#]*##/\t/'

@@ -1,0 +1,22 @@
+# An image with the Debian package in it, from a clone or an unpacked tarball:
+#
+#     podman build -t linera .                    # or: docker build -f Containerfile -t linera .
+#     podman run -p 127.0.0.1:5432:5432 -v linera:/var/lib/linera linera --insecure
+#     linera-sql -U postgres
+#
+# Arguments are more flags of linera-node. Without --insecure the node has TLS and wants passwords: see --password-file.
+FROM debian:12-slim AS build
+RUN apt-get update && apt-get install -y --no-install-recommends make
+WORKDIR /src
+COPY . .
+RUN make deb
+
+FROM debian:12-slim
+COPY --from=build /src/linera_*.deb /tmp/
+RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /tmp/linera_*.deb && \
+    rm -rf /tmp/linera_*.deb /var/lib/apt/lists/*
+USER linera
+VOLUME /var/lib/linera
+EXPOSE 5432 7432 8432
+ENTRYPOINT ["linera-node", "--store", "/var/lib/linera", "--user", "postgres", \
+    "--sql", "0.0.0.0:5432", "--rpc", "0.0.0.0:7432", "--http", "0.0.0.0:8432"]

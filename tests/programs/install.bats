@@ -1,0 +1,53 @@
+#!/usr/bin/env bats
+# make install, uninstall and dist. tests/install/debian tries the package, which takes minutes.
+bats_require_minimum_version 1.5.0
+load common
+
+# in_tree DIRECTORY ARGUMENT...: make, with the programs under test as they are.
+in_tree() {
+    local out=${LINERA_BIN:-$ROOT/build/release/bin}
+    MAKEFLAGS='' make -s --no-print-directory -C "$1" OUT="${out%/bin}" PROG_BIN= "${@:2}"
+}
+
+version() { linera-node --version | cut -d' ' -f2; }
+
+@test "make install installs programs that work together and a unit with their path; make uninstall removes all" {
+    local stage=$BATS_TEST_TMPDIR/stage program
+    local prefix="$stage/opt/my linera"
+    in_tree "$ROOT" install DESTDIR="$stage" PREFIX='/opt/my linera'
+    for program in "$ROOT"/src/* linera-cluster; do
+        [ -x "$prefix/bin/${program##*/}" ]
+        head -1 "$prefix/share/man/man1/${program##*/}.1" | grep -qF "\"LineraDB $(version)\""
+    done
+    grep -q '^ExecStart="/opt/my linera/bin/linera-node" ' "$prefix/lib/systemd/system/linera-node.service"
+    grep -q '^u linera ' "$prefix/lib/sysusers.d/linera.conf"
+    [[ -f $prefix/share/doc/linera/docs/runbook.md && -x $prefix/share/doc/linera/examples/vault-store-key ]]
+    run -1 grep -rIlF "$ROOT" "$prefix"
+
+    export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    "$prefix/bin/linera-cluster" start --nodes 1 >/dev/null 3>&-
+    run "$prefix/bin/linera-cluster" sql -- -c 'select 6 * 7'
+    "$prefix/bin/linera-cluster" stop
+    [ "$output" = 42 ]
+    [ "$(head -1 "$LINERA_CLUSTER/n1.command")" = "$prefix/bin/linera-node" ]
+
+    touch "$prefix/bin/other"
+    in_tree "$ROOT" uninstall DESTDIR="$stage" PREFIX='/opt/my linera'
+    [ "$(find "$stage" -type f -o -name '*linera*' -not -name 'my linera')" = "$prefix/bin/other" ]
+}
+
+@test "make dist packs the sources under the programs' version, and the tarball packs itself to the same bytes" {
+    local name
+    name=linera-$(version)
+    cd "$BATS_TEST_TMPDIR"
+    "$ROOT/scripts/make-dist" "$(version)" "$PWD"
+    tar xf "$name.tar.gz"
+    [[ ! -e $name/.git && ! -e $name/build && $(ls "$name/bin") == linera-cluster ]]
+    [[ $(head -1 "$name/debian/changelog") == "linera ($(version)) "* ]]
+    in_tree "$name" dist
+    cmp "$name.tar.gz" "$name/$name.tar.gz"
+}
+
+@test "the package's build needs what packages.txt lists" {
+    diff <(sed '/^# test/q' "$ROOT/packages.txt" | grep -vxE '#.*|gcc|make|tzdata' | sort) <(sed -n 's/^ \([a-z0-9.+-]*\),$/\1/p' "$ROOT/debian/control" | sort)
+}
