@@ -62,7 +62,7 @@ status login_check_way_back(struct login *l, const struct login_client *client, 
     if (s.found)
         return STATUS_OK;
     return status_hint(
-        status_new(ST_WRONG_STATE, "no superuser could log in from %s to take this back",
-                   client->peer),
+        status_new(ST_WRONG_STATE, "no superuser could log in from %s %s TLS to take this back",
+                   client->peer, client->has_tls ? "with" : "without"),
         "Give a superuser a password first, or use an administrator's certificate, or --force.");
 }

@@ -1,41 +1,8 @@
 #!/usr/bin/env bats
-# Certificates and join tokens on real nodes: each guard with the input that it must refuse. Nodes have names; the store of node a is ./a.
+# Certificates and join tokens on real nodes: each guard with the input that it must refuse.
 load common
 load cluster
-
-setup() { cd "$BATS_TEST_TMPDIR" || return; }
-
-teardown() {
-    local file failed=0
-    touch load.stop
-    for file in *.pid; do [ ! -e "$file" ] || stop "${file%.pid}" || failed=1; done
-    tail -n 15 ./*.log load.errors 2>/dev/null || true
-    return "$failed"
-}
-
-eventually() { until_true 30 paced "$@"; }
-paced() { "$@" || { sleep 0.05; false; }; }
-address() { jq -r ".$2" "$1/addresses.json"; }
-
-# launch NAME FLAG...: a node that has run before keeps its port for other nodes.
-launch() {
-    local name=$1 rpc=127.0.0.1:0
-    shift
-    [ ! -e "$name/addresses.json" ] || rpc=$(address "$name" rpc)
-    : >"$name.ready"
-    linera-node --store "$PWD/$name" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc "$rpc" --user postgres "$@" >"$name.ready" 2>>"$name.log" 3>&- &
-    echo $! >"$name.pid"
-}
-start() { launch "$@"; eventually test -s "$1.ready"; }
-join() { start "$1" --join "$(address "$2" rpc)" "${@:3}"; }
-
-stop() {
-    local pid
-    pid=$(<"$1.pid")
-    rm "$1.pid"
-    kill "$pid"
-    wait "$pid"
-}
+load named-nodes
 
 # refused REASON FLAG...: a new node that wants to join node a ends, and says why.
 refused() {
@@ -47,28 +14,10 @@ refused() {
 refused_and_logged() { eventually refused_once "$@"; }
 refused_once() { refused "$@" && grep -q "connection of a node refused.*$1" a.log; }
 
-fails() {
-    run "${@:2}"
-    echo "$output"
-    [[ $status != 0 && $output == *"$1"* ]]
-}
-
-admin() { linera-admin --http "http://$(address "$1" http)" "${@:2}"; }
-sql() { psql -X -qAt "postgresql://postgres@$(address "$1" sql)/defaultdb?${3:-}" -c "$2"; }
 serial() { openssl x509 -noout -serial -in "$1" | cut -d= -f2; }
 shown_by() { openssl s_client -connect "$(address "$1" rpc)" </dev/null 2>/dev/null | serial /dev/stdin; }
 shows() { [ "$(shown_by "$1")" = "$(serial "$2")" ]; }
 doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
-has_three_copies() { admin a range list --format json | jq -e '[.ranges[].replicas | map(.type)] | unique == [["voter", "voter", "voter"]]' >/dev/null; }
-
-three_with_tls() {
-    start a --certs a/certs
-    join b a --token @a/certs/join-token
-    join c a --token @a/certs/join-token
-    eventually has_three_copies
-    eventually test -e b/certs/ca.key -a -e c/certs/ca.key
-    sql a 'create table t (k serial primary key)'
-}
 
 @test "a node that listens beyond loopback makes an authority; its token brings in a node, and appears in no output" {
     start a --rpc 0.0.0.0:0 --advertise 127.0.0.1 --log-level debug

@@ -288,3 +288,30 @@ teardown() {
     curl -sf -X DELETE -H "Origin: $LINERA_HTTP" "$setting"
     curl -sf -H 'Origin: http://other.example' "$setting"
 }
+
+@test "linera-admin init founds a cluster of nodes that wait; until then they ask the service manager for time" {
+    local rpc1 rpc2 http1 http2 told=$BATS_TEST_TMPDIR/told
+    read -r rpc1 rpc2 http1 http2 < <(free_ports)
+    python3 -u -c '
+import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+s.settimeout(60)
+while "READY" not in (message := s.recv(4096).decode()):
+    print(message)
+print(message)' "$told.socket" >"$told" 3>&- &
+    until_true 20 test -S "$told.socket"
+    NOTIFY_SOCKET=$told.socket waiting_node "$rpc1" "$http1" "$rpc2"
+    [ "$(linera-admin status --format json | jq -r .state)" = waiting ]
+    finds cluster-waiting
+    run -1 linera-admin init
+    [[ $output == *'does not answer'*--force* ]]
+    run -1 linera-admin range list
+    until_true 20 grep -q EXTEND_TIMEOUT_USEC= "$told"
+    run -1 grep READY "$told"
+    waiting_node "$rpc2" "$http2" "$rpc1"
+    linera-admin init
+    until_true 20 grep -q READY=1 "$told"
+    until_true 20 has_nodes 2
+    run -1 linera-admin init
+}

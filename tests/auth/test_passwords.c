@@ -1,0 +1,193 @@
+/* Stored passwords, SCRAM, and what slows down those who guess. */
+#include "auth/lobby.h"
+#include "auth/scram.h"
+#include "auth/throttle.h"
+#include "tests/env/sim_fixture.h"
+
+/* RFC 7677, section 3; the password is "pencil". */
+#define STORED                                                                                     \
+    "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:"    \
+    "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="
+#define SERVER_NONCE "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
+#define FIRST        "n=user,r=rOprNGfwEbeRWgbNEkqO"
+#define NONCE        "r=rOprNGfwEbeRWgbNEkqO" SERVER_NONCE
+#define PROOF        "p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
+
+static void in_simulation(env_fn *fn)
+{
+    struct sim *s = sim_new(1, NULL);
+
+    sim_do(s, sim_add_node(s, "n", sim_idle_main, NULL), fn, NULL);
+    sim_free(s);
+}
+
+static struct scram server(struct arena *a, const char *binding)
+{
+    struct scram s = {.arena = a, .binding = slice_cstr(binding), .server_nonce = SERVER_NONCE};
+
+    assert_true(verifier_parse(a, STORED, &s.verifier));
+    return s;
+}
+
+static void exchange(void **state)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct scram                s = server(a, "");
+    const char                 *answer;
+
+    (void)state;
+    assert_st_ok(scram_begin(&s, SCRAM_PLAIN, SLICE_LIT("n,," FIRST), &answer));
+    assert_string_equal(answer, NONCE ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
+    assert_st_ok(scram_finish(&s, SLICE_LIT("c=biws," NONCE "," PROOF), &answer));
+    assert_string_equal(answer, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+    assert_st_ok(scram_finish(&s, SLICE_LIT("c=biws," NONCE ",x=1," PROOF), &answer));
+    assert_null(answer);
+    assert_st_code(scram_finish(&s, SLICE_LIT("c=eSws," NONCE "," PROOF), &answer),
+                   ST_INVALID_AUTHORIZATION);
+    assert_st_code(scram_finish(&s, SLICE_LIT("c=biws," NONCE "x," PROOF), &answer),
+                   ST_PROTOCOL_VIOLATION);
+    assert_st_code(scram_finish(&s, SLICE_LIT("c=biws," NONCE ",p="), &answer),
+                   ST_PROTOCOL_VIOLATION);
+}
+
+static void first_messages(void **state)
+{
+    static const struct {
+        const char      *binding, *mechanism, *message;
+        enum status_code code;
+    } cases[] = {
+        {"", SCRAM_PLAIN, "y,," FIRST, ST_SUCCESS},
+        {"hash", SCRAM_PLAIN, "y,," FIRST, ST_INVALID_AUTHORIZATION},
+        {"hash", SCRAM_PLUS, "p=tls-server-end-point,," FIRST, ST_SUCCESS},
+        {"", SCRAM_PLUS, "p=tls-server-end-point,," FIRST, ST_PROTOCOL_VIOLATION},
+        {"hash", SCRAM_PLUS, "p=tls-unique,," FIRST, ST_PROTOCOL_VIOLATION},
+        {"hash", SCRAM_PLUS, "n,," FIRST, ST_PROTOCOL_VIOLATION},
+        {"hash", SCRAM_PLAIN, "p=tls-server-end-point,," FIRST, ST_PROTOCOL_VIOLATION},
+        {"", SCRAM_PLAIN, "n,a=postgres," FIRST, ST_FEATURE_NOT_SUPPORTED},
+        {"", SCRAM_PLAIN, "n,,m=x," FIRST, ST_PROTOCOL_VIOLATION},
+        {"", SCRAM_PLAIN, "n,,n=,r=", ST_PROTOCOL_VIOLATION},
+        {"", SCRAM_PLAIN, "", ST_PROTOCOL_VIOLATION},
+    };
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct scram s = server(a, cases[i].binding);
+        const char  *answer;
+        status st = scram_begin(&s, cases[i].mechanism, slice_cstr(cases[i].message), &answer);
+
+        if (status_code(st) != cases[i].code)
+            fail_msg("case %zu ends with %s", i, status_code_name(status_code(st)));
+        st_clear(st);
+    }
+}
+
+static bool fits(struct env *env, const struct verifier *v, const char *password)
+{
+    bool result;
+
+    assert_st_ok(password_fits(env, v, slice_cstr(password), &result));
+    return result;
+}
+
+static void hash_passwords(struct env *env, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct verifier             v = server(a, "").verifier, invented, again;
+    struct digest               secret = {{1}};
+    const char                 *text;
+
+    (void)arg;
+    assert_true(fits(env, &v, "pencil"));
+    assert_true(fits(env, &v, "pen\u00adcil")); /* SASLprep drops a soft hyphen */
+    assert_false(fits(env, &v, "Pencil"));
+    assert_st_ok(password_to_scram(env, a, SLICE_LIT("\xff\a"), &text));
+    assert_true(verifier_parse(a, text, &v));
+    assert_true(fits(env, &v, "\xff\a"));
+    assert_st_code(password_to_scram(env, a, slice_cstr(arena_printf(a, "%1025s", "")), &text),
+                   ST_LIMIT_EXCEEDED);
+
+    v.iterations = 7;
+    invented = verifier_invent(a, &secret, "nobody", &v);
+    again = verifier_invent(a, &secret, "nobody", &v);
+    assert_int_equal(invented.iterations, 7);
+    assert_true(slice_eq(invented.salt, again.salt));
+    assert_false(slice_eq(invented.salt, verifier_invent(a, &secret, "other", &v).salt));
+    assert_false(fits(env, &invented, ""));
+
+    assert_true(
+        verifier_parse(a, arena_printf(a, "SCRAM-SHA-256$4294971392%s", strchr(STORED, ':')), &v));
+    assert_false(verifier_is_within_limits(&v)); /* 2^32 + 4096 */
+}
+
+static void passwords(void **state)
+{
+    (void)state;
+    in_simulation(hash_passwords);
+}
+
+/* In milliseconds. */
+static uint64_t wait_for_turn(struct env *env, struct throttle *t, const char *peer,
+                              const char *name)
+{
+    uint64_t begun_us = env_mono_us(env);
+
+    assert_st_ok(throttle_take_turn(t, throttle_pair(t, peer, slice_cstr(name)),
+                                    env_deadline(env, 60 * SECOND_US)));
+    return (env_mono_us(env) - begun_us + 500) / 1000;
+}
+
+static void guess(struct env *env, void *arg)
+{
+    static const uint64_t waits_ms[] = {0, 0, 0, 0, 100, 200, 400, 800, 1600, 3200, 5000, 5000};
+    struct throttle      *t = throttle_new(env);
+    uint64_t              pair = throttle_pair(t, "2001:db8::2", SLICE_LIT("alice"));
+
+    (void)arg;
+    for (size_t i = 0; i < ARRAY_LEN(waits_ms); i++)
+        assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "alice"), waits_ms[i]);
+    assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "bob"), 0);
+    assert_int_equal(wait_for_turn(env, t, "2001:db8:0:1::1", "alice"), 0);
+    assert_st_code(throttle_take_turn(t, pair, env_deadline(env, SECOND_US)),
+                   ST_TOO_MANY_CONNECTIONS);
+    throttle_forgive(t, pair);
+    assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "alice"), 0);
+    throttle_free(t);
+}
+
+static void throttling(void **state)
+{
+    (void)state;
+    in_simulation(guess);
+}
+
+static void lobby(void **state)
+{
+    struct lobby       l;
+    struct lobby_guest lone = {0}, flood[3] = {0};
+
+    (void)state;
+    lobby_init(&l, NULL);
+    lobby_enter(&l, &lone, "192.0.2.1");
+    for (size_t i = 0; i < ARRAY_LEN(flood); i++)
+        lobby_enter(&l, &flood[i], "192.0.2.2");
+    assert_ptr_equal(lobby_evict(&l), &flood[0]);
+    assert_ptr_equal(lobby_evict(&l), &flood[1]);
+    lobby_leave(&l, &flood[2]);
+    assert_ptr_equal(lobby_evict(&l), &lone);
+    assert_null(lobby_evict(&l));
+    lobby_deinit(&l);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("the exchange of RFC 7677 succeeds, and none with a changed final message", exchange),
+        T("a first message must bind exactly as the server has offered", first_messages),
+        T("only its password fits a verifier, and none fits an invented one", passwords),
+        T("failures double the pause of their address and name, and of no other", throttling),
+        T("a flood of connections displaces its own, the oldest first", lobby),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,73 @@
+/* Rules, name maps, stored passwords and SCRAM messages come from operators, dumps and strangers. */
+#include "auth/name_map.h"
+#include "auth/rules.h"
+#include "auth/scram.h"
+#include "base/assert.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* A peer that needs no name would get in under any. */
+static status as_rules(struct arena *a, const char *text)
+{
+    static const char *const peers[] = {"[local]", "127.0.0.1", "::1", "192.0.2.1"};
+    const char              *user = "a";
+    struct auth_rules        rules;
+
+    TRY_RETURN(rules_parse(a, text, &rules));
+    for (size_t i = 0; i < 2 * ARRAY_LEN(peers); i++) {
+        struct rule_query       q = {.peer = peers[i / 2],
+                                     .has_tls = i % 2,
+                                     .user = user,
+                                     .groups = &user,
+                                     .group_count = 1};
+        const struct auth_rule *rule = rules_match(&rules, &q);
+
+        ASSERT(!rules_trust_everybody(&rules, q.peer, q.has_tls) || rule->method == AUTH_TRUST);
+        q.database = "d";
+        (void)rules_match(&rules, &q);
+    }
+    return STATUS_OK;
+}
+
+static status as_name_map(struct arena *a, const char *text)
+{
+    struct name_map map;
+
+    TRY_RETURN(name_map_parse(a, text, &map));
+    for (const struct name_mapping *m = map.mappings; m < map.mappings + map.count; m++)
+        ASSERT(name_map_allows(&map, m) || m->name[0] == '/');
+    return STATUS_OK;
+}
+
+/* Two messages, with a line end between them. No proof fits an invented verifier. */
+static status as_exchange(struct arena *a, slice input, const char *mechanism)
+{
+    struct scram s = {.arena = a,
+                      .verifier = verifier_invent(a, &(struct digest){0}, "a", NULL),
+                      .binding = SLICE_LIT("hash"),
+                      .server_nonce = "n"};
+    const char  *answer;
+    slice        first;
+
+    words_take_until(&input, '\n', &first);
+    TRY_RETURN(scram_begin(&s, mechanism, first, &answer));
+    TRY_RETURN(scram_finish(&s, input, &answer));
+    ASSERT(answer == NULL);
+    return STATUS_OK;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    slice                       input = slice_make(data, size);
+    const char                 *text = arena_cstr(a, input);
+    struct verifier             v;
+
+    st_clear(as_rules(a, text));
+    st_clear(as_name_map(a, text));
+    st_clear(as_exchange(a, input, SCRAM_PLAIN));
+    st_clear(as_exchange(a, input, SCRAM_PLUS));
+    if (verifier_parse(a, text, &v))
+        ASSERT(strstr(text, base64_text(a, v.salt)) != NULL);
+    return 0;
+}
