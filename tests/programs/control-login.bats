@@ -163,8 +163,9 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     wait "$(<c.pid)" || rm c.pid
     [[ "$(as_admin a statement list)" == *refused*linera_crash* ]]
     kill -KILL "$(<b.pid)" && rm b.pid
-    eventually eval '[[ "$(as_admin a doctor)" == *no-quorum* ]]'
-    [[ "$(as_admin a recover --dry-run 2>&1)" == *'without nodes 2, 3'* ]]
+    eventually eval '[[ "$(as_admin a doctor)" == *quorum-lost* ]]'
+    run -0 as_admin a recover 2 3 --dry-run
+    [[ $output == *'without nodes 2, 3'* ]]
     get /health
 }
 
