@@ -38,16 +38,8 @@ static void note_column(const struct frame *f, const struct expr *e)
     for (int up = e->column.levels_up; up > 0; up--)
         f = f->outer;
     t = f->q->tables[e->column.table];
-    if (t->table == NULL)
-        return;
-    if (e->column.column != 0) {
-        table_ref_need(f->z->a, t, e->column.column, ACL_SELECT);
-        return;
-    }
-    t->privileges |= ACL_SELECT;
-    for (size_t i = 0; i < t->table->column_count; i++)
-        if (!t->table->columns[i].dropped)
-            table_ref_need(f->z->a, t, (int)i + 1, ACL_SELECT);
+    if (t->table != NULL)
+        table_ref_read(f->z->a, t, e->column.column);
 }
 
 static void note_function(struct authorizer *z, const struct function *fn)
@@ -71,12 +63,11 @@ static bool visit_inner(struct query *q, struct table_ref *t, void *ctx)
 {
     const struct frame *f = ctx;
     struct sql_context *c = f->z->c;
-    struct frame        inner = {.z = f->z, .outer = f, .q = q, .role = f->role};
+    struct frame inner = {.z = f->z, .outer = f, .q = q, .role = q->role != 0 ? q->role : f->role};
 
     inner.is_unread = f->is_unread || is_unread_cte(f->q, q);
     if (t != NULL && t->table != NULL) {
-        inner.role =
-            view_option_is_on(t->table, "security_invoker") ? c->user_oid : t->table->owner_oid;
+        inner.role = view_reader(t->table, c->user_oid);
         t->is_barrier = view_option_is_on(t->table, "security_barrier");
         t->has_secrets =
             t->is_barrier && !access_has_role(c->catalog, c->user_oid, t->table->owner_oid);
@@ -112,11 +103,17 @@ static bool is_excluded(const struct query *q, size_t table)
     return q->on_conflict != NULL && q->on_conflict->excluded_table == (int)table;
 }
 
+static uint32_t role_for(const struct frame *f, const struct table_ref *t)
+{
+    return t->role != 0 ? t->role : f->role;
+}
+
 static bool has_policies(const struct frame *f, size_t table)
 {
-    const struct table_desc *d = f->q->tables[table]->table;
+    const struct table_ref *t = f->q->tables[table];
 
-    return d != NULL && !is_excluded(f->q, table) && policies_apply(f->z->c->catalog, f->role, d);
+    return t->table != NULL && !is_excluded(f->q, table) &&
+           policies_apply(f->z->c->catalog, role_for(f, t), t->table);
 }
 
 static void list_relation(const struct frame *f, size_t table)
@@ -125,7 +122,7 @@ static void list_relation(const struct frame *f, size_t table)
     struct query_access *access = z->access;
     struct table_ref    *t = f->q->tables[table];
 
-    if (!t->used_for_write && !is_excluded(f->q, table))
+    if (!t->used_for_write)
         t->privileges |= ACL_SELECT;
     ARENA_GROW(z->a, access->relations, access->count, z->capacity);
     ARENA_GROW(z->a, z->refs, access->count, z->ref_capacity);
@@ -135,7 +132,7 @@ static void list_relation(const struct frame *f, size_t table)
                                  .schema_oid = t->table->schema_oid,
                                  .kind = t->table->kind,
                                  .name = arena_strdup(z->a, t->table->name),
-                                 .role = f->role,
+                                 .role = role_for(f, t),
                                  .has_policies = has_policies(f, table)};
 }
 
@@ -182,24 +179,21 @@ static status refuse_filtering(const struct frame *f, const struct table_desc *t
                            "ROW LEVEL SECURITY.");
 }
 
-static status add_policies(struct frame *f)
+static status add_policies(const struct frame *f, size_t table)
 {
-    for (size_t i = 0; i < f->q->table_count; i++) {
-        struct policy_use use = {.c = f->z->c,
-                                 .a = f->z->a,
-                                 .q = f->q,
-                                 .table = (int)i,
-                                 .role = f->role,
-                                 .authorize = authorize_clause,
-                                 .ctx = f};
+    struct frame      own = *f;
+    struct policy_use use = {.c = f->z->c,
+                             .a = f->z->a,
+                             .q = f->q,
+                             .table = (int)table,
+                             .role = role_for(f, f->q->tables[table]),
+                             .authorize = authorize_clause,
+                             .ctx = &own};
 
-        if (!has_policies(f, i))
-            continue;
-        if (!f->z->c->settings.row_security)
-            return refuse_filtering(f, f->q->tables[i]->table);
-        TRY_RETURN(policies_add(&use));
-    }
-    return STATUS_OK;
+    own.role = use.role;
+    if (!use.c->settings.row_security)
+        return refuse_filtering(&own, f->q->tables[table]->table);
+    return policies_add(&use);
 }
 
 /* False: f->z->st is the error. */
@@ -215,7 +209,9 @@ static bool authorize_query(struct frame *f)
             list_relation(f, i);
     if (!query_walk_level(f->q, visit_clause, visit_inner, f))
         return false;
-    z->st = add_policies(f);
+    for (size_t i = 0; i < f->q->table_count && st_ok(z->st); i++)
+        if (has_policies(f, i))
+            z->st = add_policies(f, i);
     return st_ok(z->st);
 }
 

@@ -89,6 +89,9 @@ struct scope {
     int  recursing_cte; /* position + 1 of the one whose recursive term is being bound; 0: none */
     const PgQuery__WithClause *with;        /* NULL for WITH RECURSIVE, where no name is too late */
     const struct table_desc   *target_desc; /* of INSERT, UPDATE, DELETE */
+    int named_table; /* the entry that the statement names: the target, or a view in front of it */
+    size_t            step_count;
+    struct view_step *steps; /* view_write.c: the views from there to the target */
 };
 
 #define LEVEL_DOWN(b) TRY_RETURN(binder_enter(b))
@@ -136,13 +139,16 @@ size_t levenshtein_limited(const char *a, const char *b, size_t limit);
 status bind_from(struct scope *s, PgQuery__Node *const *items, size_t count) MUST_CHECK;
 /* Bind the text of the view that `b` is for. */
 status bind_view_query(struct binder *b, struct query **out) MUST_CHECK;
-status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const char *verb)
-    MUST_CHECK;
+/* The same for a view that `s` reads. */
+status expand_view(struct scope *s, const struct table_desc *d, struct query **out) MUST_CHECK;
+status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r) MUST_CHECK;
 struct table_ref *table_ref_of_relation(struct binder *b, const struct table_desc *t,
                                         const char *alias, bool alias_written);
 struct table_ref *table_ref_of_query(struct binder *b, struct query *q, const char *alias);
 /* The statement needs `privilege` on a column (0: a system column) of the relation or view. */
 void table_ref_need(struct arena *a, struct table_ref *t, int column, uint32_t privilege);
+/* An expression reads a column (0: all) of it. */
+void table_ref_read(struct arena *a, struct table_ref *t, int column);
 
 /* In the stored text of a view, a list of columns' names may begin with this and a number: how many
  * of them were written. The others are only there to tell columns apart. */
@@ -213,6 +219,19 @@ status bind_assigned_value(struct scope *s, const struct column_desc *column, st
                            struct expr **out) MUST_CHECK;
 status check_assignable(struct scope *s, const struct column_desc *column, const struct expr *value,
                         bool is_default, const char *verb, bool override_system, int location)
+    MUST_CHECK;
+
+/* ---- view_write.c: all of it does nothing unless the statement names a view ---- */
+/* Follow views from *t to the table that they read. */
+status view_chain_find(struct scope *s, const struct table_desc **t) MUST_CHECK;
+/* The table has its entry: add those of the views, and set s->named_table. */
+void   view_chain_enter(struct scope *s);
+/* An expression over s->named_table becomes one over the target. */
+status view_chain_expr(struct scope *s, struct expr **e) MUST_CHECK;
+/* The same for the whole statement, which is bound; the views add their conditions. */
+status view_chain_leave(struct scope *s) MUST_CHECK;
+/* A column of s->named_table is assigned: note the privilege, and make it the target's column. */
+status target_column(struct scope *s, const struct column_desc **column, uint32_t privilege)
     MUST_CHECK;
 
 /* ---- bind_expr.c and neighbours: expressions ---- */

@@ -22,7 +22,7 @@ static status no_arbiter(void)
 /* Whether there is a conflict tells something of the columns that decide it. */
 static void need_select(struct scope *s, int16_t column)
 {
-    table_ref_need(s->b->a, s->q->tables[s->q->target_table], column, ACL_SELECT);
+    table_ref_read(s->b->a, s->q->tables[s->named_table], column);
 }
 
 static bool need_columns(struct expr **child, void *scope)
@@ -91,6 +91,7 @@ static status infer_part(struct scope *s, const PgQuery__IndexElem *p, struct in
         TRY_RETURN(scope_column_ref(s, &ref, &e));
     }
     (void)need_columns(&e, s);
+    TRY_RETURN(view_chain_expr(s, &e));
     return add_part(inf, without_collate(e));
 }
 
@@ -231,6 +232,7 @@ static status arbiters_by_inference(struct scope *s, const PgQuery__InferClause 
         TRY_RETURN(infer_part(s, n->index_elems[i]->index_elem, &inf, n->location));
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_INDEX_PREDICATE, &inf.where));
     (void)need_columns(&inf.where, s);
+    TRY_RETURN(view_chain_expr(s, &inf.where));
     for (size_t i = 0; i < t->index_count && oc->arbiter_count < ARRAY_LEN(oc->arbiters); i++) {
         bool fits;
 
@@ -244,7 +246,7 @@ static status arbiters_by_inference(struct scope *s, const PgQuery__InferClause 
 static status arbiter_by_name(struct scope *s, const PgQuery__InferClause *n,
                               struct on_conflict *oc)
 {
-    const struct table_desc *t = s->target_desc;
+    const struct table_desc *t = s->q->tables[s->named_table]->table;
 
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *c = &t->constraints[i];
@@ -269,10 +271,12 @@ static status arbiter_by_name(struct scope *s, const PgQuery__InferClause *n,
 static status bind_do_update(struct scope *s, const PgQuery__OnConflictClause *n,
                              struct on_conflict *oc)
 {
-    struct table_ref *excluded = table_ref_of_relation(s->b, s->target_desc, "excluded", true);
-    size_t            visible = s->item_count;
-    status            st;
+    struct table_ref *excluded =
+        table_ref_of_relation(s->b, s->q->tables[s->named_table]->table, "excluded", true);
+    size_t visible = s->item_count;
+    status st;
 
+    excluded->used_for_write = true;
     oc->excluded_table = scope_add_table(s, excluded);
     scope_push_item(s, oc->excluded_table);
     st = bind_set_list(s, n->target_list, n->n_target_list, &oc->sets, &oc->set_count);

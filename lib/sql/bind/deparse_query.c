@@ -397,6 +397,15 @@ static void put_from_node(struct deparse *d, const struct from_node *f)
         d->st = status_new(ST_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
         return;
     }
+    if (f->right == NULL) { /* the planner has put a view's FROM and WHERE in its place */
+        put(d, "(");
+        put_from_node(d, f->left);
+        put(d, " WHERE ");
+        deparse_put(d, f->on);
+        put(d, ")");
+        d->depth--;
+        return;
+    }
     nested = d->pretty && f->right->kind == FROM_JOIN &&
              (join_entry(d, f->right) == NULL || !join_entry(d, f->right)->alias_written);
     put(d, d->pretty && !named ? "" : "(");

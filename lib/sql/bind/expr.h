@@ -71,8 +71,9 @@ struct expr {
     /* For printing: written as column `join_column` of the join tables[join_table - 1]; 0: not. */
     int            join_table;
     int16_t        join_column;
-    /* Planner: a condition of a policy. It runs before any condition beside it that can fail. */
-    bool           is_guard;
+    /* Planner: a condition that hides rows; 1: of a policy, more: of views from the inside out. It
+     * runs before any condition beside it that can fail, unless that has a lower number. 0: none. */
+    uint8_t        guard;
     union {
         struct {
             datum value;

@@ -69,6 +69,18 @@ void table_ref_need(struct arena *a, struct table_ref *t, int column, uint32_t p
     t->privileges |= privilege;
 }
 
+void table_ref_read(struct arena *a, struct table_ref *t, int column)
+{
+    if (t->is_behind_view && (t->privileges & ACL_SELECT) == 0)
+        return;
+    t->privileges |= ACL_SELECT;
+    if (column != 0)
+        table_ref_need(a, t, column, ACL_SELECT);
+    for (size_t i = 0; column == 0 && i < t->table->column_count; i++)
+        if (!t->table->columns[i].dropped)
+            table_ref_need(a, t, (int)i + 1, ACL_SELECT);
+}
+
 static size_t live_columns(const struct table_ref *t)
 {
     size_t live = 0;
@@ -276,7 +288,7 @@ static status check_view_depth(const struct binder *b, const struct table_desc *
 
 /* A view is its SELECT, bound where it stands, in a text of its own: positions inside it mean
  * nothing to the client. */
-static status expand_view(struct scope *s, const struct table_desc *d, struct query **out)
+status expand_view(struct scope *s, const struct table_desc *d, struct query **out)
 {
     struct binder *b = s->b;
     struct binder  inner = {.c = b->c, .a = b->a, .depth = b->depth, .view = d, .outer = b};
@@ -366,7 +378,7 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
     return add_to_from(s, t, out);
 }
 
-status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const char *verb)
+status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
 {
     const struct table_desc *d;
     struct table_ref        *t;
@@ -380,9 +392,7 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const c
                                     "relation \"%s\" cannot be the target of a modifying statement",
                                     r->relname));
     TRY_RETURN(find_relation(s, r, HOLD_WRITE, &d));
-    if (d->kind == RELATION_VIEW && d->virtual_table == NULL)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "%s view \"%s\" is not supported", verb,
-                          d->name);
+    TRY_RETURN(view_chain_find(s, &d));
     if (d->kind == RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", d->name);
     if (d->virtual_table != NULL)
@@ -391,17 +401,18 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r, const c
     if (d->kind != RELATION_TABLE)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change %s \"%s\"",
                           d->kind == RELATION_SEQUENCE ? "sequence" : "relation", d->name);
-    t = table_ref_of_relation(s->b, d, r->relname, false);
+    t = table_ref_of_relation(s->b, d, d->name, false);
     t->used_for_write = true;
     t->privileges = s->q->kind == QUERY_INSERT   ? ACL_INSERT
                     : s->q->kind == QUERY_UPDATE ? ACL_UPDATE
                                                  : ACL_DELETE;
-    if (r->alias != NULL) {
-        t->alias = r->alias->aliasname;
-        t->alias_written = true;
-    }
     s->q->target_table = scope_add_table(s, t);
     s->target_desc = d;
+    view_chain_enter(s);
+    if (r->alias != NULL) {
+        s->q->tables[s->named_table]->alias = r->alias->aliasname;
+        s->q->tables[s->named_table]->alias_written = true;
+    }
     return STATUS_OK;
 }
 

@@ -64,6 +64,19 @@ static status find_columns(struct scope *s, struct insert *in)
     return STATUS_OK;
 }
 
+/* From here on the columns are the table's, also where the statement names a view. */
+static status take_columns(struct scope *s, struct insert *in)
+{
+    for (size_t i = 0; i < in->count; i++) {
+        TRY_RETURN(target_column(s, &in->columns[i], ACL_INSERT));
+        for (size_t k = 0; s->step_count > 0 && k < i; k++)
+            if (in->columns[k] == in->columns[i])
+                return status_new(ST_SYNTAX_ERROR, "multiple assignments to same column \"%s\"",
+                                  in->columns[i]->name);
+    }
+    return STATUS_OK;
+}
+
 /* Without a column list, fewer values than columns leave the last ones to their defaults. */
 static status match_count(struct scope *s, struct insert *in, size_t given, int extra_location)
 {
@@ -76,7 +89,7 @@ static status match_count(struct scope *s, struct insert *in, size_t given, int 
             s->b, in->locations[given],
             status_new(ST_SYNTAX_ERROR, "INSERT has more target columns than expressions"));
     in->count = given;
-    return STATUS_OK;
+    return take_columns(s, in);
 }
 
 /* ---- values ---- */
@@ -356,17 +369,16 @@ status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
     struct insert in = {.n = n};
 
     TRY_RETURN(bind_with(s, n->with_clause));
-    TRY_RETURN(bind_target_relation(s, n->relation, "inserting into"));
-    in.table = s->target_desc;
+    TRY_RETURN(bind_target_relation(s, n->relation));
+    in.table = s->q->tables[s->named_table]->table;
     TRY_RETURN(find_columns(s, &in));
+    in.table = s->target_desc;
     TRY_RETURN(bind_source(s, &in));
-    for (size_t i = 0; i < in.count; i++)
-        table_ref_need(s->b->a, s->q->tables[s->q->target_table], in.columns[i]->number,
-                       ACL_INSERT);
     TRY_RETURN(make_assignments(s, &in));
     /* Only now may names mean the new row's columns: the source must not see them. */
-    TRY_RETURN(scope_add_item(s, s->q->target_table));
+    TRY_RETURN(scope_add_item(s, s->named_table));
     if (n->on_conflict_clause != NULL)
         TRY_RETURN(bind_on_conflict(s, n->on_conflict_clause));
-    return bind_returning(s, n->returning_list, n->n_returning_list);
+    TRY_RETURN(bind_returning(s, n->returning_list, n->n_returning_list));
+    return view_chain_leave(s);
 }

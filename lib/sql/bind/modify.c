@@ -180,21 +180,22 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
 status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                      struct assignment **out, size_t *out_count)
 {
-    struct set_list l = {.sets = ARENA_ARRAY(s->b->a, struct assignment, count + 1)};
-    enum clause     saved = s->clause;
-    status          st = STATUS_OK;
+    const struct table_desc *named = s->q->tables[s->named_table]->table;
+    struct set_list          l = {.sets = ARENA_ARRAY(s->b->a, struct assignment, count + 1)};
+    enum clause              saved = s->clause;
+    status                   st = STATUS_OK;
 
     s->clause = CLAUSE_UPDATE;
     for (size_t i = 0; i < count && st_ok(st); i++) {
         const PgQuery__ResTarget *r = nodes[i]->res_target;
-        const struct column_desc *column = find_column(s->target_desc, r->name);
+        const struct column_desc *column = find_column(named, r->name);
         struct expr              *e = NULL;
 
         if (column == NULL) {
             st = binder_at(s->b, r->location,
                            status_new(ST_UNDEFINED_COLUMN,
                                       "column \"%s\" of relation \"%s\" does not exist", r->name,
-                                      s->target_desc->name));
+                                      named->name));
             break;
         }
         if (r->n_indirection > 0) {
@@ -202,8 +203,9 @@ status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                                     "assigning to an element or a field is not supported");
             break;
         }
-        table_ref_need(s->b->a, s->q->tables[s->q->target_table], column->number, ACL_UPDATE);
-        st = check_twice(&l, column);
+        st = target_column(s, &column, ACL_UPDATE);
+        if (st_ok(st))
+            st = check_twice(&l, column);
         if (st_ok(st))
             st = bind_set_value(s, column, r->val, &e);
         /* A generated column set to DEFAULT is computed with the others. */
@@ -241,8 +243,8 @@ status bind_update(struct scope *s, const PgQuery__UpdateStmt *n)
     struct query *q = s->q;
 
     TRY_RETURN(bind_with(s, n->with_clause));
-    TRY_RETURN(bind_target_relation(s, n->relation, "updating"));
-    TRY_RETURN(scope_add_item(s, q->target_table));
+    TRY_RETURN(bind_target_relation(s, n->relation));
+    TRY_RETURN(scope_add_item(s, s->named_table));
     /* FROM cannot look sideways at the target: PostgreSQL adds it to the namespace, but LATERAL
      * references to it are refused. */
     s->items[0].lateral_only = true;
@@ -250,8 +252,9 @@ status bind_update(struct scope *s, const PgQuery__UpdateStmt *n)
     TRY_RETURN(bind_from(s, n->from_clause, n->n_from_clause));
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_WHERE, &q->where));
     TRY_RETURN(bind_returning(s, n->returning_list, n->n_returning_list));
-    return bind_set_list(s, n->target_list, n->n_target_list, &q->assignments,
-                         &q->assignment_count);
+    TRY_RETURN(
+        bind_set_list(s, n->target_list, n->n_target_list, &q->assignments, &q->assignment_count));
+    return view_chain_leave(s);
 }
 
 status bind_delete(struct scope *s, const PgQuery__DeleteStmt *n)
@@ -259,11 +262,12 @@ status bind_delete(struct scope *s, const PgQuery__DeleteStmt *n)
     struct query *q = s->q;
 
     TRY_RETURN(bind_with(s, n->with_clause));
-    TRY_RETURN(bind_target_relation(s, n->relation, "deleting from"));
-    TRY_RETURN(scope_add_item(s, q->target_table));
+    TRY_RETURN(bind_target_relation(s, n->relation));
+    TRY_RETURN(scope_add_item(s, s->named_table));
     s->items[0].lateral_only = true;
     s->items[0].lateral_ok = false;
     TRY_RETURN(bind_from(s, n->using_clause, n->n_using_clause));
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_WHERE, &q->where));
-    return bind_returning(s, n->returning_list, n->n_returning_list);
+    TRY_RETURN(bind_returning(s, n->returning_list, n->n_returning_list));
+    return view_chain_leave(s);
 }

@@ -49,14 +49,19 @@ struct table_ref {
     size_t              merged_count; /* JOIN: the first ones, which USING or NATURAL merged */
     int                 left, right;  /* JOIN: entries of its inputs */
     bool is_using_alias; /* JOIN ... USING (a) AS x: a name for merged columns of the next entry */
-    bool used_for_write; /* the target of INSERT, UPDATE, DELETE */
+    bool used_for_write; /* the target of INSERT, UPDATE, DELETE, a view of it, or `excluded` */
 
     /* Relations and views. The binder notes what is written or locked, authorize.h the rest. */
-    uint32_t     privileges;        /* that the statement needs: access/acl.h */
-    uint8_t     *column_privileges; /* the same by column number; 0: a system column. NULL: none */
-    struct expr *visible;           /* the rows that policies leave to it; NULL: all */
-    bool         is_barrier;        /* a view with security_barrier */
-    bool         has_secrets;       /* such a view, and the role does not own it */
+    uint32_t      privileges;        /* that the statement needs: access/acl.h */
+    uint8_t      *column_privileges; /* the same by column number; 0: a system column. NULL: none */
+    struct expr  *visible;           /* the rows that policies leave to it; NULL: all */
+    bool          is_barrier;        /* a view with security_barrier */
+    bool          has_secrets;       /* such a view, and the role does not own it */
+    /* What a statement writes through views. */
+    bool          is_behind_view; /* the views' conditions read it without SELECT */
+    uint32_t      role;           /* whose privileges count; 0: as for the query */
+    size_t        barrier_count;
+    struct expr **barriers; /* the conditions of barrier views, the outermost first */
 };
 
 struct join_column {
@@ -233,6 +238,7 @@ struct query {
     size_t              row_check_count, row_check_capacity;
     struct row_check   *row_checks;
 
+    uint32_t role; /* of a subquery that was taken out of a view: whose privileges count; else 0 */
     const struct query_access *access; /* of a whole statement, once it is authorized */
 
     /* Parameters: types by number, from position 0 = $1; decided by the time binding ends. */

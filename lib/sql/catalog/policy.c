@@ -86,20 +86,3 @@ bool policies_apply(const struct catalog_view *v, uint32_t role, const struct ta
     return t->row_security && !access_bypasses_rls(v, role) &&
            (t->forces_row_security || !access_has_role(v, role, t->owner_oid));
 }
-
-const char *view_option(const struct table_desc *view, const char *name)
-{
-    size_t size = strlen(name);
-
-    for (size_t i = 0; i < view->option_count; i++)
-        if (strncmp(view->options[i], name, size) == 0 && view->options[i][size] == '=')
-            return view->options[i] + size + 1;
-    return NULL;
-}
-
-bool view_option_is_on(const struct table_desc *view, const char *name)
-{
-    const char *value = view_option(view, name);
-
-    return value != NULL && strcmp(value, "true") == 0;
-}

@@ -60,5 +60,7 @@ bool policies_apply(const struct catalog_view *v, uint32_t role, const struct ta
 /* The value of an option of a view, in lower case; NULL: it is not set. */
 const char *view_option(const struct table_desc *view, const char *name);
 bool        view_option_is_on(const struct table_desc *view, const char *name);
+/* The role whose privileges and policies count inside of the view, in a statement of `user`. */
+uint32_t    view_reader(const struct table_desc *view, uint32_t user);
 
 #endif

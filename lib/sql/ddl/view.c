@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "sql/bind/view_write.h"
 #include "sql/ddl/privileges.h"
 
 /* ---- what a query reads ---- */
@@ -313,7 +314,7 @@ static status option_value(const struct ddl *d, const PgQuery__DefElem *option, 
             return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
                                             "invalid value for enum option \"%s\": %s", name, text),
                                  "Valid values are \"local\" and \"cascaded\".");
-        return ddl_unsupported("WITH CHECK OPTION is not supported");
+        return gate_require(catalog_view_txns(d->v), GATE_STORED_SQL);
     }
     if (ddl_equal(name, "security_invoker"))
         TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_PRIVILEGES));
@@ -326,6 +327,12 @@ static status option_value(const struct ddl *d, const PgQuery__DefElem *option, 
     return STATUS_OK;
 }
 
+static status given_twice(const char *name)
+{
+    return status_new(ST_INVALID_PARAMETER_VALUE, "parameter \"%s\" specified more than once",
+                      name);
+}
+
 static status set_options(const struct ddl *d, PgQuery__Node *const *options, size_t count,
                           struct table_desc *t)
 {
@@ -334,12 +341,22 @@ static status set_options(const struct ddl *d, PgQuery__Node *const *options, si
 
         for (size_t k = 0; k < i; k++)
             if (ddl_equal(name, options[k]->def_elem->defname))
-                return status_new(ST_INVALID_PARAMETER_VALUE,
-                                  "parameter \"%s\" specified more than once", name);
+                return given_twice(name);
         TRY_RETURN(option_value(d, options[i]->def_elem, &value));
         set_option(d, t, name, value);
     }
     return STATUS_OK;
+}
+
+static status refuse_needless_check(const struct table_desc *t, const struct query *q)
+{
+    const char *obstacle = view_write_obstacle(q, true);
+
+    if (view_option(t, "check_option") == NULL || obstacle == NULL)
+        return STATUS_OK;
+    return status_hint(
+        ddl_unsupported("WITH CHECK OPTION is supported only on automatically updatable views"),
+        "%s", obstacle);
 }
 
 status view_alter_options(const struct ddl *d, const struct table_desc *before,
@@ -349,7 +366,11 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
     struct table_desc   *t = table_desc_copy(d->a, before, 0);
 
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions) {
+        struct query *q;
+
         TRY_RETURN(set_options(d, options->items, options->n_items, t));
+        TRY_RETURN(bind_view_text(d->c, d->a, t, &q));
+        TRY_RETURN(refuse_needless_check(t, q));
     } else {
         TRY_RETURN(options_check_reset(options->items, options->n_items));
         for (size_t i = 0; i < options->n_items; i++)
@@ -360,9 +381,16 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
 
 static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, struct table_desc *t)
 {
-    if (s->with_check_option > PG_QUERY__VIEW_CHECK_OPTION__NO_CHECK_OPTION)
-        return ddl_unsupported("WITH CHECK OPTION is not supported");
-    return set_options(d, s->options, s->n_options, t);
+    TRY_RETURN(set_options(d, s->options, s->n_options, t));
+    if (s->with_check_option <= PG_QUERY__VIEW_CHECK_OPTION__NO_CHECK_OPTION)
+        return STATUS_OK;
+    if (view_option(t, "check_option") != NULL)
+        return given_twice("check_option");
+    set_option(d, t, "check_option",
+               s->with_check_option == PG_QUERY__VIEW_CHECK_OPTION__LOCAL_CHECK_OPTION
+                   ? "local"
+                   : "cascaded");
+    return gate_require(catalog_view_txns(d->v), GATE_STORED_SQL);
 }
 
 /* ---- the statement ---- */
@@ -407,6 +435,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
     TRY_RETURN(take_options(d, s, t));
     TRY_RETURN(ddl_target_schema(d, s->view, &schema));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
+    TRY_RETURN(refuse_needless_check(t, q));
     TRY_RETURN(view_columns(d, s, q, t));
     TRY_RETURN(ddl_claim_relation(d, schema, s->view->relname, &taken));
     if (s->replace && taken) {

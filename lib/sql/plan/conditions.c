@@ -88,30 +88,43 @@ static struct expr *cheapest_first(struct planner *p, struct expr *e)
 static bool has_guard(const struct expr *e)
 {
     for (size_t i = 0; e != NULL && e->kind == EXPR_AND && i < e->list.count; i++)
-        if (e->list.args[i]->is_guard)
+        if (e->list.args[i]->guard != 0)
             return true;
     return false;
 }
 
+/* AND continues after a null, and a guard that is null hides its row. */
+static struct expr *is_true(struct arena *a, struct expr *e)
+{
+    struct expr *test = expr_new(a, EXPR_BOOL_TEST, OID_BOOL, -1, -1);
+
+    test->unary.test = TEST_TRUE;
+    test->unary.arg = e;
+    return test;
+}
+
 struct expr *conditions_in_order(struct planner *p, struct expr *e)
 {
-    struct exprs early = {0}, late = {0};
-    struct expr *passed;
+    struct exprs *ranks, all = {0};
+    size_t        left;
 
     if (!has_guard(e))
         return cheapest_first(p, e);
+    left = e->list.count;
+    ranks = ARENA_ARRAY(p->a, struct exprs, GUARD_NONE + 1);
     for (size_t i = 0; i < e->list.count; i++) {
         struct expr *part = e->list.args[i];
+        int          rank = part->guard != 0 ? part->guard : GUARD_NONE;
 
-        exprs_add(p->a, part->is_guard || expr_is_leakproof(part) ? &early : &late, part);
+        exprs_add(p->a, &ranks[expr_is_leakproof(part) ? GUARD_POLICY : rank], part);
     }
-    if (late.count == 0)
-        return cheapest_first(p, e);
-    /* AND continues after a null, and a guard that is null hides its row. */
-    passed = expr_new(p->a, EXPR_BOOL_TEST, OID_BOOL, -1, -1);
-    passed->unary.test = TEST_TRUE;
-    passed->unary.arg = cheapest_first(p, exprs_and(p->a, &early));
-    return expr_and(p->a, passed, cheapest_first(p, exprs_and(p->a, &late)));
+    for (int rank = GUARD_POLICY; left > 0; rank++) {
+        struct expr *group = cheapest_first(p, exprs_and(p->a, &ranks[rank]));
+
+        left -= ranks[rank].count;
+        exprs_add_conjuncts(p->a, &all, group != NULL && left > 0 ? is_true(p->a, group) : group);
+    }
+    return exprs_and(p->a, &all);
 }
 
 struct expr *recheck_condition(struct level *lv, int table)

@@ -841,7 +841,7 @@ status rel_setup(struct level *lv, struct rel *r)
         r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
         /* An estimate would tell how often a value occurs among the hidden rows. Their number is
          * no secret: pg_class has it. */
-        if (ref->visible != NULL || lv->p->secret_depth > 0)
+        if (ref->visible != NULL || ref->barrier_count > 0 || lv->p->secret_depth > 0)
             r->stats = NULL;
         return STATUS_OK;
     case TABLE_REF_SUBQUERY:

@@ -12,6 +12,8 @@
 
 enum { RELS_MAX = 64 }; /* relations of one level: a bit each */
 
+enum { GUARD_POLICY = 1, GUARD_NONE = UINT8_MAX }; /* the first and the last rank: expr.guard */
+
 struct exprs { /* a growing list; in conditions all must hold */
     size_t        count, capacity;
     struct expr **items;
@@ -65,7 +67,7 @@ struct rel {
     struct table_ref              *ref;
     const struct table_layout     *layout; /* stored tables */
     struct exprs                   quals;
-    struct exprs                   guards; /* those of the quals that policies have added */
+    struct exprs                   guards; /* those of the quals that hide rows */
     double                         rows, raw_rows;
     const struct table_statistics *stats; /* NULL: never analyzed */
     size_t                         lateral_count;

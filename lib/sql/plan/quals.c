@@ -498,18 +498,27 @@ static void place_all(struct level *lv, struct join_node *n)
         place_all(lv, n->items[i]);
 }
 
+static status add_guard(struct level *lv, struct rel *r, struct expr *e, size_t rank)
+{
+    size_t first = r->guards.count;
+
+    TRY_RETURN(prepare_policy_expr(lv, &e));
+    if (e == NULL || (e->kind == EXPR_CONST && !e->constant.is_null && e->constant.value.b))
+        return STATUS_OK;
+    exprs_add_conjuncts(lv->p->a, &r->guards, e);
+    for (size_t i = first; i < r->guards.count; i++)
+        r->guards.items[i]->guard = (uint8_t)rank;
+    return STATUS_OK;
+}
+
 /* Policies filter a table where it is read: no join above, inner or outer, sees a hidden row. */
 static status place_guards(struct level *lv, struct rel *r)
 {
-    struct expr *visible = r->ref->visible;
+    const struct table_ref *t = r->ref;
 
-    TRY_RETURN(prepare_policy_expr(lv, &visible));
-    if (visible == NULL ||
-        (visible->kind == EXPR_CONST && !visible->constant.is_null && visible->constant.value.b))
-        return STATUS_OK;
-    exprs_add_conjuncts(lv->p->a, &r->guards, visible);
-    for (size_t i = 0; i < r->guards.count; i++)
-        r->guards.items[i]->is_guard = true;
+    TRY_RETURN(add_guard(lv, r, t->visible, GUARD_POLICY));
+    for (size_t i = 1; i <= t->barrier_count; i++)
+        TRY_RETURN(add_guard(lv, r, t->barriers[t->barrier_count - i], GUARD_POLICY + i));
     exprs_add_all(lv->p->a, &r->quals, &r->guards);
     return STATUS_OK;
 }

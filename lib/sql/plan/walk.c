@@ -270,6 +270,8 @@ static void map_table(struct table_ref *t, int depth, map_fn *fn, void *ctx)
     if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
         query_map_columns(t->query, depth + 1, fn, ctx);
     t->visible = expr_map_columns(t->visible, depth, fn, ctx);
+    for (size_t i = 0; i < t->barrier_count; i++)
+        t->barriers[i] = expr_map_columns(t->barriers[i], depth, fn, ctx);
     if (t->function != NULL)
         t->function = expr_map_columns(t->function, depth, fn, ctx);
     for (size_t i = 0; i < t->value_row_count; i++) {

@@ -1,0 +1,365 @@
+/* Writing through a view. The statement's target is the table at the end of a chain of views, and
+ * each view has an entry of its own for its privileges. Names mean the columns of the first view.
+ * When the statement is bound, each view in turn gives way to what it reads and leaves its WHERE. */
+#include "sql/bind/view_write.h"
+
+#include "sql/bind/bind_internal.h"
+#include "sql/catalog/policy.h"
+
+struct view_step {
+    const struct table_desc *view, *next; /* what it reads */
+    int16_t                 *columns;     /* by position: the number in `next`; 0: computed */
+    uint32_t                 role;        /* whose privileges count on `next` */
+    int                      entry, next_entry;
+};
+
+/* ---- which views ---- */
+
+static int16_t plain_column(const struct query *q, size_t target)
+{
+    const struct expr *e = q->targets[target].expr;
+
+    return e->kind == EXPR_COLUMN && !q->targets[target].hidden ? e->column.column : 0;
+}
+
+static const char *clause_in_the_way(const struct query *q)
+{
+    if (q->distinct || q->distinct_on_count > 0)
+        return "Views containing DISTINCT are not automatically updatable.";
+    if (q->has_group)
+        return "Views containing GROUP BY are not automatically updatable.";
+    if (q->having != NULL)
+        return "Views containing HAVING are not automatically updatable.";
+    if (q->set_op != NULL)
+        return "Views containing UNION, INTERSECT, or EXCEPT are not automatically updatable.";
+    if (q->cte_count > 0)
+        return "Views containing WITH are not automatically updatable.";
+    if (q->limit != NULL || q->offset != NULL)
+        return "Views containing LIMIT or OFFSET are not automatically updatable.";
+    if (q->has_aggregates)
+        return "Views that return aggregate functions are not automatically updatable.";
+    if (q->has_windows)
+        return "Views that return window functions are not automatically updatable.";
+    if (q->has_set_calls)
+        return "Views that return set-returning functions are not automatically updatable.";
+    return NULL;
+}
+
+const char *view_write_obstacle(const struct query *q, bool needs_column)
+{
+    if (clause_in_the_way(q) != NULL)
+        return clause_in_the_way(q);
+    if (q->table_count != 1 || q->tables[0]->table == NULL ||
+        q->tables[0]->table->kind == RELATION_SEQUENCE)
+        return "Views that do not select from a single table or view are not automatically "
+               "updatable.";
+    for (size_t i = 0; i < q->target_count; i++)
+        needs_column &= plain_column(q, i) == 0;
+    return needs_column ? "Views that have no updatable columns are not automatically updatable."
+                        : NULL;
+}
+
+static status writable_at(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          int depth, bool *deletes, bool **columns)
+{
+    struct query *q;
+    bool         *below;
+
+    *deletes = t->kind == RELATION_TABLE;
+    *columns = ARENA_ARRAY(a, bool, t->column_count + 1);
+    memset(*columns, *deletes, t->column_count);
+    if (t->view_text == NULL || depth > VIEW_DEPTH_MAX)
+        return STATUS_OK;
+    TRY_RETURN(bind_view_text(c, a, t, &q));
+    if (view_write_obstacle(q, false) != NULL)
+        return STATUS_OK;
+    TRY_RETURN(writable_at(c, a, q->tables[0]->table, depth + 1, deletes, &below));
+    for (size_t i = 0; i < t->column_count; i++)
+        (*columns)[i] = plain_column(q, i) != 0 && below[plain_column(q, i) - 1];
+    return STATUS_OK;
+}
+
+status view_writable(struct sql_context *c, struct arena *a, const struct table_desc *view,
+                     bool *deletes, bool **columns)
+{
+    return writable_at(c, a, view, 0, deletes, columns);
+}
+
+/* ---- the chain ---- */
+
+static const char *verb_of(enum query_kind kind)
+{
+    return kind == QUERY_INSERT ? "insert into" : kind == QUERY_UPDATE ? "update" : "delete from";
+}
+
+static status read_step(struct scope *s, const struct table_desc *view, struct view_step *out)
+{
+    struct sql_context *c = s->b->c;
+    const char         *obstacle;
+    struct query       *q;
+
+    TRY_RETURN(expand_view(s, view, &q));
+    obstacle = view_write_obstacle(q, s->q->kind != QUERY_DELETE);
+    if (obstacle != NULL)
+        return status_hint(status_detail(status_new(ST_WRONG_STATE, "cannot %s view \"%s\"",
+                                                    verb_of(s->q->kind), view->name),
+                                         "%s", obstacle),
+                           "Write to the tables that the view reads instead.");
+    *out = (struct view_step){.view = view, .role = view_reader(view, c->user_oid)};
+    out->columns = ARENA_ARRAY(s->b->a, int16_t, view->column_count + 1);
+    for (size_t i = 0; i < view->column_count; i++)
+        out->columns[i] = plain_column(q, i);
+    return catalog_hold_by_oid(c->catalog, q->tables[0]->table->oid, HOLD_WRITE, &out->next);
+}
+
+status view_chain_find(struct scope *s, const struct table_desc **t)
+{
+    size_t capacity = 0;
+
+    while ((*t)->view_text != NULL) {
+        ARENA_GROW(s->b->a, s->steps, s->step_count, capacity);
+        TRY_RETURN(read_step(s, *t, &s->steps[s->step_count]));
+        *t = s->steps[s->step_count++].next;
+        ASSERT(*t != NULL); /* expanding the view has held it */
+    }
+    return STATUS_OK;
+}
+
+static int add_entry(struct scope *s, const struct table_desc *t, const char *alias, uint32_t role)
+{
+    struct table_ref *ref = table_ref_of_relation(s->b, t, alias, false);
+
+    ref->used_for_write = true;
+    ref->role = role;
+    return scope_add_table(s, ref);
+}
+
+void view_chain_enter(struct scope *s)
+{
+    s->named_table = s->q->target_table;
+    for (size_t i = s->step_count; i-- > 0;) {
+        struct view_step *step = &s->steps[i];
+        struct table_ref *next = s->q->tables[s->named_table];
+
+        next->role = step->role;
+        next->is_behind_view = true;
+        step->next_entry = s->named_table;
+        step->entry = s->named_table = add_entry(s, step->view, step->view->name, 0);
+        s->q->tables[step->entry]->privileges = next->privileges;
+    }
+}
+
+status target_column(struct scope *s, const struct column_desc **column, uint32_t privilege)
+{
+    table_ref_need(s->b->a, s->q->tables[s->named_table], (*column)->number, privilege);
+    for (size_t i = 0; i < s->step_count; i++) {
+        const struct view_step *step = &s->steps[i];
+        int16_t                 number = step->columns[(*column)->number - 1];
+
+        if (number == 0)
+            return status_detail(
+                status_new(ST_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"",
+                           verb_of(s->q->kind), (*column)->name, step->view->name),
+                "View columns that are not columns of their base relation are not updatable.");
+        *column = &step->next->columns[number - 1];
+        table_ref_need(s->b->a, s->q->tables[step->next_entry], number, privilege);
+    }
+    return STATUS_OK;
+}
+
+/* ---- from a view's columns to those of what it reads ---- */
+
+static bool set_role(struct expr **child, void *role)
+{
+    if ((*child)->kind == EXPR_SUBQUERY)
+        (*child)->subquery.query->role = *(uint32_t *)role;
+    return expr_walk_children(*child, set_role, role);
+}
+
+/* A column of the view, or its WHERE for `column` 0, over entry `to`. It is bound for each use,
+ * because no subquery may have two parents. */
+static status part_of_view(struct scope *s, const struct view_step *step, int column, int to,
+                           struct expr **out)
+{
+    uint32_t      role = step->role;
+    struct query *q;
+
+    TRY_RETURN(sql_turn(s->b->c));
+    TRY_RETURN(expand_view(s, step->view, &q));
+    *out = column == 0 ? q->where : q->targets[column - 1].expr;
+    if (*out == NULL)
+        return STATUS_OK;
+    expr_move_to_table(*out, to);
+    (void)set_role(out, &role);
+    s->q->has_subqueries |= q->has_subqueries;
+    return arena_check(s->b->a);
+}
+
+struct descent {
+    struct scope           *s;
+    const struct view_step *step;
+    int                     from, to; /* entries */
+    int                     levels;
+    status                 *st;
+};
+
+static status column_below(const struct descent *w, int column, struct expr **out)
+{
+    struct scope *s = w->s;
+    int16_t       number = w->step->columns[column - 1];
+
+    table_ref_read(s->b->a, s->q->tables[w->from], column);
+    if (number != 0)
+        *out = scope_item_column(s, &(struct scope_item){.table = w->to}, number, 0, -1);
+    else
+        TRY_RETURN(part_of_view(s, w->step, column, w->to, out));
+    *out = expr_shift_levels(s->b->a, *out, w->levels);
+    return STATUS_OK;
+}
+
+static status row_below(const struct descent *w, struct expr **out)
+{
+    struct expr *row = expr_new(w->s->b->a, EXPR_ROW, OID_RECORD, -1, -1);
+
+    row->list.count = w->step->view->column_count;
+    row->list.args = ARENA_ARRAY(w->s->b->a, struct expr *, row->list.count + 1);
+    for (size_t i = 0; i < row->list.count; i++)
+        TRY_RETURN(column_below(w, (int)i + 1, &row->list.args[i]));
+    *out = row;
+    return STATUS_OK;
+}
+
+static bool descend_child(struct expr **child, void *ctx);
+
+static bool descend_in_query(struct expr **e, int levels, void *ctx)
+{
+    struct descent inner = *(const struct descent *)ctx;
+
+    inner.levels = levels;
+    return descend_child(e, &inner);
+}
+
+static bool descend_child(struct expr **child, void *ctx)
+{
+    const struct descent *w = ctx;
+    struct expr          *e = *child;
+
+    if (e->kind == EXPR_COLUMN && e->column.levels_up == w->levels && e->column.table == w->from) {
+        *w->st =
+            e->column.column == 0 ? row_below(w, child) : column_below(w, e->column.column, child);
+        return st_ok(*w->st);
+    }
+    if (e->kind == EXPR_SUBQUERY &&
+        !query_walk(e->subquery.query, w->levels + 1, descend_in_query, ctx))
+        return false;
+    return expr_walk_children(e, descend_child, ctx);
+}
+
+status view_chain_expr(struct scope *s, struct expr **e)
+{
+    status st = STATUS_OK;
+
+    for (size_t i = 0; *e != NULL && i < s->step_count && st_ok(st); i++) {
+        const struct view_step *step = &s->steps[i];
+
+        (void)descend_child(e, &(struct descent){s, step, step->entry, step->next_entry, 0, &st});
+    }
+    return st;
+}
+
+/* In the whole statement. What reads a view needs SELECT on what the view reads. */
+static status descend(struct scope *s, const struct view_step *step, int from, int to)
+{
+    status st = STATUS_OK;
+
+    (void)query_walk(s->q, 0, descend_in_query, &(struct descent){s, step, from, to, 0, &st});
+    s->q->tables[to]->privileges |= s->q->tables[from]->privileges & ACL_SELECT;
+    return st;
+}
+
+/* ---- the views' conditions ---- */
+
+static void add_to_where(struct query *q, struct expr *e)
+{
+    struct expr *both;
+
+    if (q->where == NULL) {
+        q->where = e;
+        return;
+    }
+    both = expr_new(q->arena, EXPR_AND, OID_BOOL, -1, -1);
+    both->list.args = ARENA_ARRAY(q->arena, struct expr *, 2);
+    both->list.args[both->list.count++] = e;
+    both->list.args[both->list.count++] = q->where;
+    q->where = both;
+}
+
+/* Behind a barrier, every view hides rows from those in front of it. */
+static status add_filter(struct scope *s, const struct view_step *step, bool is_barrier)
+{
+    struct table_ref *target = s->q->tables[s->q->target_table];
+    struct expr      *e;
+
+    TRY_RETURN(part_of_view(s, step, 0, step->next_entry, &e));
+    if (e == NULL)
+        return STATUS_OK;
+    if (!is_barrier) {
+        add_to_where(s->q, e);
+        return STATUS_OK;
+    }
+    if (target->barriers == NULL)
+        target->barriers = ARENA_ARRAY(s->b->a, struct expr *, s->step_count);
+    target->barriers[target->barrier_count++] = e;
+    return STATUS_OK;
+}
+
+/* The views behind are checked first, as in PostgreSQL. */
+static status add_check(struct scope *s, const struct view_step *step)
+{
+    struct query    *q = s->q;
+    struct row_check check = {.kind = ROW_CHECK_VIEW, .name = step->view->name};
+
+    TRY_RETURN(part_of_view(s, step, 0, step->next_entry, &check.condition));
+    if (check.condition == NULL)
+        return STATUS_OK;
+    query_add_row_check(q, &check);
+    memmove(q->row_checks + 1, q->row_checks, (q->row_check_count - 1) * sizeof check);
+    q->row_checks[0] = check;
+    return STATUS_OK;
+}
+
+static status descend_excluded(struct scope *s, const struct view_step *step, bool is_barrier)
+{
+    struct on_conflict *k = s->q->on_conflict;
+    int                 from;
+
+    if (k == NULL || k->action != CONFLICT_UPDATE)
+        return STATUS_OK;
+    if (is_barrier) /* the row in the way may be one that the view hides */
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "ON CONFLICT DO UPDATE on a view with security_barrier is not supported");
+    from = k->excluded_table;
+    k->excluded_table = add_entry(s, step->next, "excluded", step->role);
+    s->q->tables[k->excluded_table]->alias_written = true;
+    return descend(s, step, from, k->excluded_table);
+}
+
+status view_chain_leave(struct scope *s)
+{
+    bool is_barrier = false, cascades = false;
+
+    for (size_t i = 0; i < s->step_count; i++) {
+        const struct view_step *step = &s->steps[i];
+        const char             *option = view_option(step->view, "check_option");
+
+        is_barrier |= view_option_is_on(step->view, "security_barrier");
+        TRY_RETURN(descend(s, step, step->entry, step->next_entry));
+        TRY_RETURN(descend_excluded(s, step, is_barrier));
+        if (s->q->kind != QUERY_INSERT)
+            TRY_RETURN(add_filter(s, step, is_barrier));
+        if (s->q->kind != QUERY_DELETE && (cascades || option != NULL))
+            TRY_RETURN(add_check(s, step));
+        cascades |= option != NULL && strcmp(option, "cascaded") == 0;
+    }
+    return STATUS_OK;
+}
