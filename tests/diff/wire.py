@@ -24,9 +24,11 @@ class Result:
 
     def __init__(self):
         self.names, self.types = None, None      # None: no rows can come
-        self.rows = []                           # tuples of str, NULL as None
+        self.rows = []                           # tuples of str, NULL as None; a line of COPY is one value
         self.tag = None                          # "INSERT 0 1"; None after an error
         self.state = self.message = None         # the SQLSTATE and the text of an error
+        self.detail = None
+        self.notices = []                        # (text, detail)
 
 
 # ---- messages ----
@@ -249,12 +251,16 @@ class Client:
                 now.names, now.types = [c[0].decode() for c in columns], [c[1] for c in columns]
             elif kind == "D":
                 now.rows.append(tuple(None if v is None else v.decode("utf-8", "surrogateescape") for v in values_of(data)))
+            elif kind == "d":
+                now.rows.append((data.decode("utf-8", "surrogateescape"),))
+            elif kind == "N":
+                now.notices.append((fields_of(data)["M"], fields_of(data).get("D")))
             elif kind == "G":
                 self.send("f no data")
             elif kind in "CIE":
                 if kind == "E":
                     f = fields_of(data)
-                    now.state, now.message = f["C"], f["M"]
+                    now.state, now.message, now.detail = f["C"], f["M"], f.get("D")
                 else:
                     now.tag = data[:-1].decode()
                 out.append(now)
