@@ -76,7 +76,7 @@ set role u2; set row_security = off; execute q
 set role u2; execute q; set role keeper; alter policy p2 on t using (true); set role u2; execute q
 reset role; alter role u1 bypassrls; set role u1; execute q
 reset role; alter role u1 nobypassrls; grant u2 to u1; set role u1; execute q
-reset role; alter role u1 noinherit; set role u1; execute q
+reset role; alter role u1 noinherit; set role u1; select id from t
 reset role; revoke select on t from u1; set role u1; execute q
 
 -- Functions and system tables.

@@ -352,7 +352,12 @@ bool query_walk(struct query *q, int levels, query_visit visit, void *ctx);
 /* The same for `q` alone. Each query directly inside goes to `inner`, with its entry if it stands in
  * FROM; those in expressions are left to `visit`. */
 typedef bool (*inner_visit)(struct query *q, struct table_ref *t, void *ctx);
-bool         query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx);
+bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx);
+/* Each column of the query's own entries, also in subqueries. What `visit` puts in its place is not
+ * walked. False stops. */
+typedef bool (*column_visit)(struct expr **column, void *ctx);
+bool         query_walk_columns(struct query *q, column_visit visit, void *ctx);
+bool         expr_walk_columns(struct expr **e, column_visit visit, void *ctx); /* *e may be NULL */
 /* `e` reads the only table of its query: let it read entry `table` of another one. */
 void         expr_move_to_table(struct expr *e, int table);
 /* Add `by` to the level of all that `q` takes from queries around it, CTEs too: it moves inwards. */

@@ -25,13 +25,10 @@ static void need_select(struct scope *s, int16_t column)
     table_ref_read(s->b->a, s->q->tables[s->named_table], column);
 }
 
-static bool need_columns(struct expr **child, void *scope)
+static bool need_column(struct expr **column, void *scope)
 {
-    if (*child == NULL)
-        return true;
-    if ((*child)->kind == EXPR_COLUMN && (*child)->column.levels_up == 0)
-        need_select(scope, (*child)->column.column);
-    return expr_walk_children(*child, need_columns, scope);
+    need_select(scope, (*column)->column.column);
+    return true;
 }
 
 /* Equality is the same in all collations. */
@@ -90,7 +87,7 @@ static status infer_part(struct scope *s, const PgQuery__IndexElem *p, struct in
         ref.location = location;
         TRY_RETURN(scope_column_ref(s, &ref, &e));
     }
-    (void)need_columns(&e, s);
+    (void)expr_walk_columns(&e, need_column, s);
     TRY_RETURN(view_chain_expr(s, &e));
     return add_part(inf, without_collate(e));
 }
@@ -231,7 +228,7 @@ static status arbiters_by_inference(struct scope *s, const PgQuery__InferClause 
     for (size_t i = 0; i < n->n_index_elems; i++)
         TRY_RETURN(infer_part(s, n->index_elems[i]->index_elem, &inf, n->location));
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_INDEX_PREDICATE, &inf.where));
-    (void)need_columns(&inf.where, s);
+    (void)expr_walk_columns(&inf.where, need_column, s);
     TRY_RETURN(view_chain_expr(s, &inf.where));
     for (size_t i = 0; i < t->index_count && oc->arbiter_count < ARRAY_LEN(oc->arbiters); i++) {
         bool fits;

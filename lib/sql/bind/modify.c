@@ -168,6 +168,9 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
 
     TRY_RETURN(
         check_assignable(s, column, NULL, is_default, "UPDATE", false, node_location(single)));
+    if (is_default && s->step_count > 0 && column->identity != IDENTITY_ALWAYS)
+        /* It is the view's default, which has none. Only INSERT falls back on the table's. */
+        return bind_assigned_value(s, column, expr_null(s->b->a, column->type, -1), out);
     if (is_default)
         return bind_column_default(s, s->target_desc, column, out);
     if (single->node_case == NODE(MULTI_ASSIGN_REF))

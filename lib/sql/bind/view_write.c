@@ -8,8 +8,9 @@
 
 struct view_step {
     const struct table_desc *view, *next; /* what it reads */
-    int16_t                 *columns;     /* by position: the number in `next`; 0: computed */
-    uint32_t                 role;        /* whose privileges count on `next` */
+    struct query            *query;
+    int16_t                 *columns; /* by position: the number in `next`; 0: computed */
+    uint32_t                 role;    /* whose privileges count on `next` */
     int                      entry, next_entry;
 };
 
@@ -105,7 +106,7 @@ static status read_step(struct scope *s, const struct table_desc *view, struct v
                                                     verb_of(s->q->kind), view->name),
                                          "%s", obstacle),
                            "Write to the tables that the view reads instead.");
-    *out = (struct view_step){.view = view, .role = view_reader(view, c->user_oid)};
+    *out = (struct view_step){.view = view, .query = q, .role = view_reader(view, c->user_oid)};
     out->columns = ARENA_ARRAY(s->b->a, int16_t, view->column_count + 1);
     for (size_t i = 0; i < view->column_count; i++)
         out->columns[i] = plain_column(q, i);
@@ -199,21 +200,16 @@ struct descent {
     struct scope           *s;
     const struct view_step *step;
     int                     from, to; /* entries */
-    int                     levels;
-    status                 *st;
+    status                  st;
 };
 
 static status column_below(const struct descent *w, int column, struct expr **out)
 {
-    struct scope *s = w->s;
-    int16_t       number = w->step->columns[column - 1];
+    int16_t number = w->step->columns[column - 1];
 
-    table_ref_read(s->b->a, s->q->tables[w->from], column);
-    if (number != 0)
-        *out = scope_item_column(s, &(struct scope_item){.table = w->to}, number, 0, -1);
-    else
-        TRY_RETURN(part_of_view(s, w->step, column, w->to, out));
-    *out = expr_shift_levels(s->b->a, *out, w->levels);
+    if (number == 0)
+        return part_of_view(w->s, w->step, column, w->to, out);
+    *out = scope_item_column(w->s, &(struct scope_item){.table = w->to}, number, 0, -1);
     return STATUS_OK;
 }
 
@@ -229,52 +225,54 @@ static status row_below(const struct descent *w, struct expr **out)
     return STATUS_OK;
 }
 
-static bool descend_child(struct expr **child, void *ctx);
-
-static bool descend_in_query(struct expr **e, int levels, void *ctx)
+static bool descend_column(struct expr **place, void *ctx)
 {
-    struct descent inner = *(const struct descent *)ctx;
+    struct descent    *w = ctx;
+    const struct expr *e = *place;
+    struct expr       *below = NULL;
 
-    inner.levels = levels;
-    return descend_child(e, &inner);
-}
-
-static bool descend_child(struct expr **child, void *ctx)
-{
-    const struct descent *w = ctx;
-    struct expr          *e = *child;
-
-    if (e->kind == EXPR_COLUMN && e->column.levels_up == w->levels && e->column.table == w->from) {
-        *w->st =
-            e->column.column == 0 ? row_below(w, child) : column_below(w, e->column.column, child);
-        return st_ok(*w->st);
-    }
-    if (e->kind == EXPR_SUBQUERY &&
-        !query_walk(e->subquery.query, w->levels + 1, descend_in_query, ctx))
-        return false;
-    return expr_walk_children(e, descend_child, ctx);
+    if (e->column.table != w->from)
+        return true;
+    table_ref_read(w->s->b->a, w->s->q->tables[w->from], e->column.column);
+    w->st =
+        e->column.column == 0 ? row_below(w, &below) : column_below(w, e->column.column, &below);
+    if (st_ok(w->st))
+        *place = expr_shift_levels(w->s->b->a, below, e->column.levels_up);
+    return st_ok(w->st);
 }
 
 status view_chain_expr(struct scope *s, struct expr **e)
 {
-    status st = STATUS_OK;
-
-    for (size_t i = 0; *e != NULL && i < s->step_count && st_ok(st); i++) {
+    for (size_t i = 0; i < s->step_count; i++) {
         const struct view_step *step = &s->steps[i];
+        struct descent w = {.s = s, .step = step, .from = step->entry, .to = step->next_entry};
 
-        (void)descend_child(e, &(struct descent){s, step, step->entry, step->next_entry, 0, &st});
+        if (!expr_walk_columns(e, descend_column, &w))
+            return w.st;
     }
-    return st;
+    return STATUS_OK;
 }
 
-/* In the whole statement. What reads a view needs SELECT on what the view reads. */
+static bool read_below(struct expr **column, void *ctx)
+{
+    const struct descent *w = ctx;
+
+    table_ref_read(w->s->b->a, w->s->q->tables[w->to], (*column)->column.column);
+    return true;
+}
+
+/* In the whole statement. To read any column of a view is to read all that its query uses. */
 static status descend(struct scope *s, const struct view_step *step, int from, int to)
 {
-    status st = STATUS_OK;
+    struct descent w = {.s = s, .step = step, .from = from, .to = to};
 
-    (void)query_walk(s->q, 0, descend_in_query, &(struct descent){s, step, from, to, 0, &st});
-    s->q->tables[to]->privileges |= s->q->tables[from]->privileges & ACL_SELECT;
-    return st;
+    if (!query_walk_columns(s->q, descend_column, &w))
+        return w.st;
+    if ((s->q->tables[from]->privileges & ACL_SELECT) != 0) {
+        s->q->tables[to]->privileges |= ACL_SELECT;
+        (void)query_walk_columns(step->query, read_below, &w);
+    }
+    return STATUS_OK;
 }
 
 /* ---- the views' conditions ---- */

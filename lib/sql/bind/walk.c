@@ -122,34 +122,56 @@ bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, voi
     return walk_query(q, &w);
 }
 
-/* ---- moving to another table ---- */
+/* ---- the columns of one level ---- */
 
-struct move {
-    int table, levels;
+struct own_columns {
+    column_visit visit;
+    void        *ctx;
+    int          levels;
 };
 
-static bool move_child(struct expr **child, void *ctx);
+static bool own_column_child(struct expr **child, void *ctx);
 
-static bool move_in_query(struct expr **e, int levels, void *ctx)
+static bool own_column_in_query(struct expr **e, int levels, void *ctx)
 {
-    return move_child(e, &(struct move){.table = ((struct move *)ctx)->table, .levels = levels});
+    struct own_columns inner = *(const struct own_columns *)ctx;
+
+    inner.levels = levels;
+    return own_column_child(e, &inner);
 }
 
-static bool move_child(struct expr **child, void *ctx)
+static bool own_column_child(struct expr **child, void *ctx)
 {
-    const struct move *m = ctx;
-    struct expr       *e = *child;
+    const struct own_columns *w = ctx;
+    struct expr              *e = *child;
 
-    if (e->kind == EXPR_COLUMN && e->column.levels_up == m->levels)
-        e->column.table = m->table;
-    if (e->kind == EXPR_SUBQUERY)
-        query_walk(e->subquery.query, m->levels + 1, move_in_query, ctx);
-    return expr_walk_children(e, move_child, ctx);
+    if (e->kind == EXPR_COLUMN)
+        return e->column.levels_up != w->levels || w->visit(child, w->ctx);
+    if (e->kind == EXPR_SUBQUERY &&
+        !query_walk(e->subquery.query, w->levels + 1, own_column_in_query, ctx))
+        return false;
+    return expr_walk_children(e, own_column_child, ctx);
+}
+
+bool query_walk_columns(struct query *q, column_visit visit, void *ctx)
+{
+    return query_walk(q, 0, own_column_in_query, &(struct own_columns){visit, ctx, 0});
+}
+
+bool expr_walk_columns(struct expr **e, column_visit visit, void *ctx)
+{
+    return *e == NULL || own_column_child(e, &(struct own_columns){visit, ctx, 0});
+}
+
+static bool move_column(struct expr **column, void *table)
+{
+    (*column)->column.table = *(const int *)table;
+    return true;
 }
 
 void expr_move_to_table(struct expr *e, int table)
 {
-    move_child(&e, &(struct move){.table = table});
+    (void)expr_walk_columns(&e, move_column, &table);
 }
 
 /* ---- shifting levels ---- */
