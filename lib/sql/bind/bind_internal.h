@@ -60,6 +60,8 @@ struct binder {
     bool                     collates;     /* COLLATE was written somewhere */
     const struct table_desc *view;         /* whose text this is, NULL: none */
     const struct binder     *outer;        /* what reads that view */
+    /* NULL, or where a view's relations are found without a hold. */
+    const struct table_list *listed;
     /* Relations that go by the names of when the view was made, until its text is bound. */
     struct table_ref       **old_names;
     size_t                   old_name_count, old_name_capacity;

@@ -213,6 +213,11 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum ta
     uint32_t       oid = oid_in_view(b, r);
 
     *out = NULL;
+    for (size_t i = 0; oid != 0 && b->listed != NULL && i < b->listed->count; i++) {
+        *out = b->listed->items[i];
+        if ((*out)->oid == oid)
+            return STATUS_OK;
+    }
     if (oid != 0) {
         TRY_RETURN(catalog_hold_by_oid(b->c->catalog, oid, hold, out));
         return *out != NULL ? STATUS_OK : relation_missing(s, r);

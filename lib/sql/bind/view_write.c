@@ -60,30 +60,36 @@ const char *view_write_obstacle(const struct query *q, bool needs_column)
                         : NULL;
 }
 
-static status writable_at(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                          int depth, bool *deletes, bool **columns)
+static status writable_at(struct binder b, const struct table_desc *t, struct writable *out)
 {
-    struct query *q;
-    bool         *below;
+    struct writable below;
+    struct query   *q;
 
-    *deletes = t->kind == RELATION_TABLE;
-    *columns = ARENA_ARRAY(a, bool, t->column_count + 1);
-    memset(*columns, *deletes, t->column_count);
-    if (t->view_text == NULL || depth > VIEW_DEPTH_MAX)
+    out->deletes = out->inserts = t->kind == RELATION_TABLE;
+    out->columns = ARENA_ARRAY(b.a, bool, t->column_count + 1);
+    memset(out->columns, out->inserts && t->virtual_table == NULL, t->column_count);
+    if (t->view_text == NULL || ++b.view_depth > VIEW_DEPTH_MAX)
         return STATUS_OK;
-    TRY_RETURN(bind_view_text(c, a, t, &q));
+    b.view = t;
+    b.text = slice_cstr(t->view_text);
+    b.old_name_count = 0;
+    TRY_RETURN(bind_view_query(&b, &q));
     if (view_write_obstacle(q, false) != NULL)
         return STATUS_OK;
-    TRY_RETURN(writable_at(c, a, q->tables[0]->table, depth + 1, deletes, &below));
-    for (size_t i = 0; i < t->column_count; i++)
-        (*columns)[i] = plain_column(q, i) != 0 && below[plain_column(q, i) - 1];
+    TRY_RETURN(writable_at(b, q->tables[0]->table, &below));
+    out->deletes = below.deletes;
+    for (size_t i = 0; i < t->column_count; i++) {
+        out->columns[i] = plain_column(q, i) != 0 && below.columns[plain_column(q, i) - 1];
+        out->inserts |= out->columns[i];
+    }
     return STATUS_OK;
 }
 
-status view_writable(struct sql_context *c, struct arena *a, const struct table_desc *view,
-                     bool *deletes, bool **columns)
+status relation_writable(struct sql_context *c, struct arena *a, const struct table_list *all,
+                         const struct table_desc *t, struct writable *out)
 {
-    return writable_at(c, a, view, 0, deletes, columns);
+    return writable_at((struct binder){.c = c, .a = a, .views_closed = true, .listed = all}, t,
+                       out);
 }
 
 /* ---- the chain ---- */

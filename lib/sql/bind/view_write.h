@@ -9,10 +9,15 @@
  * `needs_column`: for INSERT and UPDATE. */
 const char *view_write_obstacle(const struct query *q, bool needs_column);
 
-/* For the catalogs: whether DELETE works on the view, and which of its columns (from 0, in `a`) can
- * be assigned. */
-status MAY_YIELD view_writable(struct sql_context *c, struct arena *a,
-                               const struct table_desc *view, bool *deletes, bool **columns)
-    MUST_CHECK;
+struct writable {
+    bool  deletes, inserts;
+    bool *columns; /* by position: it can be assigned */
+};
+
+/* For the catalogs: what a table or a view takes. It holds none of the relations in `all`, so it
+ * neither waits for a schema change nor keeps one waiting. */
+status MAY_YIELD relation_writable(struct sql_context *c, struct arena *a,
+                                   const struct table_list *all, const struct table_desc *t,
+                                   struct writable *out) MUST_CHECK;
 
 #endif
