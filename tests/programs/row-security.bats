@@ -1,0 +1,115 @@
+#!/usr/bin/env bats
+# Privileges and row security in queries: what a role gets, through any node and from any cached plan.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() { export LINERA_CLUSTER; }
+
+teardown() {
+    disconnect_all
+    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+    end_node
+}
+
+as_ann() { psql -X -q -At -v ON_ERROR_STOP=1 -c 'set role ann' -c "$1"; }
+
+notes() {
+    q "create role team; create role ann login in role team; create schema app; create table app.members (who name, tenant int);
+       create table notes (id int primary key, tenant int not null, body text); create index on notes (tenant, body);
+       insert into app.members values ('ann', 1); insert into notes select i, i % 100, i from generate_series(1, 1000) i;
+       grant all on notes, app.members to team; alter table notes enable row level security;
+       create policy own on notes to team using (tenant = (select tenant from app.members where who = current_user));
+       create view recent with (security_barrier) as select id, body from notes where id > 900 with check option;
+       grant all on recent to team"
+}
+
+@test "every path to a row, under every kind of grant and policy, answers as PostgreSQL 15 does" {
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/access" 3>&-
+}
+
+@test "rows, errors and plans are the same whatever the hidden rows hold" {
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds 20 3>&-
+}
+
+@test "policies and comparisons use indexes, also behind a barrier and in a join" {
+    start_node
+    notes
+    [[ $(as_ann "explain select * from notes where id = 7 and body::int > 0") == 'Index Scan using notes_pkey'* ]]
+    [[ $(as_ann "explain select * from notes where body = '101'") == *'using notes_tenant_body_idx'*'Index Cond'*'tenant'*'body'* ]]
+    [[ $(as_ann "explain select * from recent where id = 901") == *'Index Cond: (id = 901)'* ]]
+    [[ $(as_ann "explain select * from (values (1)) v (k) join notes on id = k") == *'Index Scan using notes_pkey'* ]]
+}
+
+@test "policies outlive a restart and a dump, and a dump never leaves rows out silently" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    notes
+    q "create policy short on notes as restrictive for insert with check (length(body) < 9); comment on policy own on notes is 'why';
+       alter table notes force row level security; alter table app.members rename who to login; grant usage on schema app to team"
+    dump() { pg_dump "$@" | sed -E '/^\\(un)?restrict /d'; }
+    dump >"$BATS_TEST_TMPDIR/first.sql"
+    end_node
+    start_node "$BATS_TEST_TMPDIR/store"
+    q 'create database copied'
+    psql -X -q -v ON_ERROR_STOP=1 -d copied -f "$BATS_TEST_TMPDIR/first.sql" >/dev/null
+    diff -u "$BATS_TEST_TMPDIR/first.sql" <(dump)
+    diff -u "$BATS_TEST_TMPDIR/first.sql" <(dump copied)
+    [ "$(grep -cE 'POLICY (own|short) ON public|ROW LEVEL SECURITY|security_barrier|CHECK OPTION' "$BATS_TEST_TMPDIR/first.sql")" -eq 7 ]
+    [ "$(PGDATABASE=copied as_ann 'select count(*) from notes')" -eq 10 ]
+
+    run -1 pg_dump -U ann -t notes
+    [[ $output == *'query would be affected by row-level security policy for table "notes"'* ]]
+    [ "$(pg_dump -U ann -t notes --data-only --enable-row-security | grep -c '^[0-9]')" -eq 10 ]
+}
+
+@test "what one node changes of privileges, roles and policies holds at once for the cached plans of another" {
+    three_nodes
+    on 1 'create role team; create role ann in role team; grant select on t to team; create policy low on t to team using (k <= 10)'
+    connect a 3
+    say a 'set role ann; prepare n as select count(*) from t'
+    holds() { # CHANGE ANSWER: for the prepared statement and for the plan cache
+        on 1 "$1"
+        say a 'execute n' "$2"
+        say a 'select count(*) from t where k > 0' "$2"
+    }
+    holds 'select' 100
+    holds 'alter table t enable row level security' 10
+    holds 'alter policy low on t using (k <= 20)' 20
+    holds 'alter role ann bypassrls' 100
+    holds 'alter role ann nobypassrls noinherit' 42501
+    holds 'alter role ann inherit' 20
+    holds 'revoke select on t from team' 42501
+    holds 'grant select (k) on t to public' 20
+    holds 'revoke team from ann' 0
+    holds 'grant team to ann' 20
+    holds 'drop role ann; create role ann in role team' 0
+
+    # A REVOKE ends nobody's transaction, and counts from its next statement.
+    connect b 2
+    say b 'begin; insert into t values (101); set local role team; select count(*) from t' 20
+    on 1 'revoke select (k) on t from public'
+    say b 'savepoint s; select count(*) from t' 42501
+    say b 'rollback to s; commit; select count(*) from t' 101
+}
+
+@test "a row that is hidden while a statement waits for it is left alone, and no condition sees it" {
+    three_nodes
+    on 1 "create role ann; alter table t add shown bool default true, add s text default '1'; grant all on t to ann;
+          alter table t enable row level security; create policy p on t using (shown)"
+    connect a 1
+    connect b 1
+    waits() { [ "$(on 1 "select count(*) from pg_stat_activity where wait_event_type = 'Lock'")" -eq 1 ]; }
+    local k=0 statement
+    for statement in "update t set s = '2'" 'delete from t' 'select s from t'; do
+        k=$((k + 1))
+        say a "begin; update t set shown = null, s = 'secret' where k = $k"
+        statement+=" where k = $k and s::int > 0"
+        [[ $statement == select* ]] && statement+=' for update' || statement+=' returning s'
+        send b "set role ann; begin isolation level read committed; $statement; commit"
+        until_true 30 waits
+        say a commit
+        expect b ''
+    done
+    [ "$(on 1 "select count(*) from t where s = 'secret'")" -eq 3 ]
+}
