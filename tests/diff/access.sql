@@ -80,16 +80,16 @@ reset role; alter role u1 noinherit; set role u1; select id from t
 reset role; revoke select on t from u1; set role u1; execute q
 
 -- Functions and system tables.
-reset role; create view shouts as select upper(b) from t; grant select on shouts to u2; revoke execute on function upper(text), int4mul, sum(int) from public
+reset role; create view shouts as select upper(b) from t; grant select on shouts to u2; revoke execute on function upper(text), int4mul, int8(int) from public
 set role u2
 select upper('a')
 select * from shouts
 select id * id from t
-select sum(id) from t
+select '{1}'::int[]::bigint[]
 select count(*) from pg_authid
 select count(*) from pg_statistic
 select count(*) > 0 from pg_class
-reset role; grant execute on function upper(text), int4mul, sum(int) to public
+reset role; grant execute on function upper(text), int4mul, int8(int) to public
 
 -- Options of views.
 set role keeper

@@ -42,6 +42,19 @@ notes() {
     [[ $(as_ann "explain select * from (values (1)) v (k) join notes on id = k") == *'Index Scan using notes_pkey'* ]]
 }
 
+@test "a large table's estimates choose the better index, and are the same for a common value and an absent one" {
+    start_node
+    q "create role ann; create table mail (id int primary key, tenant int, address int, subject text);
+       insert into mail select i, i % 2, i / 2, case when i % 2 = 0 then 'secret' else i::text end from generate_series(1, 12000) i;
+       create index on mail (tenant); create index on mail (address); grant select on mail to ann;
+       alter table mail enable row level security; create policy own on mail using (tenant = 1)"
+    q analyze
+    [[ $(as_ann 'explain select * from mail where address = 7') == *mail_address_idx* ]]
+    estimate() { "$1" "explain select * from mail where subject = '$2'" | head -1; }
+    [ "$(estimate as_ann secret)" = "$(estimate as_ann absent)" ]
+    [ "$(estimate q secret)" != "$(estimate q absent)" ]
+}
+
 @test "policies outlive a restart and a dump, and a dump never leaves rows out silently" {
     start_node "$BATS_TEST_TMPDIR/store"
     notes

@@ -192,6 +192,8 @@ const struct function *expr_function(const struct expr *e)
         return e->aggregate.fn;
     case EXPR_WINDOW:
         return e->window.fn;
+    case EXPR_CAST:
+        return e->cast.element_cast != NULL ? e->cast.element_cast->fn : NULL;
     case EXPR_NULLIF:
     case EXPR_DISTINCT:
     case EXPR_ARRAY_OP:

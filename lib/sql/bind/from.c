@@ -211,6 +211,7 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum ta
     struct binder *b = s->b;
     const char    *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
     uint32_t       oid = oid_in_view(b, r);
+    status         st = STATUS_OK;
 
     *out = NULL;
     for (size_t i = 0; oid != 0 && b->listed != NULL && i < b->listed->count; i++) {
@@ -228,10 +229,10 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum ta
                                     "cross-database references are not implemented: \"%s.%s.%s\"",
                                     r->catalogname, r->schemaname, r->relname));
     if (b->c->catalog != NULL)
-        TRY_RETURN(catalog_hold_by_name(b->c->catalog, schema, r->relname, hold, out));
-    if (*out == NULL)
-        return relation_missing(s, r);
-    return STATUS_OK;
+        st = catalog_hold_by_name(b->c->catalog, schema, r->relname, hold, out);
+    if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+        return binder_at(b, r->location, st);
+    return st_ok(st) && *out == NULL ? relation_missing(s, r) : st;
 }
 
 /* Call the columns as the text of the view does, also those that have been dropped since; those that

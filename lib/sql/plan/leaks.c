@@ -1,6 +1,8 @@
 /* Which expressions may see a row that their author may not. An error is the only way out of an
  * expression, and even an error without a value tells that a row has come that far. So leakproof
  * means here: it cannot fail. */
+#include <math.h>
+
 #include "sql/plan/planner_internal.h"
 
 static bool is_comparison(const struct operator_def *op)
@@ -108,4 +110,32 @@ bool query_column_is_leakproof(const struct query *q, int16_t column)
     if (t->kind == TABLE_REF_SUBQUERY)
         return query_column_is_leakproof(t->query, e->column.column);
     return t->kind == TABLE_REF_RELATION;
+}
+
+/* ---- statistics ---- */
+
+/* A smaller table is counted exactly, so that one row could move an estimate; and any plan will do. */
+enum { ROWS_SAMPLED_MIN = 10000 };
+
+/* Common values and histograms would tell how often a value occurs among the hidden rows. The rough
+ * number of distinct values is enough to choose between the index on a tenant and one on a name. */
+const struct table_statistics *statistics_without_values(struct arena                  *a,
+                                                         const struct table_statistics *s)
+{
+    struct table_statistics *out;
+
+    if (s == NULL || s->rows <= ROWS_SAMPLED_MIN)
+        return NULL;
+    out = ARENA_NEW(a, struct table_statistics);
+    *out = *s;
+    out->columns = ARENA_ARRAY(a, struct column_statistics, s->column_count + 1);
+    for (size_t i = 0; i < s->column_count; i++) {
+        const struct column_statistics *c = &s->columns[i];
+        double distinct = c->distinct < 0 ? -c->distinct * s->rows : c->distinct;
+
+        out->columns[i] = (struct column_statistics){.column = c->column, .type = c->type};
+        if (distinct >= 1) /* to a power of 4 */
+            out->columns[i].distinct = exp2(2 * round(log2(distinct) / 2));
+    }
+    return out;
 }

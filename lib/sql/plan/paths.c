@@ -839,10 +839,8 @@ status rel_setup(struct level *lv, struct rel *r)
         if (r->layout != NULL)
             r->stats = catalog_statistics(lv->p->c->catalog, ref->table->oid);
         r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
-        /* An estimate would tell how often a value occurs among the hidden rows. Their number is
-         * no secret: pg_class has it. */
         if (ref->visible != NULL || ref->barrier_count > 0 || lv->p->secret_depth > 0)
-            r->stats = NULL;
+            r->stats = statistics_without_values(lv->p->a, r->stats);
         return STATUS_OK;
     case TABLE_REF_SUBQUERY:
         push_into_subquery(lv, r);

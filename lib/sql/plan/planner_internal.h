@@ -227,9 +227,12 @@ bool         exprs_equal_in(const struct level *lv, const struct expr *x, const 
 int          equality_class(const struct level *lv, const struct expr *e);
 
 /* leaks.c: whether it may be computed for a row that the role may not see. */
-bool expr_is_leakproof(struct expr *e);
+bool                           expr_is_leakproof(struct expr *e);
 /* The same for what stands behind an output column of a query that is not planned yet. */
-bool query_column_is_leakproof(const struct query *q, int16_t column);
+bool                           query_column_is_leakproof(const struct query *q, int16_t column);
+/* What estimates may use of a table with hidden rows. NULL, also for NULL: nothing. */
+const struct table_statistics *statistics_without_values(struct arena                  *a,
+                                                         const struct table_statistics *s);
 
 /* conditions.c: an AND's parts in the order in which they run: the cheapest first, but none that
  * can fail before a guard. NULL: NULL. */
