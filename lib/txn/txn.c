@@ -404,20 +404,23 @@ status txn_enter(struct txn *t)
     return t->must_confirm ? txn_confirm_locks(t) : txn_check(t);
 }
 
-/* Cardinality violations, data exceptions and violated constraints. Also damage: a row of a newer
- * schema looks damaged to a statement that has lost its table. */
-static bool is_about_rows(status st)
+/* Errors that rows or the schema can cause, such as a violated constraint or a name that is taken.
+ * Also damage: a row of a newer schema looks damaged to a statement that has lost its table. */
+static bool rests_on_reads(status st)
 {
-    const char *sqlstate = status_sqlstate(st);
+    static const char classes[][3] = {"21", "22", "23", "2B", "3D", "3F", "42", "44", "55", "XX"};
 
-    return (sqlstate[0] == '2' && sqlstate[1] >= '1' && sqlstate[1] <= '3') || sqlstate[0] == 'X';
+    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
+        if (strncmp(status_sqlstate(st), classes[i], 2) == 0)
+            return true;
+    return false;
 }
 
 status txn_confirm_error(struct txn *t, status st)
 {
     status loss;
 
-    if (st_ok(st) || t == NULL || t->state != TXN_ACTIVE || !is_about_rows(st))
+    if (st_ok(st) || t == NULL || t->state != TXN_ACTIVE || !rests_on_reads(st))
         return st;
     loss = txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
     if (st_ok(loss))

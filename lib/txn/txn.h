@@ -156,8 +156,8 @@ status MAY_YIELD txn_begin_queries(struct txn *t) MUST_CHECK;
 /* SERIALIZATION if the transaction has lost a lock. The first read, lock or write after txn_step()
  * does this by itself; call it for a statement that may have none. */
 status MAY_YIELD txn_confirm_locks(struct txn *t) MUST_CHECK;
-/* Give back `st`, the result of work in the transaction. An error about rows, such as a violated
- * constraint, is true only if the locks held while they were read: otherwise it becomes the
+/* Give back `st`, the result of work in the transaction. An error about rows or the schema
+ * is true only if the locks held while these were read: otherwise it becomes the
  * SERIALIZATION of a lost lock. `t` may be NULL. */
 status MAY_YIELD txn_confirm_error(struct txn *t, status st) MUST_CHECK;
 /* Whether `st`, which is borrowed, says that a transaction has lost a lock. A client that was told

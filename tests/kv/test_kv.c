@@ -349,20 +349,31 @@ static void violate(struct order *o)
     end(o, txn_confirm_error(o->txn, status_new(ST_UNIQUE_VIOLATION, "duplicate key")));
 }
 
-static void violation_needs_locks(void **state)
+static void meet_taken_name(struct order *o)
+{
+    end(o, txn_confirm_error(o->txn, status_new(ST_DUPLICATE_TABLE, "relation already exists")));
+}
+
+static void error_needs_locks(void (*fail)(struct order *), enum status_code code)
 {
     struct scene s;
     struct order o;
 
-    (void)state;
     scene_open(&s, NULL, 0);
     hold(&s, &o, 3, "row");
-    assert_int_equal(run(&s, &o, violate, NULL, NULL), ST_UNIQUE_VIOLATION);
+    assert_int_equal(run(&s, &o, fail, NULL, NULL), code);
     sim_pause(o.n->machine, 3 * SECOND_US);
     sim_run_us(s.sim, 3 * SECOND_US);
-    assert_int_equal(run(&s, &o, violate, NULL, NULL), ST_SERIALIZATION);
+    assert_int_equal(run(&s, &o, fail, NULL, NULL), ST_SERIALIZATION);
     assert_int_equal(run(&s, &o, get, "row", NULL), ST_SERIALIZATION); /* and again */
     scene_close(&s);
+}
+
+static void violation_needs_locks(void **state)
+{
+    (void)state;
+    error_needs_locks(violate, ST_UNIQUE_VIOLATION);
+    error_needs_locks(meet_taken_name, ST_DUPLICATE_TABLE);
 }
 
 /* As two steps of a job. The last part of the first is still prepared when the second reads it. */
@@ -601,7 +612,8 @@ int main(void)
           released_before_the_move),
         T("a read that finds nothing fails if the transaction has lost a lock",
           absence_needs_locks),
-        T("a violated constraint is reported only if the locks have held", violation_needs_locks),
+        T("a violated constraint or a taken name is reported only if the locks have held",
+          violation_needs_locks),
         T("a read of private storage sees a commit whose parts are still prepared",
           private_reads_wait),
         T("a lost commit is unknown at once if it began before the leaseholder's memory, else "
