@@ -263,7 +263,7 @@ trials: all     ## clusters under load: the leader killed KILLS (100) times, nod
 	@tests/crash/partition
 .PHONY: trials
 
-# ---- something to install: docs/design/34-installing.md -------------------------------------------------
+# ---- something to install: docs/design/33-installing.md -------------------------------------------------
 BINDIR  ?= $(PREFIX)/bin
 DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system
