@@ -23,7 +23,7 @@ enum {
 
 /* Commands whose arguments are names and settings. So are those that begin with \d. */
 #define HARMLESS_COMMANDS                                                                          \
-    "?|a|c|cd|connect|e|edit|encoding|f|format|g|gset|gx|h|help|i|include|ir|l|l+|o|out|password|" \
+    "?|a|c|cd|connect|e|edit|encoding|f|format|g|gset|gx|h|help|i|include|ir|l|l+|o|out|"          \
     "pset|ranges|t|timing|unset|w|watch|x|z"
 
 /* ---- what goes into the file ---- */

@@ -161,7 +161,7 @@ static void set_up(struct shell *s)
     sigaction(SIGINT, &action, NULL); /* no SA_RESTART: \watch's waiting ends with it */
     rl_readline_name = "linera-sql";
     rl_attempted_completion_function = complete;
-    rl_basic_word_break_characters = " \t\n(),;=<>+-*:'";
+    rl_basic_word_break_characters = " \t\n(),;=<>+*:'";
     rl_catch_signals = 0; /* on_interrupt() has to see them first */
     rl_getc_function = get_key;
     rl_initialize(); /* reads ~/.inputrc, before the binding that must hold */
