@@ -228,7 +228,7 @@ fuzz:           ## run every fuzzer for FUZZ_SECONDS (clang's libFuzzer with ASa
 	    $$f -max_total_time=$(FUZZ_SECONDS) -rss_limit_mb=4096 build/fuzz/corpus/$$n \
 	    $$(ls -d tests/fuzz/corpus/$$n tests/fuzz/regressions/$$n 2>/dev/null) || exit 1; done
 
-build/fuzz/bin/%: tests/fuzz/%.c tests/common/wire_world.c tests/common/any_message.c tests/common/control_world.c build/fuzz/liblinera.a
+build/fuzz/bin/%: tests/fuzz/%.c tests/common/wire_world.c tests/common/any_message.c tests/common/control_world.c tests/common/http_world.c build/fuzz/liblinera.a
 	@mkdir -p $(@D)
 	@clang $(BASE) -O1 -fsanitize=fuzzer,address,undefined -DLINERA_DEBUG -DHEAP_ON_MALLOC $(INC) -o $@ $^ $(PKG_LIBS)
 
