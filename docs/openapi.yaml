@@ -715,7 +715,7 @@ paths:
       responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/users/{name}/grant":
     post:
-      summary: "Give a user roles, or privileges on an object."
+      summary: "Give roles, or privileges on an object, to a user."
       description: "Runs with the SQL privileges of the caller's role. Command: linera-admin user grant."
       parameters:
         - {name: name, in: path, required: true, description: "The name of a user.", schema: {type: string}}
@@ -952,7 +952,7 @@ paths:
       responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/roles/{name}/grant":
     post:
-      summary: "Give a role roles, or privileges on an object."
+      summary: "Give roles, or privileges on an object, to a role."
       description: "Runs with the SQL privileges of the caller's role. Command: linera-admin role grant."
       parameters:
         - {name: name, in: path, required: true, description: "The name of a role.", schema: {type: string}}

@@ -33,7 +33,7 @@ static status find_credentials(struct control *c)
     c->user = user != NULL && user[0] != '\0' ? user : NULL;
     credentials_find(c->user, &c->files);
     TRY_RETURN(credentials_get_secret("LINERA_API_TOKEN", &c->token));
-    TRY_RETURN(credentials_get_secret("LINERA_PASSWORD", &c->password));
+    TRY_RETURN(credentials_get_secret(PASSWORD_VARIABLE, &c->password));
     if (c->password.size > 0 && c->user == NULL && c->token.size == 0)
         return status_hint(status_new(ST_INVALID_AUTHORIZATION, "there is a password and no role"),
                            "Set " USER_VARIABLE ".");

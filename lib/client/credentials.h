@@ -8,8 +8,9 @@
 #include "base/buf.h"
 #include "base/status.h"
 
-#define CERTS_VARIABLE "LINERA_CERTS"
-#define USER_VARIABLE  "LINERA_USER"
+#define CERTS_VARIABLE    "LINERA_CERTS"
+#define PASSWORD_VARIABLE "LINERA_PASSWORD"
+#define USER_VARIABLE     "LINERA_USER"
 
 /* Paths; an empty one is missing. */
 struct certificate_files {

@@ -33,7 +33,7 @@ static status check_host_names(struct arena *a, const char *value)
     return STATUS_OK;
 }
 
-const struct setting_info cluster_settings[] = {
+const struct cluster_setting_info cluster_settings[] = {
 #define X(name, default_value, check, text) {name, default_value, 0, 0, text, check},
     CLUSTER_TEXT_SETTINGS(X)
 #undef X
@@ -42,9 +42,9 @@ const struct setting_info cluster_settings[] = {
 #undef X
             {0}};
 
-static const struct setting_info *find_setting(const char *name)
+static const struct cluster_setting_info *find_setting(const char *name)
 {
-    for (const struct setting_info *s = cluster_settings; s->name != NULL; s++)
+    for (const struct cluster_setting_info *s = cluster_settings; s->name != NULL; s++)
         if (strcmp(s->name, name) == 0)
             return s;
     return NULL;
@@ -52,9 +52,9 @@ static const struct setting_info *find_setting(const char *name)
 
 const char *cluster_setting_text(const struct cluster *c, const char *name)
 {
-    const struct setting_info *s = find_setting(name);
-    uint64_t                   version;
-    const char                *value = cluster_setting(c, name, &version);
+    const struct cluster_setting_info *s = find_setting(name);
+    uint64_t                           version;
+    const char                        *value = cluster_setting(c, name, &version);
 
     ASSERT(s != NULL);
     return value != NULL ? value : s->default_value;
@@ -79,18 +79,43 @@ static void setting_key(struct buf *key, const char *name)
     buf_append_cstr(key, name);
 }
 
-status cluster_setting_read(struct txn *t, struct arena *a, const char *name, const char **out)
+/* *version is 0 for the default. */
+static status read_stored(struct txn *t, struct arena *a, const char *name, const char **out,
+                          uint64_t *version)
 {
-    const struct setting_info *s = find_setting(name);
-    SCOPED(buf) struct buf     key = {.heap = arena_heap(a)};
-    slice                      value;
-    bool                       found;
+    const struct cluster_setting_info *s = find_setting(name);
+    SCOPED(buf) struct buf             key = {.heap = arena_heap(a)};
+    slice                              value;
+    bool                               found;
 
     ASSERT(s != NULL);
     setting_key(&key, name);
     TRY_RETURN(txn_get(t, buf_slice(&key), a, &value, &found));
-    *out = found ? arena_cstr(a, slice_from(value, sizeof(uint64_t))) : s->default_value;
+    *version = found && value.size >= sizeof *version ? get_u64le(value.data) : 0;
+    *out = found ? arena_cstr(a, slice_from(value, sizeof *version)) : s->default_value;
     return STATUS_OK;
+}
+
+status cluster_setting_read(struct txn *t, struct arena *a, const char *name, const char **out)
+{
+    return read_stored(t, a, name, out, &(uint64_t){0});
+}
+
+status cluster_refresh_setting(struct cluster *c, struct txn_system *txns, const char *name)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct txn                 *t = NULL;
+    const char                 *value = NULL;
+    uint64_t                    version = 0;
+    status                      st;
+
+    TRY_RETURN(txn_begin(txns, NULL, &t));
+    st = read_stored(t, a, name, &value, &version);
+    txn_rollback(t);
+    txn_free(t);
+    if (st_ok(st) && version != 0)
+        cluster_put_setting(c, name, value, version);
+    return st;
 }
 
 /* A node that was let go never comes back, whoever has not heard of it yet and wants to change it.
@@ -167,7 +192,7 @@ static bool parse_number(const char *value, uint64_t *out)
     return digits > 0 && digits < 19 && value[digits] == '\0';
 }
 
-static status check_value(const struct setting_info *s, const char *value)
+static status check_value(const struct cluster_setting_info *s, const char *value)
 {
     bool     is_odd = strcmp(s->name, "range.replicas") == 0;
     uint64_t number;
@@ -184,7 +209,7 @@ static status check_value(const struct setting_info *s, const char *value)
 }
 
 /* Nodes of an older version would ignore these settings, and let everybody in. */
-static status check_text(const struct txn_system *txns, const struct setting_info *s,
+static status check_text(const struct txn_system *txns, const struct cluster_setting_info *s,
                          const char *value)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
@@ -195,7 +220,7 @@ static status check_text(const struct txn_system *txns, const struct setting_inf
 
 status cluster_check_setting(const struct txn_system *txns, const char *name, const char **value)
 {
-    const struct setting_info *s = find_setting(name);
+    const struct cluster_setting_info *s = find_setting(name);
 
     if (s == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);

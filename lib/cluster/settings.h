@@ -30,7 +30,7 @@
     X(RULES_SETTING, RULES_DEFAULT, check_rules, "who may log in and how, as in pg_hba.conf")      \
     X(HOST_NAMES_SETTING, "", check_host_names, "further names of the control plane, with commas")
 
-struct setting_info {
+struct cluster_setting_info {
     const char *name, *default_value;
     uint64_t    least, most;
     const char *text;
@@ -38,7 +38,7 @@ struct setting_info {
 };
 
 /* All there are, in order of name; `name` NULL behind the last. */
-extern const struct setting_info cluster_settings[];
+extern const struct cluster_setting_info cluster_settings[];
 
 /* This node's copy of a setting, or its default. Lives until the caller yields. */
 const char *cluster_setting_text(const struct cluster *c, const char *name);
@@ -56,6 +56,10 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
  * INVALID_PARAMETER_VALUE: it does not take that value. */
 status MAY_YIELD cluster_change_setting(struct cluster *c, struct txn_system *txns,
                                         const char *name, const char *value) MUST_CHECK;
+
+/* Renew all nodes' copies from the ranges. A node may have died between a change and telling of it. */
+status MAY_YIELD cluster_refresh_setting(struct cluster *c, struct txn_system *txns,
+                                         const char *name) MUST_CHECK;
 
 /* Make a node active, decommissioning or decommissioned, in the same way. WRONG_STATE: it is
  * decommissioned, which is for good. */

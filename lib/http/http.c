@@ -106,7 +106,6 @@ static void drain(struct http_connection *c)
     st_clear(st);
 }
 
-/* Reading and hashing for strangers must not delay consensus; an answer must not wait for SQL. */
 static status exchange(struct http_connection *c, struct http_request *r, struct http_reply *reply)
 {
     struct http_server         *s = c->server;
@@ -118,9 +117,7 @@ static status exchange(struct http_connection *c, struct http_request *r, struct
         drain(c);
     }
     TRY_RETURN(st);
-    fiber_set_priority(c->fiber, ENV_PRIORITY_IO);
     s->options.serve(s->options.ctx, r, reply);
-    fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
     c->wire.is_last |= env_cancelled(s->env);
     return http_wire_write(&c->wire, reply, env_deadline(s->env, PATIENCE_US));
 }
@@ -203,7 +200,8 @@ static void acceptor_main(struct env *env, void *arg)
 {
     struct http_server *s = arg;
 
-    fiber_set_priority(fiber_self(env), ENV_PRIORITY_SQL); /* connections inherit it */
+    /* Connections inherit it: probes and operators get their answers while SQL is overloaded. */
+    fiber_set_priority(fiber_self(env), ENV_PRIORITY_IO);
     while (!env_cancelled(env)) {
         struct conn *conn;
         status       st = env_accept(s->listener, &conn);

@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "cluster/recovery.h"
 #include "cluster/repair.h"
+#include "cluster/settings.h"
 #include "cluster/store_keys.h"
 #include "control/faults.h"
 #include "control/plane.h"
@@ -453,6 +454,18 @@ static status temp_dir_ready(struct node *n, struct arena *a, const char **out)
     return STATUS_OK;
 }
 
+/* The control plane decides by this node's copy of the rules. */
+static void refresh_rules(struct node *n)
+{
+    status st = n->http != NULL && !is_in_memory(n)
+                    ? cluster_refresh_setting(n->cluster, n->txns, RULES_SETTING)
+                    : STATUS_OK;
+
+    if (!st_ok(st))
+        log_warn(env_log(n->env), "could not read the rules for logins", kv_status(st));
+    st_clear(st);
+}
+
 static status start_sql(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
@@ -541,6 +554,7 @@ static status start_layers(struct node *n)
     TRY_RETURN(look_after_cluster(n));
     TRY_RETURN(start_control(n));
     TRY_RETURN(start_catalog(n));
+    refresh_rules(n);
     TRY_RETURN(start_sql(n));
     tell_addresses(n);
     TRY_RETURN(await_copies(n));

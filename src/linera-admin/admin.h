@@ -19,7 +19,7 @@ struct options {
     const char       *http, *certs, *user;
     const char       *format_name;
     uint64_t          timeout_us; /* for what is to be done */
-    bool              no_header, wide;
+    bool              no_header, wide, asks_password;
     enum table_format format;
     bool              header;
 };

@@ -67,6 +67,8 @@ struct cli_option *list_options(struct admin *a, const struct operation *operati
          &o->certs},
         {"user", 'U', CLI_TEXT, "ROLE", "who calls; default LINERA_USER, or the certificate's role",
          NULL, &o->user},
+        {"prompt", 'W', CLI_FLAG, NULL, "ask for that role's password; default LINERA_PASSWORD",
+         NULL, &o->asks_password},
         {"format", 'F', CLI_CHOICE, "FORMAT", "default table, in a pipe tsv", TABLE_FORMATS,
          &o->format_name},
         {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out", NULL, &o->no_header},

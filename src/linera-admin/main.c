@@ -1,6 +1,7 @@
 /* linera-admin: the cluster, looked after. Flags, output and exit codes: man/linera-admin.1.
  * Its verbs are those of lib/control/operations.def. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "admin.h"
 #include "client/credentials.h"
@@ -12,16 +13,33 @@ static verb_fn *const verbs[] = {
 #include "control/operations.def"
 };
 
+/* lib/client takes its credentials from the environment. */
+static status export_credentials(const struct options *o)
+{
+    const char *password;
+
+    if (o->certs != NULL)
+        setenv(CERTS_VARIABLE, o->certs, 1);
+    if (o->user != NULL)
+        setenv(USER_VARIABLE, o->user, 1);
+    if (!o->asks_password)
+        return STATUS_OK;
+    password = isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
+    if (password == NULL)
+        return status_new(ST_SYNTAX_ERROR,
+                          "cannot ask for the password without a terminal; set " PASSWORD_VARIABLE
+                          "_FILE");
+    setenv(PASSWORD_VARIABLE, password, 1);
+    return STATUS_OK;
+}
+
 static int run(struct admin *a)
 {
     int    exit = CLI_DONE;
-    status st;
+    status st = export_credentials(&a->options);
 
-    if (a->options.certs != NULL)
-        setenv(CERTS_VARIABLE, a->options.certs, 1);
-    if (a->options.user != NULL)
-        setenv(USER_VARIABLE, a->options.user, 1);
-    st = control_open(a->options.http, &a->control);
+    if (st_ok(st))
+        st = control_open(a->options.http, &a->control);
     if (st_ok(st))
         st = verbs[a->operation - control_operations](a, &exit);
     control_close(a->control);

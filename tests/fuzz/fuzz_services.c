@@ -2,6 +2,7 @@
  * makes them to itself. It must answer each, commit afterwards, and stop with nothing left behind.
  * fuzz_peer has the calls of replication and transactions. */
 #include "base/assert.h"
+#include "cluster/store_keys.pb-c.h"
 #include "env/sim.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
@@ -28,6 +29,7 @@ static const struct service {
     {RPC_CATALOG, &linera__catalog__revoke__descriptor},
     {RPC_SEQUENCE, &sequence__request__descriptor},
     {RPC_SESSIONS, &sessions__request__descriptor},
+    {RPC_STORE_KEYS, &cluster__keys_request__descriptor},
 };
 
 struct world {

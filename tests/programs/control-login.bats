@@ -26,6 +26,8 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     LINERA_USER=postgres LINERA_PASSWORD_FILE=<(echo postgres-secret) remote top
     LINERA_CERTS=a/certs LINERA_HTTP=$(address a http) linera-sql "postgresql://postgres@$(address a sql)/defaultdb" -c '\nodes'
     LINERA_CERTS=a/certs linera-chaos heal --cluster "https://$(address a http)"
+    expect -c "spawn linera-admin --http $(address a http) --certs trusting -U postgres -W status
+        expect Password; send postgres-secret\\r; expect eof; exit [lindex [wait] 3]"
     run -4 remote status
     [[ $output == *'needs a certificate, a password or a token'* ]]
     run -4 admin a status
@@ -90,8 +92,8 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     done
     echo postgres-secret | admin a user alter postgres --password-file -
     admin a settings set auth.rules 'host all all all scram-sha-256'
-    stop a
-    start a
+    kill -KILL "$(<a.pid)"
+    wait "$(<a.pid)" || start a
     run -4 admin a status
     LINERA_PASSWORD=postgres-secret admin a -U postgres settings set auth.rules 'host all all all reject' --force
     LINERA_PASSWORD=postgres-secret run -4 admin a -U postgres status
@@ -123,6 +125,8 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     as_admin a role revoke "$name" all --all-tables
     fails 'permission denied' sql_as alice 'table t'
     as_admin a role drop "$name"
+    as_admin a role grant public select --table t
+    [ "$(sql_as alice 'table t')" = 7 ]
     as_admin a user alter bob --no-password
     run -4 as_user bob user list
 }
@@ -139,7 +143,8 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     root_sql "select 'hidden', pg_sleep(60)" 2>/dev/null 3>&- &
     pages() {
         linera-admin operations --format json | jq -r '.operations[] | select(.privilege == "monitor" or .privilege == "role" and .method == "GET") | .path' |
-            sed 's/{setting}/auth.rules/; s/{range}/2/; s/{[a-z]*}/1/; $a/api/v1/ranges?limit=1' | while read -r path; do get "$path" "$@"; done
+            sed 's/{setting}/auth.rules/; s/{range}/2/; s/{[a-z]*}/1/; $a/api/v1/ranges?limit=1' |
+            sed "s|^|https://$(address a http)|" | xargs curl -sS --cacert trusting/ca.crt "$@"
     }
     local admin=(--cert a/certs/client.postgres.crt --key a/certs/client.postgres.key) hex
     hex=$(printf hidden | od -An -tx1 | tr -d ' ')

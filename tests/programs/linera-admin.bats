@@ -269,7 +269,7 @@ teardown() {
     linera-admin range split a_table_with_a_long_name 'a key that is long too'
     crash_report "select $(yes a, | head -60 | xargs) b"
     narrow() { expect -c "set stty_init {cols 80}; spawn -noecho linera-admin $*; expect eof"; }
-    for verb in 'node list' status 'range list' 'range show 2' settings events 'statement list' operations; do
+    for verb in 'node list' status 'range list' 'range show 2' settings events 'statement list' operations 'key list' 'role list' 'upgrade status'; do
         narrow "$verb"
         [ "$(narrow "$verb" | LC_ALL=C.UTF-8 wc -L)" -le 80 ]
     done

@@ -4,7 +4,7 @@
 #include "login/lockout.h"
 
 /* Monitors do not see who may log in and how, as in PostgreSQL. */
-static cJSON *describe(const struct call *c, const struct setting_info *s)
+static cJSON *describe(const struct call *c, const struct cluster_setting_info *s)
 {
     cJSON *o = cJSON_CreateObject();
     bool   is_hidden = !c->is_admin && cluster_setting_is_about_logins(s->name);
@@ -22,7 +22,7 @@ status serve_settings(struct call *c)
 {
     cJSON *list = cJSON_AddArrayToObject(c->answer, "settings");
 
-    for (const struct setting_info *s = cluster_settings; s->name != NULL; s++)
+    for (const struct cluster_setting_info *s = cluster_settings; s->name != NULL; s++)
         cJSON_AddItemToArray(list, describe(c, s));
     return STATUS_OK;
 }
@@ -31,7 +31,7 @@ status serve_setting(struct call *c)
 {
     const char *name = call_text(c, "setting");
 
-    for (const struct setting_info *s = cluster_settings; s->name != NULL; s++) {
+    for (const struct cluster_setting_info *s = cluster_settings; s->name != NULL; s++) {
         if (strcmp(s->name, name) == 0) {
             cJSON_AddItemToObject(c->answer, "setting", describe(c, s));
             return STATUS_OK;
