@@ -160,3 +160,31 @@ comparable() {
         diff <(sort "$db.pg") <(sort "$db.again")
     done
 }
+
+everything() { # all roles, and the database "granted" with its own privileges and settings
+    pg_dumpall --roles-only | sed -E '/^\\(un)?restrict /d'
+    dump --create granted | sed -E "s/ LOCALE(_PROVIDER)? = [^ ;]+//g"
+}
+
+restore_everything() { # FILE
+    grep -v '^CREATE ROLE postgres;' "$1" | psql -X -q -v ON_ERROR_STOP=1 >/dev/null
+}
+
+@test "roles, owners and privileges go to PostgreSQL 15 and come back the same" {
+    start_postgres
+    start_node
+    cd "$BATS_TEST_TMPDIR"
+    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/tests/sql/every-grant.sql"
+    everything >ours.sql
+    grep -q '^SET SESSION AUTHORIZATION clerk' ours.sql
+    grep -q '^ALTER DEFAULT PRIVILEGES' ours.sql
+    grep -q '^GRANT ALL ON FUNCTION pg_catalog.md5(text) TO clerk' ours.sql
+    PGHOST=$PG_DIR PGPORT=5432 restore_everything ours.sql
+    PGHOST=$PG_DIR PGPORT=5432 everything >theirs.sql
+    diff ours.sql theirs.sql
+    stop_node
+    start_node
+    restore_everything theirs.sql
+    everything >again.sql
+    diff theirs.sql again.sql
+}

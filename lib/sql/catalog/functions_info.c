@@ -51,12 +51,6 @@ FN(nothing_there)
     return STATUS_OK;
 }
 
-FN(acldefault)
-{
-    *null = true;
-    return STATUS_OK;
-}
-
 FN(pg_get_userbyid)
 {
     const struct object *o = peek(call, OBJECT_ROLE, (uint32_t)args[0].i);
@@ -370,7 +364,7 @@ static status find_or_null(struct fn_call *call, uint32_t type, slice text, datu
     if (*null)
         return STATUS_OK;
     st = reg_find(call->context, call->arena, type, text, &oid);
-    if (status_code(st) == ST_INVALID_NAME)
+    if (status_code(st) == ST_INVALID_NAME || status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
         return st;
     *null = !st_ok(st) || oid == 0;
     st_clear(st);

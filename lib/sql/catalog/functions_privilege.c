@@ -1,259 +1,140 @@
-/* has_table_privilege() and its kin. Privileges are not checked yet (lib/sql/ddl/role.c), so every
- * role has all of those on what there is; what there is, and what privileges a kind of object
- * knows, is answered as in PostgreSQL: an error for an unknown name, null for an unknown OID. */
-#include <string.h>
-#include <strings.h>
+/* has_table_privilege() and its kin. As in PostgreSQL, an unknown name is an error, an object's
+ * unknown OID gives null, and a role's unknown OID has what PUBLIC has. */
+#include <ctype.h>
 
-#include "sql/catalog/rows.h"
+#include "sql/catalog/aclitem.h"
+#include "sql/catalog/policy.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
 
-enum target_kind {
-    TARGET_TABLE,
-    TARGET_SEQUENCE,
-    TARGET_COLUMN,
-    TARGET_ANY_COLUMN,
-    TARGET_DATABASE,
-    TARGET_SCHEMA,
-    TARGET_FUNCTION,
-    TARGET_LANGUAGE,
-    TARGET_TABLESPACE,
-    TARGET_TYPE,
-    TARGET_ROLE,
+/* ([role,] object [, column], privileges) */
+struct question {
+    struct fn_call      *call;
+    struct catalog_view *v;
+    const datum         *args;
+    size_t               at; /* of the next argument */
+    uint32_t             role;
 };
 
-/* What may be asked of a kind, each word with a "|" behind it. */
-static const char *const privileges[] = {
-    [TARGET_TABLE] = "SELECT|INSERT|UPDATE|DELETE|TRUNCATE|REFERENCES|TRIGGER|RULE|",
-    [TARGET_SEQUENCE] = "USAGE|SELECT|UPDATE|",
-    [TARGET_COLUMN] = "SELECT|INSERT|UPDATE|REFERENCES|",
-    [TARGET_ANY_COLUMN] = "SELECT|INSERT|UPDATE|REFERENCES|",
-    [TARGET_DATABASE] = "CREATE|CONNECT|TEMPORARY|TEMP|",
-    [TARGET_SCHEMA] = "CREATE|USAGE|",
-    [TARGET_FUNCTION] = "EXECUTE|",
-    [TARGET_LANGUAGE] = "USAGE|",
-    [TARGET_TABLESPACE] = "CREATE|",
-    [TARGET_TYPE] = "USAGE|",
-    [TARGET_ROLE] = "USAGE|MEMBER|",
-};
-
-static bool is_text(const struct fn_call *call, size_t at)
+static bool next_is_name(const struct question *q)
 {
-    uint32_t type = call->fn->arg_types[at];
+    uint32_t type = q->call->fn->arg_types[q->at];
 
     return type == OID_TEXT || type == OID_NAME;
 }
 
-/* ---- the privilege ---- */
-
-static slice trim(slice s)
+static status take_role(struct question *q, bool allows_public, uint32_t *oid)
 {
-    while (s.size > 0 && s.data[0] == ' ')
-        s = slice_from(s, 1);
-    while (s.size > 0 && s.data[s.size - 1] == ' ')
-        s.size--;
-    return s;
-}
+    bool                    by_name = next_is_name(q);
+    datum                   arg = q->args[q->at++];
+    const struct role_desc *role;
 
-static bool is_privilege(enum target_kind kind, slice word)
-{
-    static const char   grant[] = " WITH GRANT OPTION", admin[] = " WITH ADMIN OPTION";
-    static const size_t option_size = sizeof grant - 1, admin_size = sizeof admin - 1;
-
-    if (word.size > option_size &&
-        strncasecmp(word.data + word.size - option_size, grant, option_size) == 0)
-        word = trim(slice_make(word.data, word.size - option_size));
-    else if (kind == TARGET_ROLE && word.size > admin_size &&
-             strncasecmp(word.data + word.size - admin_size, admin, admin_size) == 0)
-        word = trim(slice_make(word.data, word.size - admin_size));
-    for (const char *at = privileges[kind]; *at != '\0';) {
-        const char *end = strchr(at, '|');
-
-        if ((size_t)(end - at) == word.size && strncasecmp(at, word.data, word.size) == 0)
-            return true;
-        at = end + 1;
-    }
-    return false;
-}
-
-static status check_privileges(enum target_kind kind, slice list)
-{
-    for (;;) {
-        const char *comma = memchr(list.data, ',', list.size);
-        slice       word =
-            trim(slice_make(list.data, comma != NULL ? (size_t)(comma - list.data) : list.size));
-
-        if (!is_privilege(kind, word))
-            return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized privilege type: \"%.*s\"",
-                              SLICE_FMT(word));
-        if (comma == NULL)
-            return STATUS_OK;
-        list = slice_from(list, (size_t)(comma - list.data) + 1);
-    }
-}
-
-/* ---- the role ---- */
-
-/* *role is NULL for an OID that is nobody's. */
-static status find_role(struct fn_call *call, datum arg, bool by_name,
-                        const struct role_desc **role)
-{
-    struct catalog_view *v = call->context->catalog;
-
-    if (!by_name) {
-        const struct object *o = view_peek(v, OBJECT_ROLE, (uint32_t)arg.i);
-
-        *role = o != NULL ? o->role : NULL;
+    *oid = by_name ? OID_ROLE_PUBLIC : (uint32_t)arg.i;
+    if (!by_name || (allows_public && slice_eq_cstr(arg.s, "public")))
         return STATUS_OK;
-    }
-    TRY_RETURN(catalog_role_by_name(v, arena_cstr(call->arena, arg.s), role));
-    if (*role == NULL)
+    TRY_RETURN(catalog_role_by_name(q->v, arena_cstr(q->call->arena, arg.s), &role));
+    if (role == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "role \"%.*s\" does not exist", SLICE_FMT(arg.s));
+    *oid = role->oid;
     return STATUS_OK;
 }
 
-/* ---- the object: *found is false for an OID that is nothing's ---- */
-
-static status find_relation(struct fn_call *call, enum target_kind kind, datum arg, bool by_name,
-                            const struct table_desc **t, bool *found)
+/* `own_count`: the arguments of the form without a role. */
+static status begin(struct question *q, struct fn_call *call, const datum *args, size_t own_count,
+                    bool allows_public)
 {
-    struct catalog_view *v = call->context->catalog;
-    uint32_t             oid = (uint32_t)arg.i, schema;
-    const struct object *o;
-    const char          *name;
-
-    *t = NULL;
-    if (by_name)
-        TRY_RETURN(reg_find(call->context, call->arena, OID_REGCLASS, arg.s, &oid));
-    *found = catalog_relation_name(v, oid, &schema, &name);
-    o = view_peek(v, OBJECT_TABLE, oid); /* NULL: an index */
-    if (o != NULL)
-        *t = o->table;
-    if (*found && kind == TARGET_SEQUENCE && (o == NULL || o->table->kind != RELATION_SEQUENCE))
-        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", name);
-    return STATUS_OK;
+    *q = (struct question){call, call->context->catalog, args, 0, call->context->user_oid};
+    if (q->v == NULL)
+        return status_new(ST_WRONG_STATE, "%s() needs a catalog", call->fn->name);
+    TRY_RETURN(catalog_view_prove(q->v));
+    return call->arg_count > own_count ? take_role(q, allows_public, &q->role) : STATUS_OK;
 }
 
-static status find_column(const struct table_desc *t, struct arena *a, datum arg, bool by_name,
-                          bool *found)
+static status take_privileges(struct question *q, enum acl_kind kind, uint32_t *any)
 {
-    if (t == NULL || !*found)
+    uint32_t all = acl_kind_privileges(kind);
+
+    return privileges_parse(q->args[q->at++].s, all | acl_options_for(all), any);
+}
+
+/* ---- objects ---- */
+
+static status find_by_name(const struct question *q, slice text, struct acl_target *t)
+{
+    struct sql_context         *c = q->call->context;
+    struct arena               *a = q->call->arena;
+    char                       *name = arena_cstr(a, text);
+    const struct schema_desc   *schema;
+    const struct database_desc *database;
+
+    switch (t->kind) {
+    case ACL_ON_TABLE:
+    case ACL_ON_SEQUENCE:
+        return reg_find(c, a, OID_REGCLASS, text, &t->oid);
+    case ACL_ON_FUNCTION:
+        return reg_find(c, a, OID_REGPROCEDURE, text, &t->oid);
+    case ACL_ON_TYPE:
+        return reg_find(c, a, OID_REGTYPE, text, &t->oid);
+    case ACL_ON_SCHEMA:
+        TRY_RETURN(catalog_schema_by_name(q->v, name, &schema));
+        if (schema == NULL)
+            return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
+        t->oid = schema->oid;
         return STATUS_OK;
-    if (!by_name) {
-        *found = arg.i > 0 && (size_t)arg.i <= t->column_count && !t->columns[arg.i - 1].dropped;
+    case ACL_ON_DATABASE:
+        TRY_RETURN(catalog_database_by_name(q->v, name, &database));
+        if (database == NULL)
+            return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", name);
+        t->oid = database->oid;
         return STATUS_OK;
-    }
-    if (table_column_by_name(t, arena_cstr(a, arg.s)) == NULL)
-        return status_new(ST_UNDEFINED_COLUMN, "column \"%.*s\" of relation \"%s\" does not exist",
-                          SLICE_FMT(arg.s), t->name);
-    return STATUS_OK;
-}
-
-static status find_named(struct fn_call *call, enum object_kind kind, datum arg, bool by_name,
-                         bool *found)
-{
-    struct catalog_view *v = call->context->catalog;
-    uint32_t             parent = kind == OBJECT_SCHEMA ? v->database_oid : 0;
-    uint32_t             oid = (uint32_t)arg.i;
-
-    if (by_name && kind == OBJECT_SCHEMA) {
-        const struct schema_desc *schema;
-
-        TRY_RETURN(catalog_schema_by_name(v, arena_cstr(call->arena, arg.s), &schema));
-        oid = schema != NULL ? schema->oid : 0;
-    } else if (by_name) {
-        oid = view_find_name(v, kind, parent, arena_cstr(call->arena, arg.s));
-    }
-    *found = oid != 0 && view_peek(v, kind, oid) != NULL;
-    if (by_name && !*found)
-        return status_new(kind == OBJECT_SCHEMA ? ST_UNDEFINED_SCHEMA : ST_UNDEFINED_DATABASE,
-                          "%s \"%.*s\" does not exist",
-                          kind == OBJECT_SCHEMA ? "schema" : "database", SLICE_FMT(arg.s));
-    return STATUS_OK;
-}
-
-/* Languages and tablespaces are fixed. */
-static status find_fixed(const char *what, const char *const *names, const uint32_t *oids,
-                         size_t count, datum arg, bool by_name, bool *found)
-{
-    *found = false;
-    for (size_t i = 0; i < count; i++)
-        *found |= by_name ? slice_eq_cstr(arg.s, names[i]) : oids[i] == (uint32_t)arg.i;
-    if (by_name && !*found)
-        return status_new(ST_UNDEFINED_OBJECT, "%s \"%.*s\" does not exist", what,
-                          SLICE_FMT(arg.s));
-    return STATUS_OK;
-}
-
-static status find_type_or_function(struct fn_call *call, enum target_kind kind, datum arg,
-                                    bool by_name, bool *found)
-{
-    uint32_t oid = (uint32_t)arg.i;
-
-    if (by_name)
-        TRY_RETURN(reg_find(call->context, call->arena,
-                            kind == TARGET_TYPE ? OID_REGTYPE : OID_REGPROCEDURE, arg.s, &oid));
-    *found = kind == TARGET_TYPE ? type_by_oid(oid) != NULL : function_by_oid(oid) != NULL;
-    return STATUS_OK;
-}
-
-static status find_target(struct fn_call *call, enum target_kind kind, const datum *args, size_t at,
-                          bool *found)
-{
-    static const char *const languages[] = {"internal", "c", "sql"};
-    static const uint32_t    language_oids[] = {12, 13, 14};
-    static const char *const spaces[] = {"pg_default", "pg_global"};
-    static const uint32_t    space_oids[] = {OID_TABLESPACE_DEFAULT, OID_TABLESPACE_GLOBAL};
-    const struct table_desc *t;
-    const struct role_desc  *role;
-    bool                     by_name = is_text(call, at);
-
-    switch (kind) {
-    case TARGET_COLUMN:
-        TRY_RETURN(find_relation(call, kind, args[at], by_name, &t, found));
-        return find_column(t, call->arena, args[at + 1], is_text(call, at + 1), found);
-    case TARGET_TABLE:
-    case TARGET_SEQUENCE:
-    case TARGET_ANY_COLUMN:
-        return find_relation(call, kind, args[at], by_name, &t, found);
-    case TARGET_DATABASE:
-        return find_named(call, OBJECT_DATABASE, args[at], by_name, found);
-    case TARGET_SCHEMA:
-        return find_named(call, OBJECT_SCHEMA, args[at], by_name, found);
-    case TARGET_LANGUAGE:
-        return find_fixed("language", languages, language_oids, ARRAY_LEN(languages), args[at],
-                          by_name, found);
-    case TARGET_TABLESPACE:
-        return find_fixed("tablespace", spaces, space_oids, ARRAY_LEN(spaces), args[at], by_name,
-                          found);
-    case TARGET_FUNCTION:
-    case TARGET_TYPE:
-        return find_type_or_function(call, kind, args[at], by_name, found);
-    case TARGET_ROLE:
-        *found = true;
-        return find_role(call, args[at], by_name, &role);
-    }
-    UNREACHABLE();
-}
-
-/* ([role,] object [, column], privilege) */
-static status has_privilege(struct fn_call *call, enum target_kind kind, const datum *args,
-                            datum *out, bool *null)
-{
-    size_t                  own = kind == TARGET_COLUMN ? 3 : 2;
-    size_t                  at = call->arg_count - own;
-    const struct role_desc *role = NULL;
-    bool                    found;
-
-    *null = call->context->catalog == NULL;
-    if (*null)
+    case ACL_ON_PARAMETER:
+        for (char *at = name; *at != '\0'; at++)
+            *at = (char)tolower((unsigned char)*at);
+        t->name = name;
         return STATUS_OK;
-    if (at > 0)
-        TRY_RETURN(find_role(call, args[0], is_text(call, 0), &role));
-    TRY_RETURN(find_target(call, kind, args, at, &found));
-    TRY_RETURN(check_privileges(kind, args[call->arg_count - 1].s));
-    *null = !found;
-    out->b = at == 0 || role != NULL;
+    default:
+        return securable_fixed_oid(t->kind, name, &t->oid);
+    }
+}
+
+static status take_object(struct question *q, enum acl_kind kind, struct acl_target *out)
+{
+    bool  by_name = next_is_name(q);
+    datum arg = q->args[q->at++];
+
+    *out = (struct acl_target){.kind = kind, .oid = by_name ? 0 : (uint32_t)arg.i};
+    return by_name ? find_by_name(q, arg.s, out) : STATUS_OK;
+}
+
+/* An index has no list: its table's owner has everything. False: there is no such object. */
+static bool find_securable(const struct question *q, struct acl_target target,
+                           struct securable *out)
+{
+    bool     is_relation = target.kind == ACL_ON_TABLE || target.kind == ACL_ON_SEQUENCE;
+    uint32_t indexed = is_relation ? view_table_of_index(q->v, target.oid) : 0, schema;
+
+    if (indexed == 0)
+        return securable_find(q->v, target, out);
+    *out = (struct securable){.target = {.kind = ACL_ON_TABLE},
+                              .owner = catalog_peek_table(q->v, indexed)->owner_oid};
+    return catalog_relation_name(q->v, target.oid, &schema, &out->name);
+}
+
+static status has_privilege(struct fn_call *call, enum acl_kind kind, const datum *args, datum *out,
+                            bool *null)
+{
+    struct question   q;
+    struct acl_target target;
+    struct securable  s;
+    uint32_t          any;
+
+    TRY_RETURN(begin(&q, call, args, 2, true));
+    TRY_RETURN(take_object(&q, kind, &target));
+    TRY_RETURN(take_privileges(&q, kind, &any));
+    *null = !find_securable(&q, target, &s);
+    if (!*null && kind == ACL_ON_SEQUENCE && s.target.kind != kind)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", s.name);
+    out->b = !*null && securable_allows(q.v, &s, q.role, any);
     return STATUS_OK;
 }
 
@@ -263,14 +144,106 @@ static status has_privilege(struct fn_call *call, enum target_kind kind, const d
         return has_privilege(call, (kind), args, out, null);                                       \
     }
 
-PRIVILEGE_FUNCTION(has_table_privilege, TARGET_TABLE)
-PRIVILEGE_FUNCTION(has_sequence_privilege, TARGET_SEQUENCE)
-PRIVILEGE_FUNCTION(has_column_privilege, TARGET_COLUMN)
-PRIVILEGE_FUNCTION(has_any_column_privilege, TARGET_ANY_COLUMN)
-PRIVILEGE_FUNCTION(has_database_privilege, TARGET_DATABASE)
-PRIVILEGE_FUNCTION(has_schema_privilege, TARGET_SCHEMA)
-PRIVILEGE_FUNCTION(has_function_privilege, TARGET_FUNCTION)
-PRIVILEGE_FUNCTION(has_language_privilege, TARGET_LANGUAGE)
-PRIVILEGE_FUNCTION(has_tablespace_privilege, TARGET_TABLESPACE)
-PRIVILEGE_FUNCTION(has_type_privilege, TARGET_TYPE)
-PRIVILEGE_FUNCTION(pg_has_role, TARGET_ROLE)
+PRIVILEGE_FUNCTION(has_table_privilege, ACL_ON_TABLE)
+PRIVILEGE_FUNCTION(has_sequence_privilege, ACL_ON_SEQUENCE)
+PRIVILEGE_FUNCTION(has_database_privilege, ACL_ON_DATABASE)
+PRIVILEGE_FUNCTION(has_schema_privilege, ACL_ON_SCHEMA)
+PRIVILEGE_FUNCTION(has_function_privilege, ACL_ON_FUNCTION)
+PRIVILEGE_FUNCTION(has_language_privilege, ACL_ON_LANGUAGE)
+PRIVILEGE_FUNCTION(has_tablespace_privilege, ACL_ON_TABLESPACE)
+PRIVILEGE_FUNCTION(has_type_privilege, ACL_ON_TYPE)
+PRIVILEGE_FUNCTION(has_parameter_privilege, ACL_ON_PARAMETER)
+
+/* ---- columns ---- */
+
+/* *number is 0 when there is no such column. */
+static status take_column(struct question *q, const struct table_desc *t, int16_t *number)
+{
+    bool                      by_name = next_is_name(q);
+    datum                     arg = q->args[q->at++];
+    const struct column_desc *column = NULL;
+
+    if (t != NULL && by_name) {
+        column = table_column_by_name(t, arena_cstr(q->call->arena, arg.s));
+        if (column == NULL && !slice_starts_with(arg.s, SLICE_LIT("........pg.dropped.")))
+            return status_new(ST_UNDEFINED_COLUMN,
+                              "column \"%.*s\" of relation \"%s\" does not exist", SLICE_FMT(arg.s),
+                              t->name);
+    } else if (t != NULL && arg.i > 0 && (size_t)arg.i <= t->column_count) {
+        column = &t->columns[arg.i - 1];
+    }
+    *number = column != NULL && !column->dropped ? column->number : 0;
+    return STATUS_OK;
+}
+
+static status has_column(struct fn_call *call, bool names_one, const datum *args, datum *out,
+                         bool *null)
+{
+    struct question   q;
+    struct acl_target target;
+    struct securable  s;
+    uint32_t          any;
+    int16_t           number = 0;
+
+    TRY_RETURN(begin(&q, call, args, names_one ? 3 : 2, true));
+    TRY_RETURN(take_object(&q, ACL_ON_TABLE, &target));
+    const struct table_desc *t = catalog_peek_table(q.v, target.oid); /* NULL for an index */
+
+    if (names_one)
+        TRY_RETURN(take_column(&q, t, &number));
+    TRY_RETURN(take_privileges(&q, ACL_ON_COLUMN, &any));
+    *null = !find_securable(&q, target, &s) || (names_one && t != NULL && number == 0);
+    out->b = !*null && (t != NULL ? access_has_column(q.v, q.role, t, number, any)
+                                  : securable_allows(q.v, &s, q.role, any));
+    return STATUS_OK;
+}
+
+FN(has_column_privilege)
+{
+    return has_column(call, true, args, out, null);
+}
+
+FN(has_any_column_privilege)
+{
+    return has_column(call, false, args, out, null);
+}
+
+/* ---- roles and policies ---- */
+
+FN(pg_has_role)
+{
+    struct question q;
+    uint32_t        role;
+    slice           list = args[call->arg_count - 1].s, word;
+
+    TRY_RETURN(begin(&q, call, args, 2, false));
+    TRY_RETURN(take_role(&q, false, &role));
+    if (list.size == 0)
+        return privileges_unknown(list);
+    for (out->b = false; privileges_next_word(&list, &word);) {
+        slice name = word;
+        bool  is_option = privileges_take_suffix(&name, " WITH GRANT OPTION") ||
+                         privileges_take_suffix(&name, " WITH ADMIN OPTION");
+        bool is_usage = privileges_take_suffix(&name, "USAGE");
+
+        if ((!is_usage && !privileges_take_suffix(&name, "MEMBER")) || name.size != 0)
+            return privileges_unknown(word);
+        out->b |= is_option  ? access_is_admin(q.v, q.role, role)
+                  : is_usage ? access_has_role(q.v, q.role, role)
+                             : access_may_become(q.v, q.role, role);
+    }
+    return STATUS_OK;
+}
+
+FN(row_security_active)
+{
+    struct question   q;
+    struct acl_target target;
+
+    TRY_RETURN(begin(&q, call, args, 1, false));
+    TRY_RETURN(take_object(&q, ACL_ON_TABLE, &target));
+    const struct table_desc *t = catalog_peek_table(q.v, target.oid);
+
+    out->b = t != NULL && policies_apply(q.v, q.role, t);
+    return STATUS_OK;
+}

@@ -1,5 +1,6 @@
 /* information_schema: what SQL's standard wants to know of databases, schemas, tables, columns,
  * constraints, sequences and views, with PostgreSQL's columns and values. */
+#include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
@@ -24,6 +25,25 @@ static const char *yes_no(bool yes)
         row_text((r), COLUMN_AT(relation, name_), (t)->name);                                      \
     } while (0)
 
+/* ---- what the user is shown ---- */
+
+static bool owns(const struct rows *r, const struct table_desc *t)
+{
+    return access_has_role(r->v, r->c->user_oid, t->owner_oid);
+}
+
+/* To its owner, and to a role with one of the privileges on the table or on any column. */
+static bool shows(const struct rows *r, const struct table_desc *t, uint32_t any)
+{
+    return owns(r, t) || access_has_column(r->v, r->c->user_oid, t, 0, any);
+}
+
+static bool shows_column(const struct rows *r, const struct table_desc *t, int16_t column)
+{
+    return owns(r, t) ||
+           access_has_column(r->v, r->c->user_oid, t, column, acl_kind_privileges(ACL_ON_COLUMN));
+}
+
 /* ---- schemata, tables, views ---- */
 
 status scan_information_schema_catalog_name(struct rows *r)
@@ -40,6 +60,9 @@ status scan_schemata(struct rows *r)
 
     TRY_RETURN(catalog_list_schemas(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
+        if (!access_has_role(r->v, r->c->user_oid, list[i]->owner_oid) &&
+            !access_has(r->v, r->c->user_oid, ACL_ON_SCHEMA, list[i]->oid, ACL_ALL))
+            continue;
         row_begin(r);
         row_text(r, COLUMN_AT(schemata, catalog_name), database_name(r));
         row_text(r, COLUMN_AT(schemata, schema_name), list[i]->name);
@@ -58,7 +81,7 @@ status scan_tables(struct rows *r)
     for (size_t i = 0; i < count; i++) {
         const struct table_desc *t = list[i];
 
-        if (t->kind == RELATION_SEQUENCE)
+        if (t->kind == RELATION_SEQUENCE || !shows(r, t, ACL_ALL))
             continue;
         row_begin(r);
         NAME_OF_TABLE(r, tables, table_catalog, table_schema, table_name, t);
@@ -92,7 +115,7 @@ static status view_row(struct rows *r, const struct table_desc *t)
     TRY_RETURN(view_text(r, t, &text));
     row_begin(r);
     NAME_OF_TABLE(r, views, table_catalog, table_schema, table_name, t);
-    row_text(r, COLUMN_AT(views, view_definition), text);
+    row_text(r, COLUMN_AT(views, view_definition), owns(r, t) ? text : NULL);
     row_text(r, COLUMN_AT(views, check_option), "NONE");
     row_text(r, COLUMN_AT(views, is_updatable), "NO");
     row_text(r, COLUMN_AT(views, is_insertable_into), "NO");
@@ -109,7 +132,7 @@ status scan_views(struct rows *r)
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
-        if (list[i]->kind == RELATION_VIEW)
+        if (list[i]->kind == RELATION_VIEW && shows(r, list[i], ACL_ALL))
             TRY_RETURN(view_row(r, list[i]));
     return STATUS_OK;
 }
@@ -290,7 +313,8 @@ status scan_columns(struct rows *r)
             (r->key_column == name_at && !slice_eq_cstr(r->key->s, list[i]->name)))
             continue;
         for (size_t j = 0; j < list[i]->column_count; j++)
-            if (!list[i]->columns[j].dropped)
+            if (!list[i]->columns[j].dropped &&
+                shows_column(r, list[i], list[i]->columns[j].number))
                 TRY_RETURN(column_row(r, list[i], &list[i]->columns[j], (int64_t)j + 1));
     }
     return STATUS_OK;
@@ -321,7 +345,7 @@ static const struct table_desc *first_use(struct rows *r, const struct table_des
         if (view->depends[i].table_oid == d->table_oid &&
             (!by_column || view->depends[i].column == d->column))
             return NULL;
-    return o != NULL && o->table->kind != RELATION_SEQUENCE ? o->table : NULL;
+    return o != NULL && o->table->kind != RELATION_SEQUENCE && owns(r, o->table) ? o->table : NULL;
 }
 
 static status tables_of_view(struct rows *r, const struct table_desc *view)
@@ -396,7 +420,7 @@ static status inputs_of_column(struct rows *r, const struct table_desc *t,
 static status generated_columns(struct rows *r, const struct table_desc *t)
 {
     for (size_t i = 0; i < t->column_count; i++)
-        if (t->columns[i].generated_stored && !t->columns[i].dropped)
+        if (t->columns[i].generated_stored && !t->columns[i].dropped && owns(r, t))
             TRY_RETURN(inputs_of_column(r, t, &t->columns[i]));
     return STATUS_OK;
 }
@@ -451,6 +475,8 @@ static const char *constraint_type(enum constraint_kind kind)
 static status table_constraint(struct rows *r, const struct table_desc *t,
                                const struct constraint_desc *c)
 {
+    if (!shows(r, t, ACL_ALL & ~ACL_SELECT))
+        return STATUS_OK;
     NAME_OF_CONSTRAINT(r, table_constraints, t, c);
     NAME_OF_TABLE(r, table_constraints, table_catalog, table_schema, table_name, t);
     row_text(r, COLUMN_AT(table_constraints, constraint_type), constraint_type(c->kind));
@@ -480,7 +506,7 @@ static status not_null_rows(struct rows *r, bool checks)
             const struct column_desc *c = &list[i]->columns[j];
             struct constraint_desc    k = {.kind = CONSTRAINT_CHECK};
 
-            if (!c->not_null || c->dropped)
+            if (!c->not_null || c->dropped || (checks && !owns(r, list[i])))
                 continue;
             k.name = not_null_name(r, list[i], c);
             if (!checks) {
@@ -508,7 +534,7 @@ static status check_constraint(struct rows *r, const struct table_desc *t,
     SCOPED(buf) struct buf text = {0};
     struct expr           *e;
 
-    if (c->kind != CONSTRAINT_CHECK)
+    if (c->kind != CONSTRAINT_CHECK || !owns(r, t))
         return STATUS_OK;
     TRY_RETURN(bind_expression_text(r->c, r->a, c->check_text, t, OID_BOOL, -1, &e));
     TRY_RETURN(deparse_expr(r->c, r->a, e, t, DEPARSE_PLAIN, &text));
@@ -543,6 +569,8 @@ static status key_columns(struct rows *r, const struct table_desc *t,
                           const struct constraint_desc *c)
 {
     for (size_t i = 0; c->kind != CONSTRAINT_CHECK && i < c->column_count; i++) {
+        if (!shows_column(r, t, c->columns[i]))
+            continue;
         NAME_OF_CONSTRAINT(r, key_column_usage, t, c);
         NAME_OF_TABLE(r, key_column_usage, table_catalog, table_schema, table_name, t);
         row_text(r, COLUMN_AT(key_column_usage, column_name), t->columns[c->columns[i] - 1].name);
@@ -568,7 +596,7 @@ static status constraint_columns(struct rows *r, const struct table_desc *t,
     const struct object     *o = foreign ? view_peek(r->v, OBJECT_TABLE, c->ref_table_oid) : NULL;
     const struct table_desc *at = o != NULL ? o->table : t;
 
-    for (size_t i = 0; i < c->column_count; i++) {
+    for (size_t i = 0; owns(r, at) && i < c->column_count; i++) {
         int16_t number = foreign ? c->ref_columns[i] : c->columns[i];
 
         NAME_OF_CONSTRAINT(r, constraint_column_usage, t, c);
@@ -591,7 +619,7 @@ static status constraint_table(struct rows *r, const struct table_desc *t,
         c->kind == CONSTRAINT_FOREIGN ? view_peek(r->v, OBJECT_TABLE, c->ref_table_oid) : NULL;
     const struct table_desc *at = o != NULL ? o->table : t;
 
-    if (c->kind == CONSTRAINT_CHECK)
+    if (c->kind == CONSTRAINT_CHECK || !owns(r, at))
         return STATUS_OK;
     NAME_OF_CONSTRAINT(r, constraint_table_usage, t, c);
     NAME_OF_TABLE(r, constraint_table_usage, table_catalog, table_schema, table_name, at);
@@ -625,7 +653,7 @@ static status referential(struct rows *r, const struct table_desc *t,
 {
     const struct object *ref;
 
-    if (c->kind != CONSTRAINT_FOREIGN)
+    if (c->kind != CONSTRAINT_FOREIGN || !shows(r, t, ACL_ALL & ~ACL_SELECT))
         return STATUS_OK;
     ref = view_peek(r->v, OBJECT_TABLE, c->ref_table_oid);
     NAME_OF_CONSTRAINT(r, referential_constraints, t, c);
@@ -677,7 +705,8 @@ status scan_sequences(struct rows *r)
     for (size_t i = 0; i < count; i++) {
         const struct sequence_desc *q = &list[i]->sequence;
 
-        if (list[i]->kind != RELATION_SEQUENCE || is_identity_sequence(r, list[i]))
+        if (list[i]->kind != RELATION_SEQUENCE || is_identity_sequence(r, list[i]) ||
+            !shows(r, list[i], ACL_ALL))
             continue;
         row_begin(r);
         NAME_OF_TABLE(r, sequences, sequence_catalog, sequence_schema, sequence_name, list[i]);
@@ -706,12 +735,13 @@ status scan_pg_sequences(struct rows *r)
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
         const struct sequence_desc *q = &list[i]->sequence;
-        int64_t                     last;
-        bool                        is_called;
+        int64_t                     last = 0;
+        bool                        is_called = false;
 
         if (list[i]->kind != RELATION_SEQUENCE)
             continue;
-        TRY_RETURN(sequence_read(r->v, list[i], &last, &is_called));
+        if (access_has_relation(r->v, r->c->user_oid, list[i], ACL_SELECT | ACL_USAGE))
+            TRY_RETURN(sequence_read(r->v, list[i], &last, &is_called));
         row_begin(r);
         row_text(r, COLUMN_AT(pg_sequences, schemaname), row_schema_name(r, list[i]->schema_oid));
         row_text(r, COLUMN_AT(pg_sequences, sequencename), list[i]->name);

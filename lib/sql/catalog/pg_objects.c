@@ -1,7 +1,6 @@
-/* Databases, schemas, roles, settings, and what there is one of: pg_namespace, pg_database,
- * pg_roles, pg_authid, pg_user, pg_tablespace, pg_settings, pg_shdescription, pg_am, pg_language.
- */
-#include "sql/catalog/rows.h"
+/* Databases, schemas, and what there is one of: pg_namespace, pg_database, pg_shdescription,
+ * pg_tablespace, pg_language, and views over the list of tables. */
+#include "sql/catalog/aclitem.h"
 
 enum { ENCODING_UTF8 = 6 };
 
@@ -16,10 +15,7 @@ status scan_pg_namespace(struct rows *r)
         row_int(r, COLUMN_AT(pg_namespace, oid), list[i]->oid);
         row_text(r, COLUMN_AT(pg_namespace, nspname), list[i]->name);
         row_int(r, COLUMN_AT(pg_namespace, nspowner), list[i]->owner_oid);
-        /* What PostgreSQL 15 grants at first, by which pg_dump knows the schema as untouched. */
-        if (list[i]->owner_oid == OID_ROLE_DATABASE_OWNER && strcmp(list[i]->name, "public") == 0)
-            TRY_RETURN(row_input(r, COLUMN_AT(pg_namespace, nspacl),
-                                 "{pg_database_owner=UC/pg_database_owner,=U/pg_database_owner}"));
+        TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_namespace, nspacl), ACL_ON_SCHEMA, list[i]->oid, 0));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
@@ -39,8 +35,10 @@ status scan_pg_database(struct rows *r)
         row_int(r, COLUMN_AT(pg_database, encoding), ENCODING_UTF8);
         row_char(r, COLUMN_AT(pg_database, datlocprovider), 'c');
         row_bool(r, COLUMN_AT(pg_database, datistemplate), false);
-        row_bool(r, COLUMN_AT(pg_database, datallowconn), true);
-        row_int(r, COLUMN_AT(pg_database, datconnlimit), -1);
+        row_bool(r, COLUMN_AT(pg_database, datallowconn), !list[i]->refuses_connections);
+        row_int(r, COLUMN_AT(pg_database, datconnlimit),
+                list[i]->has_connection_limit ? list[i]->connection_limit : -1);
+        TRY_RETURN(row_acl(r, COLUMN_AT(pg_database, datacl), list[i]->acl));
         row_int(r, COLUMN_AT(pg_database, datfrozenxid), 0);
         row_int(r, COLUMN_AT(pg_database, datminmxid), 1);
         row_int(r, COLUMN_AT(pg_database, dattablespace), OID_TABLESPACE_DEFAULT);
@@ -80,85 +78,6 @@ status scan_pg_shdescription(struct rows *r)
     return STATUS_OK;
 }
 
-/* ---- roles: four relations, one shape ---- */
-
-static status role_until(struct rows *r, size_t at, const struct role_desc *role)
-{
-    return role->valid_until == NULL ? STATUS_OK : row_input(r, at, role->valid_until);
-}
-
-status scan_pg_roles(struct rows *r)
-{
-    const struct role_desc **list;
-    size_t                   count;
-
-    TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        row_begin(r);
-        row_int(r, COLUMN_AT(pg_roles, oid), list[i]->oid);
-        row_text(r, COLUMN_AT(pg_roles, rolname), list[i]->name);
-        row_bool(r, COLUMN_AT(pg_roles, rolsuper), list[i]->superuser);
-        row_bool(r, COLUMN_AT(pg_roles, rolinherit), list[i]->inherit);
-        row_bool(r, COLUMN_AT(pg_roles, rolcreaterole), list[i]->create_role);
-        row_bool(r, COLUMN_AT(pg_roles, rolcreatedb), list[i]->create_db);
-        row_bool(r, COLUMN_AT(pg_roles, rolcanlogin), list[i]->can_login);
-        row_bool(r, COLUMN_AT(pg_roles, rolreplication), list[i]->replication);
-        row_int(r, COLUMN_AT(pg_roles, rolconnlimit), list[i]->connection_limit);
-        row_text(r, COLUMN_AT(pg_roles, rolpassword), "********");
-        row_bool(r, COLUMN_AT(pg_roles, rolbypassrls), list[i]->bypass_rls);
-        TRY_RETURN(role_until(r, COLUMN_AT(pg_roles, rolvaliduntil), list[i]));
-        TRY_RETURN(row_end(r));
-    }
-    return STATUS_OK;
-}
-
-status scan_pg_authid(struct rows *r)
-{
-    const struct role_desc **list;
-    size_t                   count;
-
-    TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        row_begin(r);
-        row_int(r, COLUMN_AT(pg_authid, oid), list[i]->oid);
-        row_text(r, COLUMN_AT(pg_authid, rolname), list[i]->name);
-        row_bool(r, COLUMN_AT(pg_authid, rolsuper), list[i]->superuser);
-        row_bool(r, COLUMN_AT(pg_authid, rolinherit), list[i]->inherit);
-        row_bool(r, COLUMN_AT(pg_authid, rolcreaterole), list[i]->create_role);
-        row_bool(r, COLUMN_AT(pg_authid, rolcreatedb), list[i]->create_db);
-        row_bool(r, COLUMN_AT(pg_authid, rolcanlogin), list[i]->can_login);
-        row_bool(r, COLUMN_AT(pg_authid, rolreplication), list[i]->replication);
-        row_bool(r, COLUMN_AT(pg_authid, rolbypassrls), list[i]->bypass_rls);
-        row_int(r, COLUMN_AT(pg_authid, rolconnlimit), list[i]->connection_limit);
-        row_text(r, COLUMN_AT(pg_authid, rolpassword), list[i]->verifier);
-        TRY_RETURN(role_until(r, COLUMN_AT(pg_authid, rolvaliduntil), list[i]));
-        TRY_RETURN(row_end(r));
-    }
-    return STATUS_OK;
-}
-
-status scan_pg_user(struct rows *r)
-{
-    const struct role_desc **list;
-    size_t                   count;
-
-    TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (!list[i]->can_login)
-            continue;
-        row_begin(r);
-        row_text(r, COLUMN_AT(pg_user, usename), list[i]->name);
-        row_int(r, COLUMN_AT(pg_user, usesysid), list[i]->oid);
-        row_bool(r, COLUMN_AT(pg_user, usecreatedb), list[i]->create_db);
-        row_bool(r, COLUMN_AT(pg_user, usesuper), list[i]->superuser);
-        row_bool(r, COLUMN_AT(pg_user, userepl), list[i]->replication);
-        row_bool(r, COLUMN_AT(pg_user, usebypassrls), list[i]->bypass_rls);
-        row_text(r, COLUMN_AT(pg_user, passwd), "********");
-        TRY_RETURN(row_end(r));
-    }
-    return STATUS_OK;
-}
-
 /* ---- fixed rows ---- */
 
 status scan_pg_tablespace(struct rows *r)
@@ -166,9 +85,11 @@ status scan_pg_tablespace(struct rows *r)
     static const char *const names[] = {"pg_default", "pg_global"};
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        uint32_t oid = i == 0 ? OID_TABLESPACE_DEFAULT : OID_TABLESPACE_GLOBAL;
+
         row_begin(r);
-        row_int(r, COLUMN_AT(pg_tablespace, oid),
-                i == 0 ? OID_TABLESPACE_DEFAULT : OID_TABLESPACE_GLOBAL);
+        row_int(r, COLUMN_AT(pg_tablespace, oid), oid);
+        TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_tablespace, spcacl), ACL_ON_TABLESPACE, oid, 0));
         row_text(r, COLUMN_AT(pg_tablespace, spcname), names[i]);
         row_int(r, COLUMN_AT(pg_tablespace, spcowner), OID_ROLE_BOOTSTRAP);
         TRY_RETURN(row_end(r));
@@ -189,7 +110,9 @@ status scan_pg_language(struct rows *r)
         row_text(r, COLUMN_AT(pg_language, lanname), languages[i].name);
         row_int(r, COLUMN_AT(pg_language, lanowner), OID_ROLE_BOOTSTRAP);
         row_bool(r, COLUMN_AT(pg_language, lanispl), false);
-        row_bool(r, COLUMN_AT(pg_language, lanpltrusted), false);
+        row_bool(r, COLUMN_AT(pg_language, lanpltrusted), languages[i].oid == OID_LANGUAGE_SQL);
+        TRY_RETURN(
+            row_acl_of(r, COLUMN_AT(pg_language, lanacl), ACL_ON_LANGUAGE, languages[i].oid, 0));
         row_int(r, COLUMN_AT(pg_language, lanplcallfoid), 0);
         row_int(r, COLUMN_AT(pg_language, laninline), 0);
         row_int(r, COLUMN_AT(pg_language, lanvalidator), 0);

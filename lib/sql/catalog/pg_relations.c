@@ -1,7 +1,7 @@
 /* pg_class, pg_attribute, pg_attrdef, pg_index, pg_constraint, pg_sequence, pg_depend, pg_rewrite,
  * pg_description: what is in table descriptors. */
 #include "sql/catalog/policy.h"
-#include "sql/catalog/rows.h"
+#include "sql/catalog/aclitem.h"
 #include "sql/catalog/statistics.h"
 #include "sql/func/function.h"
 
@@ -139,6 +139,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_bool(r, COLUMN_AT(pg_class, relhastriggers), has_foreign_keys(t));
     row_char(r, COLUMN_AT(pg_class, relreplident),
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
+    TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_class, relacl), ACL_ON_TABLE, t->oid, 0));
     if (stats != NULL)
         row_float(r, COLUMN_AT(pg_class, reltuples), (float)stats->rows);
     row_bool(r, COLUMN_AT(pg_class, relrowsecurity), t->row_security);
@@ -228,6 +229,8 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
         row_char(r, COLUMN_AT(pg_attribute, attidentity), c->identity);
         row_char(r, COLUMN_AT(pg_attribute, attgenerated), c->generated_stored ? 's' : 0);
         row_bool(r, COLUMN_AT(pg_attribute, attisdropped), c->dropped);
+        TRY_RETURN(
+            row_acl_of(r, COLUMN_AT(pg_attribute, attacl), ACL_ON_COLUMN, t->oid, c->number));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;

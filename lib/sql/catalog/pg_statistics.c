@@ -1,4 +1,6 @@
 /* pg_statistic and pg_stats: what ANALYZE has stored. */
+#include "sql/access/access.h"
+#include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/statistics.h"
 #include "sql/func/function.h"
@@ -116,6 +118,9 @@ static status stats_row(struct rows *r, const struct table_desc *t,
 {
     const struct object *schema = view_peek(r->v, OBJECT_SCHEMA, t->schema_oid);
 
+    if (!access_has_column(r->v, r->c->user_oid, t, column->number, ACL_SELECT) ||
+        policies_apply(r->v, r->c->user_oid, t))
+        return STATUS_OK;
     row_begin(r);
     row_text(r, COLUMN_AT(pg_stats, schemaname), schema != NULL ? object_name(schema) : NULL);
     row_text(r, COLUMN_AT(pg_stats, tablename), t->name);

@@ -1,6 +1,6 @@
 /* pg_type, pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of types and
  * functions; pg_am, pg_opclass, pg_opfamily, pg_amop, pg_collation from rows.def. */
-#include "sql/catalog/rows.h"
+#include "sql/catalog/aclitem.h"
 #include "sql/func/function.h"
 
 enum { PROC_ARRAY_IN = 750, PROC_ARRAY_OUT = 751 };
@@ -18,6 +18,8 @@ static status type_row(struct rows *r, const struct type *t)
     row_begin(r);
     row_int(r, COLUMN_AT(pg_type, oid), t->oid);
     row_text(r, COLUMN_AT(pg_type, typname), t->name);
+    if (acl_type_of(t->oid) == t->oid)
+        TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_type, typacl), ACL_ON_TYPE, t->oid, 0));
     row_int(r, COLUMN_AT(pg_type, typnamespace), OID_SCHEMA_PG_CATALOG);
     row_int(r, COLUMN_AT(pg_type, typowner), OID_ROLE_BOOTSTRAP);
     row_int(r, COLUMN_AT(pg_type, typlen), t->size);
@@ -121,6 +123,7 @@ static status proc_row(struct rows *r, const struct function *f)
     row_int(r, COLUMN_AT(pg_proc, pronargs), f->arg_count);
     row_int(r, COLUMN_AT(pg_proc, pronargdefaults), f->default_count);
     row_int(r, COLUMN_AT(pg_proc, prorettype), f->result_type);
+    TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_proc, proacl), ACL_ON_FUNCTION, f->oid, 0));
     TRY_RETURN(proc_vectors(r, f));
     TRY_RETURN(proc_out_columns(r, f));
     row_text(r, COLUMN_AT(pg_proc, prosrc), f->source != NULL ? f->source : f->name);

@@ -80,6 +80,25 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v);
     X(pg_shdescription)                                                                            \
     X(pg_roles)                                                                                    \
     X(pg_authid)                                                                                   \
+    X(pg_shadow)                                                                                   \
+    X(pg_group)                                                                                    \
+    X(pg_auth_members)                                                                             \
+    X(pg_db_role_setting)                                                                          \
+    X(pg_default_acl)                                                                              \
+    X(pg_parameter_acl)                                                                            \
+    X(pg_init_privs)                                                                               \
+    X(pg_shdepend)                                                                                 \
+    X(table_privileges)                                                                            \
+    X(role_table_grants)                                                                           \
+    X(column_privileges)                                                                           \
+    X(role_column_grants)                                                                          \
+    X(usage_privileges)                                                                            \
+    X(role_usage_grants)                                                                           \
+    X(routine_privileges)                                                                          \
+    X(role_routine_grants)                                                                         \
+    X(enabled_roles)                                                                               \
+    X(applicable_roles)                                                                            \
+    X(administrable_role_authorizations)                                                           \
     X(pg_user)                                                                                     \
     X(pg_tablespace)                                                                               \
     X(pg_language)                                                                                 \

@@ -167,6 +167,10 @@ status acl_batch_write(const struct ddl *d, const struct acl_batch *b)
 
         if (!s->is_stored)
             at++;
+        else if (!securable_find(d->v, s->target, &(struct securable){0})) /* the lock is lost */
+            return status_new(ST_SERIALIZATION,
+                              "could not serialize access due to a concurrent drop of %s %s",
+                              s->noun, s->name);
         else if (is_relation(s->target.kind))
             TRY_RETURN(write_relation(d, b, &at));
         else

@@ -69,14 +69,21 @@ static status may_read(const struct catalog_view *v, uint32_t role, const struct
     return access_check_relation(v, role, t, ACL_SELECT);
 }
 
+static status find_model(const struct ddl *d, const PgQuery__RangeVar *rv,
+                         const struct table_desc **out)
+{
+    status st = ddl_guarded_relation(d, rv, HOLD_READ, may_read, out);
+
+    return status_code(st) == ST_INSUFFICIENT_PRIVILEGE ? st : ddl_at(d, st, rv->location);
+}
+
 static status like_columns(const struct ddl *d, struct table_desc *t,
                            const PgQuery__TableLikeClause *like, struct like_later ***tail)
 {
     const struct table_desc *from;
     struct like_later       *later = ARENA_NEW(d->a, struct like_later);
 
-    TRY_RETURN(ddl_at(d, ddl_guarded_relation(d, like->relation, HOLD_READ, may_read, &from),
-                      like->relation->location));
+    TRY_RETURN(find_model(d, like->relation, &from));
     /* Wait for a job that adds an index or a constraint: it may still fail. */
     if (from->job != 0 && !from->is_being_copied && like->options != 0)
         TRY_RETURN(catalog_hold_by_oid(d->v, from->oid, HOLD_EXTEND, &from));

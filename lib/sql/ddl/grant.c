@@ -164,7 +164,7 @@ static status fit_to_relation(const struct ddl *d, const struct grant *g, const 
 static status change_relation(const struct ddl *d, const struct grant *g, const struct securable *s,
                               struct acl_batch *batch)
 {
-    const struct table_desc *t = catalog_peek_table(d->v, s->target.oid); /* held */
+    const struct table_desc *t = catalog_peek_table(d->v, s->target.oid); /* pinned by the hold */
     uint32_t                *by_column = ARENA_ARRAY(d->a, uint32_t, t->column_count + 1);
     uint32_t                 privileges;
 

@@ -3,7 +3,9 @@
 
 static const char *name_of(const struct ddl *d, uint32_t role)
 {
-    return catalog_peek_role(d->v, role)->name;
+    const struct role_desc *r = catalog_peek_role(d->v, role);
+
+    return r != NULL ? r->name : "?";
 }
 
 /* r->membership_count: `r` is not in the role. */

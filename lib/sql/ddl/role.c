@@ -208,6 +208,16 @@ static status claim_name(const struct ddl *d, const char *name)
                       : status_new(ST_DUPLICATE_OBJECT, "role \"%s\" already exists", name);
 }
 
+static void warn_if_unchecked(const struct ddl *d, const struct role_desc *role)
+{
+    if (!role->is_unchecked || role->superuser)
+        return;
+    ddl_warning(
+        d,
+        status_hint(status_new(ST_SUCCESS, "role \"%s\" has the rights of a superuser", role->name),
+                    "Run \"linera-admin upgrade finalize\", then ALTER ROLE ... NOSUPERUSER."));
+}
+
 /* ---- CREATE ROLE ---- */
 
 static status check_create(const struct ddl *d, const struct role_desc *role)
@@ -247,6 +257,7 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     TRY_RETURN(apply_password(d, o, &role));
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
     TRY_RETURN(catalog_put_role(d->v, &role));
+    warn_if_unchecked(d, &role);
     TRY_RETURN(join_roles(d, find_option(o, "addroleto"), role.oid));
 
     struct membership_change plain = {.role = role.oid, .is_grant = true}, admin = plain;
@@ -293,6 +304,7 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
         return ddl_unsupported("the bootstrap superuser must keep the SUPERUSER attribute");
     if (find_option(o, "superuser") != NULL && privileges_are_stored(d))
         copy.is_unchecked = false;
+    warn_if_unchecked(d, &copy);
     TRY_RETURN(catalog_put_role(d->v, &copy));
     return apply_members(d, find_option(o, "rolemembers"),
                          (struct membership_change){.role = oid, .is_grant = s->action > 0});

@@ -32,7 +32,7 @@ static bool take_part(slice *s, char *out)
         }
         return false;
     }
-    for (; s->size > 0 && s->data[0] != '.' && s->data[0] != '"' && !ascii_is_space(s->data[0]);
+    for (; s->size > 0 && s->data[0] != '.' && !ascii_is_space(s->data[0]);
          *s = slice_from(*s, 1)) {
         char c = s->data[0];
 

@@ -1,0 +1,193 @@
+/* Roles, their members and their settings: pg_authid, pg_roles, pg_shadow, pg_user, pg_group,
+ * pg_auth_members, pg_db_role_setting. */
+#include "sql/catalog/rows.h"
+#include "sql/types/array.h"
+
+typedef status role_row(struct rows *r, const struct role_desc *role);
+
+static status each_role(struct rows *r, role_row *make)
+{
+    const struct role_desc **list;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(make(r, list[i]));
+    return STATUS_OK;
+}
+
+#define ROLE_SCAN(relation, make)                                                                  \
+    status scan_##relation(struct rows *r)                                                         \
+    {                                                                                              \
+        return each_role(r, make);                                                                 \
+    }
+
+/* The settings for one database as name=value; null without any. */
+static status row_settings(struct rows *r, size_t at, struct stored_settings s, uint32_t database)
+{
+    datum *values = ARENA_ARRAY(r->a, datum, s.count + 1);
+    size_t count = 0;
+
+    for (size_t i = 0; i < s.count; i++)
+        if (s.items[i].database_oid == database)
+            values[count++].s =
+                slice_cstr(arena_printf(r->a, "%s=%s", s.items[i].name, s.items[i].value));
+    r->nulls[at] = count == 0;
+    return array_build(r->a, type_by_oid(OID_TEXT), values, NULL, count, &r->values[at].s);
+}
+
+static status row_until(struct rows *r, size_t at, const struct role_desc *role)
+{
+    return role->valid_until == NULL ? STATUS_OK : row_input(r, at, role->valid_until);
+}
+
+/* ---- attributes ---- */
+
+static const char hidden[] = "********";
+
+#define ROLE_COLUMNS(relation, password)                                                           \
+    do {                                                                                           \
+        row_begin(r);                                                                              \
+        row_int(r, COLUMN_AT(relation, oid), role->oid);                                           \
+        row_text(r, COLUMN_AT(relation, rolname), role->name);                                     \
+        row_bool(r, COLUMN_AT(relation, rolsuper), role->superuser);                               \
+        row_bool(r, COLUMN_AT(relation, rolinherit), role->inherit);                               \
+        row_bool(r, COLUMN_AT(relation, rolcreaterole), role->create_role);                        \
+        row_bool(r, COLUMN_AT(relation, rolcreatedb), role->create_db);                            \
+        row_bool(r, COLUMN_AT(relation, rolcanlogin), role->can_login);                            \
+        row_bool(r, COLUMN_AT(relation, rolreplication), role->replication);                       \
+        row_bool(r, COLUMN_AT(relation, rolbypassrls), role->bypass_rls);                          \
+        row_int(r, COLUMN_AT(relation, rolconnlimit), role->connection_limit);                     \
+        row_text(r, COLUMN_AT(relation, rolpassword), (password));                                 \
+        TRY_RETURN(row_until(r, COLUMN_AT(relation, rolvaliduntil), role));                        \
+    } while (0)
+
+static status authid_row(struct rows *r, const struct role_desc *role)
+{
+    ROLE_COLUMNS(pg_authid, role->verifier);
+    return row_end(r);
+}
+
+static status roles_row(struct rows *r, const struct role_desc *role)
+{
+    ROLE_COLUMNS(pg_roles, hidden);
+    TRY_RETURN(row_settings(r, COLUMN_AT(pg_roles, rolconfig), role->settings, 0));
+    return row_end(r);
+}
+
+/* pg_user and pg_shadow have the same columns. */
+static status login_row(struct rows *r, const struct role_desc *role, const char *password)
+{
+    if (!role->can_login)
+        return STATUS_OK;
+    row_begin(r);
+    row_text(r, COLUMN_AT(pg_user, usename), role->name);
+    row_int(r, COLUMN_AT(pg_user, usesysid), role->oid);
+    row_bool(r, COLUMN_AT(pg_user, usecreatedb), role->create_db);
+    row_bool(r, COLUMN_AT(pg_user, usesuper), role->superuser);
+    row_bool(r, COLUMN_AT(pg_user, userepl), role->replication);
+    row_bool(r, COLUMN_AT(pg_user, usebypassrls), role->bypass_rls);
+    row_text(r, COLUMN_AT(pg_user, passwd), password);
+    TRY_RETURN(row_until(r, COLUMN_AT(pg_user, valuntil), role));
+    TRY_RETURN(row_settings(r, COLUMN_AT(pg_user, useconfig), role->settings, 0));
+    return row_end(r);
+}
+
+static status user_row(struct rows *r, const struct role_desc *role)
+{
+    return login_row(r, role, hidden);
+}
+
+static status shadow_row(struct rows *r, const struct role_desc *role)
+{
+    return login_row(r, role, role->verifier);
+}
+
+ROLE_SCAN(pg_authid, authid_row)
+ROLE_SCAN(pg_roles, roles_row)
+ROLE_SCAN(pg_user, user_row)
+ROLE_SCAN(pg_shadow, shadow_row)
+
+/* ---- members ---- */
+
+static status membership_rows(struct rows *r, const struct role_desc *member)
+{
+    for (size_t i = 0; i < member->membership_count; i++) {
+        row_begin(r);
+        row_int(r, COLUMN_AT(pg_auth_members, roleid), member->memberships[i].role);
+        row_int(r, COLUMN_AT(pg_auth_members, member), member->oid);
+        row_int(r, COLUMN_AT(pg_auth_members, grantor), member->memberships[i].grantor);
+        row_bool(r, COLUMN_AT(pg_auth_members, admin_option), member->memberships[i].is_admin);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+ROLE_SCAN(pg_auth_members, membership_rows)
+
+status scan_pg_group(struct rows *r)
+{
+    const struct role_desc **list;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
+    int64_t *members = ARENA_ARRAY(r->a, int64_t, count);
+
+    for (size_t g = 0; g < count; g++) {
+        size_t member_count = 0;
+
+        if (list[g]->can_login)
+            continue;
+        for (size_t i = 0; i < count; i++)
+            for (size_t k = 0; k < list[i]->membership_count; k++)
+                if (list[i]->memberships[k].role == list[g]->oid && member_count < count)
+                    members[member_count++] = list[i]->oid;
+        row_begin(r);
+        row_text(r, COLUMN_AT(pg_group, groname), list[g]->name);
+        row_int(r, COLUMN_AT(pg_group, grosysid), list[g]->oid);
+        TRY_RETURN(row_numbers(r, COLUMN_AT(pg_group, grolist), members, member_count, false));
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+/* ---- settings ---- */
+
+/* One row for each database that the list has settings for. `database` 0: the list is a role's. */
+static status setting_rows(struct rows *r, struct stored_settings s, uint32_t role,
+                           uint32_t database)
+{
+    for (size_t i = 0; i < s.count; i++) {
+        uint32_t place = s.items[i].database_oid;
+        bool     is_global = place == STORED_FOR_EVERYBODY;
+        size_t   first = 0;
+
+        while (s.items[first].database_oid != place)
+            first++;
+        if (first != i)
+            continue;
+        row_begin(r);
+        row_int(r, COLUMN_AT(pg_db_role_setting, setdatabase),
+                is_global || place == 0 ? database : place);
+        row_int(r, COLUMN_AT(pg_db_role_setting, setrole), is_global ? 0 : role);
+        TRY_RETURN(row_settings(r, COLUMN_AT(pg_db_role_setting, setconfig), s, place));
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+static status role_setting_rows(struct rows *r, const struct role_desc *role)
+{
+    return setting_rows(r, role->settings, role->oid, 0);
+}
+
+status scan_pg_db_role_setting(struct rows *r)
+{
+    const struct database_desc **list;
+    size_t                       count;
+
+    TRY_RETURN(catalog_list_databases(r->v, r->a, &list, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(setting_rows(r, list[i]->settings, 0, list[i]->oid));
+    return each_role(r, role_setting_rows);
+}
