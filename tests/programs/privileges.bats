@@ -46,7 +46,7 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
         [ "$(as postgres "$statement")" = 'ERROR:  55000' ]
     done
     [[ $(q 'alter role reader nosuperuser' 2>&1) == *'role "reader" has the rights of a superuser'* ]]
-    linera-admin --url "http://127.0.0.1:$HTTP_PORT" upgrade finalize
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     [ "$(as reader "$count")" = "$rows" ]
     q 'alter role reader nosuperuser'
     [ "$(as reader "$count")" = 'ERROR:  42501' ]

@@ -375,8 +375,9 @@ static int64_t next_value(struct sql_context *c)
 CATALOG_TEST(sequence_values)
 {
     struct actor       a = actor_begin(f, c);
-    struct sql_context x = {.env = f->env, .catalog = a.view, .txn = a.txn};
-    int64_t            v;
+    struct sql_context x = {
+        .env = f->env, .catalog = a.view, .txn = a.txn, .user_oid = OID_ROLE_BOOTSTRAP};
+    int64_t v;
 
     x.sequences = sequence_session_new(env_heap(f->env));
     assert_st_ok(catalog_put_table(
@@ -402,9 +403,10 @@ CATALOG_TEST(sequence_values)
 CATALOG_TEST(sequence_survives)
 {
     struct actor       a = actor_begin(f, c);
-    struct sql_context x = {.env = f->env, .catalog = a.view, .txn = a.txn};
-    struct catalog    *again;
-    int64_t            last = 0;
+    struct sql_context x = {
+        .env = f->env, .catalog = a.view, .txn = a.txn, .user_oid = OID_ROLE_BOOTSTRAP};
+    struct catalog *again;
+    int64_t         last = 0;
 
     x.sequences = sequence_session_new(env_heap(f->env));
     assert_st_ok(catalog_put_table(
@@ -433,7 +435,8 @@ CATALOG_TEST(sequence_survives)
 CATALOG_TEST(sequence_cycles)
 {
     struct actor       a = actor_begin(f, c);
-    struct sql_context x = {.env = f->env, .catalog = a.view, .txn = a.txn};
+    struct sql_context x = {
+        .env = f->env, .catalog = a.view, .txn = a.txn, .user_oid = OID_ROLE_BOOTSTRAP};
 
     x.sequences = sequence_session_new(env_heap(f->env));
     assert_st_ok(catalog_put_table(

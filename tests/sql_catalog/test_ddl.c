@@ -534,12 +534,15 @@ static status list_others(struct sql_context *c, struct arena *a, const struct a
     return STATUS_OK;
 }
 
-static bool end_other(struct sql_context *c, uint32_t process_id)
+static status end_other(struct sql_context *c, enum session_signal signal, uint32_t process_id,
+                        bool *found)
 {
+    assert_int_equal(signal, SIGNAL_TERMINATE);
     (void)c, (void)process_id;
     told_to_end++;
     other_count--;
-    return true;
+    *found = true;
+    return STATUS_OK;
 }
 
 static bool reads_nothing(struct sql_context *c, uint32_t table_oid)
@@ -551,7 +554,7 @@ static bool reads_nothing(struct sql_context *c, uint32_t table_oid)
 DDL_TEST(databases_in_use)
 {
     static const struct sql_facts facts = {
-        .activity = list_others, .terminate = end_other, .reads = reads_nothing};
+        .activity = list_others, .signal = end_other, .reads = reads_nothing};
     const struct database_desc *busy;
 
     ok(d, "CREATE DATABASE busy");

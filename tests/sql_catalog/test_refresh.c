@@ -141,8 +141,9 @@ static int64_t next_value(struct txn_fixture *f, struct catalog *c,
                           struct sequence_session *session)
 {
     struct actor       a = actor_begin(f, c);
-    struct sql_context x = {.catalog = a.view, .txn = a.txn, .sequences = session};
-    int64_t            v;
+    struct sql_context x = {
+        .catalog = a.view, .txn = a.txn, .user_oid = OID_ROLE_BOOTSTRAP, .sequences = session};
+    int64_t v;
 
     assert_st_ok(sequence_next(&x, SEQUENCE, &v));
     actor_end(&a);
@@ -177,7 +178,8 @@ TXN_TEST(setval_is_seen)
     make_sequence(f, p.here);
     next_value(f, p.there, session);
     a = actor_begin(f, p.here);
-    struct sql_context x = {.catalog = a.view, .txn = a.txn, .sequences = session};
+    struct sql_context x = {
+        .catalog = a.view, .txn = a.txn, .user_oid = OID_ROLE_BOOTSTRAP, .sequences = session};
     assert_st_ok(sequence_set(&x, SEQUENCE, 5000, true));
     actor_end(&a);
     assert_int_equal(next_value(f, p.there, session), 5001);
