@@ -2,6 +2,7 @@
  * sequences, names of types and functions. */
 #include "sql/catalog/facts.h"
 #include "sql/access/access.h"
+#include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
 #include "sql/func/implement.h"
@@ -106,6 +107,18 @@ static const char *constraint_comment(struct fn_call *call, uint32_t oid)
     return NULL;
 }
 
+static const char *policy_comment(struct fn_call *call, uint32_t oid)
+{
+    const struct table_desc **list;
+    size_t                    count;
+
+    st_clear(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
+    for (size_t i = 0; i < count; i++)
+        if (policy_by_oid(list[i], oid) != NULL)
+            return policy_by_oid(list[i], oid)->comment;
+    return NULL;
+}
+
 static const char *relation_comment(struct fn_call *call, uint32_t oid)
 {
     struct catalog_view *v = call->context->catalog;
@@ -136,6 +149,8 @@ FN(obj_description)
         text = o->schema->comment;
     else if (slice_eq_cstr(args[1].s, "pg_constraint"))
         text = constraint_comment(call, oid);
+    else if (slice_eq_cstr(args[1].s, "pg_policy"))
+        text = policy_comment(call, oid);
     out_text(call, out, null, text);
     return STATUS_OK;
 }

@@ -1,7 +1,8 @@
 /* information_schema: what SQL's standard wants to know of databases, schemas, tables, columns,
  * constraints, sequences and views, with PostgreSQL's columns and values. */
 #include "sql/access/access.h"
-#include "sql/bind/bind.h"
+#include "sql/bind/view_write.h"
+#include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
 #include "sql/types/calendar.h"
@@ -11,6 +12,12 @@ static const char *database_name(struct rows *r)
     const struct object *o = view_peek(r->v, OBJECT_DATABASE, r->v->database_oid);
 
     return o != NULL ? o->database->name : r->c->database;
+}
+
+static status writable(struct rows *r, const struct table_desc **list, size_t count,
+                       const struct table_desc *t, struct writable *out)
+{
+    return relation_writable(r->c, r->a, &(struct table_list){list, count}, t, out);
 }
 
 static const char *yes_no(bool yes)
@@ -83,11 +90,14 @@ status scan_tables(struct rows *r)
 
         if (t->kind == RELATION_SEQUENCE || !shows(r, t, ACL_ALL))
             continue;
+        struct writable w;
+
+        TRY_RETURN(writable(r, list, count, t, &w));
         row_begin(r);
         NAME_OF_TABLE(r, tables, table_catalog, table_schema, table_name, t);
         row_text(r, COLUMN_AT(tables, table_type),
                  t->kind == RELATION_VIEW ? "VIEW" : "BASE TABLE");
-        row_text(r, COLUMN_AT(tables, is_insertable_into), yes_no(t->kind == RELATION_TABLE));
+        row_text(r, COLUMN_AT(tables, is_insertable_into), yes_no(w.inserts));
         row_text(r, COLUMN_AT(tables, is_typed), "NO");
         TRY_RETURN(row_end(r));
     }
@@ -108,17 +118,20 @@ static status view_text(struct rows *r, const struct table_desc *t, const char *
     return STATUS_OK;
 }
 
-static status view_row(struct rows *r, const struct table_desc *t)
+static status view_row(struct rows *r, const struct table_desc *t, const struct writable *w)
 {
-    const char *text;
+    const char *text, *check = view_option(t, "check_option");
 
     TRY_RETURN(view_text(r, t, &text));
     row_begin(r);
     NAME_OF_TABLE(r, views, table_catalog, table_schema, table_name, t);
     row_text(r, COLUMN_AT(views, view_definition), owns(r, t) ? text : NULL);
-    row_text(r, COLUMN_AT(views, check_option), "NONE");
-    row_text(r, COLUMN_AT(views, is_updatable), "NO");
-    row_text(r, COLUMN_AT(views, is_insertable_into), "NO");
+    row_text(r, COLUMN_AT(views, check_option),
+             check == NULL                 ? "NONE"
+             : strcmp(check, "local") == 0 ? "LOCAL"
+                                           : "CASCADED");
+    row_text(r, COLUMN_AT(views, is_updatable), yes_no(w->inserts));
+    row_text(r, COLUMN_AT(views, is_insertable_into), yes_no(w->inserts));
     row_text(r, COLUMN_AT(views, is_trigger_updatable), "NO");
     row_text(r, COLUMN_AT(views, is_trigger_deletable), "NO");
     row_text(r, COLUMN_AT(views, is_trigger_insertable_into), "NO");
@@ -131,9 +144,14 @@ status scan_views(struct rows *r)
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++)
-        if (list[i]->kind == RELATION_VIEW && shows(r, list[i], ACL_ALL))
-            TRY_RETURN(view_row(r, list[i]));
+    for (size_t i = 0; i < count; i++) {
+        struct writable w;
+
+        if (list[i]->kind == RELATION_VIEW && shows(r, list[i], ACL_ALL)) {
+            TRY_RETURN(writable(r, list, count, list[i], &w));
+            TRY_RETURN(view_row(r, list[i], &w));
+        }
+    }
     return STATUS_OK;
 }
 
@@ -274,7 +292,7 @@ static void column_identity(struct rows *r, const struct column_desc *c)
 }
 
 static status column_row(struct rows *r, const struct table_desc *t, const struct column_desc *c,
-                         int64_t position)
+                         int64_t position, bool is_updatable)
 {
     const struct type *type = type_by_oid(c->type);
 
@@ -296,8 +314,7 @@ static status column_row(struct rows *r, const struct table_desc *t, const struc
     row_text(r, COLUMN_AT(columns, is_self_referencing), "NO");
     column_identity(r, c);
     row_text(r, COLUMN_AT(columns, is_generated), c->generated_stored ? "ALWAYS" : "NEVER");
-    row_text(r, COLUMN_AT(columns, is_updatable),
-             yes_no(t->kind == RELATION_TABLE && t->virtual_table == NULL));
+    row_text(r, COLUMN_AT(columns, is_updatable), yes_no(is_updatable));
     return row_end(r);
 }
 
@@ -312,10 +329,14 @@ status scan_columns(struct rows *r)
         if (list[i]->kind == RELATION_SEQUENCE ||
             (r->key_column == name_at && !slice_eq_cstr(r->key->s, list[i]->name)))
             continue;
+        struct writable w;
+
+        TRY_RETURN(writable(r, list, count, list[i], &w));
         for (size_t j = 0; j < list[i]->column_count; j++)
             if (!list[i]->columns[j].dropped &&
                 shows_column(r, list[i], list[i]->columns[j].number))
-                TRY_RETURN(column_row(r, list[i], &list[i]->columns[j], (int64_t)j + 1));
+                TRY_RETURN(
+                    column_row(r, list[i], &list[i]->columns[j], (int64_t)j + 1, w.columns[j]));
     }
     return STATUS_OK;
 }
