@@ -81,7 +81,7 @@ static struct draft *draft_of(struct arena *a, const struct acl *from, size_t ex
     struct draft *d = arena_alloc(a, sizeof *d + (count + extra) * sizeof *d->items);
 
     d->acl = (struct acl){.count = count, .items = d->items};
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; from != NULL && i < count; i++)
         d->items[i] = from->items[i];
     return d;
 }

@@ -136,6 +136,7 @@ static void find_function(const struct function *f, struct securable *s)
     if (f == NULL)
         return;
     s->name = f->name;
+    s->noun = f->kind == FUNCTION_AGGREGATE ? "aggregate" : "function";
     s->initial = is_linera_name(f->name) ? &closed_function : NULL;
 }
 

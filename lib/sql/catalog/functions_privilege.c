@@ -218,6 +218,8 @@ FN(pg_has_role)
 
     TRY_RETURN(begin(&q, call, args, 2, false));
     TRY_RETURN(take_role(&q, false, &role));
+    if (role == OID_ROLE_PUBLIC) /* here it is an OID like any other that no role has */
+        role = UINT32_MAX;
     if (list.size == 0)
         return privileges_unknown(list);
     for (out->b = false; privileges_next_word(&list, &word);) {

@@ -128,7 +128,7 @@ status scan_pg_shdepend(struct rows *r)
 {
     uint32_t roles = view_find_name(r->v, OBJECT_TABLE, OID_SCHEMA_PG_CATALOG, "pg_authid");
     uint32_t policies = view_find_name(r->v, OBJECT_TABLE, OID_SCHEMA_PG_CATALOG, "pg_policy");
-    struct role_dependencies list;
+    struct role_dependencies list = {0};
 
     TRY_RETURN(role_dependencies(r->v, r->a, 0, &list));
     for (size_t i = 0; i < list.count; i++) {

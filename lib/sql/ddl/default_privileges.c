@@ -16,7 +16,7 @@ const struct acl *default_privileges_for(const struct ddl *d, enum acl_kind kind
     const struct acl *built_in = acl_default(d->a, kind, owner);
     const struct acl *acl = acl_merge(d->a, everywhere != NULL ? everywhere : built_in, here);
 
-    return acl_equal(acl, built_in) ? NULL : acl;
+    return acl->count == 0 || acl_equal(acl, built_in) ? NULL : acl;
 }
 
 status default_privileges_change(const struct ddl *d, const struct grant *g,

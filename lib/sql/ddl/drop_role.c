@@ -80,7 +80,7 @@ static status tell_other_databases(const struct ddl *d, const struct role_depend
 static status refuse_dependents(const struct ddl *d, const struct role_desc *role)
 {
     SCOPED(buf) struct buf   lines = {0};
-    struct role_dependencies list;
+    struct role_dependencies list = {0};
 
     buf_init(&lines, NULL);
     TRY_RETURN(role_dependencies(d->v, d->a, role->oid, &list));
@@ -208,7 +208,7 @@ static status revoke_all(const struct ddl *d, const struct role_dependency *x)
 
 static status strip_role(const struct ddl *d, uint32_t role, struct doomed *doomed)
 {
-    struct role_dependencies list;
+    struct role_dependencies list = {0};
 
     TRY_RETURN(owned_by(d, role, "drop", "objects", &list));
     for (size_t i = 0; i < list.count; i++) {

@@ -155,7 +155,7 @@ status ddl_reassign_owned(const struct ddl *d, const PgQuery__ReassignOwnedStmt 
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects");
     TRY_RETURN(role_hold(d, owner));
     for (size_t i = 0; i < s->n_roles; i++) {
-        struct role_dependencies list;
+        struct role_dependencies list = {0};
 
         TRY_RETURN(owned_by(d, roles[i], "reassign", "ownership of objects", &list));
         for (size_t k = 0; k < list.count; k++)
