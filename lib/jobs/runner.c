@@ -104,7 +104,7 @@ static uint64_t handle_failure(struct job_step *s, status reason)
     if (may_pass(reason))
         return RETRY_US;
     log_warn_limited(env_log(s->runner->env), &s->runner->warnings, "a step of a job failed",
-                     kv_u64("job", s->id), kv_status(reason));
+                     kv_u64("job", s->id), kv_str("sqlstate", status_sqlstate(reason)));
     st = record_failure(s, reason);
     is_recorded = st_ok(st);
     st_clear(st);
