@@ -139,7 +139,8 @@ notes() {
     q 'alter view nested set (security_barrier)'
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     q 'create role ann; grant select on nested to ann'
-    [ "$(as_ann 'select count(*) from nested')" -eq 5 ]
+    as_ann 'select * from nested' >"$BATS_TEST_TMPDIR/rows"
+    diff -u <(q 'select * from nested') "$BATS_TEST_TMPDIR/rows"
     for statement in "${waiting[@]}"; do q "$statement"; done
     run -1 as_ann 'select count(*) from nested'
     [[ $output == *'permission denied for table customers'* ]]
