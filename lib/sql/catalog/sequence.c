@@ -2,6 +2,7 @@
 
 #include "sql/access/access.h"
 #include "sql/catalog/rows.h"
+#include "sql/func/function.h"
 
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
                      bool *is_called)
@@ -71,8 +72,13 @@ static bool serves_identity(const struct sql_context *c, const struct table_desc
            access_has_column(c->catalog, c->user_oid, t, 0, ACL_INSERT | ACL_UPDATE);
 }
 
-/* What each function needs: one of these. */
-enum { TO_READ = ACL_USAGE | ACL_SELECT, TO_ADVANCE = ACL_USAGE | ACL_UPDATE, TO_SET = ACL_UPDATE };
+/* What each function needs: one of these privileges, or none. */
+enum {
+    FOR_IDENTITY = 0,
+    TO_READ = ACL_USAGE | ACL_SELECT,
+    TO_ADVANCE = ACL_USAGE | ACL_UPDATE,
+    TO_SET = ACL_UPDATE
+};
 
 static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
                             const struct table_desc **out)
@@ -82,7 +88,7 @@ static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
         return status_new(ST_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
     if ((*out)->kind != RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", (*out)->name);
-    if (access_has_relation(c->catalog, c->user_oid, *out, any) ||
+    if (any == FOR_IDENTITY || access_has_relation(c->catalog, c->user_oid, *out, any) ||
         (any == TO_ADVANCE && serves_identity(c, *out)))
         return STATUS_OK;
     return access_denied(*out);
@@ -107,14 +113,14 @@ static struct taken *taken_of(struct sequence_session *s, const struct table_des
     return t;
 }
 
-status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
+static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
 {
     struct catalog          *catalog = catalog_view_catalog(c->catalog);
     const struct table_desc *d;
     struct taken            *t;
     struct sequence_run      run;
 
-    TRY_RETURN(find_sequence(c, oid, TO_ADVANCE, &d));
+    TRY_RETURN(find_sequence(c, oid, any, &d));
     TRY_RETURN(refuse_read_only(c, "nextval"));
     t = umap_get(&c->sequences->taken, oid);
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
@@ -132,6 +138,29 @@ status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
     c->sequences->last_oid = oid;
     *out = run.first;
     return STATUS_OK;
+}
+
+status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
+{
+    return advance(c, oid, TO_ADVANCE, out);
+}
+
+static status next_identity(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
+                            bool *null)
+{
+    (void)nulls, (void)null;
+    if (call->context->sequences == NULL)
+        return status_new(ST_WRONG_STATE, "sequences cannot be used here");
+    return advance(call->context, (uint32_t)args[0].i, FOR_IDENTITY, &out->i);
+}
+
+const struct function *sequence_identity_function(struct arena *a, const struct function *nextval)
+{
+    struct function *f = ARENA_NEW(a, struct function);
+
+    *f = *nextval;
+    f->scalar = next_identity;
+    return f;
 }
 
 status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)

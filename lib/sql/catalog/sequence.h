@@ -14,9 +14,14 @@ struct sequence_session *sequence_session_new(struct heap *heap);
 void                     sequence_session_free(struct sequence_session *s);  /* Accepts NULL. */
 void                     sequence_session_reset(struct sequence_session *s); /* DISCARD SEQUENCES */
 
+struct function;
+/* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL
+ * cannot name it. */
+const struct function *sequence_identity_function(struct arena *a, const struct function *nextval);
+
 /* What struct sql_context points at. UNDEFINED_TABLE and WRONG_OBJECT_TYPE: the OID is no
  * sequence's. SEQUENCE_LIMIT: no more values. WRONG_STATE: currval() or lastval() before nextval().
- * MAY_YIELD. */
+ * INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
 status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out) MUST_CHECK;
 status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out) MUST_CHECK;
 status sequence_last(struct sql_context *c, int64_t *out) MUST_CHECK;
