@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/codec.h"
+#include "cluster/audit_classes.h"
 #include "cluster/setting_read.h"
 #include "cluster/version.h"
 #include "kv/keys.h"
@@ -33,7 +34,16 @@ static status check_host_names(struct arena *a, const char *value)
     return STATUS_OK;
 }
 
+static status check_audit_classes(struct arena *a, const char *value)
+{
+    (void)a;
+    return audit_classes_parse(value, &(unsigned){0});
+}
+
 const struct cluster_setting_info cluster_settings[] = {
+    {AUDIT_CLASSES_SETTING, "none", 0, 0,
+     "what the audit log records: login, ddl, refused, all ...", check_audit_classes},
+    {AUDIT_SIZE_SETTING, "1024", 1, 1 << 20, "MiB of audit log that each node keeps", NULL},
 #define X(name, default_value, check, text) {name, default_value, 0, 0, text, check},
     CLUSTER_TEXT_SETTINGS(X)
 #undef X
@@ -224,6 +234,8 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
 
     if (s == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);
+    if (strncmp(name, "audit.", strlen("audit.")) == 0)
+        TRY_RETURN(gate_require(txns, GATE_AUDIT));
     if (*value == NULL)
         *value = s->default_value;
     return s->check != NULL ? check_text(txns, s, *value) : check_value(s, *value);

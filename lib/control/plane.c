@@ -1,8 +1,10 @@
 #include "control/plane.h"
 
+#include "audit/audit.h"
 #include "control/guard.h"
 #include "env/env.h"
 #include "http/idempotency.h"
+#include "login/login.h"
 
 void control_plane_init(struct control_plane *p, struct env *env)
 {
@@ -95,15 +97,47 @@ static void guard_and_run(struct call *c)
         http_problem_of(c->reply, st);
 }
 
+/* Of the parameters only the path and a name are recorded: others may be passwords or keys of rows.
+ * A request without valid credentials (401) is recorded as a login. */
+static void record(const struct call *c, unsigned classes)
+{
+    const struct http_request *r = c->request;
+    const char                *verb = c->operation != NULL ? c->operation->verb : NULL;
+    int                        code = c->reply->code;
+    struct audit_event         e = {.class = AUDIT_CLASS_CONTROL,
+                                    .outcome = code == 403   ? AUDIT_REFUSED
+                                               : code >= 400 ? AUDIT_FAILED
+                                                             : AUDIT_ALLOWED,
+                                    .user =
+                                c->role != NULL ? c->role : login_client_of(r->peer, r->tls).name,
+                                    .role = c->role,
+                                    .peer = r->peer};
+
+    if (code != 403 && (c->operation == NULL || r->method == HTTP_GET || code == 401))
+        return;
+    if (!audit_is_wanted(classes, &e))
+        return;
+    for (const cJSON *v = c->values->child; v != NULL; v = v->next)
+        if (cJSON_IsString(v) &&
+            (strcmp(v->string, "name") == 0 || strcmp(v->string, "role") == 0 ||
+             strcmp(v->string, "setting") == 0))
+            e.objects = v->valuestring;
+    e.action = arena_printf(c->arena, "%s%s%s %s", verb != NULL ? verb : "",
+                            verb != NULL ? ": " : "", http_method_name(r->method), r->path);
+    audit_record(c->plane->audit, &e);
+}
+
 void control_plane_serve(void *ctx, const struct http_request *r, struct http_reply *out)
 {
     struct call c = {.plane = ctx, .request = r, .reply = out};
+    unsigned    classes = audit_classes(c.plane->audit); /* the request may switch them off */
 
     out->code = 0;
     c.arena = arena_new(env_heap(c.plane->env), NULL);
     c.values = cJSON_CreateObject();
     c.answer = http_document();
     guard_and_run(&c);
+    record(&c, classes | audit_classes(c.plane->audit));
     cJSON_Delete(c.answer);
     cJSON_Delete(c.values);
     arena_free(c.arena);

@@ -26,6 +26,7 @@ struct control_plane {
     struct ranges     *ranges;
     struct txn_system *txns;
     struct store_keys *keys;
+    struct audit      *audit;
     struct store      *store;  /* stays NULL for a store in memory, which has no Raft groups */
     struct faults     *faults; /* stays NULL without --chaos */
 

@@ -1,5 +1,8 @@
 #include "login/login.h"
 
+#include <stdio.h>
+
+#include "audit/audit.h"
 #include "auth/name_map.h"
 #include "base/assert.h"
 #include "cluster/setting_read.h"
@@ -261,10 +264,48 @@ status login_judge_password(struct login *l, struct login_attempt *t, slice pass
 
 /* ---- the outcome ---- */
 
+void login_set_audit(struct login *l, struct audit *audit)
+{
+    l->audit = audit;
+}
+
+/* Each request to the control plane logs in, so only its refusals are recorded. The message of an
+ * error about a setting may quote its value: that of other errors than refusals is left out. */
+static void record(const struct login *l, const struct login_attempt *t, status outcome)
+{
+    enum status_code   code = status_code(outcome);
+    char               action[64];
+    struct audit_event e = {.class = AUDIT_CLASS_LOGIN,
+                            .user = t->user,
+                            .peer = t->client.peer,
+                            .database = t->database,
+                            .process_id = t->process_id,
+                            .action = action};
+
+    if (st_ok(outcome) && t->database == NULL)
+        return;
+    if (!st_ok(outcome)) {
+        e.outcome = AUDIT_FAILED;
+        e.sqlstate = status_sqlstate(outcome);
+    }
+    if (code == ST_INVALID_AUTHORIZATION || code == ST_INVALID_PASSWORD ||
+        code == ST_INSUFFICIENT_PRIVILEGE || code == ST_TOO_MANY_CONNECTIONS) {
+        e.outcome = AUDIT_REFUSED;
+        e.reason = t->reason != NULL ? t->reason : status_message(outcome);
+    }
+    if (!audit_is_wanted(audit_classes(l->audit) | t->audit_classes, &e))
+        return;
+    snprintf(action, sizeof action, "%s login%s%s%s", t->database != NULL ? "SQL" : "HTTP",
+             t->method != NULL ? " by " : "", t->method != NULL ? t->method : "",
+             t->client.has_tls ? " over TLS" : "");
+    audit_record(l->audit, &e);
+}
+
 status login_end(struct login *l, const struct login_attempt *t, status outcome)
 {
     if (status_code(outcome) == ST_NO_DATA)
         return outcome;
+    record(l, t, outcome);
     if (st_ok(outcome)) {
         metric_add(&l->metrics.allowed, 1);
         return outcome;

@@ -8,6 +8,7 @@
 #include "auth/password.h"
 #include "auth/rules.h"
 
+struct audit;
 struct background;
 struct login;
 struct metrics;
@@ -24,6 +25,8 @@ struct login *login_new(struct env *env, const struct login_options *options);
 void          login_free(struct login *l);
 /* `sql` is borrowed. Until this call no account can be checked. */
 void          login_set_sql(struct login *l, const struct background *sql);
+/* Record attempts there from now on; borrowed. */
+void          login_set_audit(struct login *l, struct audit *audit);
 
 /* Give the first superuser this password, unless it has one. WRONG_STATE: an upgrade is not final. */
 status MAY_YIELD login_set_first_password(struct login *l, const char *password) MUST_CHECK;
@@ -59,6 +62,10 @@ struct login_attempt {
     struct login_account account;
     const char *method; /* for logs: "trust", "cert", "scram-sha-256", "token" ...; may be NULL */
     const char *reason; /* of a refusal, for logs and never for the client; may be NULL */
+
+    /* Of the session that the attempt has opened, for the audit log; else 0. */
+    uint32_t process_id;
+    unsigned audit_classes;
 };
 
 /* Find the rule, check the certificate and set `asks`. INVALID_AUTHORIZATION: refused. Other

@@ -22,6 +22,7 @@ struct login {
     struct env              *env;
     struct login_options     options;
     const struct background *sql;
+    struct audit            *audit; /* may be NULL */
     struct throttle         *throttle;
     struct digest            secret; /* of invented verifiers; never changes once it is stored */
     bool                     has_secret;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "audit/audit.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -33,6 +34,7 @@
 #include "sql/catalog/sequence.h"
 #include "sql/session/session.h"
 #include "storage/engine.h"
+#include "storage/rekey.h"
 #include "txn/txn.h"
 
 enum {
@@ -371,6 +373,18 @@ static status look_after_cluster(struct node *n)
     return repair_start(n->env, &o, &n->repair);
 }
 
+static status start_audit(struct node *n)
+{
+    struct audit_options o = {.store = is_in_memory(n) ? NULL : n->options.store,
+                              .keyring = engine_keyring(n->engine),
+                              .cluster = n->cluster,
+                              .rpc = n->rpc,
+                              .txns = n->txns,
+                              .metrics = n->metrics};
+
+    return audit_open(n->env, &o, &n->audit);
+}
+
 /* Before there is SQL: a node that waits for others can say for whom. */
 static status start_control(struct node *n)
 {
@@ -383,9 +397,12 @@ static status start_control(struct node *n)
     n->control.ranges = n->ranges;
     n->control.txns = n->txns;
     n->control.keys = n->keys;
+    n->control.audit = n->audit;
     n->control.store = n->store;
     n->control.faults = n->faults;
-    return start_http(n);
+    TRY_RETURN(start_http(n));
+    login_set_audit(n->login, n->audit);
+    return STATUS_OK;
 }
 
 static void on_system_write(void *ctx, slice key)
@@ -473,7 +490,8 @@ static status start_sql(struct node *n)
                                      .connections_max = n->options.connections_max,
                                      .temp_is_encrypted = n->options.engine.store_key != NULL,
                                      .tiny_jobs = n->options.tiny_jobs,
-                                     .auto_analyze = true};
+                                     .auto_analyze = true,
+                                     .audit = n->audit};
     struct pgwire_options       p = {.host = n->options.sql.host,
                                      .port = n->options.sql.port,
                                      .connections_max = n->options.connections_max,
@@ -552,6 +570,7 @@ static status start_layers(struct node *n)
     TRY_RETURN(start_storage(n));
     TRY_RETURN(start_transactions(n));
     TRY_RETURN(look_after_cluster(n));
+    TRY_RETURN(start_audit(n));
     TRY_RETURN(start_control(n));
     TRY_RETURN(start_catalog(n));
     refresh_rules(n);
@@ -668,6 +687,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     refusals_guard(n->refusals, NULL);
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep goes on */
+    audit_close(n->audit);
     refusals_part(n->refusals);
     certs_close(n->certs);
     repair_stop(n->repair);

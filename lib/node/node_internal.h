@@ -45,6 +45,7 @@ struct node {
     struct ranges       *ranges;
     struct store_keys   *keys;
     struct login        *login;
+    struct audit        *audit;
     struct control_plane control;
     struct faults       *faults; /* NULL: it takes none */
     struct refusals     *refusals;

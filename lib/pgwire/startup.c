@@ -145,7 +145,10 @@ static status let_in(struct connection *c, struct startup *s, struct login_attem
     TRY_RETURN(connection_admit(c));
     s->start.client_address = conn_peer(c->conn);
     s->start.tls = conn_tls(c->conn);
-    return session_open(c->sql, &s->start, &c->sink.base, &c->session);
+    TRY_RETURN(session_open(c->sql, &s->start, &c->sink.base, &c->session));
+    t->process_id = session_process_id(c->session);
+    t->audit_classes = session_audit_classes(c->session);
+    return STATUS_OK;
 }
 
 static status open_session(struct connection *c, slice body, int32_t version, uint64_t deadline_us)

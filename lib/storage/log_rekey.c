@@ -2,9 +2,14 @@
 #include "storage/durable_internal.h"
 #include "storage/rekey.h"
 
+const struct keyring *engine_keyring(const struct engine *e)
+{
+    return e->raft_log != NULL ? durable_of(e)->keyring : NULL;
+}
+
 bool engine_is_encrypted(const struct engine *e)
 {
-    return e->raft_log != NULL && durable_of(e)->keyring != NULL;
+    return engine_keyring(e) != NULL;
 }
 
 status durable_rotate_key(struct durable *d, const uint8_t store_key[STORE_KEY_SIZE])

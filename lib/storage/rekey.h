@@ -9,17 +9,20 @@
 struct engine_keys {
     struct keyring_info newest;
     /* Tables, log segments and manifests in the store's directory. */
-    uint64_t size;
-    uint64_t old_size, old_files; /* those that were made before the newest data key */
+    uint64_t            size;
+    uint64_t            old_size, old_files; /* those that were made before the newest data key */
 };
 
-bool engine_is_encrypted(const struct engine *e);
+bool                  engine_is_encrypted(const struct engine *e);
+/* For other files of the store; lives as long as the engine. NULL: the store is not encrypted. */
+const struct keyring *engine_keyring(const struct engine *e);
 
 /* Wrap the data keys with `store_key`, which may be the present one, and add a data key, durably.
  * The store then rewrites all older files in the background, also after a restart. LIMIT_EXCEEDED:
  * the keyring is full. After another error the store opens with one of the two keys, and the call
  * may be repeated. The store must be encrypted. */
-status MAY_YIELD engine_rotate_key(struct engine *e, const uint8_t store_key[STORE_KEY_SIZE]) MUST_CHECK;
+status MAY_YIELD engine_rotate_key(struct engine *e, const uint8_t store_key[STORE_KEY_SIZE])
+    MUST_CHECK;
 
 /* Looks at every file. The store must be encrypted. */
 status MAY_YIELD engine_list_keys(struct engine *e, struct engine_keys *out) MUST_CHECK;

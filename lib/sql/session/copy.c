@@ -73,7 +73,9 @@ status copy_plan(struct copy *c, const char *text, slice whole)
     }
     if (!statement_is_plannable(p->node))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY of this statement is not supported");
-    return prepared_plan(&c->s->context, p, NULL);
+    TRY_RETURN(prepared_plan(&c->s->context, p, NULL));
+    audit_plan(c->s, p);
+    return STATUS_OK;
 }
 
 static status resolve_query(struct copy *c, slice whole)

@@ -2,6 +2,8 @@
  * constraints and indexes cannot differ; it is opened once and asks for row after row.
  */
 #include "base/assert.h"
+#include "sql/bind/authorize.h"
+#include "sql/catalog/policy.h"
 #include "sql/session/copy_binary.h"
 #include "sql/session/copy_internal.h"
 #include "sql/types/string.h"
@@ -265,6 +267,11 @@ status copy_from(struct copy *c, uint64_t *rows)
     if (c->stmt->where_clause != NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM ... WHERE is not supported");
     TRY_RETURN(plan_insert(c));
+    TRY_RETURN(query_refusal(c->plan->planned->query));
+    if (policies_apply(c->s->view, c->s->context.user_oid, c->table))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security"),
+            "Use INSERT statements instead.");
     /* Before the client is asked for data: what it has sent along would be taken for statements. */
     if (txn_is_read_only(c->s->txn))
         return status_new(ST_READ_ONLY_TRANSACTION,

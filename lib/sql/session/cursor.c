@@ -52,6 +52,7 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
     p->node = p->node->declare_cursor_stmt->query;
     prepared_inherit_params(s, p);
     TRY(st, prepared_plan(&s->context, p, NULL), out);
+    audit_plan(s, p);
     x = portal_new(s, stmt->portalname, p);
     session_inherit_params(s, &x->run);
     st = runner_open(&x->run);
@@ -111,6 +112,8 @@ status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool 
         !statement_is_plannable(x->run.statement->node))
         return portal_cannot_run(x);
     TRY_RETURN(statement_admit(s, x->run.statement->text));
+    if (x->run.execution == NULL) /* else it was recorded when it was opened */
+        audit_plan(s, x->run.statement);
     TRY_RETURN(runner_open(&x->run)); /* one of the protocol may not have run yet */
     columns = portal_columns(x, &count);
     formats = x->binary && describe ? x->formats : utility_formats(s, count);

@@ -161,6 +161,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
     prepared_inherit_params(s, p);
     runner_init(&r, &s->context, p, &s->account);
     TRY(st, prepared_plan(&s->context, p, NULL), out);
+    audit_plan(s, p);
     options.planning_us = env_mono_us(s->context.env) - start;
     if (options.analyze)
         TRY(st, run_instrumented(s, &r, &options), out);

@@ -10,34 +10,39 @@
 #include "sql/access/access.h"
 #include "sql/session/session_internal.h"
 
-/* A dropped role keeps the name that it had. */
-static void follow_name(struct sql_session *s, const struct catalog_view *v, uint32_t oid,
-                        char name[ROLE_NAME_SIZE])
+/* A dropped role keeps the name that it had. Returns whether the name has changed. */
+static bool follow_name(const struct catalog_view *v, uint32_t oid, char name[ROLE_NAME_SIZE])
 {
     const struct role_desc *role = catalog_peek_role(v, oid);
 
     if (role == NULL || strcmp(role->name, name) == 0)
-        return;
+        return false;
     snprintf(name, ROLE_NAME_SIZE, "%s", role->name);
-    s->context.settings.generation++; /* "$user" in the search path */
-    s->settings_changed = true;
+    return true;
 }
 
-static void follow(struct sql_session *s, const struct catalog_view *v)
+/* Returns whether the current user has another name. */
+static bool follow(struct sql_session *s, const struct catalog_view *v)
 {
     struct identity *who = &s->identity;
     bool             is_superuser = access_is_superuser(v, s->context.user_oid);
+    bool             has_other_name = follow_name(v, s->context.user_oid, who->user);
 
-    follow_name(s, v, s->context.session_user_oid, who->session_user);
-    follow_name(s, v, s->context.user_oid, who->user);
+    if (follow_name(v, s->context.session_user_oid, who->session_user)) {
+        s->context.settings.generation++;
+        s->settings_changed = true;
+    }
     if (is_superuser != who->is_superuser)
         settings_force(s->settings, SETTING_IS_SUPERUSER, is_superuser ? "on" : "off");
     who->is_superuser = is_superuser;
+    audited_follow(s, v);
+    return has_other_name;
 }
 
+/* Plans know their role by its OID, but "$user" in the search path depends on its name. */
 void identity_follow(struct sql_session *s)
 {
-    follow(s, s->view);
+    s->context.settings.generation += follow(s, s->view);
 }
 
 static void become(uint32_t *current, char name[ROLE_NAME_SIZE], uint32_t oid)
@@ -62,7 +67,7 @@ void identity_apply(struct sql_session *s, enum setting_id id, const char *value
     if (s->view == NULL) /* the transaction has ended; without memory the next one follows */
         st_clear(catalog_view_open_cached(s->server->catalog, &cached));
     if (s->view != NULL || cached != NULL)
-        follow(s, s->view != NULL ? s->view : cached);
+        (void)follow(s, s->view != NULL ? s->view : cached);
     catalog_view_close(cached);
 }
 

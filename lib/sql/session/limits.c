@@ -62,20 +62,10 @@ void limits_free(struct sql_server *server)
     umap_deinit(&server->role_usages);
 }
 
-static const char *stored_value(const struct role_desc *role, enum setting_id id)
-{
-    const struct setting_def *d = setting_def_at(id);
-
-    for (size_t i = 0; i < role->settings.count; i++)
-        if (strcmp(role->settings.items[i].name, d->name) == 0)
-            return role->settings.items[i].value;
-    return d->fallback;
-}
-
 static uint64_t follow_limit(struct sql_session *s, const struct role_desc *role,
                              enum setting_id id)
 {
-    int64_t limit = role_is_superuser(role) ? 0 : setting_number(id, stored_value(role, id));
+    int64_t limit = role_is_superuser(role) ? 0 : setting_number(id, role_setting(role, id));
     char    text[24];
 
     snprintf(text, sizeof text, "%lld", (long long)limit);
@@ -84,7 +74,7 @@ static uint64_t follow_limit(struct sql_session *s, const struct role_desc *role
 }
 
 /* Numbers are parsed only when something has changed. */
-static uint32_t digest_of(const struct role_desc *role)
+static uint32_t checksum_of(const struct role_desc *role)
 {
     uint32_t digest = role_is_superuser(role);
 
@@ -105,10 +95,11 @@ void limits_follow(struct sql_session *s)
 
     if (role == NULL || u == &s->server->no_usage) /* a dropped role keeps its limits */
         return;
-    digest = UINT64_C(1) << 32 | digest_of(role);
+    digest = UINT64_C(1) << 32 | checksum_of(role);
     if (digest == s->limits_digest)
         return;
     s->limits_digest = digest;
+    settings_force(s->settings, SETTING_AUDIT, role_setting(role, SETTING_AUDIT));
     u->statements_per_second = follow_limit(s, role, SETTING_MAX_STATEMENTS_PER_SECOND);
     u->statement_time_ms = follow_limit(s, role, SETTING_MAX_STATEMENT_TIME);
     u->account.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;

@@ -1,5 +1,6 @@
 /* ANALYZE, VACUUM and LOCK TABLE, and who may run them on what. */
 #include "sql/access/access.h"
+#include "sql/catalog/policy.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/session_internal.h"
 
@@ -149,7 +150,8 @@ static struct lock_mode lock_mode_of(int mode)
 static status hold_sources(struct sql_session *s, const struct table_desc *view,
                            struct lock_mode mode, struct umap *seen)
 {
-    uint32_t role = view->owner_oid;
+    uint32_t role =
+        view_option_is_on(view, "security_invoker") ? s->context.user_oid : view->owner_oid;
 
     TRY_RETURN(sql_check_stack(&s->context));
     for (size_t i = 0; view->kind == RELATION_VIEW && i < view->depends_count; i++) {

@@ -308,7 +308,11 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
     session_close_portal(s, portal);
     interruptible_begin(s);
     st = statement_admit(s, p->text);
-    return interruptible_end(s, st_ok(st) ? bind(s, portal, p, v) : st);
+    if (st_ok(st))
+        st = bind(s, portal, p, v);
+    if (!st_ok(st))
+        audited_record_error(s, p->node, p->text, st);
+    return interruptible_end(s, st);
 }
 
 /* ---- Describe ---- */

@@ -25,6 +25,7 @@ static void statement_started(struct sql_session *s, slice text)
     s->query_start_us = s->state_change_us = sql_now_us(s->server->env);
     s->statement_mono_us = env_mono_us(s->server->env);
     s->statement_rows = 0;
+    audited_begin(s);
     interruptible_begin(s);
     (void)env_set_task(s->server->env, text); /* the message it came in may go during a COPY */
 }
@@ -57,6 +58,13 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
     p->plan_used = true;
 }
 
+static inline void audit_statement(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                   status st)
+{
+    if (UNLIKELY(s->audit.classes != 0))
+        audited_record(s, node, text, st);
+}
+
 static status statement_ended(struct sql_session *s, status st)
 {
     /* As in PostgreSQL, a block's first query takes the snapshot even if it reads no row. */
@@ -80,9 +88,12 @@ static status committed(struct sql_session *s, status st)
     return st;
 }
 
-/* Once for each statement, although one whose shape is unfit starts twice. */
+/* The last word before a statement runs. It pays once, although one whose shape is unfit starts
+ * twice. */
 static inline status pay(struct sql_session *s, const PgQuery__Node *node)
 {
+    if (UNLIKELY(s->audit.classes != 0))
+        TRY_RETURN(audited_admit(s, node));
     if (LIKELY(s->usage->statements_per_second == 0) || s->has_paid)
         return STATUS_OK;
     s->has_paid = true;
@@ -211,7 +222,10 @@ static uint64_t tag_rows(const struct portal *x)
 static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows_max,
                           bool *suspended)
 {
-    TRY_RETURN(runner_open(&x->run));
+    status st = runner_open(&x->run);
+
+    audit_plan(s, x->run.statement);
+    TRY_RETURN(st);
     TRY_RETURN(portal_send_rows(x, rows_max, suspended));
     if (*suspended)
         return STATUS_OK;
@@ -351,6 +365,10 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         if (s->commit_now)
             st = committed(s, transaction_end_statement(s, false));
     }
+    if (p->node != NULL && (!x->is_audited || !st_ok(st))) {
+        x->is_audited = true;
+        audit_statement(s, p->node, p->text, st);
+    }
     if (*suspended)
         x->elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us;
     else if (p->node != NULL)
@@ -435,6 +453,8 @@ static status describe_and_run(struct sql_session *s, struct portal *x)
     bool                   suspended;
     status                 st = runner_open(&x->run); /* a refusal comes before the columns */
 
+    if (!st_ok(st))
+        audit_plan(s, p);
     if (st_ok(st) && p->has_rows) {
         size_t                      count;
         const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
@@ -531,6 +551,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         if (st_ok(st))
             st = run_parsed(s, &parsed->statements[i]);
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
+        audit_statement(s, parsed->statements[i].node, parsed->statements[i].text, st);
         st = statement_ended(s, st);
         if (!st_ok(st)) {
             st_clear(transaction_end_statement(s, true));
@@ -645,10 +666,19 @@ static status run_shape_once(struct sql_session *s, struct prepared **ran, bool 
     return st;
 }
 
+/* Each role has its own entries in the cache, so that SET ROLE evicts nothing. */
+static bool find_shape(struct sql_session *s, slice text)
+{
+    if (!normalise(&s->normalised, text, true))
+        return false;
+    buf_put_u32le(&s->normalised.key, s->context.user_oid);
+    return true;
+}
+
 static status attempt_shape(struct sql_session *s, struct request *q)
 {
     if (q->is_retry) {
-        normalise(&s->normalised, q->text, true); /* a replay normalises other texts */
+        (void)find_shape(s, q->text); /* a replay normalises other texts */
         prepared_unref(q->shape);
         q->shape = NULL;
     }
@@ -662,8 +692,7 @@ static status attempt_shape(struct sql_session *s, struct request *q)
 
 static bool has_shape(struct sql_session *s, slice text)
 {
-    return s->block != BLOCK_FAILED && text.size <= SHAPE_TEXT_MAX &&
-           normalise(&s->normalised, text, true);
+    return s->block != BLOCK_FAILED && text.size <= SHAPE_TEXT_MAX && find_shape(s, text);
 }
 
 status statement_run_text(struct sql_session *s, slice text)
@@ -698,8 +727,10 @@ static status simple_query(struct sql_session *s, slice text)
         s->several = false;
         statement_started(s, text);
         st = run_simple(s, &q);
-        if (!q.shape_unfit)
+        if (!q.shape_unfit) {
             note_statement(s, q.shape, text, !st_ok(st), 0);
+            audit_statement(s, q.shape != NULL ? q.shape->node : NULL, text, st);
+        }
         prepared_unref(q.shape);
         if (!q.shape_unfit)
             return statement_ended(s, st);
@@ -711,6 +742,7 @@ static status simple_query(struct sql_session *s, slice text)
         st = interruptible_end(s, parse_statements(s->server->env, s->scratch, text, &parsed));
     }
     if (!st_ok(st)) {
+        audited_record_error(s, NULL, text, st);
         st_clear(transaction_end_statement(s, true));
         return st;
     }
@@ -722,6 +754,7 @@ static status simple_query(struct sql_session *s, slice text)
     statement_started(s, parsed.statements[0].text);
     st = run_parsed(s, &parsed.statements[0]);
     note_statement(s, NULL, parsed.statements[0].text, !st_ok(st), 0);
+    audit_statement(s, parsed.statements[0].node, parsed.statements[0].text, st);
     return statement_ended(s, st);
 }
 

@@ -544,8 +544,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         identity_apply(s, id, value);
         break;
     case SETTING_ROW_SECURITY:
-        s->context.settings.generation += s->context.settings.row_security != (value[1] == 'n');
-        s->context.settings.row_security = value[1] == 'n';
+        s->context.settings.row_security = strcmp(value, "on") == 0;
         break;
     case SETTING_LOCK_TIMEOUT:
         if (s->txn != NULL)
@@ -711,6 +710,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->search_path_changed = true;
     s->identity.is_superuser = true; /* the default of the setting */
     s->usage = &server->no_usage;
+    buf_init(&s->audit.objects, s->heap);
+    buf_init(&s->audit.shape, s->heap);
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->scratch = arena_new(s->heap, &s->account);
@@ -816,6 +817,8 @@ void session_close(struct sql_session *s)
     heap_free(s->database);
     heap_free(s->client_address);
     heap_free(s->search_path_text);
+    buf_deinit(&s->audit.objects);
+    buf_deinit(&s->audit.shape);
     heap_free(s);
 }
 

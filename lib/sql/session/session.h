@@ -10,6 +10,7 @@
 #include "sql/exec/exec.h"
 #include "sql/statement/statement_stats.h"
 
+struct audit;
 struct background;
 struct env;
 struct sql_server;
@@ -26,6 +27,8 @@ struct sql_server_options {
     bool        tiny_jobs;    /* see struct ddl_hooks */
     const char *temp_dir; /* for temporary files; copied; made when needed. NULL: nothing spills */
     bool        temp_is_encrypted; /* they are, each with a key that is forgotten with it */
+
+    struct audit *audit; /* borrowed; may be NULL */
 };
 
 /* The catalog must be open; `c` and `txns` are borrowed until sql_server_free(). */
@@ -147,6 +150,8 @@ void   session_close(struct sql_session *s);
 struct mem_account *session_account(struct sql_session *s);
 uint32_t            session_process_id(const struct sql_session *s);
 uint32_t            session_secret(const struct sql_session *s);
+/* What the cluster's setting and the session's roles ask the audit log to record. */
+unsigned            session_audit_classes(const struct sql_session *s);
 /* 'I' idle, 'T' in a transaction, 'E' in a failed one: the byte of ReadyForQuery. */
 char                session_transaction_state(const struct sql_session *s);
 

@@ -2,6 +2,7 @@
 #ifndef LINERA_SQL_SESSION_SESSION_INTERNAL_H
 #define LINERA_SQL_SESSION_SESSION_INTERNAL_H
 
+#include "audit/audit.h"
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/metrics.h"
@@ -38,6 +39,15 @@ struct identity {
     uint32_t role_oid;     /* SET ROLE; 0: none */
     bool     is_superuser; /* the current user */
     char     user[ROLE_NAME_SIZE], session_user[ROLE_NAME_SIZE];
+};
+
+/* What the audit log is to learn of the running statement. Sets of classes are unsigned. */
+struct audited {
+    unsigned   of_roles; /* that the session's roles ask for */
+    unsigned   classes;  /* that anybody has asked for since it began; 0: nothing is noted */
+    unsigned   of_plans; /* that its plans belong to */
+    char       role[ROLE_NAME_SIZE];
+    struct buf objects, shape;
 };
 
 struct sql_server {
@@ -104,11 +114,12 @@ struct portal {
     bool                        unbound; /* its Bind has failed */
     bool              failed; /* an error has ended it, or what its transaction did so far */
     bool              done;
-    const char       *tag;       /* of a utility statement with rows that has run */
-    struct held_rows *held;      /* ... and those that its client has not asked for yet */
-    bool              binary;    /* DECLARE BINARY: simple queries get binary rows, too */
-    bool              silent;    /* rows are counted, not sent: MOVE */
-    uint64_t          row_count; /* of all runs */
+    bool              is_audited; /* its first run has been recorded */
+    const char       *tag;        /* of a utility statement with rows that has run */
+    struct held_rows *held;       /* ... and those that its client has not asked for yet */
+    bool              binary;     /* DECLARE BINARY: simple queries get binary rows, too */
+    bool              silent;     /* rows are counted, not sent: MOVE */
+    uint64_t          row_count;  /* of all runs */
     int64_t           created_us;
     uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
     char              name[];
@@ -170,6 +181,7 @@ struct sql_session {
 
     const struct tls_info *tls; /* NULL: the connection is plain */
     struct identity        identity;
+    struct audited         audit;
     struct role_usage     *usage;
     uint64_t               limits_digest; /* of the role's settings when they were last read */
     bool                   is_counted;    /* against limits of connections */
@@ -209,6 +221,8 @@ status MAY_YIELD stored_setting_check(struct sql_context *c, struct arena *a,
                                       const PgQuery__VariableSetStmt *stmt,
                                       struct setting_change          *x) MUST_CHECK;
 bool             stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name);
+/* What is stored for a SETTING_OF_ROLE, or its default. */
+const char      *role_setting(const struct role_desc *role, enum setting_id id);
 /* Those of the database, then the role's, then the role's in this database. */
 status MAY_YIELD stored_settings_apply(struct sql_session *s, const struct database_desc *database)
     MUST_CHECK;
@@ -228,6 +242,30 @@ status MAY_YIELD limits_admit_connection(struct sql_session         *s,
 status limits_count_statement(struct sql_session *s, const PgQuery__Node *node) MUST_CHECK;
 /* The error of INTERRUPT_ROLE_TIME. */
 status limits_time_is_up(const struct sql_session *s) MUST_CHECK;
+
+/* ---- audited.c ---- */
+
+/* The session's roles, or their settings, may have changed. */
+void           audited_follow(struct sql_session *s, const struct catalog_view *v);
+/* A statement begins. The next four are for one with s->audit.classes. */
+void           audited_begin(struct sql_session *s);
+/* DISK_FULL: the statement must not run, because its entry would be lost. */
+status         audited_admit(const struct sql_session *s, const PgQuery__Node *node) MUST_CHECK;
+/* The statement runs the plan of `p`; in the second call, under the text of `p`. */
+void           audited_note_plan(struct sql_session *s, const struct prepared *p);
+void           audited_note_prepared(struct sql_session *s, const struct prepared *p);
+/* It has ended with `st`, which is borrowed. `node` may be NULL. */
+void MAY_YIELD audited_record(struct sql_session *s, const PgQuery__Node *node, slice text,
+                              status st);
+/* A statement has failed before it could begin: at Parse or Bind. */
+void MAY_YIELD audited_record_error(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                    status st);
+
+static inline void audit_plan(struct sql_session *s, const struct prepared *p)
+{
+    if (UNLIKELY(s->audit.classes != 0))
+        audited_note_plan(s, p);
+}
 
 /* ---- interrupt.c ---- */
 

@@ -124,13 +124,14 @@ status in_failed_transaction(void)
 static slice text_key(struct sql_session *s, slice text, const uint32_t *param_types,
                       size_t param_count)
 {
-    size_t size = 1 + text.size + param_count * sizeof *param_types;
+    size_t size = 1 + text.size + param_count * sizeof *param_types + sizeof(uint32_t);
     char  *key = arena_alloc(s->scratch, size);
 
     key[0] = '\1';
     memcpy(key + 1, text.data, text.size);
     if (param_count > 0)
         memcpy(key + 1 + text.size, param_types, param_count * sizeof *param_types);
+    put_u32le(key + size - sizeof(uint32_t), s->context.user_oid);
     return slice_make(key, size);
 }
 
@@ -213,8 +214,10 @@ status session_parse(struct sql_session *s, const char *name, slice text,
         st = parse_and_keep(s, p, text, param_types, param_count);
     }
     arena_reset(s->scratch);
-    if (!st_ok(st))
+    if (!st_ok(st)) {
         prepared_unref(p);
+        audited_record_error(s, NULL, text, st);
+    }
     return interruptible_end(s, st);
 }
 

@@ -76,8 +76,9 @@ static status check_restriction(struct sql_session *s, enum setting_id id,
                                       "databases",
                                       x->name),
                            "Use ALTER ROLE name SET %s.", x->name);
-    TRY_RETURN(gate_require(s->server->txns, GATE_ROLE_LIMITS));
-    return setting_check(s->heap, id, x->value);
+    TRY_RETURN(gate_require(s->server->txns, id == SETTING_AUDIT ? GATE_AUDIT : GATE_ROLE_LIMITS));
+    return id == SETTING_AUDIT ? audit_classes_parse(x->value, &(unsigned){0})
+                               : setting_check(s->heap, id, x->value);
 }
 
 /* Only the session knows time zones, date styles and encodings: it tries the value and takes it
@@ -132,6 +133,16 @@ status stored_setting_check(struct sql_context *c, struct arena *a,
 }
 
 /* ---- at the start of a session ---- */
+
+const char *role_setting(const struct role_desc *role, enum setting_id id)
+{
+    const struct setting_def *d = setting_def_at(id);
+
+    for (size_t i = 0; i < role->settings.count; i++)
+        if (strcmp(role->settings.items[i].name, d->name) == 0)
+            return role->settings.items[i].value;
+    return d->fallback;
+}
 
 /* A value that no longer fits must not lock its role out. */
 static status apply_one(struct sql_session *s, const struct stored_setting *x, const char *source)

@@ -273,6 +273,8 @@ static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, s
     x = portal_new(s, "", p);
     x->silent = s->utility != NULL && !s->utility->has_rows; /* it did not exist at Bind */
     TRY(st, prepared_revalidate(&s->context, p), out);
+    if (UNLIKELY(s->audit.classes != 0))
+        audited_note_prepared(s, p);
     TRY(st, execute_params(s, stmt, text, x), out);
     columns = prepared_columns(p, &count);
     x->formats = utility_formats(s, count);

@@ -1,0 +1,115 @@
+/* What the ranges know of a node's log: /system/audit/<node id> is an audit.Anchors.
+ *
+ * Each life of the node has an anchor of its own, and moves only that one, to a hash from its own
+ * memory. So a chain that was rewritten while the node was down is never anchored in place of the
+ * true one. */
+#include "audit/audit_internal.h"
+#include "cluster/membership.h"
+#include "kv/keys.h"
+#include "rpc/message.h"
+#include "txn/txn.h"
+
+enum { LIVES_MAX = 256 };
+
+static void put_key(struct buf *key, const struct audit *a)
+{
+    key_append_system(key);
+    buf_append_cstr(key, "audit/");
+    buf_put_ordered_u64(key, cluster_self(a->options.cluster));
+}
+
+static status decode(struct arena *arena, slice value, Audit__Anchors **out)
+{
+    ProtobufCMessage *message;
+    Audit__Anchors   *m;
+    Audit__Life     **lives;
+
+    TRY_RETURN(message_from_row(&audit__anchors__descriptor, value, "the anchor of the audit log",
+                                arena, &message));
+    m = (Audit__Anchors *)message;
+    lives = ARENA_ARRAY(arena, Audit__Life *, m->n_lives + 1);
+    for (size_t i = 0; i < m->n_lives; i++) {
+        if (m->lives[i]->hash.len != DIGEST_SIZE)
+            return status_new(ST_CORRUPT, "anchor %zu of the audit log has no hash", i);
+        lives[i] = m->lives[i];
+    }
+    m->lives = lives;
+    *out = m;
+    return STATUS_OK;
+}
+
+static status read_in(struct txn *t, slice key, struct arena *arena, Audit__Anchors **out)
+{
+    struct txn_row row;
+
+    TRY_RETURN(txn_get_for(t, key, LOCK_UPDATE, LOCK_WAIT, arena, &row));
+    return decode(arena, row.found ? row.value : SLICE_EMPTY, out);
+}
+
+static status begin(struct audit *a, struct txn **t)
+{
+    return txn_begin(a->options.txns, &(struct txn_options){.isolation = TXN_READ_COMMITTED}, t);
+}
+
+status anchors_read(struct audit *a, struct arena *arena, Audit__Anchors **out)
+{
+    SCOPED(buf) struct buf key = {.heap = env_heap(a->env)};
+    struct txn            *t;
+    status                 st;
+
+    put_key(&key, a);
+    TRY_RETURN(begin(a, &t));
+    st = read_in(t, buf_slice(&key), arena, out);
+    txn_free(t);
+    return st;
+}
+
+void anchors_set_end(struct audit *a, struct arena *arena, Audit__Anchors *anchors,
+                     struct link *last)
+{
+    Audit__Life *life = anchors->n_lives > 0 ? anchors->lives[anchors->n_lives - 1] : NULL;
+
+    if (life == NULL || life->started_us != a->started_us) {
+        life = anchors->lives[anchors->n_lives++] = ARENA_NEW(arena, Audit__Life);
+        audit__life__init(life);
+        life->started_us = a->started_us;
+    }
+    life->first = a->first;
+    life->last = last->seq;
+    life->hash = (ProtobufCBinaryData){DIGEST_SIZE, last->hash.bytes};
+}
+
+static void forget_old_lives(Audit__Anchors *m)
+{
+    while (m->n_lives > LIVES_MAX || (m->n_lives > 1 && m->lives[0]->last < m->kept_from)) {
+        m->lives++;
+        m->n_lives--;
+    }
+}
+
+static status store_in(struct audit *a, struct txn *t, struct link *last, uint64_t kept_from)
+{
+    SCOPED(arena) struct arena *arena = arena_new(env_heap(a->env), NULL);
+    SCOPED(buf) struct buf      key = {.heap = env_heap(a->env)};
+    Audit__Anchors             *m;
+
+    put_key(&key, a);
+    TRY_RETURN(read_in(t, buf_slice(&key), arena, &m));
+    anchors_set_end(a, arena, m, last);
+    if (kept_from != 0)
+        m->kept_from = kept_from;
+    forget_old_lives(m);
+    TRY_RETURN(txn_put(t, buf_slice(&key), message_pack(&m->base, arena)));
+    return txn_commit(t);
+}
+
+status anchors_store(struct audit *a, struct link last, uint64_t kept_from)
+{
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(begin(a, &t));
+    st = store_in(a, t, &last, kept_from);
+    txn_free(t);
+    return st;
+}

@@ -1,0 +1,239 @@
+/* Opening the log, following its settings, and appending entries. */
+#include "audit/audit.h"
+
+#include <stdio.h>
+
+#include "audit/audit_internal.h"
+#include "base/assert.h"
+#include "cluster/settings.h"
+
+enum {
+    WAITING_SIZE_MAX = 1 << 20,  /* beyond it, audited statements are refused */
+    WAITING_SIZE_LOSS = 2 << 20, /* the rest is for those that run, and for superusers */
+    SEGMENT_SIZE_MAX = 4 << 20,
+    SEGMENTS_MIN = 8,
+    IN_MEMORY_SIZE_MAX = 16 << 20,
+    LOG_INTERVAL_US = 10 * 1000 * 1000,
+};
+
+#define X(...) METRIC_DESC(struct audit_metrics, __VA_ARGS__)
+static const struct metric_desc metric_descs[] = {AUDIT_METRICS(X)};
+#undef X
+
+/* ---- appending ---- */
+
+static void add_entry(struct audit *a, const struct audit_event *e)
+{
+    entry_put(&a->waiting, &a->head, cluster_self(a->options.cluster), env_wall_us(a->env), e);
+    buf_put_u8(&a->waiting, '\n');
+}
+
+static void note_written(struct audit *a, slice line)
+{
+    struct digest previous;
+    bool          is_entry = true;
+
+    if (a->written.seq + 1 == a->head.seq)
+        a->written = a->head;
+    else
+        is_entry = entry_check(line, &a->written, &previous);
+    ASSERT(is_entry);
+    metric_add(&a->metrics.entries, 1);
+    metric_gauge_add(&a->metrics.unanchored, 1);
+}
+
+static void write_waiting(struct audit *a)
+{
+    uint64_t segment_size = MIN(a->size_max / SEGMENTS_MIN, (uint64_t)SEGMENT_SIZE_MAX);
+    slice    rest = buf_slice(&a->waiting);
+    status   st = STATUS_OK;
+
+    while (rest.size > 0) {
+        const char *end = memchr(rest.data, '\n', rest.size);
+        slice       line = slice_make(rest.data, (size_t)(end - rest.data));
+
+        st = segments_append(a->segments, a->written.seq + 1, line, segment_size);
+        if (!st_ok(st))
+            break;
+        note_written(a, line);
+        rest = slice_from(rest, line.size + 1);
+    }
+    if (rest.size < a->waiting.size) {
+        memmove(a->waiting.data, rest.data, rest.size);
+        buf_cut(&a->waiting, rest.size);
+    }
+    metric_set(&a->metrics.waiting, (int64_t)(a->head.seq - a->written.seq));
+    if (!st_ok(st))
+        log_error_limited(env_log(a->env), &a->write_limit,
+                          "could not write the audit log; its entries wait in memory",
+                          kv_status(st));
+    st_clear(st);
+}
+
+void audit_flush(struct audit *a)
+{
+    char text[80];
+
+    write_waiting(a);
+    if (LIKELY(a->lost == 0) || a->waiting.size > 0)
+        return;
+    snprintf(text, sizeof text, "lost %llu entries while the log could not be written",
+             (unsigned long long)a->lost);
+    a->lost = 0;
+    add_entry(a, &(struct audit_event){
+                     .class = AUDIT_CLASS_AUDIT, .outcome = AUDIT_FAILED, .action = text});
+    write_waiting(a);
+}
+
+void audit_record(struct audit *a, const struct audit_event *e)
+{
+    if (a == NULL)
+        return;
+    if (a->waiting.size >= WAITING_SIZE_LOSS) {
+        a->lost++;
+        metric_add(&a->metrics.lost, 1);
+        return;
+    }
+    add_entry(a, e);
+    audit_flush(a);
+    keeper_wake(a);
+}
+
+status audit_check_room(const struct audit *a)
+{
+    if (a == NULL || a->waiting.size < WAITING_SIZE_MAX)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_DISK_FULL, "could not run the statement: the audit log cannot be written"),
+        "An administrator must free disk space on this node; its log has the cause.");
+}
+
+/* ---- settings ---- */
+
+unsigned audit_classes(const struct audit *a)
+{
+    return a != NULL ? a->classes : 0;
+}
+
+bool audit_is_wanted(unsigned classes, const struct audit_event *e)
+{
+    return (classes & BIT(e->class)) != 0 ||
+           (e->outcome == AUDIT_REFUSED && (classes & BIT(AUDIT_CLASS_REFUSED)) != 0);
+}
+
+static void read_settings(struct audit *a)
+{
+    const struct cluster *c = a->options.cluster;
+    uint64_t              size_max = cluster_setting_number(c, AUDIT_SIZE_SETTING) << 20;
+
+    /* A newer node may know more classes. */
+    st_clear(audit_classes_parse(cluster_setting_text(c, AUDIT_CLASSES_SETTING), &a->classes));
+    a->size_max = a->options.store != NULL ? size_max : MIN(size_max, (uint64_t)IN_MEMORY_SIZE_MAX);
+}
+
+/* The log tells when it was switched off, so a quiet time is no mystery. */
+static void on_change(void *ctx, uint64_t node_id, const char *setting)
+{
+    struct audit *a = ctx;
+    char          text[320];
+
+    if (node_id != 0 || setting == NULL ||
+        (strcmp(setting, AUDIT_CLASSES_SETTING) != 0 && strcmp(setting, AUDIT_SIZE_SETTING) != 0))
+        return;
+    read_settings(a);
+    a->pruned_at = 0;
+    snprintf(text, sizeof text, "set %s to \"%s\"", setting,
+             cluster_setting_text(a->options.cluster, setting));
+    audit_record(
+        a, &(struct audit_event){.class = AUDIT_CLASS_AUDIT, .objects = setting, .action = text});
+}
+
+/* ---- open and close ---- */
+
+static status find_last_in(struct audit *a, uint64_t first)
+{
+    SCOPED(arena) struct arena *arena = arena_new(env_heap(a->env), NULL);
+    slice                      *lines;
+    size_t                      count;
+
+    TRY_RETURN(segments_read(a->segments, arena, first, &lines, &count));
+    while (count > 0 && a->head.seq == 0) {
+        struct link   link;
+        struct digest previous;
+
+        if (entry_check(lines[--count], &link, &previous))
+            a->head = link;
+    }
+    return STATUS_OK;
+}
+
+/* Damage does not keep the node from starting: the anchors of earlier lives will show it. */
+static status find_head(struct audit *a, struct arena *arena)
+{
+    struct segment *list;
+    size_t          count;
+
+    TRY_RETURN(segments_list(a->segments, arena, &list, &count));
+    while (count > 0 && a->head.seq == 0)
+        TRY_RETURN(find_last_in(a, list[--count].first));
+    a->written = a->synced = a->anchored = a->head;
+    a->first = a->head.seq + 1;
+    return STATUS_OK;
+}
+
+static void audit_free(struct audit *a)
+{
+    segments_free(a->segments);
+    buf_deinit(&a->waiting);
+    env_cond_deinit(&a->changed);
+    env_mutex_deinit(&a->pruning);
+    heap_free(a);
+}
+
+status audit_open(struct env *env, const struct audit_options *options, struct audit **out)
+{
+    SCOPED(arena) struct arena *arena = arena_new(env_heap(env), NULL);
+    struct audit               *a = heap_must_alloc(env_heap(env), 1, sizeof *a);
+    const char                 *dir = NULL;
+    status                      st;
+
+    /* A store that replaces a damaged one may find the files of its former node. */
+    if (options->store != NULL)
+        dir = arena_printf(arena, "%s/audit/node-%llu", options->store,
+                           (unsigned long long)cluster_self(options->cluster));
+    a->env = env;
+    a->options = *options;
+    a->segments = segments_new(env, dir, options->keyring);
+    a->started_us = env_wall_us(env);
+    a->write_limit.interval_us = a->anchor_limit.interval_us = LOG_INTERVAL_US;
+    buf_init(&a->waiting, env_heap(env));
+    env_cond_init(&a->changed);
+    env_mutex_init(&a->pruning);
+    st = find_head(a, arena);
+    if (!st_ok(st)) {
+        audit_free(a);
+        return status_wrap(st, "could not open the audit log");
+    }
+    read_settings(a);
+    cluster_on_change(options->cluster, on_change, a);
+    ask_start_serving(a);
+    if (options->metrics != NULL)
+        metrics_add(options->metrics, metric_descs, ARRAY_LEN(metric_descs), &a->metrics, NULL);
+    *out = a;
+    return STATUS_OK;
+}
+
+void audit_close(struct audit *a)
+{
+    if (a == NULL)
+        return;
+    cluster_off_change(a->options.cluster, a);
+    ask_stop_serving(a);
+    keeper_stop(a);
+    if (a->head.seq > a->written.seq)
+        log_error(env_log(a->env), "entries of the audit log are lost: they could not be written",
+                  kv_u64("entries", a->head.seq - a->written.seq + a->lost));
+    if (a->options.metrics != NULL)
+        metrics_remove(a->options.metrics, &a->metrics);
+    audit_free(a);
+}

@@ -1,0 +1,76 @@
+/* lib/audit/audit_internal.h: shared by the files of this folder only. */
+#ifndef LINERA_AUDIT_AUDIT_INTERNAL_H
+#define LINERA_AUDIT_AUDIT_INTERNAL_H
+
+#include "audit/ask.h"
+#include "audit/entry.h"
+#include "audit/segments.h"
+#include "base/log.h"
+#include "base/metrics.h"
+
+#define AUDIT_METRICS(X)                                                                           \
+    X(COUNTER, entries, "linera_audit_entries_total", "Entries written to the audit log.")         \
+    X(COUNTER, lost, "linera_audit_lost_entries_total",                                            \
+      "Entries dropped because the audit log could not be written.")                               \
+    X(GAUGE, waiting, "linera_audit_waiting_entries", "Entries that could not be written yet.")    \
+    X(GAUGE, unanchored, "linera_audit_unanchored_entries",                                        \
+      "Written entries that no anchor in the ranges covers yet.")
+
+struct audit_metrics {
+    AUDIT_METRICS(METRIC_FIELD)
+};
+
+/* anchored <= synced <= written <= head, by their numbers. */
+struct audit {
+    struct env          *env;
+    struct audit_options options;
+    struct segments     *segments;
+    unsigned             classes;
+    uint64_t             size_max;          /* of all segments */
+    uint64_t             started_us, first; /* of this life */
+
+    struct link head, written, synced, anchored;
+    struct buf  waiting; /* the lines behind `written` */
+    uint64_t    lost;    /* since the last entry that tells of lost ones */
+
+    struct fiber    *syncer, *anchorer; /* NULL until the first entry */
+    struct env_cond  changed;
+    bool             is_stopping;
+    uint64_t         pruned_at; /* segments_started() when old ones were last removed */
+    struct env_mutex pruning;   /* no segment is removed during a verification */
+
+    struct log_limit     write_limit, anchor_limit;
+    struct audit_metrics metrics;
+};
+
+/* audit.c: write the entries that wait, if the disk takes them. */
+void audit_flush(struct audit *a);
+
+/* ---- keeper.c ---- */
+
+/* There are new entries to sync and to anchor. */
+void           keeper_wake(struct audit *a);
+void MAY_YIELD keeper_stop(struct audit *a);
+
+/* ---- anchors.c ---- */
+
+/* This node's, in `arena`, with room for one more life. CORRUPT. */
+status MAY_YIELD anchors_read(struct audit *a, struct arena *arena, Audit__Anchors **out)
+    MUST_CHECK;
+/* Make `last`, which is borrowed, the end of this life. */
+void             anchors_set_end(struct audit *a, struct arena *arena, Audit__Anchors *anchors,
+                                 struct link *last);
+/* Store that end; and, unless `kept_from` is 0, that the entries before it are about to go. */
+status MAY_YIELD anchors_store(struct audit *a, struct link last, uint64_t kept_from) MUST_CHECK;
+
+/* ---- verify.c, tail.c: they fill in an answer that lives in `arena` ---- */
+
+status MAY_YIELD verify_log(struct audit *a, struct arena *arena, Audit__Answer *out) MUST_CHECK;
+status MAY_YIELD tail_log(struct audit *a, const Audit__Tail *q, struct arena *arena,
+                          Audit__Answer *out) MUST_CHECK;
+
+/* ask.c: answer other nodes; stopping waits for the requests under way. */
+void           ask_start_serving(struct audit *a);
+void MAY_YIELD ask_stop_serving(struct audit *a);
+
+#endif

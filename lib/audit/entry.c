@@ -1,0 +1,145 @@
+#include "audit/entry.h"
+
+#include <sodium.h>
+#include <time.h>
+
+#include "base/ascii.h"
+#include "base/utf8.h"
+
+enum { NAME_SIZE_MAX = 256, TEXT_SIZE_MAX = 2048, HEX_SIZE = 2 * DIGEST_SIZE };
+
+#define SEQ_START      "{\"seq\":"
+#define PREVIOUS_START ",\"previous\":\""
+#define HASH_START     ",\"hash\":\""
+
+/* ---- writing ---- */
+
+/* A stranger chooses the names of a refused login, so the bytes may be anything. */
+static void put_character(struct buf *b, slice *text)
+{
+    const char *start = text->data;
+    uint32_t    c;
+
+    if (!utf8_take(text, &c)) {
+        *text = slice_from(*text, 1);
+        buf_append_cstr(b, "\\ufffd");
+    } else if (c < 0x20 || (c >= 0x7f && c < 0xa0)) {
+        buf_printf(b, "\\u%04x", (unsigned)c);
+    } else {
+        if (c == '"' || c == '\\')
+            buf_put_u8(b, '\\');
+        buf_append(b, start, (size_t)(text->data - start));
+    }
+}
+
+static void put_text(struct buf *b, const char *name, const char *value, size_t size_max)
+{
+    slice  rest = value != NULL ? slice_cstr(value) : SLICE_EMPTY;
+    size_t start;
+
+    buf_append_cstr(b, ",\"");
+    buf_append_cstr(b, name);
+    buf_append_cstr(b, rest.size > 0 ? "\":\"" : "\":null");
+    if (rest.size == 0)
+        return;
+    for (start = b->size; rest.size > 0 && b->size - start < size_max;)
+        put_character(b, &rest);
+    buf_append_cstr(b, rest.size > 0 ? "...\"" : "\"");
+}
+
+void entry_put_member(struct buf *b, const char *name, const char *value)
+{
+    put_text(b, name, value, NAME_SIZE_MAX);
+}
+
+/* gmtime_r is arithmetic on its argument, it reads no clock. */
+static void put_time(struct buf *b, uint64_t wall_us)
+{
+    time_t    seconds = (time_t)(wall_us / 1000000);
+    struct tm t;
+
+    gmtime_r(&seconds, &t);
+    buf_printf(b, ",\"time\":\"%04d-%02d-%02dT%02d:%02d:%02d.%06uZ\"", t.tm_year + 1900,
+               t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec,
+               (unsigned)(wall_us % 1000000));
+}
+
+static void put_digest(struct buf *b, const char *start, const struct digest *d)
+{
+    char hex[HEX_SIZE + 1];
+
+    buf_append_cstr(b, start);
+    buf_append_cstr(b, sodium_bin2hex(hex, sizeof hex, d->bytes, sizeof d->bytes));
+    buf_put_u8(b, '"');
+}
+
+void entry_put(struct buf *b, struct link *head, uint64_t node_id, uint64_t wall_us,
+               const struct audit_event *e)
+{
+    static const char *const outcomes[] = {"allowed", "refused", "failed"};
+    size_t                   start = b->size;
+
+    buf_printf(b, SEQ_START "%llu,\"node\":%llu", (unsigned long long)++head->seq,
+               (unsigned long long)node_id);
+    put_time(b, wall_us);
+    entry_put_member(b, "class", audit_class_name(e->class));
+    entry_put_member(b, "outcome", outcomes[e->outcome]);
+    entry_put_member(b, "user", e->user);
+    entry_put_member(b, "role", e->role);
+    entry_put_member(b, "peer", e->peer);
+    entry_put_member(b, "database", e->database);
+    if (e->process_id != 0)
+        buf_printf(b, ",\"session\":%u", e->process_id);
+    else
+        entry_put_member(b, "session", NULL);
+    put_text(b, "objects", e->objects, TEXT_SIZE_MAX);
+    put_text(b, "action", e->action, TEXT_SIZE_MAX);
+    entry_put_member(b, "sqlstate", e->sqlstate);
+    entry_put_member(b, "reason", e->reason);
+    put_digest(b, PREVIOUS_START, &head->hash);
+    head->hash = digest_of(slice_from(buf_slice(b), start));
+    put_digest(b, HASH_START, &head->hash);
+    buf_put_u8(b, '}');
+}
+
+/* ---- reading ---- */
+
+/* Take what put_digest() writes off the end. The text is compared too: it has one spelling. */
+static bool take_digest(slice *line, const char *start, struct digest *out)
+{
+    size_t      size = strlen(start) + HEX_SIZE + 1;
+    const char *hex;
+    char        again[HEX_SIZE + 1];
+
+    if (line->size < size || line->data[line->size - 1] != '"')
+        return false;
+    line->size -= size;
+    hex = line->data + line->size + strlen(start);
+    return memcmp(line->data + line->size, start, strlen(start)) == 0 &&
+           sodium_hex2bin(out->bytes, DIGEST_SIZE, hex, HEX_SIZE, NULL, NULL, NULL) == 0 &&
+           memcmp(sodium_bin2hex(again, sizeof again, out->bytes, DIGEST_SIZE), hex, HEX_SIZE) == 0;
+}
+
+static bool read_seq(slice line, uint64_t *seq)
+{
+    enum { DIGITS_MAX = 18 };
+    size_t at = strlen(SEQ_START), end = MIN(line.size, at + DIGITS_MAX);
+
+    if (line.size < at || memcmp(line.data, SEQ_START, at) != 0)
+        return false;
+    for (*seq = 0; at < end && ascii_is_digit(line.data[at]); at++)
+        *seq = *seq * 10 + (uint64_t)(line.data[at] - '0');
+    return *seq > 0 && at < line.size && line.data[at] == ',';
+}
+
+bool entry_check(slice line, struct link *link, struct digest *previous)
+{
+    struct digest found;
+
+    if (line.size == 0 || line.data[--line.size] != '}' ||
+        !take_digest(&line, HASH_START, &link->hash))
+        return false;
+    found = digest_of(line);
+    return memcmp(&found, &link->hash, sizeof found) == 0 &&
+           take_digest(&line, PREVIOUS_START, previous) && read_seq(line, &link->seq);
+}

@@ -1,0 +1,31 @@
+/* lib/audit/entry.h: an entry as one line of JSON. Pure functions.
+ *
+ *     {"seq":7,"time":"...", ... ,"previous":"HEX","hash":"HEX"}
+ *
+ * "hash" is the SHA-256 of all bytes before `,"hash"`. "previous" is the hash of the entry before,
+ * and zeroes in entry 1. */
+#ifndef LINERA_AUDIT_ENTRY_H
+#define LINERA_AUDIT_ENTRY_H
+
+#include "audit/audit.h"
+#include "auth/digest.h"
+#include "base/buf.h"
+
+/* An entry's place in the chain. */
+struct link {
+    uint64_t      seq; /* from 1, without gaps; 0: the chain is empty */
+    struct digest hash;
+};
+
+/* Append the line that follows *head, without a newline, and move *head to it. */
+void entry_put(struct buf *b, struct link *head, uint64_t node_id, uint64_t wall_us,
+               const struct audit_event *e);
+
+/* False: the line is no entry, or does not match its hash. */
+bool entry_check(slice line, struct link *link, struct digest *previous) MUST_CHECK;
+
+/* Append `,"name":"value"` as entries have it. A quote within a value is escaped, so a line contains
+ * these bytes only if it has this member. */
+void entry_put_member(struct buf *b, const char *name, const char *value);
+
+#endif
