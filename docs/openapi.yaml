@@ -1363,6 +1363,88 @@ paths:
                         old_bytes: {type: [integer, "null"]}
                         problem: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/audit:
+    get:
+      summary: "The newest entries of the audit log, of all nodes."
+      description: "The setting audit.classes chooses what is recorded, and ALTER ROLE ... SET linera.audit adds classes for one role. Classes are
+        login, control, role, ddl, write, read, other and refused.\nEach node numbers its own entries. To copy all of them elsewhere, ask each node
+        with --after and the last number that you have. For superusers. Command: linera-admin audit tail."
+      parameters:
+        - {name: lines, in: query, description: "So many entries; default 20.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: node, in: query, description: "Only those of this node.", schema: {type: integer, minimum: 1}}
+        - {name: after, in: query, description: "With --node: the oldest ones behind this number.", schema: {type: integer, minimum: 0}}
+        - {name: user, in: query, description: "Only those of the role that logged in.", schema: {type: string}}
+        -
+          name: class
+          in: query
+          description: "Only those of this class."
+          schema: {type: string, enum: [login, control, role, ddl, write, read, other, audit]}
+        - {name: outcome, in: query, description: "Only those that ended so.", schema: {type: string, enum: [allowed, refused, failed]}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, entries]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        time: {type: [string, "null"]}
+                        node: {type: [number, "null"]}
+                        seq: {type: [number, "null"]}
+                        class: {type: [string, "null"]}
+                        outcome: {type: [string, "null"]}
+                        user: {type: [string, "null"]}
+                        role: {type: [string, "null"]}
+                        peer: {type: [string, "null"]}
+                        database: {type: [string, "null"]}
+                        session: {type: [number, "null"]}
+                        objects: {type: [string, "null"]}
+                        action: {type: [string, "null"]}
+                        sqlstate: {type: [string, "null"]}
+                        reason: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/audit/verify:
+    post:
+      summary: "Check the audit log of all nodes."
+      description: "Each node checks the hash of every entry, its link to the entry before, and the anchors that it has stored in the ranges.\nThe
+        state is ok, or one of missing, changed, inserted, misplaced, cut-off and rewritten, with the numbers of the entries. A node that cannot be
+        reached is unchecked, which alone is exit 1. For superusers. Command: linera-admin audit verify."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {node: {type: integer, minimum: 1, description: "Only this node."}}}}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, results]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  results:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        node: {type: [number, "null"]}
+                        state: {type: [string, "null"]}
+                        first: {type: [number, "null"]}
+                        last: {type: [number, "null"]}
+                        detail: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/upgrade:
     get:
       summary: "Which node runs which version, and whether it can go back."

@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --certs --connection-limit --database --format --from --http --node --note --out --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -t
+        else if contains -- $word --after --certs --class --connection-limit --database --format --from --http --lines --node --note --out --outcome --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node statement range job user role cert join-token token key upgrade'
+        case ''; set found 'init status doctor recover top events version operations settings node statement range job user role cert join-token token key audit upgrade'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
@@ -27,6 +27,7 @@ function __linera_admin_words
         case 'join-token/'; set found 'create list revoke'
         case 'token/'; set found 'create list revoke'
         case 'key/'; set found 'list rotate'
+        case 'audit/'; set found 'tail verify'
         case 'upgrade/'; set found 'status finalize'
         case 'settings/get/'; set found ':settings'
         case 'settings/set/*-'; set found '--force'
@@ -101,6 +102,12 @@ function __linera_admin_words
         case 'token/revoke/'; set found ':token list'
         case 'key/rotate/*--node'; set found ':node list'
         case 'key/rotate/*-'; set found '--node'
+        case 'audit/tail/*--node'; set found ':node list'
+        case 'audit/tail/*--class'; set found 'login control role ddl write read other audit'
+        case 'audit/tail/*--outcome'; set found 'allowed refused failed'
+        case 'audit/tail/*-'; set found '--lines --node --after --user --class --outcome'
+        case 'audit/verify/*--node'; set found ':node list'
+        case 'audit/verify/*-'; set found '--node'
         case 'init/*-'; set found '--force'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow'

@@ -17,8 +17,8 @@ enum { NAME_SIZE_MAX = 256, TEXT_SIZE_MAX = 2048, HEX_SIZE = 2 * DIGEST_SIZE };
 /* A stranger chooses the names of a refused login, so the bytes may be anything. */
 static void put_character(struct buf *b, slice *text)
 {
-    const char *start = text->data;
-    uint32_t    c;
+    slice    before = *text;
+    uint32_t c;
 
     if (!utf8_take(text, &c)) {
         *text = slice_from(*text, 1);
@@ -28,7 +28,7 @@ static void put_character(struct buf *b, slice *text)
     } else {
         if (c == '"' || c == '\\')
             buf_put_u8(b, '\\');
-        buf_append(b, start, (size_t)(text->data - start));
+        buf_append(b, before.data, before.size - text->size);
     }
 }
 

@@ -97,8 +97,27 @@ static void guard_and_run(struct call *c)
         http_problem_of(c->reply, st);
 }
 
-/* Of the parameters only the path and a name are recorded: others may be passwords or keys of rows.
- * A request without valid credentials (401) is recorded as a login. */
+/* Only parameters that hold names are recorded: others may be passwords or keys of rows. */
+static const char *list_objects(const struct call *c)
+{
+    static const char *const names[] = {"name", "role", "setting", "table", "schema", "database"};
+    const char              *list = NULL;
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        const char *text =
+            cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(c->values, names[i]));
+
+        if (text != NULL)
+            list = list != NULL ? arena_printf(c->arena, "%s, %s", list, text) : text;
+    }
+    for (const cJSON *what =
+             cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(c->values, "what"), 0);
+         list != NULL && cJSON_IsString(what); what = what->next) /* granted roles or privileges */
+        list = arena_printf(c->arena, "%s, %s", list, what->valuestring);
+    return list;
+}
+
+/* A request without valid credentials (401) is recorded as a login. */
 static void record(const struct call *c, unsigned classes)
 {
     const struct http_request *r = c->request;
@@ -117,11 +136,7 @@ static void record(const struct call *c, unsigned classes)
         return;
     if (!audit_is_wanted(classes, &e))
         return;
-    for (const cJSON *v = c->values->child; v != NULL; v = v->next)
-        if (cJSON_IsString(v) &&
-            (strcmp(v->string, "name") == 0 || strcmp(v->string, "role") == 0 ||
-             strcmp(v->string, "setting") == 0))
-            e.objects = v->valuestring;
+    e.objects = list_objects(c);
     e.action = arena_printf(c->arena, "%s%s%s %s", verb != NULL ? verb : "",
                             verb != NULL ? ": " : "", http_method_name(r->method), r->path);
     audit_record(c->plane->audit, &e);

@@ -269,8 +269,19 @@ void login_set_audit(struct login *l, struct audit *audit)
     l->audit = audit;
 }
 
-/* Each request to the control plane logs in, so only its refusals are recorded. The message of an
- * error about a setting may quote its value: that of other errors than refusals is left out. */
+/* The message of an error about a startup option quotes its value. */
+static const char *reason_for_logs(const struct login_attempt *t, status outcome)
+{
+    const char *state = status_sqlstate(outcome);
+
+    if (t->reason != NULL)
+        return t->reason;
+    if (strncmp(state, "22", 2) == 0 || strcmp(state, "42601") == 0 || strcmp(state, "0A000") == 0)
+        return "the startup packet has an invalid or unsupported value";
+    return status_message(outcome);
+}
+
+/* Each request to the control plane logs in, so only its refusals are recorded. */
 static void record(const struct login *l, const struct login_attempt *t, status outcome)
 {
     enum status_code   code = status_code(outcome);
@@ -286,13 +297,12 @@ static void record(const struct login *l, const struct login_attempt *t, status 
         return;
     if (!st_ok(outcome)) {
         e.outcome = AUDIT_FAILED;
+        e.reason = reason_for_logs(t, outcome);
         e.sqlstate = status_sqlstate(outcome);
     }
     if (code == ST_INVALID_AUTHORIZATION || code == ST_INVALID_PASSWORD ||
-        code == ST_INSUFFICIENT_PRIVILEGE || code == ST_TOO_MANY_CONNECTIONS) {
+        code == ST_INSUFFICIENT_PRIVILEGE || code == ST_TOO_MANY_CONNECTIONS)
         e.outcome = AUDIT_REFUSED;
-        e.reason = t->reason != NULL ? t->reason : status_message(outcome);
-    }
     if (!audit_is_wanted(audit_classes(l->audit) | t->audit_classes, &e))
         return;
     snprintf(action, sizeof action, "%s login%s%s%s", t->database != NULL ? "SQL" : "HTTP",
@@ -314,6 +324,6 @@ status login_end(struct login *l, const struct login_attempt *t, status outcome)
     log_warn_limited(env_log(l->env), &l->refusal_limit, "login refused",
                      kv_str("peer", t->client.peer), kv_str("user", t->user),
                      kv_str("protocol", t->database != NULL ? "sql" : "http"),
-                     kv_str("reason", t->reason != NULL ? t->reason : status_message(outcome)));
+                     kv_str("reason", reason_for_logs(t, outcome)));
     return outcome;
 }

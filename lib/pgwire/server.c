@@ -221,15 +221,17 @@ size_t pgwire_server_shed(struct pgwire_server *s, size_t count)
     return ended;
 }
 
-/* Tell every connection; end the reads of those that are at rest, or every wait that can be
- * ended. */
+/* Tell every connection; end the waits of those that are at rest or have not logged in, or every
+ * wait that can be ended. */
 static void tell_all(struct pgwire_server *s, enum stopping how)
 {
     LIST_FOR_EACH (it, &s->connections) {
         struct connection *c = CONTAINER_OF(it, struct connection, link);
 
         c->stopping = how;
-        if (c->fiber != NULL && (c->idle || how == STOP_NOW)) /* NULL: it has not run yet */
+        if (c->fiber == NULL) /* it has not run yet */
+            continue;
+        if (c->idle || !c->is_admitted || how == STOP_NOW)
             fiber_cancel(c->fiber);
     }
 }

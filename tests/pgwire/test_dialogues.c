@@ -268,6 +268,7 @@ static void play_script(const char *name)
     X(copy, "COPY keeps the messages in step, whatever fails")                                     \
     X(copy_lines, "COPY reads lines and takes options as PostgreSQL does")                         \
     X(settings, "changes of reported settings are told, rollbacks too")                            \
+    X(roles, "errors, rollbacks and DISCARD ALL restore the current user")                         \
     X(broken, "a malformed message costs its statement or its connection, nothing else")
 
 #define X(script, sentence)                                                                        \

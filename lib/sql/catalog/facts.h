@@ -113,11 +113,6 @@ struct sql_facts {
      * such session, or its node did not answer. INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
     status (*signal)(struct sql_context *c, enum session_signal signal, uint32_t process_id,
                      bool *found);
-    /* Ask a session of any node to end its statement. False: there is no such session, or its node
-     * did not answer. MAY_YIELD. */
-    bool (*cancel)(struct sql_context *c, uint32_t process_id);
-    /* The same to end the session, whatever it does: its client gets 57P01. */
-    bool (*terminate)(struct sql_context *c, uint32_t process_id);
 };
 
 #endif

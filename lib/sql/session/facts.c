@@ -132,8 +132,6 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
 const struct sql_facts session_facts = {.check_stored_setting = stored_setting_check,
                                         .may_store_setting = stored_setting_is_allowed,
                                         .signal = peers_signal,
-                                        .cancel = peers_cancel,
-                                        .terminate = peers_terminate,
                                         .reads = facts_reads,
                                         .settings = facts_settings,
                                         .activity = peers_activity,

@@ -187,16 +187,6 @@ static bool signal_from(struct sql_session *s, Sessions__Signal__Kind kind, uint
     return found;
 }
 
-bool peers_cancel(struct sql_context *c, uint32_t process_id)
-{
-    return signal_from(c->session, SESSIONS__SIGNAL__KIND__CANCEL, process_id);
-}
-
-bool peers_terminate(struct sql_context *c, uint32_t process_id)
-{
-    return signal_from(c->session, SESSIONS__SIGNAL__KIND__TERMINATE, process_id);
-}
-
 /* ---- asking all nodes ---- */
 
 struct call {

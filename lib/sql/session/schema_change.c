@@ -1,7 +1,10 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
 #include "sql/ddl/ddl.h"
+#include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
+
+enum { JOB_TEXT_SIZE_MAX = 64 << 10 };
 
 /* ---- the server's part ---- */
 
@@ -90,10 +93,19 @@ static bool is_whole_transaction(struct sql_session *s)
             (s->sink->sync_follows != NULL && s->sink->sync_follows(s->sink)));
 }
 
+/* A job is listed long after its statement, so its description has no literals. */
+static slice describe_job(struct sql_session *s, slice text)
+{
+    SCOPED(buf) struct buf shape = {.heap = s->heap};
+
+    fingerprint(text, JOB_TEXT_SIZE_MAX, &shape);
+    return arena_copy(s->scratch, buf_slice(&shape));
+}
+
 static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
                       struct ddl_result *r)
 {
-    struct ddl_hooks hooks = {.job_text = is_alone ? text : SLICE_EMPTY,
+    struct ddl_hooks hooks = {.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
                               .tiny_jobs = s->server->options.tiny_jobs};
     size_t           mark = s->sink->mark(s->sink);
     status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);

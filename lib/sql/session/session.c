@@ -138,6 +138,17 @@ static const char *copy_text(struct arena *a, const char *text)
     return text != NULL ? arena_strdup(a, text) : "";
 }
 
+/* Those who may watch a session must not learn the passwords that it sets. */
+static const char *copy_query(struct arena *a, const char *text)
+{
+    SCOPED(buf) struct buf shape = {.heap = arena_heap(a)};
+
+    if (strcasestr(text, "password") == NULL)
+        return copy_text(a, text);
+    fingerprint(slice_cstr(text), strlen(text) * 2, &shape);
+    return arena_cstr(a, buf_slice(&shape));
+}
+
 static struct session_tls copy_tls(struct arena *a, const struct tls_info *t)
 {
     if (t == NULL)
@@ -183,7 +194,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
                      : x->block == BLOCK_EXPLICIT ? "idle in transaction"
                      : x->block == BLOCK_FAILED   ? "idle in transaction (aborted)"
                                                   : "idle",
-            .query = copy_text(a, x->query_text),
+            .query = copy_query(a, x->query_text),
             .backend_start_us = x->start_us,
             .transaction_start_us = x->txn != NULL ? x->context.txn_start_us : 0,
             .query_start_us = x->query_start_us,

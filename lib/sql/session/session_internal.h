@@ -223,7 +223,7 @@ status MAY_YIELD stored_setting_check(struct sql_context *c, struct arena *a,
 bool             stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name);
 /* What is stored for a SETTING_OF_ROLE, or its default. */
 const char      *role_setting(const struct role_desc *role, enum setting_id id);
-/* Those of the database, then the role's, then the role's in this database. */
+/* Those for everybody, then the database's, then the role's, then the role's in this database. */
 status MAY_YIELD stored_settings_apply(struct sql_session *s, const struct database_desc *database)
     MUST_CHECK;
 
@@ -298,8 +298,6 @@ status MAY_YIELD peers_signal(struct sql_context *c, enum session_signal signal,
                               uint32_t process_id, bool *found) MUST_CHECK;
 status MAY_YIELD peers_activity(struct sql_context *c, struct arena *a,
                                 const struct activity_query *q, struct activity *out) MUST_CHECK;
-bool MAY_YIELD   peers_cancel(struct sql_context *c, uint32_t process_id);
-bool MAY_YIELD   peers_terminate(struct sql_context *c, uint32_t process_id);
 
 /* ---- admit.c ---- */
 

@@ -274,7 +274,8 @@ static status normalise(struct heap *heap, const struct setting_def *d, const ch
         *out = heap_strdup(heap, text);
         return STATUS_OK;
     case SETTING_ENUM:
-        if (!enum_has(d->values, value, &found, &size))
+        if (!enum_has(d->values, value, &found, &size) && /* "on" and "off" have other spellings */
+            !(parse_bool(value, &b) && enum_has(d->values, b ? "on" : "off", &found, &size)))
             return invalid_value(d, value);
         *out = heap_must_alloc(heap, 1, size + 1);
         memcpy(*out, found, size);

@@ -173,9 +173,12 @@ static status apply_list(struct sql_session *s, const struct stored_settings *li
 
 status stored_settings_apply(struct sql_session *s, const struct database_desc *database)
 {
-    const struct role_desc *role;
+    const struct role_desc *role, *bootstrap;
 
     TRY_RETURN(catalog_role_by_oid(s->view, s->identity.login_oid, &role));
+    TRY_RETURN(catalog_role_by_oid(s->view, OID_ROLE_BOOTSTRAP, &bootstrap));
+    if (bootstrap != NULL)
+        TRY_RETURN(apply_list(s, &bootstrap->settings, STORED_FOR_EVERYBODY, "global"));
     for (size_t i = 0; i < database->settings.count; i++)
         TRY_RETURN(apply_one(s, &database->settings.items[i], "database"));
     if (role == NULL)
