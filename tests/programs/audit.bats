@@ -54,7 +54,7 @@ read|allowed|public.notes|select body from notes where k = $1|-
 read|failed|public.notes|select $1 / (k - $2) from notes|-
 ddl|refused|pay|drop table pay|must be owner of table pay
 role|refused|-|set role postgres|permission denied to set role "postgres"' ]
-    [[ $(entries '.time, .peer, .database, .role' --outcome failed) == 20*Z\|127.0.0.1:*\|postgres\|app ]]
+    [[ $(entries '.time, .peer, .database, .role' --outcome failed) == 20*Z\|127.0.0.1\|postgres\|app ]]
     run -0 admin audit verify --format tsv --no-header
     [[ $output == $'1\tok\t1\t9\t'* ]]
 

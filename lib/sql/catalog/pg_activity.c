@@ -1,6 +1,5 @@
 /* What goes on now: pg_settings, pg_stat_activity, pg_stat_database, pg_locks,
  * pg_blocking_pids(), pg_prepared_statements, pg_cursors. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "kv/keys.h"
@@ -82,24 +81,6 @@ static void row_time(struct rows *r, size_t at, int64_t time_us)
         row_int(r, at, time_us);
 }
 
-/* "127.0.0.1:5000", "[::1]:5000": address and port apart. */
-static void client_address(struct rows *r, const char *text)
-{
-    const char *colon = text != NULL ? strrchr(text, ':') : NULL;
-    const char *host = text;
-    size_t      n;
-
-    if (colon == NULL)
-        return;
-    n = (size_t)(colon - text);
-    if (n >= 2 && host[0] == '[') {
-        host++;
-        n -= 2;
-    }
-    row_text(r, COLUMN_AT(pg_stat_activity, client_addr), arena_cstr(r->a, slice_make(host, n)));
-    row_int(r, COLUMN_AT(pg_stat_activity, client_port), atoi(colon + 1));
-}
-
 static const char *wait_event_of(const struct lock_fact *l)
 {
     enum object_kind kind;
@@ -110,6 +91,7 @@ static const char *wait_event_of(const struct lock_fact *l)
     return kind == OBJECT_TABLE ? "relation" : "object";
 }
 
+/* client_addr stays null: there is no type inet. */
 static status activity_row(struct rows *r, const struct session_info *s,
                            const struct lock_fact *awaited)
 {
@@ -120,7 +102,6 @@ static status activity_row(struct rows *r, const struct session_info *s,
     row_int(r, COLUMN_AT(pg_stat_activity, usesysid), s->user_oid);
     row_text(r, COLUMN_AT(pg_stat_activity, usename), s->user);
     row_text(r, COLUMN_AT(pg_stat_activity, application_name), s->application_name);
-    client_address(r, s->client_address);
     row_time(r, COLUMN_AT(pg_stat_activity, backend_start), s->backend_start_us);
     row_time(r, COLUMN_AT(pg_stat_activity, xact_start), s->transaction_start_us);
     row_time(r, COLUMN_AT(pg_stat_activity, query_start), s->query_start_us);
