@@ -176,6 +176,8 @@ static status find_head(struct audit *a, struct arena *arena)
     TRY_RETURN(segments_list(a->segments, arena, &list, &count));
     while (count > 0 && a->head.seq == 0)
         TRY_RETURN(find_last_in(a, list[--count].first));
+    if (a->head.seq != 0) /* after a kill, what the chain continues from may not be durable */
+        TRY_RETURN(segments_sync_old(a->segments, list[count].first));
     a->written = a->synced = a->anchored = a->head;
     a->first = a->head.seq + 1;
     return STATUS_OK;

@@ -257,6 +257,18 @@ status segments_sync(struct segments *s)
     return st;
 }
 
+status segments_sync_old(struct segments *s, uint64_t first)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct env_file            *f;
+    status                      st;
+
+    TRY_RETURN(env_file_open(s->env, path_of(s, a, first), ENV_READ, &f));
+    st = env_file_sync(f, ENV_LANE_IO);
+    env_file_close(f);
+    return st_ok(st) ? sync_names(s) : st;
+}
+
 /* ---- reading ---- */
 
 static bool parse_name(const char *name, uint64_t *first)
@@ -294,7 +306,9 @@ static status read_whole(struct env_file *f, struct arena *a, slice *out)
     TRY_RETURN(env_file_size(f, &size));
     size = MIN(size, (uint64_t)READ_SIZE_MAX);
     out->data = data = arena_alloc(a, size + 1);
-    return env_file_read_at(f, data, size, 0, ENV_LANE_IO, &out->size);
+    TRY_RETURN(env_file_read_at(f, data, size, 0, ENV_LANE_IO, &out->size));
+    out->size = strnlen(data, out->size); /* a loss of power may leave a hole before later lines */
+    return STATUS_OK;
 }
 
 static status read_text(struct segments *s, struct arena *a, uint64_t first, slice *out)

@@ -24,6 +24,8 @@ status segments_append(struct segments *s, uint64_t seq, slice line, uint64_t si
 uint64_t         segments_started(const struct segments *s);
 /* Make what was appended before the call durable. One call at a time. */
 status MAY_YIELD segments_sync(struct segments *s) MUST_CHECK;
+/* The same for a file that an earlier life has left. */
+status MAY_YIELD segments_sync_old(struct segments *s, uint64_t first) MUST_CHECK;
 
 struct segment {
     uint64_t first, size;
@@ -32,7 +34,7 @@ struct segment {
 /* Those that exist now, oldest first. */
 status segments_list(struct segments *s, struct arena *a, struct segment **out, size_t *count)
     MUST_CHECK;
-/* The complete lines of one; none if it is gone. A line that cannot be decrypted is empty. */
+/* The complete lines of one, up to a zero byte; none if it is gone. A line that cannot be decrypted is empty. */
 status MAY_YIELD segments_read(struct segments *s, struct arena *a, uint64_t first, slice **lines,
                                size_t *count) MUST_CHECK;
 status MAY_YIELD segments_remove(struct segments *s, uint64_t first) MUST_CHECK;

@@ -368,11 +368,12 @@ void wire_put_error(struct wire *w, char type, const char *severity, status st)
 {
     const struct status_fields *f = status_fields(st);
     char                        position[16];
+    bool is_plain_warning = status_code(st) == ST_SUCCESS && strcmp(severity, "WARNING") == 0;
 
     wire_begin(w, type);
     put_field(w, 'S', severity);
     put_field(w, 'V', severity);
-    put_field(w, 'C', status_sqlstate(st));
+    put_field(w, 'C', is_plain_warning ? "01000" : status_sqlstate(st));
     put_field(w, 'M', status_message(st));
     put_field(w, 'D', f->detail);
     put_field(w, 'H', f->hint);

@@ -143,6 +143,22 @@ role|refused|-|set role postgres|permission denied to set role "postgres"' ]
     [ "$(cat "$STORE"/audit/node-1/* | wc -c)" -lt 1200000 ]
 }
 
+@test "while the log cannot be written, entries wait, then audited statements are refused, and a loss is recorded" {
+    start_node "$STORE"
+    q 'create role app login'
+    touch "$STORE/audit" # in the place of the directory
+    admin settings set audit.classes read
+    select_often() { yes "select 1 as $(printf 'a%.0s' {1..1500});" | head -700 | psql -X -q -v ON_ERROR_STOP=1 -U "$1" >/dev/null; }
+    run -3 select_often app
+    [[ $output == *'the audit log cannot be written'* ]]
+    select_often postgres
+    rm "$STORE/audit"
+    until_true 30 as app 'select 1'
+    [[ $(entries .action --class audit) == *'lost '*' entries while the log could not be written' ]]
+    [ "$(entries .seq --user app | wc -l)" -gt 500 ]
+    admin audit verify
+}
+
 @test "an encrypted store has an encrypted log, also across a rotation of its key" {
     local key=$BATS_TEST_TMPDIR/key
     (umask 077 && head -c 32 /dev/urandom >"$key")

@@ -20,6 +20,11 @@ static void no_literal_stays(void **state)
           "SELECT $1, $2, $3, $4, $5, $6 LIMIT $7");
     check("ALTER ROLE r PASSWORD 'x'; select 2", 100, "ALTER ROLE r PASSWORD $1");
     check("/* x */ select -5", 100, "select -$1");
+    check("alter user r password \"x\" login", 100, "alter user r password $1 login");
+    check("alter role r set a.b to x", 100, "alter role r set a.b to $1");
+    check("set local a.b = x", 100, "set local a.b = $1");
+    check("set search_path = x", 100, "set search_path = x");
+    check("select role, password from t", 100, "select role, password from t");
     check("", 100, "");
 }
 
