@@ -72,3 +72,12 @@ rises_through() {
     start_node "$BATS_TEST_TMPDIR/store"
     [ "$(values s 1)" -gt 203 ]
 }
+
+@test "a rollback of ALTER SEQUENCE undoes the values that followed it" {
+    start_node
+    q 'create sequence s'
+    [ "$(values s 3)" = '1 2 3' ]
+    [ "$(q "begin; alter sequence s maxvalue 3 cycle; select nextval('s'); rollback; select nextval('s')" | paste -sd ' ')" = '1 4' ]
+    [ "$(q "begin; alter sequence s as int; select setval('s', 1, false); rollback; select nextval('s')" | paste -sd ' ')" = '1 5' ]
+    [ "$(q "alter sequence s start 2; select last_value, is_called from s; select nextval('s')" | paste -sd ' ')" = '5|t 6' ]
+}

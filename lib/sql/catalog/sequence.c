@@ -18,6 +18,11 @@ status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t
     return STATUS_OK;
 }
 
+status sequence_give_out_first(struct catalog_view *v, const struct table_desc *t)
+{
+    return sequence_ask_set(v->catalog, t, (struct sequence_position){t->sequence.first, true});
+}
+
 /* ---- sessions ---- */
 
 struct taken {

@@ -2,7 +2,7 @@
  *
  * Values are outside transactions: what was taken is never given back. They come in order through
  * all nodes; a fault may skip some (docs/design/25-sequences.md). A sequence's position lives under
- * its storage_id. RESTART takes a new storage_id, which makes it transactional. */
+ * its storage_id. ALTER SEQUENCE takes a new storage_id, which makes it transactional. */
 #ifndef LINERA_SQL_CATALOG_SEQUENCE_H
 #define LINERA_SQL_CATALOG_SEQUENCE_H
 
@@ -30,6 +30,10 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
 /* The sequence's columns last_value and is_called. MAY_YIELD. */
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
                      bool *is_called) MUST_CHECK;
+
+/* Count `first` as given out, in the new storage of `t`. */
+status MAY_YIELD sequence_give_out_first(struct catalog_view *v, const struct table_desc *t)
+    MUST_CHECK;
 
 /* For store_on_hand_over(): lets the next leaseholder continue without a gap. */
 void MAY_YIELD sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins);

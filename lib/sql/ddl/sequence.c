@@ -113,30 +113,25 @@ static status check_inside(const char *what, int64_t v, const struct sequence_de
     return STATUS_OK;
 }
 
-static status apply_restart(const struct ddl *d, const struct sequence_options *o,
-                            struct table_desc *t, bool create)
+/* A changed sequence continues in new storage. So a rollback also undoes the values that were taken
+ * by the new definition. */
+static status move_position(const struct ddl *d, const struct sequence_options *o,
+                            struct table_desc *t)
 {
     struct sequence_desc *q = &t->sequence;
     uint32_t              storage;
-    int64_t               last;
-    bool                  is_called;
+    int64_t               first = q->start;
+    bool                  is_called = false;
 
-    if (create) {
-        q->first = q->start;
-        return STATUS_OK;
-    }
-    if (o->restart == NULL) {
-        TRY_RETURN(sequence_read(d->v, t, &last, &is_called));
-        return check_inside("RESTART", last, q);
-    }
-    if (o->restart->arg != NULL)
-        TRY_RETURN(defelem_int64(d, o->restart, &q->first));
-    else
-        q->first = q->start;
-    TRY_RETURN(check_inside("RESTART", q->first, q));
+    if (o->restart == NULL)
+        TRY_RETURN(sequence_read(d->v, t, &first, &is_called));
+    else if (o->restart->arg != NULL)
+        TRY_RETURN(defelem_int64(d, o->restart, &first));
+    TRY_RETURN(check_inside("RESTART", first, q));
     TRY_RETURN(catalog_new_oid(d->v, &storage));
     t->storage_id = storage;
-    return STATUS_OK;
+    q->first = first;
+    return is_called ? sequence_give_out_first(d->v, t) : STATUS_OK;
 }
 
 /* The owning column: its own note of the sequence is what DROP looks at. */
@@ -230,7 +225,10 @@ status sequence_apply_options(const struct ddl *d, struct table_desc *sequence,
     if (q->cache <= 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "CACHE (%lld) must be greater than zero",
                           (long long)q->cache);
-    TRY_RETURN(apply_restart(d, &o, sequence, create));
+    if (create)
+        q->first = q->start;
+    else if (o.owned_by == NULL || count > 1)
+        TRY_RETURN(move_position(d, &o, sequence));
     if (o.owned_by == NULL)
         return STATUS_OK;
     TRY_RETURN(forget_owner(d, q, sequence->oid));
