@@ -46,6 +46,7 @@ static bool wants_steps(const job_record *j)
 
 status job_step_begin(struct job_step *s, struct txn *t, struct arena *a)
 {
+    s->attempts++;
     s->pause_us = 0;
     TRY_RETURN(job_lock(t, s->id, LOCK_WAIT, a, &s->job));
     return wants_steps(s->job) && s->job->node == s->runner->node ? STATUS_OK : STATUS_NO_DATA;

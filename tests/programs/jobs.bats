@@ -17,6 +17,7 @@ admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
 job() { admin job list --format json | jq -r "[.jobs[] | select(.kind == \"schema change\")] | max_by(.id).$1"; }
 job_is() { [[ "$(job "$1")" == "$2"* ]]; }
 sql() { on "$1" "$2" 300s; }
+is_true() { [ "$(sql "$1" "$2")" = t ]; }
 
 large_table() {
     three_nodes
@@ -151,4 +152,21 @@ stalled() {
     expect b 23503
     expect c ''
     say c 'commit; select count(*) from big where k = 7' 80
+}
+
+@test "a foreign key is validated from another node while writers keep changing the rows" {
+    large_table
+    admin range split big 2000
+    admin range split big 6000
+    admin range scatter big
+    printf '\\set id random(1, 8000)\nupdate big set u = u + 1 where id = :id\n' >"$BATS_TEST_TMPDIR/script"
+    local node writers=() result=0
+    for node in 1 2 3; do
+        pgbench -n -T 600 -R 200 -f "$BATS_TEST_TMPDIR/script" "postgresql://postgres@$(field_of "$node" sql)/defaultdb" >/dev/null 3>&- &
+        writers+=($!)
+    done
+    until_true 60 is_true 1 'select count(*) > 20 from big where u <> id'
+    for node in 1 2 3; do on "$node" 'alter table big add foreign key (k) references t' 60s || result=$?; done
+    kill "${writers[@]}"
+    [ "$result" -eq 0 ]
 }

@@ -37,6 +37,8 @@ static const char *phase_of(const struct online *o)
     if (change->must_list_writers || change->n_writers > 0)
         return change->stage == STAGE_FILL ? "waiting for writers before build"
                                            : "waiting for writers before validation";
+    if (change->swaps > 0) /* it catches up between its attempts */
+        return phases[STAGE_SWAP];
     return change->stage == STAGE_FILL && o->copy != NULL ? "copying rows" : phases[change->stage];
 }
 

@@ -243,11 +243,22 @@ static status run_stage(struct work *w)
     }
 }
 
+/* An uncertain snapshot moves when it meets a newer row, and fails if a row before it has changed.
+ * Beside steady writers a long piece would fail like that every time. */
+static status take_certain_snapshot(struct txn *txn)
+{
+    txn_step(txn);
+    txn_set_certainty(txn, TXN_ASK_OR_WAIT);
+    return txn_begin_queries(txn);
+}
+
 status online_work(struct online *o)
 {
     struct work w = {.o = o, .piece.from = pb_slice(o->change->position)};
     status      st;
 
+    if (o->step->attempts > 1)
+        TRY_RETURN(take_certain_snapshot(o->d.c->txn));
     TRY_RETURN(ddl_open_table(&o->d, o->table, &w.table));
     st = run_stage(&w);
     table_close(w.copy.to);
