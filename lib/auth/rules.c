@@ -260,14 +260,15 @@ const struct auth_rule *rules_match(const struct auth_rules *r, const struct rul
     return NULL;
 }
 
-bool rules_trust_everybody(const struct auth_rules *r, const char *peer, bool has_tls)
+bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q)
 {
     for (const struct auth_rule *x = r->rules; x < r->rules + r->count; x++) {
-        if (!matches_peer(x, peer, has_tls) || !has_all(&x->databases))
+        if (!matches_peer(x, q->peer, q->has_tls) ||
+            (q->database == NULL && !has_all(&x->databases)))
             continue;
         if (x->method != AUTH_TRUST || x->client_cert != CLIENT_CERT_OPTIONAL)
             return false;
-        if (has_all(&x->users))
+        if (has_all(&x->users) && has_all(&x->databases))
             return true;
     }
     return false;

@@ -68,7 +68,8 @@ struct rule_query {
 /* NULL: no rule matches. */
 const struct auth_rule *rules_match(const struct auth_rules *r, const struct rule_query *q);
 
-/* Whether the control plane would take this peer for any role without a proof. */
-bool rules_trust_everybody(const struct auth_rules *r, const char *peer, bool has_tls);
+/* Whether the peer of `q` would be let in as any role without a proof: into the control plane if `q`
+ * has no database, else into all databases. */
+bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q);
 
 #endif

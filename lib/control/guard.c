@@ -85,30 +85,19 @@ static const struct {
     [FOR_ROLE] = {RIGHTS_ROLE, "a role"},
 };
 
-static status identify(const struct call *c, struct caller *out)
-{
-    const struct control_plane *p = c->plane;
-    const struct http_request  *r = c->request;
-    struct caller_request       asked = {
-              .client = login_client_of(r->peer, r->tls),
-              .authorization = r->authorization,
-              .rules_copy =
-            p->cluster != NULL ? cluster_setting_text(p->cluster, RULES_SETTING) : RULES_DEFAULT};
-
-    return login_identify_caller(p->login, c->arena, &asked, out);
-}
-
 status guard_caller(struct call *c)
 {
     enum operation_privilege privilege = c->operation->privilege;
     const struct tls_info   *tls = c->request->tls;
+    struct caller_request    asked = {.client = login_client_of(c->request->peer, tls),
+                                      .authorization = c->request->authorization};
     struct caller            caller;
 
     if (privilege == FOR_ANYBODY)
         return STATUS_OK;
     if (privilege == FOR_NODE && tls != NULL && tls->peer.kind == TLS_NODE)
         return http_admit(c->request);
-    TRY_RETURN(identify(c, &caller));
+    TRY_RETURN(login_identify_caller(c->plane->login, c->arena, &asked, &caller));
     c->role = caller.role;
     c->is_admin = caller.rights == RIGHTS_ADMIN;
     if (caller.rights < needs[privilege].rights)

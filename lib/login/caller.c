@@ -19,37 +19,21 @@ static status needs_credentials(void)
 
 /* ---- without an account ---- */
 
-struct trust_check {
-    const struct login_client *client;
-    bool                       is_trusted;
-};
-
-static status check_trust(struct sql_context *c, struct arena *a, void *arg)
+static status check_trust(struct sql_context *c, struct arena *a, void *attempt)
 {
-    struct trust_check *x = arg;
-    struct auth_rules   rules;
-    const char         *text;
+    const char *text;
 
     TRY_RETURN(cluster_setting_read(c->txn, a, RULES_SETTING, &text));
-    TRY_RETURN(rules_parse(a, text, &rules));
-    x->is_trusted = rules_trust_everybody(&rules, x->client->peer, x->client->has_tls);
-    return STATUS_OK;
+    return login_rules_trust(attempt, text) ? STATUS_OK : needs_credentials();
 }
 
-/* A peer that may name any role needs to name none. The node's copy of the rules suffices to refuse.
- * It suffices to allow only on a node without certificates, which listens on loopback alone: there,
- * nothing else could prove an operator who has to recover the ranges. */
-static status by_address(struct login *l, struct login_attempt *t, const char *rules_copy)
+/* A peer that may name any role needs to name none. */
+static status by_address(struct login *l, struct login_attempt *t)
 {
-    struct trust_check x = {.client = &t->client};
-    struct auth_rules  copy;
-
     t->method = auth_method_name(AUTH_TRUST);
-    TRY_RETURN(rules_parse(t->arena, rules_copy, &copy));
-    x.is_trusted = rules_trust_everybody(&copy, t->client.peer, t->client.has_tls);
-    if (x.is_trusted && l->options.has_certificates)
-        TRY_RETURN(login_transact(l, t, check_trust, &x));
-    return x.is_trusted ? STATUS_OK : needs_credentials();
+    if (!login_copy_trusts(l, t))
+        return needs_credentials();
+    return l->options.has_certificates ? login_transact(l, t, check_trust, t) : STATUS_OK;
 }
 
 /* ---- as a role ---- */
@@ -143,7 +127,7 @@ static status identify(struct login *l, struct login_attempt *t, const struct ca
         return STATUS_OK;
     }
     if (header == NULL && t->client.name == NULL)
-        return by_address(l, t, r->rules_copy);
+        return by_address(l, t);
     TRY_RETURN(header != NULL ? by_header(l, t, header) : by_name(l, t, t->client.name));
     if (!t->account.can_login)
         return status_new(ST_INVALID_AUTHORIZATION,

@@ -15,7 +15,6 @@ struct caller {
 struct caller_request {
     struct login_client client;
     const char         *authorization; /* the header; NULL: there is none */
-    const char         *rules_copy; /* this node's copy of the rules; read before the call yields */
 };
 
 /* *out is in `a`, and has no rights after an error.

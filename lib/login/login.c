@@ -68,6 +68,23 @@ struct login_client login_client_of(const char *peer, const struct tls_info *tls
 
 /* ---- the rule ---- */
 
+bool login_rules_trust(const struct login_attempt *t, const char *text)
+{
+    struct rule_query q = {
+        .peer = t->client.peer, .has_tls = t->client.has_tls, .database = t->database};
+    struct auth_rules rules;
+    status            st = rules_parse(t->arena, text, &rules);
+    bool              trusts = st_ok(st) && rules_trust_everybody(&rules, &q);
+
+    st_clear(st);
+    return trusts;
+}
+
+bool login_copy_trusts(const struct login *l, const struct login_attempt *t)
+{
+    return login_rules_trust(t, l->options.rules_copy(l->options.ctx));
+}
+
 struct finding {
     struct login_attempt        *attempt;
     const struct login_proposal *proposal; /* NULL: the settings as they are */
@@ -184,6 +201,11 @@ status login_begin(struct login *l, struct login_attempt *t)
     if (l->options.is_insecure) {
         t->asks = AUTH_TRUST;
         t->method = "insecure";
+        return STATUS_OK;
+    }
+    if (t->database != NULL && !l->options.has_certificates && login_copy_trusts(l, t)) {
+        t->asks = AUTH_TRUST;
+        t->method = auth_method_name(AUTH_TRUST);
         return STATUS_OK;
     }
     TRY_RETURN(login_transact(l, t, find_rule, &f));

@@ -1,7 +1,7 @@
 /* lib/login/login.h: who may come in, for SQL and the control plane alike (docs/design/28-logins.md).
  *
  * A protocol calls login_begin(), obtains the proof that it asks for, and reports the outcome to
- * login_end(). Rules and roles are read for each attempt. Everything belongs to the node's worker. */
+ * login_end(). Everything belongs to the node's worker. */
 #ifndef LINERA_LOGIN_LOGIN_H
 #define LINERA_LOGIN_LOGIN_H
 
@@ -18,6 +18,9 @@ struct login_options {
     bool is_insecure;        /* believe every client; no rule applies */
     bool has_certificates;   /* so an administrator's certificate can stand in for the ranges */
     struct metrics *metrics; /* borrowed; may be NULL */
+    /* This node's copy of the rules, until the caller yields. Only `is_insecure` needs none. */
+    const char *(*rules_copy)(void *ctx);
+    void *ctx;
 };
 
 struct login *login_new(struct env *env, const struct login_options *options);

@@ -34,6 +34,13 @@ struct login {
 
 /* ---- login.c ---- */
 
+/* Whether these rules let the client in as any role. */
+bool login_rules_trust(const struct login_attempt *t, const char *text);
+/* The same for this node's copy. That suffices to refuse. It suffices to allow only on a node without
+ * certificates, which listens on loopback alone: there, nothing else could prove an operator who has
+ * to recover the ranges. */
+bool login_copy_trusts(const struct login *l, const struct login_attempt *t);
+
 /* What a setting would be. */
 struct login_proposal {
     const char *setting, *value;

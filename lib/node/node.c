@@ -226,6 +226,13 @@ static void list_names(struct node *n)
     n->control.name_count = count;
 }
 
+static const char *rules_copy(void *ctx)
+{
+    const struct node *n = ctx;
+
+    return n->cluster != NULL ? cluster_setting_text(n->cluster, RULES_SETTING) : RULES_DEFAULT;
+}
+
 /* Once, when the node has its cluster or begins to wait for one. */
 static status start_http(void *ctx)
 {
@@ -240,6 +247,8 @@ static status start_http(void *ctx)
         return STATUS_OK;
     n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
                                                          .has_certificates = n->tls != NULL,
+                                                         .rules_copy = rules_copy,
+                                                         .ctx = n,
                                                          .metrics = n->metrics});
     n->control.metrics = n->metrics;
     n->control.clock = n->clock;
@@ -471,7 +480,7 @@ static status temp_dir_ready(struct node *n, struct arena *a, const char **out)
     return STATUS_OK;
 }
 
-/* The control plane decides by this node's copy of the rules. */
+/* Logins on loopback may be decided by this node's copy of the rules. */
 static void refresh_rules(struct node *n)
 {
     status st = n->http != NULL && !is_in_memory(n)

@@ -54,23 +54,27 @@ static void matching(void **state)
     assert_int_equal(line_for(text, FROM("198.51.100.1", true, "+staff", "d")), 6);
 }
 
-static bool trusts_loopback(const char *text)
+static bool trusts_loopback(const char *text, const char *database)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct auth_rules           rules;
 
     assert_st_ok(rules_parse(a, text, &rules));
-    return rules_trust_everybody(&rules, "127.0.0.1", true);
+    return rules_trust_everybody(&rules, &FROM("127.0.0.1", true, NULL, database));
 }
 
 static void everybody(void **state)
 {
     (void)state;
-    assert_true(trusts_loopback(RULES_DEFAULT));
-    assert_false(trusts_loopback("host all a all trust"));
-    assert_false(trusts_loopback("host d all all trust"));
-    assert_false(trusts_loopback("hostssl all all all trust clientcert=verify-ca"));
-    assert_false(trusts_loopback("host all postgres all md5\nhost all all all trust"));
+    assert_true(trusts_loopback(RULES_DEFAULT, NULL));
+    assert_true(trusts_loopback(RULES_DEFAULT, "d"));
+    assert_false(trusts_loopback("host all a all trust", NULL));
+    assert_false(trusts_loopback("host d all all trust", NULL));
+    assert_false(trusts_loopback("host d all all trust", "e"));
+    assert_false(trusts_loopback("hostssl all all all trust clientcert=verify-ca", NULL));
+    assert_false(trusts_loopback("host all postgres all md5\nhost all all all trust", NULL));
+    assert_true(trusts_loopback("host d all all reject\nhost all all all trust", NULL));
+    assert_false(trusts_loopback("host d all all reject\nhost all all all trust", "d"));
 }
 
 static void wrong_rules(void **state)

@@ -14,17 +14,16 @@ static status as_rules(struct arena *a, const char *text)
     struct auth_rules        rules;
 
     TRY_RETURN(rules_parse(a, text, &rules));
-    for (size_t i = 0; i < 2 * ARRAY_LEN(peers); i++) {
-        struct rule_query       q = {.peer = peers[i / 2],
+    for (size_t i = 0; i < 4 * ARRAY_LEN(peers); i++) {
+        struct rule_query       q = {.peer = peers[i / 4],
                                      .has_tls = i % 2,
+                                     .database = i % 4 < 2 ? "d" : NULL,
                                      .user = user,
                                      .groups = &user,
                                      .group_count = 1};
         const struct auth_rule *rule = rules_match(&rules, &q);
 
-        ASSERT(!rules_trust_everybody(&rules, q.peer, q.has_tls) || rule->method == AUTH_TRUST);
-        q.database = "d";
-        (void)rules_match(&rules, &q);
+        ASSERT(!rules_trust_everybody(&rules, &q) || rule->method == AUTH_TRUST);
     }
     return STATUS_OK;
 }

@@ -95,6 +95,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     kill -KILL "$(<a.pid)"
     wait "$(<a.pid)" || start a
     run -4 admin a status
+    PGPASSWORD=wrong fails 'authentication failed' sql a 'select 1'
     LINERA_PASSWORD=postgres-secret admin a -U postgres settings set auth.rules 'host all all all reject' --force
     LINERA_PASSWORD=postgres-secret run -4 admin a -U postgres status
     stop a
