@@ -35,7 +35,7 @@ struct change_listener {
 
 /* The versions as the identity keeps them. They take effect in rpc once they are durable. */
 struct upgrade {
-    uint32_t        fence, active;
+    uint32_t         fence, active;
     struct env_mutex lock; /* one step at a time */
 };
 
@@ -95,7 +95,7 @@ status MAY_YIELD witness_load(struct cluster *c) MUST_CHECK;
 status MAY_YIELD witness_save(struct cluster *c, bool sync) MUST_CHECK;
 /* Nodes and settings, so that a restarted node finds the others. */
 status MAY_YIELD knowledge_load(struct cluster *c) MUST_CHECK;
-status MAY_YIELD knowledge_save(struct cluster *c) MUST_CHECK;
+status MAY_YIELD knowledge_save(struct cluster *c, bool sync) MUST_CHECK;
 
 /* ---- life.c: one process for each node ---- */
 

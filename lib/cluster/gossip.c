@@ -528,7 +528,7 @@ static void save_if_changed(struct cluster *c)
     status st = c->has_met ? witness_save(c, true) : STATUS_OK;
 
     if (st_ok(st) && c->unsaved)
-        st = knowledge_save(c);
+        st = knowledge_save(c, false);
     if (st_ok(st))
         st = upgrade_follow(c);
     if (!st_ok(st))

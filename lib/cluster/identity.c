@@ -195,12 +195,12 @@ status knowledge_load(struct cluster *c)
     return STATUS_OK;
 }
 
-status knowledge_save(struct cluster *c)
+status knowledge_save(struct cluster *c, bool sync)
 {
     SCOPED(arena) struct arena *arena = arena_new(env_heap(c->env), NULL);
     Cluster__Gossip             g = CLUSTER__GOSSIP__INIT;
 
     c->unsaved = false;
     gossip_fill(c, false, arena, &g);
-    return save(c, KNOWLEDGE_KEY, &g.base, false);
+    return save(c, KNOWLEDGE_KEY, &g.base, sync);
 }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "cluster/audit_classes.h"
+#include "cluster/cluster_internal.h"
 #include "cluster/setting_read.h"
 #include "cluster/version.h"
 #include "kv/keys.h"
@@ -190,6 +191,9 @@ static status change(struct cluster *c, struct txn_system *txns, const char *nam
         cluster_put_setting(c, name, value, version);
     else if (final != 0) /* whoever has let the node go may have died before it told anybody */
         cluster_put_setting(c, name, node_state_name(NODE_DECOMMISSIONED), final);
+    /* Nodes read their copies, not the ranges: a crash must not take the only copy. */
+    if (st_ok(st))
+        st_clear(knowledge_save(c, true));
     return st;
 }
 

@@ -3,7 +3,7 @@
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
 
-enum { SEEDS = 6, LIVES = 5, ENTRIES_MAX = 40, PAUSE_MAX_US = 40 * 1000 };
+enum { SEEDS = 10, LIVES = 5, ENTRIES_MAX = 40, PAUSE_MAX_US = 40 * 1000 };
 
 static const char *ask(struct control_node *n, const char *request)
 {
