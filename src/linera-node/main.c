@@ -23,6 +23,7 @@
 #include "env/file.h"
 #include "log_output.h"
 #include "network.h"
+#include "node/certificates.h"
 #include "node/node.h"
 #include "report.h"
 #include "service.h"
@@ -353,10 +354,10 @@ static status start(struct server *s)
     TRY_RETURN(env_on_signal(s->env, SIGUSR2, on_unused_signal, NULL));
     network_complete(s->env, &o, &s->names);
     keep_ports(s, &o);
+    if (certificates_are_wanted(s->env, &o))
+        report_use_certificates(a->certs, a->store);
     TRY_RETURN(start_with_password(s, &o));
     note_ports(s);
-    if (node_certs(s->node) != NULL)
-        report_use_certificates(a->certs, a->store);
     sodium_memzero(s->store_key, sizeof s->store_key); /* the store has what it needs of them */
     sodium_memzero(s->old_store_key, sizeof s->old_store_key);
     return announce(s);
