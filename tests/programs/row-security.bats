@@ -145,3 +145,28 @@ notes() {
     run -1 as_ann 'select count(*) from nested'
     [[ $output == *'permission denied for table customers'* ]]
 }
+
+@test "long chains of policies and of writable views end with an answer or an error" {
+    start_node mem: --sql-memory 512MiB
+    local i deep
+    deep=$(printf ' + 1%.0s' {1..900})
+    {
+        echo 'create role ann; create table p0 (a int); insert into p0 values (1); create view deep0 as select a, a b from p0;'
+        echo 'create view wide0 as table deep0;'
+        for i in {1..60}; do
+            echo "create view deep$i as select a, b $deep b from deep$((i - 1)); create view wide$i as select a, b + b b from wide$((i - 1));"
+        done
+        for i in {1..400}; do
+            echo "create table p$i as table p0; alter table p$i enable row level security; create policy p on p$i using (a in (table p$((i - 1))));"
+        done
+        echo 'grant all on all tables in schema public to ann;'
+    } | psql -X -q -1 -v ON_ERROR_STOP=1
+    [ "$(as_ann 'table p40')" = 1 ]
+    run as_ann 'table p400'
+    [[ $output == 1 || $output == *'stack depth limit exceeded'* ]]
+    [ "$(q 'update deep1 set a = 1 returning b')" = 901 ]
+    run -1 q 'update deep60 set a = 1 returning b'
+    [[ $output == *'stack depth limit exceeded'* ]]
+    run -1 q 'set statement_timeout = 500; update wide60 set a = 1 returning b'
+    [[ $output == *'statement timeout'* || $output == *memory* ]]
+}

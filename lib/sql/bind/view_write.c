@@ -6,6 +6,8 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/catalog/policy.h"
 
+enum { CHAIN_DEPTH_MAX = 1000 };
+
 struct view_step {
     const struct table_desc *view, *next; /* what it reads */
     struct query            *query;
@@ -119,6 +121,49 @@ static status read_step(struct scope *s, const struct table_desc *view, struct v
     return catalog_hold_by_oid(c->catalog, q->tables[0]->table->oid, HOLD_WRITE, &out->next);
 }
 
+static bool deepen(struct expr **e, void *ctx);
+
+static bool deepen_in_query(struct expr **e, int levels, void *deepest)
+{
+    int depth = 0;
+
+    (void)deepen(e, &depth);
+    *(int *)deepest = MAX(*(int *)deepest, depth + levels);
+    return true;
+}
+
+/* Raise *ctx to the depth of the expression, its subqueries included. */
+static bool deepen(struct expr **e, void *ctx)
+{
+    int depth = 0;
+
+    if ((*e)->kind == EXPR_SUBQUERY)
+        (void)query_walk((*e)->subquery.query, 1, deepen_in_query, &depth);
+    (void)expr_walk_children(*e, deepen, &depth);
+    *(int *)ctx = MAX(*(int *)ctx, depth + 1);
+    return true;
+}
+
+/* Each computed column takes the place of a leaf in the one above, so their depths add up. */
+static status check_depth(const struct scope *s)
+{
+    int sum = 0;
+
+    for (size_t i = 0; i < s->step_count; i++) {
+        const struct query *q = s->steps[i].query;
+        int                 deepest = 0;
+
+        for (size_t k = 0; k < q->target_count; k++)
+            (void)deepen(&q->targets[k].expr, &deepest);
+        sum += deepest;
+    }
+    if (sum <= CHAIN_DEPTH_MAX)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded"),
+        "The columns of the views are nested too deeply: write to the table instead.");
+}
+
 status view_chain_find(struct scope *s, const struct table_desc **t)
 {
     size_t capacity = 0;
@@ -129,7 +174,7 @@ status view_chain_find(struct scope *s, const struct table_desc **t)
         *t = s->steps[s->step_count++].next;
         ASSERT(*t != NULL); /* expanding the view has held it */
     }
-    return STATUS_OK;
+    return check_depth(s);
 }
 
 static int add_entry(struct scope *s, const struct table_desc *t, const char *alias, uint32_t role)
