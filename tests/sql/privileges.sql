@@ -77,6 +77,16 @@ comment on column t.a is 'no';
 \set VERBOSITY default
 insert into ident (a) values (1);
 select currval('ident_id_seq');
+select nextval('ident_id_seq');
+copy ident (a) from stdin;
+2
+\.
+create view front as select * from ident;
+grant insert on front to cat;
+set session authorization cat;
+insert into front (a) values (3);
+set session authorization bob;
+drop view front;
 set session authorization ann;
 grant references (a), select (a) on t to bob;
 grant usage on s to bob;

@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/catalog/sequence.h"
 
 /* UPDATE, DELETE, RETURNING, and what INSERT shares with them. */
 
@@ -14,6 +15,7 @@ status bind_column_default(struct scope *s, const struct table_desc *t,
 
         args[0] = expr_const(b->a, OID_REGCLASS, (datum){.i = column->sequence_oid}, -1);
         TRY_RETURN(bind_call(s, "nextval", args, 1, -1, &e));
+        e->call.fn = sequence_identity_function(b->a, e->call.fn);
         return bind_coerce_assignment(b->c, b->a, e, column->type, column->typmod, column->name,
                                       out);
     }

@@ -68,15 +68,6 @@ void sequence_session_free(struct sequence_session *s)
     heap_free(s);
 }
 
-/* Whether the sequence is an identity column's, in a table that the user may write. */
-static bool serves_identity(const struct sql_context *c, const struct table_desc *sequence)
-{
-    const struct table_desc *t = catalog_peek_table(c->catalog, sequence->sequence.owner_table_oid);
-
-    return t != NULL && t->columns[sequence->sequence.owner_column - 1].identity != IDENTITY_NONE &&
-           access_has_column(c->catalog, c->user_oid, t, 0, ACL_INSERT | ACL_UPDATE);
-}
-
 /* What each function needs: one of these privileges, or none. */
 enum {
     FOR_IDENTITY = 0,
@@ -93,8 +84,7 @@ static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
         return status_new(ST_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
     if ((*out)->kind != RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", (*out)->name);
-    if (any == FOR_IDENTITY || access_has_relation(c->catalog, c->user_oid, *out, any) ||
-        (any == TO_ADVANCE && serves_identity(c, *out)))
+    if (any == FOR_IDENTITY || access_has_relation(c->catalog, c->user_oid, *out, any))
         return STATUS_OK;
     return access_denied(*out);
 }
