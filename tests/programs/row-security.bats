@@ -153,9 +153,8 @@ notes() {
     {
         echo 'create role ann; create table p0 (a int); insert into p0 values (1); create view deep0 as select a, a b from p0;'
         echo 'create view wide0 as table deep0;'
-        for i in {1..60}; do
-            echo "create view deep$i as select a, b $deep b from deep$((i - 1)); create view wide$i as select a, b + b b from wide$((i - 1));"
-        done
+        for i in {1..5}; do echo "create view deep$i as select a, b $deep b from deep$((i - 1));"; done
+        for i in {1..60}; do echo "create view wide$i as select a, b + b b from wide$((i - 1));"; done
         for i in {1..400}; do
             echo "create table p$i as table p0; alter table p$i enable row level security; create policy p on p$i using (a in (table p$((i - 1))));"
         done
@@ -165,7 +164,7 @@ notes() {
     run as_ann 'table p400'
     [[ $output == 1 || $output == *'stack depth limit exceeded'* ]]
     [ "$(q 'update deep1 set a = 1 returning b')" = 901 ]
-    run -1 q 'update deep60 set a = 1 returning b'
+    run -1 q 'update deep5 set a = 1 returning b'
     [[ $output == *'stack depth limit exceeded'* ]]
     run -1 q 'set statement_timeout = 500; update wide60 set a = 1 returning b'
     [[ $output == *'statement timeout'* || $output == *memory* ]]
