@@ -1,5 +1,5 @@
 /* Passwords: asking for one on the terminal, and \password. */
-#include <signal.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <termios.h>
@@ -14,32 +14,27 @@ void password_free(char *password)
     free(password);
 }
 
-static void on_interrupt(int signum)
-{
-    (void)signum; /* the read fails, and that is all it takes */
-}
-
+/* Ctrl-C ends the line here, in place of a signal, so the terminal always gets its echo back. */
 static char *read_unseen(FILE *terminal, const struct termios *before, const char *prompt)
 {
-    struct sigaction action = {.sa_handler = on_interrupt}, outer;
-    struct termios   unseen = *before;
-    char            *line = NULL;
-    size_t           capacity = 0;
+    struct termios unseen = *before;
+    char           line[LINE_MAX], *password = NULL;
+    ssize_t        size;
 
-    unseen.c_lflag &= ~(tcflag_t)ECHO;
-    sigaction(SIGINT, &action, &outer);
+    unseen.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
+    unseen.c_cc[VEOL] = before->c_cc[VINTR];
     tcsetattr(fileno(terminal), TCSAFLUSH, &unseen);
     fputs(prompt, terminal);
-    if (getline(&line, &capacity, terminal) > 0 && !ferror(terminal)) {
-        line[strcspn(line, "\n")] = '\0';
-    } else {
-        free(line);
-        line = NULL;
-    }
+    size = read(fileno(terminal), line, sizeof line);
+    if (size > 0 && line[size - 1] == '\n')
+        password = strndup(line, (size_t)size - 1);
+    explicit_bzero(line, sizeof line);
+    if (password == NULL)
+        tcflush(fileno(terminal),
+                TCIFLUSH); /* the rest of a long line must not become a statement */
     tcsetattr(fileno(terminal), TCSANOW, before);
-    sigaction(SIGINT, &outer, NULL);
     fputc('\n', terminal);
-    return line;
+    return password;
 }
 
 char *password_ask(const char *prompt)
@@ -50,7 +45,7 @@ char *password_ask(const char *prompt)
 
     if (terminal == NULL)
         return NULL;
-    setbuf(terminal, NULL); /* a buffer would keep a copy */
+    setbuf(terminal, NULL);
     if (tcgetattr(fileno(terminal), &before) == 0)
         password = read_unseen(terminal, &before, prompt);
     fclose(terminal);
