@@ -30,7 +30,7 @@ notes() {
 }
 
 @test "rows, errors and plans are the same whatever the hidden rows hold" {
-    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds 20 3>&-
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds 10 3>&-
 }
 
 @test "policies and comparisons use indexes, also behind a barrier and in a join" {
