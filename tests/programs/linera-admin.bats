@@ -244,6 +244,7 @@ teardown() {
     local psql=$!
     until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do :; done
     crash_report 'select 2'
+    linera-admin settings set audit.classes control
     linera-admin token create postgres
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs
     kill -INT "$psql"

@@ -158,6 +158,7 @@ refused() {
     until [ "$(api sessions | jq '.sessions | length')" = 1 ]; do :; done
     curl -sf -o /dev/null -H 'Content-Type: application/json' -d '{"statement": "select 2", "node": 1, "time_ms": 1}' \
         "http://127.0.0.1:$HTTP_PORT/api/v1/refusals"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" settings set audit.classes control
     linera-admin --http "127.0.0.1:$HTTP_PORT" token create postgres
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "http://127.0.0.1:$HTTP_PORT" findings
     kill "$psql"
