@@ -10,7 +10,7 @@
 enum {
     NAME_DIGITS = 16,
     READ_SIZE_MAX = 64 << 20, /* far beyond what is ever written */
-    LOOK_US = 10 * 1000,      /* between two looks whether the open file still has its name */
+    LOOK_US = 1000,           /* between two looks whether the open file still has its name */
 };
 
 #define SUFFIX       ".log"

@@ -23,6 +23,7 @@ six_entries() {
     start_node "$STORE" "$@"
     admin settings set audit.classes read
     q 'select 1; select 2; select 3; select 4; select 5'
+    until_true 30 is_anchored
     end_node
     LOG=$(echo "$STORE"/audit/node-1/*.log)
 }
@@ -92,6 +93,7 @@ role|refused|-|set role postgres|permission denied to set role "postgres"' ]
     start_node "$STORE"
     finds 'cut-off 5 6'
     q 'select 1; select 2; select 3; select 4'
+    until_true 30 is_anchored
     end_node
     start_node "$STORE"
     finds 'cut-off 5 6'
@@ -254,6 +256,7 @@ insert into t values (1, 'SECRET2');
 select 'SECRET'::int, 8675309; -- SECRET
 create unique index concurrently on t (s) where s <> 'SECRET3';
 alter table t alter s type int using (s || 'SECRET')::int;
+create index concurrently on t ((s::int));
 comment on table t is 'SECRET';
 copy t from stdin;
 SECRET	SECRET

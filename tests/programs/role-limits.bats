@@ -72,9 +72,11 @@ node_with_app() {
     [[ $output == *'53200: the memory limit of the role "app" (linera.max_memory) is reached: 16777216 bytes'* ]]
     q "$big"
     app "select length(repeat('x', 10000000))"
-    app "select length(x), pg_sleep(600) from (select repeat(chr(120 + (random() / 2)::int), 10000000) offset 0) s (x)" 3>&- &
-    is_full() { ! app "select length(repeat('x', 10000000))"; }
-    until_true 30 is_full
+    app begin -c "declare c cursor for select repeat('x', 10000000 + i) from generate_series(1, 1) i" -c 'move 1 in c' \
+        -c 'select pg_sleep(600)' 3>&- &
+    until_true 30 answers "select query from pg_stat_activity where usename = 'app'" 'select pg_sleep(600)'
+    run -1 app "select length(repeat('x', 10000000))"
+    [[ $output == *linera.max_memory* ]]
     app 'select 1'
     q "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'"
 }
