@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --certs --class --connection-limit --database --format --from --http --lines --node --note --out --outcome --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --by --certs --class --connection-limit --database --format --from --http --lines --node --note --out --outcome --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -105,7 +105,7 @@ function __linera_admin_words
         case 'audit/tail/*--node'; set found ':node list'
         case 'audit/tail/*--class'; set found 'login control role ddl write read other audit'
         case 'audit/tail/*--outcome'; set found 'allowed refused failed'
-        case 'audit/tail/*-'; set found '--lines --node --after --user --class --outcome'
+        case 'audit/tail/*-'; set found '--lines --node --after --by --class --outcome'
         case 'audit/verify/*--node'; set found ':node list'
         case 'audit/verify/*-'; set found '--node'
         case 'init/*-'; set found '--force'

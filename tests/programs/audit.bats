@@ -46,7 +46,7 @@ select 1 / (k - 1) from notes;
 drop table pay;
 set role postgres;
 SQL
-    run -0 entries '.class, .outcome, .objects, .action, .reason' --user app
+    run -0 entries '.class, .outcome, .objects, .action, .reason' --by app
     # shellcheck disable=SC2016 # parameters of SQL
     [ "$output" = 'login|allowed|-|SQL login by trust|-
 write|allowed|public.notes|insert into notes values ($1, $2)|-
@@ -157,7 +157,7 @@ role|refused|-|set role postgres|permission denied to set role "postgres"' ]
     rm "$STORE/audit"
     until_true 30 as app 'select 1'
     [[ $(entries .action --class audit) == *'lost '*' entries while the log could not be written' ]]
-    [ "$(entries .seq --user app | wc -l)" -gt 500 ]
+    [ "$(entries .seq --by app | wc -l)" -gt 500 ]
     admin audit verify
 }
 
