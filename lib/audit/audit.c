@@ -58,10 +58,9 @@ static void write_waiting(struct audit *a)
         note_written(a, line);
         rest = slice_from(rest, line.size + 1);
     }
-    if (rest.size < a->waiting.size) {
+    if (rest.size > 0 && rest.size < a->waiting.size)
         memmove(a->waiting.data, rest.data, rest.size);
-        buf_cut(&a->waiting, rest.size);
-    }
+    buf_cut(&a->waiting, rest.size);
     metric_set(&a->metrics.waiting, (int64_t)(a->head.seq - a->written.seq));
     if (!st_ok(st))
         log_error_limited(env_log(a->env), &a->write_limit,
