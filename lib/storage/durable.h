@@ -106,11 +106,12 @@ void durable_stop(struct durable *d, status reason);
 /* ---- rotation of keys ---- */
 
 /* keyring_rotate(); all segments that exist are old from then on. */
-status MAY_YIELD durable_rotate_key(struct durable *d, const uint8_t store_key[STORE_KEY_SIZE]) MUST_CHECK;
+status MAY_YIELD durable_rotate_key(struct durable *d, const uint8_t store_key[STORE_KEY_SIZE])
+    MUST_CHECK;
 /* Segments of lower numbers are old. */
-uint64_t durable_new_key_from(const struct durable *d);
+uint64_t         durable_new_key_from(const struct durable *d);
 /* The first record behind the old segments. 0: none is left. UINT64_MAX: no other has begun. */
-uint64_t durable_old_key_end(const struct durable *d);
+uint64_t         durable_old_key_end(const struct durable *d);
 /* Have the next commit begin a segment. DISK_FULL: nothing has changed. */
 status MAY_YIELD durable_end_segment(struct durable *d) MUST_CHECK;
 

@@ -55,15 +55,15 @@ struct durable {
     struct env_file        *lock, *directory_lock; /* the second may be NULL */
     uint64_t                segment_size;
     uint64_t                checkpoint_bytes;
-    struct keyring         *keyring; /* NULL: the store is not encrypted */
-    uint64_t new_key_from; /* segments of lower numbers may have an old data key */
+    struct keyring         *keyring;      /* NULL: the store is not encrypted */
+    uint64_t                new_key_from; /* segments of lower numbers may have an old data key */
     void (*on_stop)(void *ctx, status reason);
     void *on_stop_ctx;
 
     /* the log */
     struct open_segment current;
     bool                has_current;
-    bool is_ended; /* it takes no further record */
+    bool                is_ended;     /* it takes no further record */
     uint64_t            offset;       /* of the next record in it */
     uint64_t            written_back; /* up to there the disk was told to begin, or it is durable */
     bool                is_writing_back;
@@ -161,8 +161,8 @@ void log_drop_recycled(struct durable *d);
 /* Have the next record begin a segment. No other fiber may write or make segments meanwhile. */
 status MAY_YIELD log_end_segment(struct durable *d) MUST_CHECK;
 /* Before closing: delete segments that a closed store does not need. */
-void log_trim(struct durable *d);
-void log_close(struct durable *d);
+void             log_trim(struct durable *d);
+void             log_close(struct durable *d);
 /* Have one segment of full size ready, e.g. after the start. */
 status MAY_YIELD log_make_ready(struct durable *d) MUST_CHECK;
 /* Hold some space, so that a store can start and shrink on a full disk. For a disk that is not

@@ -34,7 +34,7 @@ struct keyring {
     uint8_t          incarnation[16];
     struct data_key *keys; /* the last one is for new files */
     size_t           count;
-    char fingerprint[FINGERPRINT_SIZE]; /* of the store key */
+    char             fingerprint[FINGERPRINT_SIZE]; /* of the store key */
 };
 
 /* ---- the bytes of the file ---- */
@@ -237,14 +237,17 @@ static bool take_keys(struct keyring *k, slice bytes, const uint8_t *store_key)
 }
 
 /* No file may get the new data key before it is durable, so a second keyring is written first. */
-status keyring_rotate(struct keyring *k, struct env *env, const char *dir, const uint8_t store_key[STORE_KEY_SIZE])
+status keyring_rotate(struct keyring *k, struct env *env, const char *dir,
+                      const uint8_t store_key[STORE_KEY_SIZE])
 {
     struct keyring *next, before = *k;
     status          st;
 
     if (k->count >= KEYS_MAX)
-        return status_hint(status_new(ST_LIMIT_EXCEEDED, "store \"%s\" has had %zu keys, which is the limit",
-                          dir, k->count), "Replace the node by one with a new store.");
+        return status_hint(status_new(ST_LIMIT_EXCEEDED,
+                                      "store \"%s\" has had %zu keys, which is the limit", dir,
+                                      k->count),
+                           "Replace the node by one with a new store.");
     next = keyring_new(env, k->incarnation, k->count);
     memcpy(next->keys, k->keys, k->count * sizeof *k->keys);
     next->count = k->count;
@@ -254,7 +257,11 @@ status keyring_rotate(struct keyring *k, struct env *env, const char *dir, const
     if (st_ok(st)) {
         *k = *next;
         *next = before;
-        log_info(env_log(env), memcmp(k->fingerprint, before.fingerprint, FINGERPRINT_SIZE) != 0 ? "the store key was replaced" : "the data key was replaced", kv_u64("data_keys", k->count));
+        log_info(env_log(env),
+                 memcmp(k->fingerprint, before.fingerprint, FINGERPRINT_SIZE) != 0
+                     ? "the store key was replaced"
+                     : "the data key was replaced",
+                 kv_u64("data_keys", k->count));
     }
     keyring_free(next);
     return st;
@@ -264,7 +271,8 @@ struct keyring_info keyring_newest(const struct keyring *k)
 {
     const struct data_key *key = &k->keys[k->count - 1];
 
-    return (struct keyring_info){.id = key->id, .created_us = key->created_us, .fingerprint = get_u64be(k->fingerprint)};
+    return (struct keyring_info){
+        .id = key->id, .created_us = key->created_us, .fingerprint = get_u64be(k->fingerprint)};
 }
 
 static status open_bytes(struct env *env, const char *dir, slice bytes, const uint8_t *store_key,

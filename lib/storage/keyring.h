@@ -42,7 +42,8 @@ void             keyring_free(struct keyring *k);
 /* Replace the file durably by one that `store_key` wraps, with one more data key. Files get that key
  * from the return on. After an error `k` is unchanged, and the file is the old or the new one. One
  * call at a time. */
-status MAY_YIELD keyring_rotate(struct keyring *k, struct env *env, const char *dir, const uint8_t store_key[STORE_KEY_SIZE]) MUST_CHECK;
+status MAY_YIELD keyring_rotate(struct keyring *k, struct env *env, const char *dir,
+                                const uint8_t store_key[STORE_KEY_SIZE]) MUST_CHECK;
 
 /* Nothing in it is secret. */
 struct keyring_info {

@@ -349,7 +349,8 @@ void log_free_before(struct durable *d, uint64_t sequence)
 
         if (d->old[freed + 1].first_sequence > sequence)
             break;
-        if (s->is_ours && s->number >= d->new_key_from && d->recycles && d->recycled_count < RECYCLED_MAX) {
+        if (s->is_ours && s->number >= d->new_key_from && d->recycles &&
+            d->recycled_count < RECYCLED_MAX) {
             d->recycled[d->recycled_count++] = s->number;
         } else {
             unlink_segment(d, s->number);

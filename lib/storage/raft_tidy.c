@@ -219,7 +219,8 @@ static status move_segment(struct raft_log *l)
 static bool is_worth_moving(const struct raft_log *l)
 {
     const struct durable *d = l->d;
-    bool is_sparse = d->old_count > SEGMENTS_KEPT && l->stats.live_size < (d->old_count - 1) * d->segment_size / 2;
+    bool                  is_sparse = d->old_count > SEGMENTS_KEPT &&
+                     l->stats.live_size < (d->old_count - 1) * d->segment_size / 2;
     bool has_old_key = d->old_count > 1 && d->old[0].number < d->new_key_from;
 
     return (is_sparse || has_old_key) && l->floor >= d->old[1].first_sequence &&

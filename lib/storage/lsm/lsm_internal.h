@@ -43,32 +43,32 @@ struct lsm {
     bool                     is_flushing, is_closing;
     bool                     is_held; /* an ingestion holds back writes and new compactions */
     struct env_mutex         ingest_lock;
-    uint64_t                 flushes;       /* memtables that have become tables */
-    uint64_t        flush_failures;         /* memtables that could not be written, tries counted */
-    status          flush_error;            /* of the last flush */
-    unsigned        flush_failures_running; /* since one went well */
-    bool            compact_fails;          /* the last compaction did */
-    struct pick   **picks;                  /* the compactions under way */
-    size_t          pick_count, compactions_max;
-    uint64_t       *dead; /* numbers of tables whose files are to be deleted */
-    size_t          dead_count;
-    bool            is_deleting;
-    bool            is_resting;          /* level 0 is watched: rest_fiber() */
-    uint64_t        quiet_written;       /* bytes written when ... */
-    uint64_t        quiet_from_us;       /* ... it was last seen that some had been */
-    uint64_t        paced_ns;            /* when the next commit may be, if any is behind */
-    uint64_t        compaction_rate;     /* 0: the default */
-    uint64_t        compaction_paced_us; /* when the next write of a compaction may be */
-    uint64_t        drops; /* edits that took tables away whole: a compaction may have lost its */
-    struct env_cond idle;  /* something in the background has ended, or made room */
-    struct cached  *held;  /* what the last get returned lies in it, */
-    struct buf      copy;  /* or in this */
-    size_t          readers;
-    uint64_t        scrub_rate, scrub_interval_us;
-    struct fiber   *scrubber; /* NULL: there is none */
-    struct env_mutex keys_lock; /* one rotation or copy at a time */
-    uint64_t new_key_from; /* tables and manifests of lower numbers have an old data key */
-    bool is_rekeying;
+    uint64_t                 flushes; /* memtables that have become tables */
+    uint64_t         flush_failures;  /* memtables that could not be written, tries counted */
+    status           flush_error;     /* of the last flush */
+    unsigned         flush_failures_running; /* since one went well */
+    bool             compact_fails;          /* the last compaction did */
+    struct pick    **picks;                  /* the compactions under way */
+    size_t           pick_count, compactions_max;
+    uint64_t        *dead; /* numbers of tables whose files are to be deleted */
+    size_t           dead_count;
+    bool             is_deleting;
+    bool             is_resting;          /* level 0 is watched: rest_fiber() */
+    uint64_t         quiet_written;       /* bytes written when ... */
+    uint64_t         quiet_from_us;       /* ... it was last seen that some had been */
+    uint64_t         paced_ns;            /* when the next commit may be, if any is behind */
+    uint64_t         compaction_rate;     /* 0: the default */
+    uint64_t         compaction_paced_us; /* when the next write of a compaction may be */
+    uint64_t         drops; /* edits that took tables away whole: a compaction may have lost its */
+    struct env_cond  idle;  /* something in the background has ended, or made room */
+    struct cached   *held;  /* what the last get returned lies in it, */
+    struct buf       copy;  /* or in this */
+    size_t           readers;
+    uint64_t         scrub_rate, scrub_interval_us;
+    struct fiber    *scrubber;     /* NULL: there is none */
+    struct env_mutex keys_lock;    /* one rotation or copy at a time */
+    uint64_t         new_key_from; /* tables and manifests of lower numbers have an old data key */
+    bool             is_rekeying;
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -191,7 +191,7 @@ void MAY_YIELD lsm_scrub_stop(struct lsm *l);
 
 /* compact.c */
 /* Start compactions, a fiber each, as far as there is something to do and room for them. */
-void lsm_start_compaction(struct lsm *l);
+void           lsm_start_compaction(struct lsm *l);
 /* Sleep, but no longer than the store runs. */
 void MAY_YIELD lsm_pause(struct lsm *l, uint64_t us);
 

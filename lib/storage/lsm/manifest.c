@@ -32,7 +32,7 @@ struct manifest {
     const struct keyring *keyring; /* NULL: the store is not encrypted */
     struct env_file      *file;
     struct cipher        *cipher; /* of the file */
-    uint64_t key_id; /* of the data key behind it */
+    uint64_t              key_id; /* of the data key behind it */
     uint64_t              number;
     uint64_t              size;      /* what counts; the next record goes here */
     uint64_t              allocated; /* size of the file: zeros from `size` on */
@@ -87,7 +87,7 @@ static status fail(struct manifest *m, status st)
 
 /* A manifest on the way to its file. */
 struct writer {
-    uint64_t key_id;
+    uint64_t         key_id;
     struct manifest *m;
     uint64_t         number, edit, size;
     uint32_t         crc;

@@ -69,7 +69,7 @@ uint64_t manifest_number(const struct manifest *m);
 /* The data key of its file, in an encrypted store. */
 uint64_t manifest_key_id(const struct manifest *m);
 /* Have the next append begin a new file, if the disk has room. */
-void manifest_rewrite_soon(struct manifest *m);
+void     manifest_rewrite_soon(struct manifest *m);
 /* Whether an append failed for good. */
 bool     manifest_has_failed(const struct manifest *m);
 

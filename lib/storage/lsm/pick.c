@@ -157,8 +157,8 @@ static bool may_move(const struct pick_context *c, const struct pick *pk)
 {
     uint64_t size_min = c->picker->options.table_size / 4;
 
-    if (pk->below_count > 0 || pk->level == pk->output_level || pk->reason == PICK_GARBAGE || pk->reason == PICK_OLD_KEY ||
-        !are_apart(pk))
+    if (pk->below_count > 0 || pk->level == pk->output_level || pk->reason == PICK_GARBAGE ||
+        pk->reason == PICK_OLD_KEY || !are_apart(pk))
         return false;
     if (pk->input_count > 1 && pk->input_size / pk->input_count < size_min)
         return false;

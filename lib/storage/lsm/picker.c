@@ -583,7 +583,8 @@ struct pick *picker_pick_level0(struct picker *p, struct version *v, struct pick
     return pk;
 }
 
-struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound, struct pick *const *running, size_t running_count)
+struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound,
+                               struct pick *const *running, size_t running_count)
 {
     struct pick_context c;
     struct pick        *pk = NULL;

@@ -90,7 +90,8 @@ struct pick *picker_pick_garbage(struct picker *p, struct version *v, struct pic
                                  size_t running_count);
 
 /* Rewrites a table whose number is below `bound`. NULL: none is left, or they are running. */
-struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound, struct pick *const *running, size_t running_count);
+struct pick *picker_pick_older(struct picker *p, struct version *v, uint64_t bound,
+                               struct pick *const *running, size_t running_count);
 
 /* For idle times: the oldest tables of level 0, however few there are. NULL: there are none, or
  * they are running. */

@@ -179,7 +179,8 @@ status engine_list_keys(struct engine *e, struct engine_keys *out)
         uint64_t bound = kind == STORE_FILE_LOG ? durable_new_key_from(l->log) : l->new_key_from;
 
         if (kind == STORE_FILE_LOG || kind == STORE_FILE_TABLE || kind == STORE_FILE_MANIFEST)
-            TRY_RETURN(count_file(l, arena_printf(a, "%s/%s", l->path, names[i]), number < bound, out));
+            TRY_RETURN(
+                count_file(l, arena_printf(a, "%s/%s", l->path, names[i]), number < bound, out));
     }
     return STATUS_OK;
 }
