@@ -398,10 +398,11 @@ static void private_reads_wait(void **state)
 {
     static const char *const bounds[] = {"m"};
     struct scene             s;
-    struct order             o = {.n = &s.w.nodes[1]};
+    struct order             o;
 
     (void)state;
     scene_open(&s, bounds, ARRAY_LEN(bounds));
+    o = (struct order){.n = &s.w.nodes[1]};
     assert_int_equal(run(&s, &o, read_own_storage, NULL, NULL), ST_SUCCESS);
     scene_close(&s);
 }
