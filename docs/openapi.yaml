@@ -1066,9 +1066,10 @@ paths:
   /api/v1/certificates/rotate:
     post:
       summary: "Give every node a new key and certificate."
-      description: "Open connections continue. A node that does not answer keeps its certificate.\nWith --authority a new authority signs them, and
-        absent nodes follow when they are back. Clients with the old ca.crt or an old certificate work until the old authority is revoked. For
-        superusers. Command: linera-admin cert rotate."
+      description: "Open connections continue. A node that does not answer keeps its certificate. The rows with the state replaced are the old
+        certificates, which stay valid until they are revoked.\nWith --authority a new authority signs them, and absent nodes follow when they are
+        back. Clients with the old ca.crt or an old certificate work until the old authority is revoked. For superusers. Command: linera-admin cert
+        rotate."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: false
@@ -1101,8 +1102,9 @@ paths:
   "/api/v1/certificates/{serial}/revoke":
     post:
       summary: "Refuse a certificate or an old authority on all nodes."
-      description: "Connections that rest on it end. It is refused while a node depends on it: rotate first. Before you revoke an authority, give all
-        clients the new ca.crt and new certificates. For superusers. Command: linera-admin cert revoke."
+      description: "Connections that rest on it end. It is refused while a node depends on it: rotate first. It is also refused if your own
+        certificate depends on it. Before you revoke an authority, give all clients the new ca.crt and new certificates. For superusers. Command:
+        linera-admin cert revoke."
       parameters:
         - {name: serial, in: path, required: true, description: "Its serial number, in hexadecimal.", schema: {type: string}}
         - {$ref: "#/components/parameters/IdempotencyKey"}

@@ -180,6 +180,13 @@ static const char *tls_only_file(const struct certs *c, struct arena *a)
     return arena_printf(a, "%s/" TLS_ONLY_FILE, c->store_dir);
 }
 
+bool certs_are_required(struct env *env, const char *store)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+
+    return env_file_exists(env, arena_printf(a, "%s/" CERT_DIR_NAME "/" TLS_ONLY_FILE, store));
+}
+
 static status refuse_plain(struct certs *c, struct arena *a)
 {
     TRY_RETURN(cert_dir_make(c->env, c->store_dir));
@@ -213,6 +220,11 @@ static uint64_t run_round(struct certs *c)
 
     for (size_t i = 0; i < s.count; i++) {
         all_answered &= s.nodes[i].certificate != NULL;
+        if (s.nodes[i].is_distrusted)
+            log_warn_limited(env_log(c->env), &c->distrust_limit,
+                             "no trust between this node and another; a node that was down while "
+                             "its authority was revoked needs --join and --token",
+                             kv_u64("other", s.nodes[i].node_id));
         if (c->is_due && s.nodes[i].has_key)
             warn(c, "could not renew the certificate", enrol_again(c, s.nodes[i].node_id));
     }
@@ -280,10 +292,18 @@ static status load_or_found(struct certs *c)
 {
     SCOPED(cert_dir) struct cert_dir d = {0};
     const struct certs_options      *o = &c->options;
+    bool                             has_nothing;
 
     TRY_RETURN(certs_begin(c, &d));
-    if (o->join == NULL && o->token == NULL && d.authorities[0] == '\0' &&
-        d.node.certificate[0] == '\0') {
+    has_nothing = o->token == NULL && d.authorities[0] == '\0' && d.node.certificate[0] == '\0';
+    if (has_nothing && o->store != NULL && certs_are_required(c->env, o->store))
+        return status_hint(status_new(ST_CONFIG_ERROR,
+                                      "the store has run with certificates, and \"%s\" has none",
+                                      o->path),
+                           "Name their directory with --certs. If they are lost, pass --join and "
+                           "--token; a single "
+                           "node needs \"linera-admin cert init\".");
+    if (has_nothing && o->join == NULL) {
         TRY_RETURN(cert_dir_found(
             &d, o->user, (struct join_token_terms){FIRST_TOKEN_USES, FIRST_TOKEN_VALID_S}));
         log_info(env_log(c->env), "certificate authority created", kv_str("directory", o->path));
@@ -293,11 +313,19 @@ static status load_or_found(struct certs *c)
 
 static status read_token(const struct certs *c, struct arena *a, struct join_token *out)
 {
-    slice text = slice_cstr(c->options.token);
+    slice            text = slice_cstr(c->options.token);
+    status           st = STATUS_OK;
+    enum status_code code;
 
     if (text.data[0] == '@')
-        TRY_RETURN(env_file_read_all(c->env, c->options.token + 1, TOKEN_FILE_MAX, a, &text));
-    return join_token_parse(a, text, out);
+        st = env_file_read_all(c->env, c->options.token + 1, TOKEN_FILE_MAX, a, &text);
+    if (st_ok(st))
+        return join_token_parse(a, text, out);
+    code = status_code(st);
+    st_clear(st); /* it quotes the name, which may be the token itself */
+    return status_hint(status_new(code, "the file of --token %s",
+                                  code == ST_UNDEFINED_FILE ? "does not exist" : "cannot be read"),
+                       "Write @ before the name of a file, and not before a token.");
 }
 
 /* A node with a certificate ignores its token, and the file may be gone. But a token of an unknown
@@ -342,6 +370,7 @@ status certs_open(struct env *env, const struct certs_options *o, struct certs *
 
     *c = (struct certs){.env = env, .options = *o, .texts = arena_new(env_heap(env), NULL)};
     c->problem_limit.interval_us = c->waiting_limit.interval_us = LOG_INTERVAL_US;
+    c->distrust_limit.interval_us = LOG_INTERVAL_US;
     env_cond_init(&c->wake);
     if (o->store != NULL)
         c->store_dir = arena_printf(c->texts, "%s/" CERT_DIR_NAME, o->store);

@@ -23,9 +23,12 @@ struct certs_options {
     const char              *join;  /* nodes that can sign; NULL: this one may make the authority */
     const char              *token; /* a token or "@FILE"; may be NULL */
     const char              *user;  /* the administrator of a new authority */
-    bool                     is_new;   /* the node has never had peers, so none are plain */
-    bool                     insecure; /* plain peers of the past may be on other hosts */
+    bool                     is_new; /* the node has never had peers, so none are plain */
+    bool insecure;                   /* --insecure: plain peers of the past may be on other hosts */
 };
+
+/* Whether the store has run with TLS and must not start without its certificates. */
+bool certs_are_required(struct env *env, const char *store);
 
 /* Returns when `tls` has a valid certificate of a node; waits for a node that can sign it.
  * INSUFFICIENT_PRIVILEGE: the token is missing or refused. CONFIG_ERROR: the files cannot be used. */
@@ -51,6 +54,8 @@ struct node_certificate {
     const char         *problem;     /* why not, or why it cannot use its files; else NULL */
     bool                has_key;     /* of the newest authority */
     bool                accepts_plain;
+    bool                is_insecure;
+    bool                is_distrusted; /* it and this node refuse each other's certificates */
 };
 
 /* All members, by id. */
@@ -65,9 +70,11 @@ struct certs_survey MAY_YIELD certs_list(struct certs *c, struct arena *a);
 status MAY_YIELD              certs_rotate(struct certs *c, bool authority, struct arena *a,
                                            struct certs_survey *out) MUST_CHECK;
 /* Refuse a certificate or an authority, and end its connections. WRONG_STATE: a node depends on it;
- * or it is an authority, a node does not answer, and `force` is not set. */
-status MAY_YIELD certs_revoke(struct certs *c, const char *serial, bool force, struct arena *a,
-                              struct certs_survey *out) MUST_CHECK;
+ * or `caller` (may be NULL) does; or it is an authority, a node does not answer, and `force` is not
+ * set. */
+status MAY_YIELD              certs_revoke(struct certs *c, const char *serial,
+                                           const struct tls_identity *caller, bool force, struct arena *a,
+                                           struct certs_survey *out) MUST_CHECK;
 
 status MAY_YIELD certs_create_token(struct certs *c, struct join_token_terms terms, struct arena *a,
                                     struct join_token *out) MUST_CHECK;

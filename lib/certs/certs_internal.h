@@ -35,7 +35,7 @@ struct certs {
     bool             has_news; /* a round of exchanges should start */
     struct env_cond  wake;
     struct fiber    *keeper;
-    struct log_limit problem_limit, waiting_limit;
+    struct log_limit problem_limit, waiting_limit, distrust_limit;
 };
 
 /* ---- certs.c: every change is begin, change *d, commit ---- */

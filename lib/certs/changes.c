@@ -94,8 +94,30 @@ static status revoke_serial(struct cert_dir *d, const char *serial, const struct
     return STATUS_OK;
 }
 
-status certs_revoke(struct certs *c, const char *serial, bool force, struct arena *a,
-                    struct certs_survey *out)
+/* The caller would lose its connection before the answer, and perhaps its only way in. */
+static status spare_caller(struct cert_dir *d, const char *serial,
+                           const struct tls_identity *caller)
+{
+    struct certificate *authorities;
+    size_t              count;
+    bool                depends;
+
+    if (caller == NULL || caller->kind == TLS_ANONYMOUS)
+        return STATUS_OK;
+    depends = strcmp(caller->serial, serial) == 0;
+    TRY_RETURN(certificates_read(d->arena, d->authorities, &authorities, &count));
+    for (size_t i = 0; i < count; i++)
+        depends |= strcmp(authorities[i].holder.serial, serial) == 0 &&
+                   strcmp(authorities[i].holder.subject, caller->issuer) == 0;
+    if (!depends)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_WRONG_STATE, "your own connection depends on this certificate"),
+        "Use another certificate: \"linera-admin cert create-client ROLE --admin\" makes one.");
+}
+
+status certs_revoke(struct certs *c, const char *serial, const struct tls_identity *caller,
+                    bool force, struct arena *a, struct certs_survey *out)
 {
     SCOPED(cert_dir) struct cert_dir d = {0};
 
@@ -104,6 +126,7 @@ status certs_revoke(struct certs *c, const char *serial, bool force, struct aren
     *out = exchange_with_all(c, EXCHANGE_AND_CLAIM, a);
     TRY_RETURN(certs_begin(c, &d));
     TRY_RETURN(revoke_serial(&d, serial, out, force));
+    TRY_RETURN(spare_caller(&d, serial, caller));
     TRY_RETURN(certs_commit(c, &d));
     *out = exchange_with_all(c, EXCHANGE_ONLY, a);
     return STATUS_OK;

@@ -15,9 +15,12 @@ struct application {
 
 static status application_init(struct application *p, const struct certs *c, struct arena *a)
 {
-    struct host_names hosts = certs_wanted_hosts(c, &c->state);
+    struct host_names       hosts = certs_wanted_hosts(c, &c->state);
+    const Certs__Authority *own = trust_newest(c->state.trust);
 
     certs__sign__init(&p->sign);
+    if (own != NULL)
+        p->sign.authority = arena_strdup(a, own->fingerprint);
     p->sign.hosts = ARENA_ARRAY(a, char *, hosts.count);
     for (size_t i = 0; i < hosts.count; i++)
         p->sign.hosts[p->sign.n_hosts++] = arena_strdup(a, hosts.list[i]);
@@ -30,14 +33,8 @@ static status take_certificate(struct certs *c, const struct application *p,
                                const Certs__Answer *answer)
 {
     SCOPED(cert_dir) struct cert_dir d = {0};
-    const Certs__Authority          *own;
 
     TRY_RETURN(certs_begin(c, &d));
-    own = trust_newest(d.trust);
-    if (own != NULL && trust_authority(answer->trust, own->fingerprint) == NULL)
-        return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
-                                      "\"%s\" holds the authority of another cluster", d.path),
-                           "Join with an empty store and an empty directory of certificates.");
     cert_dir_merge(&d, answer->trust, "");
     d.node = (struct key_pair){arena_strdup(d.arena, answer->certificate),
                                arena_strdup(d.arena, p->key)};

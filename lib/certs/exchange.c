@@ -49,6 +49,7 @@ static void describe_self(const struct certs *c, struct arena *a, Certs__Answer 
     out->node_id = c->cluster != NULL ? cluster_self(c->cluster) : 0;
     out->has_key = cert_dir_has_key(&c->state);
     out->accepts_plain = c->accepts_plain;
+    out->is_insecure = c->options.insecure;
     if (!st_ok(c->problem))
         out->problem = arena_strdup(a, status_message(c->problem));
 }
@@ -136,6 +137,7 @@ static void note_failure(struct arena *a, struct node_certificate *n, status st)
     if (st_ok(st))
         return;
     n->certificate = NULL;
+    n->is_distrusted = status_code(st) == ST_INSUFFICIENT_PRIVILEGE;
     n->problem = arena_strdup(a, status_message(st));
     st_clear(st);
 }
@@ -144,6 +146,7 @@ static void note_answer(struct arena *a, struct node_certificate *n, const Certs
 {
     n->has_key = answer->has_key;
     n->accepts_plain = answer->accepts_plain;
+    n->is_insecure = answer->is_insecure;
     n->problem = answer->problem[0] != '\0' ? answer->problem : NULL;
     note_failure(a, n, certificates_read(a, answer->certificate, &n->certificate, &n->chain_count));
 }

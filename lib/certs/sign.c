@@ -31,7 +31,7 @@ static status check_use(const struct certs *c, struct use *u, const Certs__Trust
     if (entry == NULL)
         return refuse_token(u->token.expires_s <= wall_s(c->env) ? "expired" : "unknown");
     u->entry = trust_add_token(a, u->known, entry);
-    obstacle = join_token_obstacle(u->entry, u->user, wall_s(c->env));
+    obstacle = join_token_obstacle(c->state.trust, u->entry, u->user, wall_s(c->env));
     return obstacle != NULL ? refuse_token(obstacle) : STATUS_OK;
 }
 
@@ -129,6 +129,10 @@ status sign_serve(struct certs *c, const struct conn *from, const Certs__Sign *s
                           "a join token or a node's certificate is required");
     if (c->state.signer == NULL)
         return status_new(ST_CANNOT_CONNECT_NOW, "the node does not have the authority's key");
+    if (s->authority[0] != '\0' && trust_authority(c->state.trust, s->authority) == NULL)
+        return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                      "the new node holds the authority of another cluster"),
+                           "Join with an empty store and an empty directory of certificates.");
     for (size_t i = 0; i < s->n_hosts; i++)
         TRY_RETURN(host_names_add(&hosts, s->hosts[i]));
     if (has_token)

@@ -67,15 +67,19 @@ status join_token_create(struct env *env, struct arena *a, Certs__Trust *t,
     TRY_RETURN(join_token_parse(a, slice_cstr(text), out));
     certs__token__init(&entry);
     entry.hash = out->hash;
+    entry.authority = out->fingerprint;
     entry.expires_s = out->expires_s;
     entry.uses_max = terms.uses;
     (void)trust_add_token(a, t, &entry);
     return STATUS_OK;
 }
 
-const char *join_token_obstacle(const Certs__Token *t, const char *user, int64_t now_s)
+const char *join_token_obstacle(const Certs__Trust *trust, const Certs__Token *t, const char *user,
+                                int64_t now_s)
 {
-    if (t->revoked)
+    const Certs__Authority *authority = trust_authority(trust, t->authority);
+
+    if (t->revoked || (authority != NULL && authority->revoked))
         return "revoked";
     if (now_s >= t->expires_s)
         return "expired";

@@ -35,7 +35,8 @@ status join_token_create(struct env *env, struct arena *a, Certs__Trust *t,
                          struct join_token_terms terms, struct join_token *out) MUST_CHECK;
 
 /* "revoked", "expired" or "used up"; NULL: `user` may use it. A user whose answer was lost may ask
- * again. */
-const char *join_token_obstacle(const Certs__Token *t, const char *user, int64_t now_s);
+ * again. A token is revoked with its authority in `trust`. */
+const char *join_token_obstacle(const Certs__Trust *trust, const Certs__Token *t, const char *user,
+                                int64_t now_s);
 
 #endif

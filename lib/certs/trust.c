@@ -174,6 +174,7 @@ Certs__Token *trust_add_token(struct arena *a, Certs__Trust *t, const Certs__Tok
         own = t->tokens[at] = ARENA_NEW(a, Certs__Token);
         certs__token__init(own);
         own->hash = arena_strdup(a, from->hash);
+        own->authority = arena_strdup(a, from->authority);
         own->expires_s = from->expires_s;
         own->uses_max = from->uses_max;
     }

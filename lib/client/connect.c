@@ -157,6 +157,22 @@ static void join_lines(const char *message, struct buf *out)
     }
 }
 
+/* libpq quotes the part of a URL that it cannot read, which may be the password. */
+static void drop_quoted_url(struct buf *text)
+{
+    const char *message = buf_cstr(text), *quote = strstr(message, ": \"");
+
+    if (quote != NULL &&
+        (strstr(message, "percent-encoded") != NULL || strstr(message, " URI") != NULL))
+        text->size = (size_t)(quote - message);
+}
+
+static bool has_answered(const char *message)
+{
+    return strstr(message, "FATAL") != NULL || strstr(message, "SSL error") != NULL ||
+           strstr(message, "certificate") != NULL;
+}
+
 status connect_failure(const PGconn *conn)
 {
     SCOPED(buf) struct buf text = {0};
@@ -164,12 +180,13 @@ status connect_failure(const PGconn *conn)
     status                 st;
 
     join_lines(PQerrorMessage(conn), &text);
+    drop_quoted_url(&text);
     /* libpq keeps the SQLSTATE of a refused log-in to itself. */
     if (PQconnectionNeedsPassword(conn) ||
         strstr(PQerrorMessage(conn), "authentication failed") != NULL)
         code = ST_INVALID_AUTHORIZATION;
     st = status_new(code, "%s", buf_cstr(&text));
-    if (strstr(buf_cstr(&text), "FATAL") != NULL) /* somebody is there and says why */
+    if (has_answered(buf_cstr(&text)))
         return st;
     return status_hint(st, "is a node running there? --url says where to connect");
 }

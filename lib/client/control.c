@@ -10,7 +10,8 @@
 #include "client/credentials.h"
 #include "env/net.h"
 
-#define ADDRESS_DEFAULT "127.0.0.1:8432"
+#define PORT_DEFAULT    ":8432"
+#define ADDRESS_DEFAULT "127.0.0.1" PORT_DEFAULT
 
 enum { ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
 
@@ -107,6 +108,24 @@ static const char *scheme_for(const struct control *c, const char *address)
     return c->files.authority[0] != '\0' ? "https://" : "http://";
 }
 
+/* For messages: a URL may have USER:PASSWORD@ before its host. */
+static const char *without_password(const char *address)
+{
+    const char *at = strrchr(address, '@');
+
+    return at != NULL ? at + 1 : address;
+}
+
+/* A host alone has the default port. A URL has the port of its scheme. */
+static const char *port_for(const char *address)
+{
+    const char *host = without_password(address), *bracket = strchr(host, ']');
+
+    if (strchr(address, '/') != NULL || strchr(bracket != NULL ? bracket : host, ':') != NULL)
+        return "";
+    return PORT_DEFAULT;
+}
+
 /* Whether others on the network could read a request. */
 static bool is_exposed(const char *url)
 {
@@ -152,7 +171,8 @@ static CURLcode perform(struct control *c, struct exchange *x)
     SCOPED(buf) struct buf url = {0};
     CURLcode               code;
 
-    buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
+    buf_printf(&url, "%s%s%s%s", scheme_for(c, x->address), x->address, port_for(x->address),
+               x->path);
     buf_reset(&x->answer);
     curl_easy_reset(c->curl);
     curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
@@ -194,18 +214,20 @@ static bool is_about_certificates(const struct control *c, CURLcode code)
 
 static status failure(struct control *c, const struct exchange *x, CURLcode code)
 {
+    const char *address = without_password(x->address);
+
     if (is_about_certificates(c, code))
-        return status_hint(status_new(ST_INVALID_AUTHORIZATION, "%s: %s", x->address, c->error),
+        return status_hint(status_new(ST_INVALID_AUTHORIZATION, "%s: %s", address, c->error),
                            "--certs or " CERTS_VARIABLE
                            " names the directory with the cluster's ca.crt");
     if (code == CURLE_SSL_CONNECT_ERROR)
-        return status_new(ST_CONNECTION_REFUSED, "%s does not speak TLS", x->address);
+        return status_new(ST_CONNECTION_REFUSED, "%s does not speak TLS", address);
     if (was_not_sent(c, code))
-        return status_new(ST_CONNECTION_REFUSED, "%s: %s", x->address, curl_easy_strerror(code));
+        return status_new(ST_CONNECTION_REFUSED, "%s: %s", address, curl_easy_strerror(code));
     if (code == CURLE_OPERATION_TIMEDOUT)
-        return status_new(ST_TIMED_OUT, "%s did not answer within %" PRIu64 " ms", x->address,
+        return status_new(ST_TIMED_OUT, "%s did not answer within %" PRIu64 " ms", address,
                           x->timeout_us / 1000);
-    return status_new(ST_CONNECTION_FAILURE, "the connection to %s broke: %s", x->address,
+    return status_new(ST_CONNECTION_FAILURE, "the connection to %s broke: %s", address,
                       curl_easy_strerror(code));
 }
 
@@ -229,8 +251,8 @@ static status read_problem(const struct exchange *x, const cJSON *problem)
     status           st;
 
     if (detail == NULL)
-        return status_new(ST_PROTOCOL_VIOLATION, "%s%s answers %ld and no document", x->address,
-                          x->path, x->code);
+        return status_new(ST_PROTOCOL_VIOLATION, "%s%s answers %ld and no document",
+                          without_password(x->address), x->path, x->code);
     st = status_new(code, "%s", detail);
     return hint != NULL ? status_hint(st, "%s", hint) : st;
 }

@@ -60,14 +60,15 @@ void credentials_find(const char *user, struct certificate_files *out)
         take_only_certificate(dir, out);
 }
 
-status credentials_read_secret(const char *path, struct buf *out)
+status credentials_read_secret(const char *path, const char *origin, struct buf *out)
 {
     FILE  *f = fopen(path, "re");
     char   line[PASSWORD_SIZE_MAX + 2];
     size_t size;
 
     if (f == NULL)
-        return status_new(ST_CONFIG_ERROR, "cannot read \"%s\": %s", path, strerror(errno));
+        return status_new(ST_CONFIG_ERROR, "cannot read the file of %s: %s", origin,
+                          strerror(errno));
     setbuf(f, NULL); /* leaves no copy behind */
     size = fgets(line, sizeof line, f) != NULL ? strcspn(line, "\r\n") : 0;
     fclose(f);
@@ -90,5 +91,6 @@ status credentials_get_secret(const char *variable, struct buf *out)
     }
     buf_printf(&name, "%s_FILE", variable);
     value = getenv(buf_cstr(&name));
-    return value != NULL && value[0] != '\0' ? credentials_read_secret(value, out) : STATUS_OK;
+    return value != NULL && value[0] != '\0' ? credentials_read_secret(value, buf_cstr(&name), out)
+                                             : STATUS_OK;
 }

@@ -22,8 +22,9 @@ struct certificate_files {
  * key. With `user` NULL that of the system's user, or else the only one. */
 void credentials_find(const char *user, struct certificate_files *out);
 
-/* Append the first line of a file, without its end. CONFIG_ERROR: it is unreadable, empty or too long. */
-status credentials_read_secret(const char *path, struct buf *out) MUST_CHECK;
+/* Append the first line of a file, without its end. CONFIG_ERROR: it is unreadable, empty or too long.
+ * If it is unreadable, the error names `origin`, a flag or variable: `path` may be the secret itself. */
+status credentials_read_secret(const char *path, const char *origin, struct buf *out) MUST_CHECK;
 /* Append the value of `variable`, or else the secret in the file that `variable`_FILE names, if any. */
 status credentials_get_secret(const char *variable, struct buf *out) MUST_CHECK;
 

@@ -22,8 +22,9 @@ static status read_file(const char *path, char *bytes, size_t size_max, size_t *
     FILE *f = fopen(path, "re");
 
     if (f == NULL)
-        return status_new(ST_CONFIG_ERROR, "cannot read the store key \"%s\": %s", path,
-                          strerror(errno));
+        return status_hint(
+            status_new(ST_CONFIG_ERROR, "cannot read the store key: %s", strerror(errno)),
+            "Give the name of a file or '|COMMAND', not the key itself.");
     *size = read_all(f, bytes, size_max);
     fclose(f);
     return STATUS_OK;
@@ -35,14 +36,14 @@ static status read_command(const char *command, char *bytes, size_t size_max, si
     int   end;
 
     if (f == NULL)
-        return status_new(ST_CONFIG_ERROR, "cannot run \"%s\" for the store key: %s", command,
+        return status_new(ST_CONFIG_ERROR, "cannot run the command for the store key: %s",
                           strerror(errno));
     *size = read_all(f, bytes, size_max);
     end = pclose(f);
     if (end == 0)
         return STATUS_OK;
-    return status_new(ST_CONFIG_ERROR, "\"%s\", which should print the store key, ended with %d",
-                      command, WIFEXITED(end) ? WEXITSTATUS(end) : 128 + WTERMSIG(end));
+    return status_new(ST_CONFIG_ERROR, "the command that should print the store key ended with %d",
+                      WIFEXITED(end) ? WEXITSTATUS(end) : 128 + WTERMSIG(end));
 }
 
 static size_t without_line_end(const char *bytes, size_t size)
@@ -65,6 +66,7 @@ static bool parse(const char *bytes, size_t size, uint8_t key[STORE_KEY_BYTES])
     return true;
 }
 
+/* Errors quote only the name of a file that exists. Any other source may hold a secret. */
 status store_key_read(const char *source, uint8_t key[STORE_KEY_BYTES])
 {
     char   bytes[2 * STORE_KEY_BYTES + 2];
@@ -74,8 +76,8 @@ status store_key_read(const char *source, uint8_t key[STORE_KEY_BYTES])
 
     if (st_ok(st) && (size > sizeof bytes || !parse(bytes, size, key)))
         st = status_hint(status_new(ST_CONFIG_ERROR,
-                                    "\"%s\" is no store key: 32 bytes, or 64 hexadecimal digits",
-                                    source),
+                                    "%s is no store key: 32 bytes, or 64 hexadecimal digits",
+                                    source[0] == '|' ? "the output of the command" : source),
                          "Make one with: openssl rand -hex 32");
     sodium_memzero(bytes, sizeof bytes);
     return st;

@@ -88,16 +88,32 @@ void store_keys_close(struct store_keys *k)
     heap_free(k);
 }
 
-status store_keys_ask(struct store_keys *k, uint64_t node_id, bool rotate, struct arena *a,
-                      Cluster__KeysAnswer **out)
+static status ask(struct store_keys *k, uint64_t node_id, bool rotate, uint64_t deadline_us,
+                  struct arena *a, Cluster__KeysAnswer **out)
 {
     Cluster__KeysRequest request = CLUSTER__KEYS_REQUEST__INIT;
     ProtobufCMessage    *answer;
 
     request.rotate = rotate;
-    TRY_RETURN(rpc_call(k->options.rpc, node_id, RPC_STORE_KEYS, &request.base,
-                        env_deadline(k->env, rotate ? ROTATE_US : LIST_US), a,
+    TRY_RETURN(rpc_call(k->options.rpc, node_id, RPC_STORE_KEYS, &request.base, deadline_us, a,
                         &cluster__keys_answer__descriptor, &answer));
     *out = (Cluster__KeysAnswer *)answer;
+    return STATUS_OK;
+}
+
+status store_keys_ask(struct store_keys *k, uint64_t node_id, bool rotate, struct arena *a,
+                      Cluster__KeysAnswer **out)
+{
+    return ask(k, node_id, rotate, env_deadline(k->env, rotate ? ROTATE_US : LIST_US), a, out);
+}
+
+status store_keys_ask_encrypted(struct store_keys *k, uint64_t node_id, uint64_t deadline_us,
+                                bool *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(k->env), NULL);
+    Cluster__KeysAnswer        *answer;
+
+    TRY_RETURN(ask(k, node_id, false, deadline_us, a, &answer));
+    *out = answer->is_encrypted;
     return STATUS_OK;
 }

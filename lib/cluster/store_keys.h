@@ -27,4 +27,8 @@ void MAY_YIELD     store_keys_close(struct store_keys *k);
 status MAY_YIELD store_keys_ask(struct store_keys *k, uint64_t node_id, bool rotate,
                                 struct arena *a, Cluster__KeysAnswer **out) MUST_CHECK;
 
+/* Whether that node's store is encrypted, for callers that cannot wait long. */
+status MAY_YIELD store_keys_ask_encrypted(struct store_keys *k, uint64_t node_id,
+                                          uint64_t deadline_us, bool *out) MUST_CHECK;
+
 #endif

@@ -1,5 +1,6 @@
 /* Roles as logins see them. */
 #include "base/hmap.h"
+#include "base/log.h"
 #include "cluster/version.h"
 #include "login/login_internal.h"
 #include "sql/access/access.h"
@@ -123,7 +124,7 @@ status account_is_unchanged(struct login *l, struct login_attempt *t, bool *out)
 
 struct first_password {
     struct txn_system *txns;
-    const char        *text;
+    const char        *user, *text;
 };
 
 static status store_first_password(struct sql_context *c, struct arena *a, void *arg)
@@ -134,21 +135,30 @@ static status store_first_password(struct sql_context *c, struct arena *a, void 
 
     /* Look before locking: a start must not wait for sessions that use the role. */
     TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));
-    if (role->verifier != NULL)
+    if (strcmp(role->name, p->user) != 0) {
+        log_warn(
+            env_log(c->env),
+            p->text != NULL
+                ? "--user and --password-file are ignored: the first superuser has another name"
+                : "--user is ignored: the first superuser has another name",
+            kv_str("user", p->user), kv_str("superuser", role->name));
+        return STATUS_OK;
+    }
+    if (p->text == NULL || role->verifier != NULL)
         return STATUS_OK;
     TRY_RETURN(gate_require(p->txns, GATE_AUTHENTICATION));
     TRY_RETURN(catalog_hold(c->catalog, OBJECT_ROLE, OID_ROLE_BOOTSTRAP, true));
     TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));
-    if (role->verifier != NULL)
+    if (role->verifier != NULL || strcmp(role->name, p->user) != 0)
         return STATUS_OK;
     changed = *role;
     TRY_RETURN(password_to_scram(c->env, a, slice_cstr(p->text), &changed.verifier));
     return catalog_put_role(c->catalog, &changed);
 }
 
-status login_set_first_password(struct login *l, const char *password)
+status login_set_first_password(struct login *l, const char *user, const char *password)
 {
-    struct first_password p = {.txns = l->sql->txns, .text = password};
+    struct first_password p = {.txns = l->sql->txns, .user = user, .text = password};
 
     return status_wrap(
         background_run(l->sql, &(struct background_options){0}, store_first_password, &p),

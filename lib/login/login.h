@@ -31,8 +31,10 @@ void          login_set_sql(struct login *l, const struct background *sql);
 /* Record attempts there from now on; borrowed. */
 void          login_set_audit(struct login *l, struct audit *audit);
 
-/* Give the first superuser this password, unless it has one. WRONG_STATE: an upgrade is not final. */
-status MAY_YIELD login_set_first_password(struct login *l, const char *password) MUST_CHECK;
+/* Give the first superuser `password` (may be NULL), unless it has one. If its name is not `user`,
+ * this only logs a warning. WRONG_STATE: an upgrade is not final. */
+status MAY_YIELD login_set_first_password(struct login *l, const char *user, const char *password)
+    MUST_CHECK;
 
 /* What the connection itself proves. */
 struct login_client {

@@ -45,12 +45,15 @@ static status run_until(struct env *env, struct errand *e, uint64_t deadline_us)
     return waited;
 }
 
-static status unavailable(void)
+static status unavailable(const struct login *l)
 {
-    return status_hint(status_new(ST_CANNOT_CONNECT_NOW,
-                                  "could not read the accounts: their ranges do not answer"),
-                       "Try another node. The control plane accepts an administrator's certificate "
-                       "without them: use --certs.");
+    return status_hint(
+        status_new(ST_CANNOT_CONNECT_NOW,
+                   "could not read the accounts: their ranges do not answer"),
+        "Try another node. %s",
+        l->options.has_certificates
+            ? "The control plane accepts an administrator's certificate without them: use --certs."
+            : "If the quorum is lost, restart this node with --insecure, on loopback only.");
 }
 
 status login_transact(struct login *l, struct login_attempt *t, background_fn *fn, void *arg)
@@ -59,7 +62,7 @@ status login_transact(struct login *l, struct login_attempt *t, background_fn *f
     status        st;
 
     if (l->sql == NULL)
-        return unavailable();
+        return unavailable(l);
     e.sql = *l->sql;
     e.sql.account = NULL; /* an operator must get in while statements hold all memory */
     st = run_until(l->env, &e, t->deadline_us);
@@ -68,7 +71,7 @@ status login_transact(struct login *l, struct login_attempt *t, background_fn *f
         return st;
     t->reason = arena_strdup(t->arena, status_message(st));
     st_clear(st);
-    return unavailable();
+    return unavailable(l);
 }
 
 static status read_or_create_secret(struct sql_context *c, struct arena *a, void *arg)

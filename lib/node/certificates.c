@@ -19,7 +19,8 @@ bool certificates_are_wanted(struct env *env, const struct node_options *o)
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
 
     return o->needs_tls || o->certs != NULL || o->token != NULL ||
-           (has_directory(o) && cert_dir_exists(env, default_path(o, a)));
+           (has_directory(o) &&
+            (cert_dir_exists(env, default_path(o, a)) || certs_are_required(env, o->store)));
 }
 
 static status add_hosts(const struct node_options *o, struct host_names *out)

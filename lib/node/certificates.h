@@ -5,7 +5,7 @@
 #include "certs/certs.h"
 #include "node/node.h"
 
-/* Whether the options ask for TLS, or the store has certificates from an earlier start. */
+/* Whether the options ask for TLS, or the store has run with certificates. */
 bool certificates_are_wanted(struct env *env, const struct node_options *o);
 
 /* For certs_open(), without `tls`, `rpc` and `is_new`; texts are in `a`. CONFIG_ERROR. */

@@ -517,7 +517,9 @@ static status start_sql(struct node *n)
     refusals_guard(n->refusals, n->sql);
     login_set_sql(n->login, sql_server_background(n->sql));
     if (n->options.password != NULL)
-        TRY_RETURN(login_set_first_password(n->login, n->options.password));
+        TRY_RETURN(login_set_first_password(n->login, n->options.user, n->options.password));
+    else if (n->options.user_is_given) /* only for the warning */
+        st_clear(login_set_first_password(n->login, n->options.user, NULL));
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
     n->control.sql = n->sql;

@@ -30,10 +30,11 @@ enum { NODE_BUG_STALE_CATALOG = 1 << 24 };
 
 /* Texts are borrowed until node_stop(). */
 struct node_options {
-    const char *store;    /* directory, or "mem:" */
-    const char *user;     /* first superuser of a new store */
-    const char *password; /* for it, unless it has one; may be NULL. For node_start() only. */
-    const char *temp_dir; /* of temporary files of a store in memory; NULL: "/tmp" */
+    const char *store;         /* directory, or "mem:" */
+    const char *user;          /* first superuser of a new store */
+    const char *password;      /* for it, unless it has one; may be NULL. For node_start() only. */
+    bool        user_is_given; /* by the operator: warn if the first superuser has another name */
+    const char *temp_dir;      /* of temporary files of a store in memory; NULL: "/tmp" */
     struct node_address   sql, http; /* http.host NULL: no HTTP server */
     /* Of a store with a directory; a store in memory is a database of its own. */
     struct node_address   rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */

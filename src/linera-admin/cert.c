@@ -35,14 +35,25 @@ static void list_file(struct work *w, const char *file, const char *serial, int6
     cJSON_AddItemToArray(w->files, o);
 }
 
-static status list_certificate(struct work *w, const char *dir, const char *name)
+static const char *certificate_file(struct work *w, const char *dir, const char *name)
 {
-    const char         *file = arena_printf(w->dir.arena, "%s/%s.crt", dir, name);
-    struct certificate *x;
-    slice               pem;
+    return arena_printf(w->dir.arena, "%s/%s.crt", dir, name);
+}
+
+static status read_certificate(struct work *w, const char *file, struct certificate **out)
+{
+    slice pem;
 
     TRY_RETURN(env_file_read_all(w->dir.env, file, PEM_MAX, w->dir.arena, &pem));
-    TRY_RETURN(certificates_read(w->dir.arena, pem.data, &x, NULL));
+    return certificates_read(w->dir.arena, pem.data, out, NULL);
+}
+
+static status list_certificate(struct work *w, const char *dir, const char *name)
+{
+    const char         *file = certificate_file(w, dir, name);
+    struct certificate *x;
+
+    TRY_RETURN(read_certificate(w, file, &x));
     list_file(w, file, x->holder.serial, x->not_after_s);
     return STATUS_OK;
 }
@@ -71,11 +82,24 @@ static status make_authority(struct work *w)
     return list_certificate(w, w->path, "ca");
 }
 
+static void report_replaced(const struct tls_identity *old, enum tls_kind new_kind)
+{
+    fprintf(stderr, PROGRAM ": replaced certificate %s, which stays valid until it is revoked\n",
+            old->serial);
+    if (old->kind == TLS_ADMIN && new_kind != TLS_ADMIN)
+        fprintf(stderr, PROGRAM ": warning: it was an administrator's, and the new one is not; "
+                                "pass --admin to keep that\n");
+}
+
 static status issue(struct work *w, struct certificate_request request, const char *file_name)
 {
-    const char *out = text_of(w->admin->values, "out"), *to = out != NULL ? out : w->path;
+    const char         *out = text_of(w->admin->values, "out"), *to = out != NULL ? out : w->path;
+    struct certificate *old = NULL;
 
+    st_clear(read_certificate(w, certificate_file(w, to, file_name), &old));
     TRY_RETURN(cert_dir_issue_to(&w->dir, request, to));
+    if (old != NULL)
+        report_replaced(&old->holder, request.kind);
     return list_certificate(w, to, file_name);
 }
 

@@ -180,12 +180,24 @@ static status no_such_verb(struct arena *a, const char *const *words, size_t cou
 
 /* ---- values ---- */
 
+static bool takes_secret(const struct operation *o)
+{
+    FOR_EACH_PARAMETER (p, o) {
+        if (p->kind == PARAMETER_SECRET)
+            return true;
+    }
+    return false;
+}
+
 static status refuse_word(struct admin *a, const struct parameter *p, const char *wanted,
                           const char *word)
 {
     if (p->form == FORM_OPTION)
         return status_new(ST_SYNTAX_ERROR, "--%s takes %s, not \"%s\"", option_name(a->arena, p),
                           wanted, word);
+    if (takes_secret(a->operation)) /* "--password WORD" makes WORD an argument */
+        return status_new(ST_SYNTAX_ERROR, "%s is %s; a secret is never an argument", p->label,
+                          wanted);
     if (p->kind == PARAMETER_ID)
         return status_new(ST_SYNTAX_ERROR, "a %s is %s, not \"%s\"", p->name, wanted, word);
     return status_new(ST_SYNTAX_ERROR, "%s is %s, not \"%s\"", p->label, wanted, word);
@@ -206,7 +218,11 @@ static status read_word(struct admin *a, const struct parameter *p, const char *
         int64_t number;
 
         if (!parameter_parse_number(p, word, &number))
-            return refuse_word(a, p, "a number", word);
+            return refuse_word(a, p,
+                               p->max != 0 ? arena_printf(a->arena, "a number up to %llu",
+                                                          (unsigned long long)p->max)
+                                           : "a number",
+                               word);
         *out = cJSON_CreateNumber((double)number);
     } else if (p->kind == PARAMETER_FILE) {
         char *text;

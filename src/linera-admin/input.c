@@ -7,14 +7,15 @@
 
 enum { INPUT_MAX = 64 << 10 };
 
-status read_input(struct arena *a, const char *path, char **out)
+/* `shown` names the file if it cannot be opened. */
+static status read_file(struct arena *a, const char *path, const char *shown, char **out)
 {
     FILE  *f = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     size_t size;
     int    error;
 
     if (f == NULL)
-        return status_new(ST_UNDEFINED_FILE, "could not open \"%s\": %s", path, strerror(errno));
+        return status_new(ST_UNDEFINED_FILE, "could not open %s: %s", shown, strerror(errno));
     *out = arena_zalloc(a, INPUT_MAX + 2, 1);
     size = fread(*out, 1, INPUT_MAX + 1, f);
     error = ferror(f) ? errno : 0;
@@ -26,6 +27,11 @@ status read_input(struct arena *a, const char *path, char **out)
         return status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" is not a text of at most %d bytes",
                           path, INPUT_MAX);
     return STATUS_OK;
+}
+
+status read_input(struct arena *a, const char *path, char **out)
+{
+    return read_file(a, path, arena_printf(a, "\"%s\"", path), out);
 }
 
 static status ask_twice(struct arena *a, const char *name, char **out)
@@ -44,7 +50,9 @@ static status ask_twice(struct arena *a, const char *name, char **out)
 
 status read_secret(struct arena *a, const char *name, const char *path, char **out)
 {
-    TRY_RETURN(path != NULL ? read_input(a, path, out) : ask_twice(a, name, out));
+    /* `path` may be the secret itself, by mistake. */
+    TRY_RETURN(path != NULL ? read_file(a, path, arena_printf(a, "the file of the %s", name), out)
+                            : ask_twice(a, name, out));
     (*out)[strcspn(*out, "\r\n")] = '\0';
     if (**out == '\0')
         return status_new(ST_INVALID_PARAMETER_VALUE, "the %s is empty", name);

@@ -227,7 +227,8 @@ static status read_keys(struct server *s, struct engine_options *o)
     o->store_key = s->store_key;
     if (s->args.old_store_key == NULL)
         return STATUS_OK;
-    TRY_RETURN(store_key_read(s->args.old_store_key, s->old_store_key));
+    TRY_RETURN(
+        status_wrap(store_key_read(s->args.old_store_key, s->old_store_key), "--old-store-key"));
     o->old_store_key = s->old_store_key;
     return STATUS_OK;
 }
@@ -303,14 +304,26 @@ static void on_store_stopped(void *ctx, status reason)
     _exit(CLI_FAILED);
 }
 
+/* Only the first start needs the file, and a careful operator deletes it afterwards. */
+static bool password_file_is_gone(const struct server *s)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(s->env), NULL);
+
+    if (access(s->args.password_file, F_OK) == 0 || errno != ENOENT ||
+        !env_file_exists(s->env, arena_printf(a, "%s/identity", s->args.store)))
+        return false;
+    log_warn(env_log(s->env), "--password-file is ignored: the file does not exist");
+    return true;
+}
+
 static status start_with_password(struct server *s, struct node_options *o)
 {
     SCOPED(buf) struct buf password = {0};
     status                 st;
 
-    if (s->args.password_file == NULL)
+    if (s->args.password_file == NULL || password_file_is_gone(s))
         return node_start(s->env, o, &s->node);
-    TRY_RETURN(credentials_read_secret(s->args.password_file, &password));
+    TRY_RETURN(credentials_read_secret(s->args.password_file, "--password-file", &password));
     o->password = buf_cstr(&password);
     st = node_start(s->env, o, &s->node);
     sodium_memzero(password.data, password.size);
@@ -322,7 +335,8 @@ static status start(struct server *s)
     const struct arguments *a = &s->args;
     const char             *temp_dir = getenv("TMPDIR");
     struct node_options     o = {.store = a->store,
-                                 .user = a->user,
+                                 .user = a->user != NULL ? a->user : system_user(),
+                                 .user_is_given = a->user != NULL,
                                  .temp_dir = temp_dir != NULL && temp_dir[0] == '/' ? temp_dir : NULL,
                                  .rpc_may_move = a->rpc == NULL && a->join == NULL,
                                  .join = a->join,
@@ -535,8 +549,6 @@ int main(int argc, char **argv)
                                              "see docs/limits.md"));
     if (a->store == NULL)
         return cli_usage_error(PROGRAM, "--store is missing: a directory, or mem:");
-    if (a->user == NULL)
-        a->user = system_user();
     signal(SIGPIPE, SIG_IGN); /* whoever reads the log or the ready line may go; the node stays */
     return serve(&s);
 }

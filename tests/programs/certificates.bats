@@ -62,6 +62,7 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
     linera-admin cert init --certs other
     refused 'another authority than the join token' --token @other/join-token
     admin a join-token create >once
+    refused 'holds the authority of another cluster' --token @once --certs other
     refused 'node 1 runs at' --token @once --advertise 127.0.0.1 --rpc "127.0.0.2:$(address a 'rpc | split(":") | last')"
     join b a --token @once
     eventually test -e b/certs/ca.key
@@ -152,6 +153,10 @@ await_writes() { eventually has_written $(($(wc -l <load.done) + 6)); }
     stop c
     admin a cert rotate --authority
     admin a cert revoke "$second" --force --yes
+    launch c
+    eventually grep -q 'needs --join and --token' c.log
+    eventually doctor_says a 'with --join and --token'
+    stop c
     start c --token "$(admin a join-token create)"
     [ "$(address c node)" = 3 ]
 }

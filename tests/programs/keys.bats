@@ -16,10 +16,11 @@ is_rewritten() { [ "$(keys state)" = '["current","current","plain"]' ]; }
     eventually has_three_copies
     sql a 'create table t as select generate_series(1, 1000)'
     before=$(keys store_key)
+    [ "$(admin a doctor --format json | jq -c '[.findings[] | select(.rule == "plain-store").node]')" = '[3]' ]
 
     openssl rand -hex 32 >a.key
     rm b.key
-    fails '1 of 3 stores have new keys; node 2: "cat b.key", which should print the store key' admin c key rotate
+    fails '1 of 3 stores have new keys; node 2: the command that should print the store key' admin c key rotate
     openssl rand -hex 32 >b.key
     admin c key rotate --node 2
     [ "$(jq -c ". - $before | length" <<<"$(keys store_key)")" = 2 ]

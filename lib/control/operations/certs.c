@@ -69,22 +69,37 @@ status serve_certs(struct call *c)
     return answer_certs(c, certs_list(c->plane->certs, c->arena));
 }
 
+static bool was_replaced(const struct node_certificate *old, struct certs_survey now)
+{
+    for (const struct node_certificate *n = now.nodes; n < now.nodes + now.count; n++)
+        if (n->node_id == old->node_id && n->certificate != NULL && old->certificate != NULL)
+            return strcmp(n->certificate->holder.serial, old->certificate->holder.serial) != 0;
+    return false;
+}
+
 status serve_cert_rotate(struct call *c)
 {
-    struct certs_survey s;
+    struct certs_survey before, after;
 
     TRY_RETURN(need_tls(c));
-    TRY_RETURN(certs_rotate(c->plane->certs, call_flag(c, "authority"), c->arena, &s));
-    return answer_certs(c, s);
+    before = certs_list(c->plane->certs, c->arena);
+    TRY_RETURN(certs_rotate(c->plane->certs, call_flag(c, "authority"), c->arena, &after));
+    TRY_RETURN(answer_certs(c, after));
+    for (const struct node_certificate *n = before.nodes; n < before.nodes + before.count; n++)
+        if (was_replaced(n, after))
+            add_row(cJSON_GetObjectItem(c->answer, "certificates"), "node", n->node_id,
+                    n->certificate, "replaced");
+    return STATUS_OK;
 }
 
 status serve_cert_revoke(struct call *c)
 {
-    struct certs_survey s;
+    const struct tls_info *tls = c->request->tls;
+    struct certs_survey    s;
 
     TRY_RETURN(need_tls(c));
-    TRY_RETURN(
-        certs_revoke(c->plane->certs, call_text(c, "serial"), call_flag(c, "force"), c->arena, &s));
+    TRY_RETURN(certs_revoke(c->plane->certs, call_text(c, "serial"),
+                            tls != NULL ? &tls->peer : NULL, call_flag(c, "force"), c->arena, &s));
     return answer_certs(c, s);
 }
 
@@ -106,7 +121,7 @@ static void answer_tokens(struct call *c)
 
     for (size_t i = 0; i < trust->n_tokens; i++) {
         const Certs__Token *t = trust->tokens[i];
-        const char         *obstacle = join_token_obstacle(t, "", wall_s(c->plane->env));
+        const char         *obstacle = join_token_obstacle(trust, t, "", wall_s(c->plane->env));
         cJSON              *o = describe_token(c, t->hash, t->expires_s);
 
         http_add_text(o, "state", obstacle != NULL ? obstacle : "valid");

@@ -7,6 +7,7 @@
 #include "certs/certs.h"
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
+#include "cluster/store_keys.h"
 #include "control/call.h"
 #include "control/job_watch.h"
 #include "control/refusals.h"
@@ -21,6 +22,7 @@ enum {
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
+    ENCRYPTION_US = 1000000,    /* for all nodes to say whether they encrypt */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
@@ -32,8 +34,9 @@ struct scene {
     struct cluster             *cluster;
     uint64_t                    self, replicas_wanted;
     struct cluster_node        *nodes;
-    enum rpc_presence          *found; /* of each: who is there, if it is silent */
-    size_t                      node_count;
+    enum rpc_presence          *found;    /* of each: who is there, if it is silent */
+    bool                       *is_plain; /* of each: it has said that its store is not encrypted */
+    size_t                      node_count, encrypted_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
     job_record                **jobs;
@@ -146,6 +149,14 @@ static bool was_copied(const struct scene *s, const struct cluster_node *n, stru
     return true;
 }
 
+static bool is_distrusted(const struct scene *s, uint64_t node_id)
+{
+    for (size_t i = 0; i < s->certificates.count; i++)
+        if (s->certificates.nodes[i].node_id == node_id)
+            return s->certificates.nodes[i].is_distrusted;
+    return false;
+}
+
 static bool is_cut_off(const struct scene *s, const struct cluster_node *n, struct finding *out)
 {
     if (!is_silent(n) || s->found[n - s->nodes] != RPC_PRESENT)
@@ -154,7 +165,11 @@ static bool is_cut_off(const struct scene *s, const struct cluster_node *n, stru
                              "node %" PRIu64 " is cut off from node %" PRIu64
                              ", or stands still: something listens at %s, and does not answer",
                              n->id, s->self, state_rpc_address(s->a, n));
-    out->advice = "mend the connection between the nodes, or resume the process; it is not lost";
+    out->advice =
+        is_distrusted(s, n->id)
+            ? "a certificate is refused; restart a node that was down while its authority was "
+              "revoked with --join and --token"
+            : "mend the connection between the nodes, or resume the process; it is not lost";
     return true;
 }
 
@@ -265,6 +280,18 @@ static bool is_nearly_full(const struct scene *s, const struct cluster_node *n,
                              n->id, n->id, x->available >> 20, x->used >> 20);
     out->advice = "make room on the disk, or add a node";
     return true;
+}
+
+static bool is_not_encrypted(const struct scene *s, const struct cluster_node *n,
+                             struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "the store of node %" PRIu64 " is not encrypted, and other stores are", n->id);
+    out->advice = arena_printf(s->a,
+                               "add a node with a new directory and --store-key, then: "
+                               "linera-admin node decommission %" PRIu64,
+                               n->id);
+    return s->is_plain[n - s->nodes] && s->encrypted_count > 0;
 }
 
 /* ---- ranges ---- */
@@ -449,14 +476,45 @@ static bool authority_expires(const struct scene *s, struct finding *out)
     struct certificate *all = NULL;
     size_t              count = 0;
 
-    if (s->plane->certs != NULL)
-        st_clear(certificates_read(s->a, certs_authorities(s->plane->certs), &all, &count));
-    out->advice = "replace it (linera-admin cert rotate --authority), give clients the new ca.crt, "
-                  "then revoke it";
+    if (s->plane->certs == NULL)
+        return false;
+    st_clear(certificates_read(s->a, certs_authorities(s->plane->certs), &all, &count));
+    if (trust_newest(certs_trust(s->plane->certs)) != NULL)
+        out->advice =
+            "replace it (linera-admin cert rotate --authority), give clients the new ca.crt, "
+            "then revoke it";
+    else
+        out->advice = "add a new authority to every ca.crt, replace all certificates, then remove "
+                      "the old authority";
     for (size_t i = 0; i < count; i++)
         if (expires_within(s, &all[i], AUTHORITY_EXPIRY_S,
                            arena_printf(s->a, "authority %s", all[i].holder.serial), out))
             return true;
+    return false;
+}
+
+/* Names the oldest, which must be revoked first. */
+static bool trusts_old_authority(const struct scene *s, struct finding *out)
+{
+    const Certs__Trust *trust = s->plane->certs != NULL ? certs_trust(s->plane->certs) : NULL;
+
+    for (size_t i = 0; trust != NULL && i < trust->n_authorities; i++) {
+        const Certs__Authority *x = trust->authorities[i];
+        struct certificate     *old = NULL;
+
+        if (!x->revoked && x->generation > 0 && x != trust_newest(trust) &&
+            trust_count_older(trust, x) == 0)
+            st_clear(certificates_read(s->a, x->certificate, &old, NULL));
+        if (old == NULL)
+            continue;
+        out->what = arena_printf(s->a, "authority %s was replaced and is still trusted",
+                                 old->holder.serial);
+        out->advice = arena_printf(
+            s->a,
+            "give clients the new ca.crt and new certificates, then: linera-admin cert revoke %s",
+            old->holder.serial);
+        return true;
+    }
     return false;
 }
 
@@ -491,6 +549,17 @@ static bool accepts_plain_peers(const struct scene *s, const struct cluster_node
     out->what = arena_printf(s->a, "node %" PRIu64 " still accepts nodes without TLS", n->id);
     out->advice = "restart the remaining nodes with --token, and finalize a pending upgrade";
     return x != NULL && x->accepts_plain;
+}
+
+static bool is_insecure(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    const struct node_certificate *x = certificate_of(s, n->id);
+
+    out->what = arena_printf(
+        s->a, "node %" PRIu64 " runs with --insecure: anybody who reaches it controls the cluster",
+        n->id);
+    out->advice = "restart it without --insecure, as soon as all nodes have TLS";
+    return x != NULL && x->is_insecure;
 }
 
 /* ---- jobs ---- */
@@ -540,6 +609,7 @@ static const struct rule {
     {"no-leader", "error", .of_range = has_no_leader},
     {"clock-skew", "error", .of_node = is_off_the_clock},
     {"statement-refused", "error", .of_statement = has_crashed},
+    {"insecure", "error", .of_node = is_insecure},
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
     {"under-replicated", "warning", .of_cluster = has_few_nodes, .of_range = lacks_replicas},
@@ -547,6 +617,8 @@ static const struct rule {
      .of_node = certificate_expires},
     {"certificate-files", "warning", .of_node = has_broken_certificate},
     {"plain-peers", "warning", .of_node = accepts_plain_peers},
+    {"old-authority", "warning", .of_cluster = trusts_old_authority},
+    {"plain-store", "warning", .of_node = is_not_encrypted},
     {"job-paused", "warning", .of_job = is_paused},
     {"job-failed", "warning", .of_job = has_failed},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
@@ -679,6 +751,26 @@ static void look_for_silent(struct scene *scene)
     }
 }
 
+/* A node that does not answer in time counts as neither encrypted nor plain. */
+static void ask_about_encryption(struct scene *scene)
+{
+    uint64_t deadline_us = env_deadline(scene->plane->env, ENCRYPTION_US);
+
+    scene->is_plain = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
+    for (size_t i = 0; i < scene->node_count; i++) {
+        const struct cluster_node *n = &scene->nodes[i];
+        bool                       is_encrypted = false;
+        status                     st;
+
+        if (!n->live || n->state >= NODE_LOST)
+            continue;
+        st = store_keys_ask_encrypted(scene->plane->keys, n->id, deadline_us, &is_encrypted);
+        scene->is_plain[i] = st_ok(st) && !is_encrypted;
+        scene->encrypted_count += is_encrypted;
+        st_clear(st);
+    }
+}
+
 static void examine_statements(struct findings *f, size_t rule)
 {
     for (size_t i = 0; rules[rule].of_statement != NULL && i < f->scene.refusal_count; i++) {
@@ -718,6 +810,7 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
+    ask_about_encryption(scene);
     if (scene->plane->certs != NULL)
         scene->certificates = certs_list(scene->plane->certs, scene->a);
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
