@@ -258,7 +258,7 @@ static bool number(struct run *r, const struct token *t)
 
 static bool string(struct run *r, const struct token *t)
 {
-    if (peek(r)[0] == '\'') /* 'a' 'b' over two lines is one string */
+    if (peek(r)[0] == '\'') /* 'a' 'b' is an error, which the parser reports */
         return false;
     if (literal_stays(r) || !expects_operand(r)) {
         copy_token(r, t);
@@ -360,7 +360,7 @@ static bool handle(struct run *r, const struct token *t, enum word w)
     case TOKEN_QUOTED:
     case TOKEN_STRING_SPECIAL:
         copy_token(r, t);
-        return true;
+        return t->start[0] != '\''; /* a plain string that continues: too rare for the cache */
     default:
         return false;
     }

@@ -5,6 +5,7 @@
 
 #include "env/env.h"
 #include "sql/parse/guard.h"
+#include "sql/parse/scan.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
  * and one level costs protobuf-c about 1.5 KiB of stack: 16,384 tokens of depth need less than
@@ -157,8 +158,10 @@ static void parse_on_stack(void *arg)
     struct parse_job  *job = arg;
     ProtobufCAllocator allocator = {
         .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = job->arena};
+    char *copy = arena_cstr(job->arena, job->text);
 
-    job->text = arena_copy(job->arena, job->text);
+    sql_blank_comments_in_strings(copy, job->text.size);
+    job->text.data = copy;
     job->raw = pg_query_parse_protobuf(job->text.data);
     if (job->raw.error == NULL)
         job->tree = pg_query__parse_result__unpack(&allocator, job->raw.parse_tree.len,

@@ -19,7 +19,7 @@ enum {
 #define Y C_SYMBOL
 #define M C_DOLLAR
 static const unsigned char char_class[256] = {
-    0, 0, 0, 0, 0, 0, 0, 0, 0, S, S, S, S, S, 0, 0, /* 0x */
+    0, 0, 0, 0, 0, 0, 0, 0, 0, S, S, 0, S, S, 0, 0, /* 0x */
     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, /* 1x */
     S, O, 0, O, M, O, O, 0, Y, Y, O, O, Y, O, Y, O, /* 2x */
     D, D, D, D, D, D, D, D, D, D, Y, Y, O, O, O, O, /* 3x */
@@ -54,6 +54,7 @@ void sql_scanner_init(struct sql_scanner *s, slice text, bool standard_strings)
     s->at = text.data;
     s->end = text.data == NULL ? NULL : text.data + text.size;
     s->standard_strings = standard_strings;
+    s->writable = NULL;
 }
 
 /* Behind a comment that nests, or NULL when it does not end. `p` stands at its first byte. */
@@ -122,6 +123,44 @@ static const char *skip_quoted(const struct sql_scanner *s, const char *p, char 
         }
     }
     return NULL;
+}
+
+static void blank_out(char *p, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        p[i] = p[i] == '\n' || p[i] == '\r' ? p[i] : ' ';
+}
+
+/* A string continues at a quote that follows behind spaces and line comments, if a newline is among
+ * them. Behind that quote, or NULL. */
+static const char *find_continuation(const struct sql_scanner *s, const char *p)
+{
+    bool has_newline = false;
+
+    for (;;) {
+        if (p + 1 < s->end && p[0] == '-' && p[1] == '-')
+            p = skip_line_comment(s, p);
+        if (class_at(s, p) != C_SPACE)
+            return has_newline && p < s->end && *p == '\'' ? p + 1 : NULL;
+        has_newline |= *p == '\n' || *p == '\r';
+        p++;
+    }
+}
+
+/* As skip_quoted(), with all continuations: they follow the rules of the first part. */
+static const char *skip_string(const struct sql_scanner *s, const char *p, bool backslash,
+                               struct token *out)
+{
+    for (;;) {
+        const char *end = skip_quoted(s, p, '\'', backslash, &out->has_doubled_quote);
+
+        p = end != NULL ? find_continuation(s, end) : NULL;
+        if (p == NULL)
+            return end;
+        out->kind = TOKEN_STRING_SPECIAL;
+        if (s->writable != NULL)
+            blank_out(s->writable + (end - s->writable), (size_t)(p - 1 - end));
+    }
 }
 
 static const char *skip_word(const struct sql_scanner *s, const char *p)
@@ -204,12 +243,14 @@ static const char *scan_word(const struct sql_scanner *s, const char *p, struct 
 
     if (next == '\'' && strchr("eEbBxXnN", c) != NULL) {
         out->kind = TOKEN_STRING_SPECIAL;
-        return skip_quoted(s, p + 2, '\'', c == 'e' || c == 'E', &doubled);
+        return skip_string(s, p + 2, c == 'e' || c == 'E', out);
     }
     if ((c == 'u' || c == 'U') && next == '&' && p + 2 < s->end) {
-        out->kind = TOKEN_STRING_SPECIAL;
-        if (p[2] == '\'' || p[2] == '"')
-            return skip_quoted(s, p + 3, p[2], false, &doubled);
+        out->kind = p[2] == '"' ? TOKEN_QUOTED : TOKEN_STRING_SPECIAL;
+        if (p[2] == '\'')
+            return skip_string(s, p + 3, false, out);
+        if (p[2] == '"')
+            return skip_quoted(s, p + 3, '"', false, &doubled);
     }
     out->kind = TOKEN_WORD;
     return skip_word(s, p);
@@ -265,7 +306,7 @@ void sql_scanner_next(struct sql_scanner *s, struct token *out)
     default:
         if (*s->at == '\'') {
             out->kind = s->standard_strings ? TOKEN_STRING : TOKEN_STRING_SPECIAL;
-            end = skip_quoted(s, s->at + 1, '\'', !s->standard_strings, &out->has_doubled_quote);
+            end = skip_string(s, s->at + 1, !s->standard_strings, out);
         } else if (*s->at == '"') {
             bool doubled = false;
 
@@ -279,6 +320,20 @@ void sql_scanner_next(struct sql_scanner *s, struct token *out)
     }
     out->size = (size_t)(end - out->start);
     s->at = end;
+}
+
+void sql_blank_comments_in_strings(char *text, size_t size)
+{
+    struct sql_scanner s;
+    struct token       t;
+
+    if (memmem(text, size, "--", 2) == NULL)
+        return;
+    sql_scanner_init(&s, slice_make(text, size), true);
+    s.writable = text;
+    do
+        sql_scanner_next(&s, &t);
+    while (t.kind != TOKEN_END);
 }
 
 bool sql_scanner_at_word(const struct sql_scanner *s)

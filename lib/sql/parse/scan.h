@@ -10,15 +10,15 @@
 enum token_kind {
     TOKEN_END,
     TOKEN_WORD,           /* keyword or bare identifier */
-    TOKEN_QUOTED,         /* "identifier" */
+    TOKEN_QUOTED,         /* "identifier", U&"identifier" */
     TOKEN_STRING,         /* '...' without backslashes that mean something */
-    TOKEN_STRING_SPECIAL, /* E'', U&'', B'', X'', N'', $tag$...$tag$ */
+    TOKEN_STRING_SPECIAL, /* E'', U&'', B'', X'', N'', $tag$...$tag$; one that continues on a later line */
     TOKEN_INTEGER,        /* digits only */
     TOKEN_NUMBER,         /* with point or exponent */
     TOKEN_PARAM,          /* $1 */
-    TOKEN_OPERATOR,       /* a run of operator characters */
-    TOKEN_SYMBOL,         /* one of ( ) [ ] , ; . : or the two-byte :: := */
-    TOKEN_BAD,            /* unterminated, or a byte that begins nothing; only the last one */
+    TOKEN_OPERATOR, /* a run of operator characters */
+    TOKEN_SYMBOL,   /* one of ( ) [ ] , ; . : or the two-byte :: := */
+    TOKEN_BAD,      /* unterminated, or a byte that begins nothing; only the last one */
 };
 
 struct token {
@@ -31,11 +31,16 @@ struct token {
 struct sql_scanner {
     const char *at, *end;
     bool        standard_strings;
+    char       *writable; /* the text, for sql_blank_comments_in_strings(); otherwise NULL */
 };
 
 void sql_scanner_init(struct sql_scanner *s, slice text, bool standard_strings);
 /* The next token behind spaces and comments (nested ones too). */
 void sql_scanner_next(struct sql_scanner *s, struct token *out);
+
+/* Replace the comments between the parts of each continued string by spaces. PostgreSQL allows them
+ * there, and libpg_query does not. */
+void sql_blank_comments_in_strings(char *text, size_t size);
 
 /* Does a letter, digit or $ stand right behind the token read last? */
 bool sql_scanner_at_word(const struct sql_scanner *s);
