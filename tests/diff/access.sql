@@ -127,3 +127,10 @@ update computed set n = 1
 delete from computed where n = 2
 select table_name, check_option, is_updatable, is_insertable_into from information_schema.views where table_schema = 'public' and table_name <> 'shouts'
 select table_name, column_name, is_updatable from information_schema.columns where table_name in ('w2', 'computed')
+
+-- Names that need USAGE; arrays of OIDs as names.
+reset role; create schema closed; create table closed.t (id serial); set role u1
+select pg_get_serial_sequence('closed.t', 'id')
+reset role
+select x::regtype[], array_to_string(x::regtype[], ','), x::regtype[]::oid[], '{23}'::int[]::regtype[] from (values (array[23::oid])) v (x)
+create policy named on t to u1, u2 using (true); select polroles::regrole[] from pg_policy where polname = 'named'

@@ -25,6 +25,14 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     done
 }
 
+@test "IS_TEMPLATE is accepted with a notice; a string continues behind a comment" {
+    start_node
+    [[ $(psql -X -c 'create database model is_template true' 2>&1) == *'IS_TEMPLATE has no effect'* ]]
+    [[ $(psql -X -c 'alter database model is_template true' 2>&1) == *'IS_TEMPLATE has no effect'* ]]
+    [ "$(psql -X -c 'alter database model is_template false' 2>&1)" = 'ALTER DATABASE' ]
+    [ "$(q $'select \'a\' -- it\'s\n\'b\', E\'c\'\n\'\\\'d\'')" = "ab|c'd" ]
+}
+
 @test "a new store has the superuser postgres beside its founder, and can do without it" {
     start_node mem: --user founder
     [ "$(q 'select rolname from pg_roles where rolsuper order by 1' | paste -sd,)" = founder,postgres ]

@@ -229,6 +229,15 @@ static struct expr *cast_expr(struct binder *b, struct expr *e, enum cast_method
     return cast;
 }
 
+/* An array carries the type of its elements, which decides how they are printed and compared. For
+ * text and varchar that is the same, and a bare relabelling leaves indexes usable. */
+static bool needs_repacking(uint32_t source, uint32_t target)
+{
+    uint32_t from = element_of(source), to = element_of(target);
+
+    return (from != OID_TEXT && from != OID_VARCHAR) || (to != OID_TEXT && to != OID_VARCHAR);
+}
+
 static status coerce_found(struct binder *b, enum coercion found, const struct cast_def *def,
                            struct expr *e, uint32_t type, int32_t typmod, enum cast_context context,
                            bool implicit, int location, struct expr **out)
@@ -245,8 +254,9 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
             *out = cast_expr(b, e, CAST_BY_FUNCTION, def, type,
                              def->fn->arg_count > 1 ? typmod : -1, implicit, location);
         else
-            *out = cast_expr(b, e, def != NULL ? def->method : CAST_RELABEL, NULL, type, -1,
-                             implicit, location);
+            *out = cast_expr(b, e, def != NULL ? def->method : CAST_RELABEL,
+                             needs_repacking(e->type, type) ? def : NULL, type, -1, implicit,
+                             location);
         return STATUS_OK;
     case COERCION_RELABEL:
         *out = cast_expr(b, e, CAST_RELABEL, NULL, type, -1, implicit, location);

@@ -340,6 +340,8 @@ FN(pg_get_serial_sequence)
         return STATUS_OK;
     schema = name.count > 1 ? name.parts[name.count - 2] : NULL;
     relation = name.parts[name.count - 1];
+    TRY_RETURN(catalog_view_prove(v));
+    TRY_RETURN(catalog_check_usage(v, schema));
     oid = catalog_relation_oid(v, schema, relation);
     if (oid != 0)
         TRY_RETURN(catalog_hold_by_oid(v, oid, HOLD_READ, &t));

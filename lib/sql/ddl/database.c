@@ -174,6 +174,16 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
     }
     if (ddl_equal(e->defname, "connection_limit") || ddl_equal(e->defname, "allow_connections"))
         return apply_admission(d, e, out);
+    if (ddl_equal(e->defname, "is_template") && e->arg != NULL) {
+        bool is_template;
+
+        TRY_RETURN(defelem_bool(d, e, &is_template));
+        if (is_template)
+            ddl_notice(d,
+                       status_new(ST_SUCCESS, "IS_TEMPLATE has no effect: the database cannot be "
+                                              "copied, and is not protected from DROP DATABASE"));
+        return STATUS_OK;
+    }
     /* lc_collate, lc_ctype, locale, tablespace ...: names of what there is only one of. */
     return STATUS_OK;
 }

@@ -4,6 +4,7 @@
  * what they give is stored in the row and all its index entries by the one insert. */
 #include "sql/ddl/internal.h"
 
+#include "sql/exec/disclose.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
 #include "sql/exec/table.h"
@@ -180,8 +181,9 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
                           const struct table_desc *t, const struct constraint_desc *k,
                           const struct fk_target *target)
 {
-    SCOPED(buf) struct buf   columns = {0}, values = {0};
+    SCOPED(buf) struct buf   columns = {0}, values = {0}, key = {0};
     const struct table_desc *ref = table_layout_of(target->table)->desc;
+    bool                     is_shown = may_disclose(d->c, t, k->columns, k->column_count);
 
     buf_init(&columns, NULL);
     buf_init(&values, NULL);
@@ -196,13 +198,14 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
         else
             TRY_RETURN(type->output(d->c, type, row->values[at], &values));
     }
+    buf_printf(&key, "(%s)=(%s) ", buf_cstr(&columns), buf_cstr(&values));
     return status_object_names(
         status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
                                  "insert or update on table \"%s\" violates foreign key constraint "
                                  "\"%s\"",
                                  t->name, k->name),
-                      "Key (%s)=(%s) is not present in table \"%s\".", buf_cstr(&columns),
-                      buf_cstr(&values), ref->name),
+                      "Key %sis not present in table \"%s\".", is_shown ? buf_cstr(&key) : "",
+                      ref->name),
         table_schema_name(d->c, t), t->name, NULL, NULL, k->name);
 }
 

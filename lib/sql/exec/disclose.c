@@ -8,6 +8,9 @@ bool may_disclose(const struct sql_context *c, const struct table_desc *t, const
 {
     if (c->catalog == NULL)
         return true;
+    /* A job runs as the bootstrap role, but its error goes to the table's owner. */
+    if (c->session == NULL && t->row_security && t->forces_row_security)
+        return false;
     if (policies_apply(c->catalog, c->user_oid, t))
         return false;
     if (access_has_relation(c->catalog, c->user_oid, t, ACL_SELECT))

@@ -402,11 +402,11 @@ status array_send(struct sql_context *c, const struct type *t, datum v, struct b
     datum             x;
     bool              null;
 
-    (void)t;
     TRY_RETURN(array_open(v.s, &view));
     buf_put_u32be(out, view.dimensions);
     buf_put_u32be(out, view.has_nulls);
-    buf_put_u32be(out, view.element->oid);
+    /* A cast between text[] and varchar[] leaves the value's own type as it was. */
+    buf_put_u32be(out, t->element_oid != 0 ? t->element_oid : view.element->oid);
     for (unsigned i = 0; i < view.dimensions; i++) {
         buf_put_u32be(out, (uint32_t)view.lengths[i]);
         buf_put_u32be(out, (uint32_t)view.lower[i]);
