@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 
-enum { NAME_SIZE_MAX = 256, TEXT_SIZE_MAX = 2048, HEX_SIZE = 2 * DIGEST_SIZE };
+enum { NAME_SIZE_MAX = 256, HEX_SIZE = 2 * DIGEST_SIZE };
 
 #define SEQ_START      "{\"seq\":"
 #define PREVIOUS_START ",\"previous\":\""
@@ -30,6 +30,15 @@ static void put_character(struct buf *b, slice *text)
             buf_put_u8(b, '\\');
         buf_append(b, before.data, before.size - text->size);
     }
+}
+
+size_t entry_text_size(slice text)
+{
+    SCOPED(buf) struct buf b = {0};
+
+    while (text.size > 0)
+        put_character(&b, &text);
+    return b.size;
 }
 
 static void put_text(struct buf *b, const char *name, const char *value, size_t size_max)
@@ -92,8 +101,8 @@ void entry_put(struct buf *b, struct link *head, uint64_t node_id, uint64_t wall
         buf_printf(b, ",\"session\":%u", e->process_id);
     else
         entry_put_member(b, "session", NULL);
-    put_text(b, "objects", e->objects, TEXT_SIZE_MAX);
-    put_text(b, "action", e->action, TEXT_SIZE_MAX);
+    put_text(b, "objects", e->objects, ENTRY_TEXT_SIZE_MAX);
+    put_text(b, "action", e->action, ENTRY_TEXT_SIZE_MAX);
     entry_put_member(b, "sqlstate", e->sqlstate);
     entry_put_member(b, "reason", e->reason);
     put_digest(b, PREVIOUS_START, &head->hash);

@@ -17,6 +17,11 @@ struct link {
     struct digest hash;
 };
 
+enum { ENTRY_TEXT_SIZE_MAX = 2048 };
+
+/* The bytes that `text` takes in an entry. "objects" and "action" are cut beyond the maximum. */
+size_t entry_text_size(slice text);
+
 /* Append the line that follows *head, without a newline, and move *head to it. */
 void entry_put(struct buf *b, struct link *head, uint64_t node_id, uint64_t wall_us,
                const struct audit_event *e);

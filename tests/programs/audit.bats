@@ -206,13 +206,65 @@ watched|free|read|public.t
 watched|free|read|public.t
 watched|free|write|public.t
 watched|free|write|public.t
-watched|free|read|t, copied
+watched|free|read|t, copied, public.t
 both_|watched|read|public.t
 watched|watched|read|public.t' ]
     run -1 as watched 'alter role watched reset linera.audit'
     run -1 as watched "set linera.audit = 'none'"
     run -1 q "alter role watched set linera.audit = 'reed'"
     [[ $output == *'there is no audit class "reed"'* ]]
+}
+
+@test "DROP ROLE does not end the recording of the role's open sessions" {
+    start_node
+    q "create role gone login; alter role gone set linera.audit = 'write'; create role team role gone; create table t (); grant all on t to team"
+    psql -X -q -v ON_ERROR_STOP=1 -U gone -c 'set role team' -c '\! psql -X -q -c "drop role gone"' -c 'select' -c 'delete from t'
+    [ "$(entries '.user, .role, .action')" = 'gone|team|delete from t' ]
+}
+
+@test "what functions, cascades and the login do is recorded, and what a warning refuses" {
+    start_node
+    q "create role app login; create role team role app; create sequence q; create table parent (k int primary key);
+       create table child (k int references parent on delete cascade); insert into parent values (1); insert into child values (1);
+       grant all on q, parent, child to app; alter role app set linera.audit = 'role, write, refused'"
+    PGOPTIONS='-c role=team' as app 'select 1'
+    psql -X -q -v ON_ERROR_STOP=1 -U app >/dev/null <<'SQL'
+select set_config('role', 'team', true);
+select set_config('work_mem', '1MB', true), 1 from child;
+select setval('q', 5);
+begin; declare c cursor for select nextval('q'); fetch c; commit;
+delete from parent;
+truncate parent cascade;
+set client_min_messages = error;
+grant select on parent to team;
+vacuum parent;
+discard all;
+SQL
+    run -0 entries '.class, .outcome, .objects, (.reason // .action)'
+    # shellcheck disable=SC2016 # parameters of SQL
+    [ "$output" = 'role|allowed|team|set role at login
+role|allowed|team|select set_config($1, $2, true)
+write|allowed|public.q|select setval($1, $2)
+write|allowed|public.q|fetch c
+write|allowed|public.parent, public.child|delete from parent
+write|allowed|parent, public.child|truncate parent cascade
+role|refused|parent, team|no privileges were granted for "parent"
+other|refused|parent|skipping "parent" --- only table or database owner can vacuum it' ]
+}
+
+@test "every relation is named, however many and however deep" {
+    local i name sql='' all=''
+    start_node
+    for i in {10..49}; do
+        name=\"$i$(printf '\1%.0s' {1..60})\" # six bytes each in JSON
+        sql+="create table $name ();" all+="$name, "
+    done
+    q "$sql create table last ()"
+    admin settings set audit.classes read
+    q "select from $all last"
+    [ "$(entries .objects --class read | tr , '\n' | grep -c 'public\.\([0-9].\{61\}\|last\)$')" = 41 ]
+    q "create table deep as $(printf 'select from (%.0s' {1..60}) table last $(printf ') s%.0s' {1..60})"
+    [ "$(entries .objects --class read | tail -1)" = 'deep, public.last' ]
 }
 
 @test "the control plane records its writes, the one that ends the recording too; refused logins are recorded" {
@@ -243,6 +295,8 @@ create role a login password 'SECRET';
 alter role a password $x$SECRET$x$ valid until 'SECRET';
 alter role a password E'SECRET\n';
 alter role a password U&'SECRET';
+alter role a password E'a' -- a comment
+'\'SECRET\'';
 alter role a password SECRET;
 alter role a password "SECRET";
 alter role a set application_name = 'SECRET';

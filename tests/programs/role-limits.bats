@@ -81,6 +81,25 @@ node_with_app() {
     q "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'"
 }
 
+@test "what a session keeps counts against its role's memory, and the session can give it back" {
+    local kept
+    node_with_app "alter role app set linera.max_memory = '2MB'; grant create on schema public to app;
+        create table t (k int primary key, up int references t initially deferred); grant all on t to app"
+    # fills FIRST EACH TIMES LAST: the answers of one session, in which EACH has its number in the place of &.
+    fills() { { echo "$1;" && seq "$3" | sed "s/.*/$2;/" && echo "$4;"; } | psql -X -q -At -U app -v VERBOSITY=sqlstate 2>&1 | uniq; }
+    local big="repeat('x', 100000)" again="select length(set_config('a.b', repeat('x', 100000), false))"
+    for kept in "'a.v&', $big, false" "'a.v&' || $big, '', false"; do
+        [[ $(fills '' "select set_config($kept) is null" 40 'reset all; select 1') == $'f\nERROR:  53200\n1' ]]
+    done
+    for kept in "'a.b', $big, true" "'search_path', $big, false"; do
+        [[ $(fills begin "select set_config($kept) is null" 40 "rollback; $again") == $'f\nERROR:  53200\nERROR:  25P02\n100000' ]]
+    done
+    [[ $(fills begin 'savepoint s' 9000 "rollback; $again") == $'ERROR:  53200\nERROR:  25P02\n100000' ]]
+    [[ $(fills 'insert into t values (0); begin' 'update t set up = -&' 20000 "rollback; $again") == $'ERROR:  53200\nERROR:  25P02\n100000' ]]
+    run -1 app "create table big as select length(string_agg(repeat('x', 1000), '')) from generate_series(1, 100000)"
+    [[ $output == *53200* ]]
+}
+
 @test "a role cannot lift its limits" {
     local limit attempt
     node_with_app 'alter role app createrole connection limit 50'

@@ -106,6 +106,32 @@ notes() {
     say b 'rollback to s; commit; select count(*) from t' 101
 }
 
+@test "a policy on current_user follows a renamed or dropped role within an open transaction" {
+    three_nodes
+    on 1 "create role ann; create table mail (who name); insert into mail values ('ann'), ('anna'); grant select on mail to public;
+          alter table mail enable row level security; create policy own on mail using (who = current_user)" 30s
+    connect a 2
+    say a 'set role ann; begin isolation level read committed; table mail' ann
+    on 1 'alter role ann rename to anna; create role ann' 30s
+    say a 'table mail' anna
+    on 1 'drop role anna; create role anna' 30s
+    say a 'select count(*) from mail' 0
+}
+
+@test "a new foreign key or unique index shows no key that FORCE hides from the owner, also as a job" {
+    local change
+    start_node
+    q "create role ann; create table parent (k int primary key); create table child as select 4711 k, repeat('x', 500) pad from generate_series(1, 4000);
+       alter table parent owner to ann; alter table child owner to ann; alter table child enable row level security, force row level security;
+       grant create on schema public to ann"
+    for change in 'alter table child add foreign key (k) references parent' 'create unique index on child (k)'; do
+        run -1 as_ann "$change"
+        [[ $output == *@(violates|unique)* && $output != *4711* ]]
+        run -1 as_ann "begin; $change"
+        [[ $output == *@(violates|unique)* && $output != *4711* ]]
+    done
+}
+
 @test "a row that is hidden while a statement waits for it is left alone, and no condition sees it" {
     three_nodes
     on 1 "create role ann; alter table t add shown bool default true, add s text default '1'; grant all on t to ann;

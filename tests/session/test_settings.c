@@ -30,7 +30,7 @@ static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
 
-    f->settings = settings_new(NULL, on_apply, on_report, f);
+    f->settings = settings_new(NULL, NULL, on_apply, on_report, f);
     *state = f;
     return 0;
 }

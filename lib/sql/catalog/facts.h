@@ -8,9 +8,9 @@
 
 #include "base/arena.h"
 #include "kv/lock.h"
+#include "sql/context.h"
 
 struct PgQuery__VariableSetStmt;
-struct sql_context;
 
 struct setting_info {
     const char *name, *value, *reset, *boot; /* numbers in `unit` */
@@ -113,6 +113,15 @@ struct sql_facts {
      * such session, or its node did not answer. INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
     status (*signal)(struct sql_context *c, enum session_signal signal, uint32_t process_id,
                      bool *found);
+    /* Tell the audit log of a relation that the statement uses without a plan of the session. May be
+     * NULL: call facts_note_relation(). */
+    void (*note_relation)(struct sql_context *c, uint32_t oid, bool is_write);
 };
+
+static inline void facts_note_relation(struct sql_context *c, uint32_t oid, bool is_write)
+{
+    if (c->facts != NULL && c->facts->note_relation != NULL)
+        c->facts->note_relation(c, oid, is_write);
+}
 
 #endif

@@ -91,6 +91,9 @@ struct catalog_view {
     uint64_t           version_proved; /* the catalog's, at the statement's first look-up */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
     uint64_t version_confirmed; /* the same for view_confirm_holds() */
+
+    void (*on_news)(void *ctx); /* news.h; NULL: nobody listens */
+    void *news_ctx;
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)

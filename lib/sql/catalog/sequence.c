@@ -1,6 +1,7 @@
 #include "sql/catalog/sequence.h"
 
 #include "sql/access/access.h"
+#include "sql/catalog/facts.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/function.h"
 
@@ -137,6 +138,7 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
 
 status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
 {
+    facts_note_relation(c, oid, true);
     return advance(c, oid, TO_ADVANCE, out);
 }
 
@@ -189,6 +191,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     struct catalog          *catalog = catalog_view_catalog(c->catalog);
     const struct table_desc *d;
 
+    facts_note_relation(c, oid, true);
     TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
     TRY_RETURN(refuse_read_only(c, "setval"));
     if (value < d->sequence.min || value > d->sequence.max)

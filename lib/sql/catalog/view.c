@@ -2,6 +2,7 @@
 #include "base/sort.h"
 #include "sql/access/access.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/news.h"
 
 enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
 
@@ -92,6 +93,7 @@ void catalog_view_close(struct catalog_view *v)
     v->changes = NULL;
     v->change_count = v->change_capacity = 0;
     v->hooked = v->proved = v->is_first = v->lets_writers_in = false;
+    v->on_news = NULL;
     v->job = 0;
     v->version = v->version_seen = 0;
     v->txn = NULL;
@@ -106,12 +108,20 @@ void catalog_view_step(struct catalog_view *v)
     v->proved = false;
 }
 
+void catalog_view_on_news(struct catalog_view *v, void (*fn)(void *ctx), void *ctx)
+{
+    v->on_news = fn;
+    v->news_ctx = ctx;
+}
+
 status catalog_view_prove(struct catalog_view *v)
 {
     if (v->proved)
         return STATUS_OK;
     TRY_RETURN(catalog_prove(v->catalog));
     TRY_RETURN(view_confirm_holds(v));
+    if (v->on_news != NULL && v->version_proved != v->catalog->version)
+        v->on_news(v->news_ctx);
     v->version_proved = v->catalog->version;
     v->proved = true;
     return STATUS_OK;

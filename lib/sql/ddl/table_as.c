@@ -1,6 +1,7 @@
 /* CREATE TABLE ... AS and SELECT ... INTO: a table made and filled from a query. */
 #include "sql/ddl/internal.h"
 
+#include "sql/catalog/facts.h"
 #include "sql/exec/table.h"
 #include "sql/statement/runner.h"
 
@@ -72,7 +73,7 @@ static status fill(const struct ddl *d, struct prepared *p, const struct table_d
     struct runner              r;
     status                     st;
 
-    runner_init(&r, d->c, p, NULL);
+    runner_init(&r, d->c, p, d->c->account);
     TRY(st, runner_open(&r), out);
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
@@ -88,6 +89,8 @@ static status define_and_fill(const struct ddl *d, struct prepared *p,
                               const PgQuery__IntoClause *into, struct table_desc *t)
 {
     TRY_RETURN(prepared_bind(d->c, p));
+    for (size_t i = 0; i < p->bound->table_count; i++)
+        facts_note_relation(d->c, p->bound->table_oids[i], false);
     TRY_RETURN(define_columns(d, into, p->bound->query, t));
     index_add_row_id(d, t);
     TRY_RETURN(storage_is_new(d, t));

@@ -1,6 +1,7 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/ddl/privileges.h"
 
+#include "sql/catalog/facts.h"
 #include "sql/exec/table.h"
 #include "sql/ddl/policy.h"
 
@@ -43,8 +44,10 @@ static status add_referencing(const struct ddl *d, struct targets *p, bool casca
             if (targets_have(p, p->items[i]->inbound[j].table_oid))
                 continue;
             from = catalog_peek_table(d->v, p->items[i]->inbound[j].table_oid);
-            if (from != NULL && cascade)
+            if (from != NULL && cascade) {
+                facts_note_relation(d->c, from->oid, true);
                 TRY_RETURN(may_truncate(d->v, d->c->user_oid, from, NULL));
+            }
             TRY_RETURN(catalog_hold_by_oid(d->v, p->items[i]->inbound[j].table_oid,
                                            cascade ? HOLD_CHANGE : HOLD_READ, &from));
             if (from == NULL)

@@ -5,15 +5,17 @@
 #include "env/env.h"
 #include "sql/exec/write_internal.h"
 
+enum { SPARE = 64 << 10 }; /* must remain, so that the session can still parse a ROLLBACK */
+
 /* Descriptors live until the transaction ends, so they are kept by pointer; values are copied. */
 struct deferred {
     struct fk_event          event;
     const struct table_desc *changed;
-    struct arena            *a;
 };
 
 struct deferred_checks {
     struct heap     *heap;
+    struct arena    *a; /* holds the items and their values; NULL: there are none */
     struct deferred *items;
     size_t           count, capacity;
 };
@@ -41,8 +43,11 @@ bool deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid)
 
 void deferred_checks_cut(struct deferred_checks *d, size_t count)
 {
-    while (d->count > count)
-        arena_free(d->items[--d->count].a);
+    d->count = MIN(d->count, count);
+    if (d->count == 0 && d->a != NULL) {
+        arena_free(d->a);
+        *d = (struct deferred_checks){.heap = d->heap};
+    }
 }
 
 void deferred_checks_free(struct deferred_checks *d)
@@ -50,21 +55,21 @@ void deferred_checks_free(struct deferred_checks *d)
     if (d == NULL)
         return;
     deferred_checks_cut(d, 0);
-    heap_free(d->items);
     heap_free(d);
 }
 
-static datum *copy_values(struct deferred *to, const struct table_desc *names,
-                          const int16_t *columns, const datum *values, const bool *nulls)
+static datum *copy_values(struct arena *a, const struct deferred *to,
+                          const struct table_desc *names, const int16_t *columns,
+                          const datum *values, const bool *nulls)
 {
     size_t count = to->event.constraint->column_count;
-    datum *copies = ARENA_ARRAY(to->a, datum, count);
+    datum *copies = ARENA_ARRAY(a, datum, count);
 
     for (size_t i = 0; i < count; i++) {
         const struct type *t = type_by_oid(names->columns[columns[i] - 1].type);
 
         if (nulls == NULL || !nulls[i])
-            copies[i] = datum_copy(to->a, t, values[i]);
+            copies[i] = datum_copy(a, t, values[i]);
     }
     return copies;
 }
@@ -72,33 +77,31 @@ static datum *copy_values(struct deferred *to, const struct table_desc *names,
 status deferred_add(struct deferred_checks *d, const struct fk_event *e)
 {
     const struct constraint_desc *k = e->constraint;
-    struct deferred              *to;
+    struct mem_account           *account = e->target->session->c->account;
+    size_t           more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
+    struct deferred *to;
 
-    if (d->count == d->capacity) {
-        size_t capacity = d->capacity == 0 ? 8 : d->capacity * 2;
-        void  *items = heap_realloc(d->heap, d->items, capacity * sizeof *d->items);
-
-        if (items == NULL)
-            return STATUS_OOM;
-        d->items = items;
-        d->capacity = capacity;
-    }
+    TRY_RETURN(mem_account_room(account, more + SPARE));
+    if (d->a == NULL)
+        d->a = arena_new(d->heap, account);
+    ARENA_GROW(d->a, d->items, d->count, d->capacity);
     to = &d->items[d->count++];
     to->event = *e;
     to->event.next = NULL;
     to->changed = e->target->plan->layout->desc;
-    to->a = arena_new(d->heap, NULL);
-    to->event.row_key = arena_copy(to->a, e->row_key);
+    to->event.row_key = arena_copy(d->a, e->row_key);
     to->event.old_values = to->event.new_values = NULL;
     to->event.new_nulls = NULL;
     if (e->kind == FK_CHILD) {
-        to->event.new_nulls = ARENA_ARRAY(to->a, bool, k->column_count);
+        to->event.new_nulls = ARENA_ARRAY(d->a, bool, k->column_count);
         memcpy(to->event.new_nulls, e->new_nulls, k->column_count);
-        to->event.new_values = copy_values(to, e->child, k->columns, e->new_values, e->new_nulls);
+        to->event.new_values =
+            copy_values(d->a, to, e->child, k->columns, e->new_values, e->new_nulls);
     } else {
-        to->event.old_values = copy_values(to, to->changed, k->ref_columns, e->old_values, NULL);
+        to->event.old_values =
+            copy_values(d->a, to, to->changed, k->ref_columns, e->old_values, NULL);
     }
-    return STATUS_OK;
+    return arena_check(d->a);
 }
 
 /* The constraint may have been dropped since, with the table that it points at or alone. */

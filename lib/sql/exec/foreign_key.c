@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/catalog/facts.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
 #include "sql/exec/write_internal.h"
@@ -680,6 +681,8 @@ static status act(struct write_session *s, struct write_target *child, const str
     TRY_RETURN(find_children(s, child, e, false, &rows));
     if (rows.count > 0 && e->constraint->is_unfinished)
         return give_way_to_job(s->c, e);
+    if (rows.count > 0)
+        facts_note_relation(s->c, e->child->oid, true);
     a = arena_new(arena_heap(s->a), NULL);
     for (size_t i = 0; st_ok(st) && i < rows.count; i++) {
         arena_reset(a);

@@ -1,5 +1,8 @@
 /* The entries that statements leave in the audit log: their class, objects, shape and outcome. An
  * error message may quote a value, so only those of refusals are recorded. */
+#include <stdio.h>
+
+#include "audit/entry.h"
 #include "base/utf8.h"
 #include "sql/bind/authorize.h"
 #include "sql/ddl/ddl.h"
@@ -7,17 +10,41 @@
 #include "sql/parse/names.h"
 #include "sql/session/session_internal.h"
 
-enum { SHAPE_SIZE_MAX = 2000, OBJECTS_SIZE_MAX = 2000, PARSE_SIZE_MAX = 256 << 10 };
+enum { SHAPE_SIZE_MAX = 2000, PARSE_SIZE_MAX = 256 << 10 };
+
+void audited_init(struct sql_session *s)
+{
+    hmap_init(&s->audit.objects, s->heap);
+    hmap_init(&s->audit.others, s->heap);
+    buf_init(&s->audit.shape, s->heap);
+    umap_init(&s->audit.last_known, s->heap);
+}
+
+void audited_deinit(struct sql_session *s)
+{
+    hmap_deinit(&s->audit.objects);
+    hmap_deinit(&s->audit.others);
+    buf_deinit(&s->audit.shape);
+    umap_deinit(&s->audit.last_known);
+    st_clear(s->audit.skipped);
+}
 
 /* ---- which classes ---- */
 
-static unsigned classes_of_role(const struct catalog_view *v, uint32_t oid)
+static unsigned classes_of_role(struct sql_session *s, const struct catalog_view *v, uint32_t oid)
 {
     const struct role_desc *role = catalog_peek_role(v, oid);
+    struct umap            *known = &s->audit.last_known;
     unsigned                classes = 0;
 
-    if (role != NULL && role->settings.count > 0) /* a newer node may know more classes */
+    if (role == NULL)
+        return (unsigned)(uintptr_t)umap_get(known, oid);
+    if (role->settings.count > 0) /* a newer node may know more classes */
         st_clear(audit_classes_parse(role_setting(role, SETTING_AUDIT), &classes));
+    if (classes != 0)
+        umap_put(known, oid, (void *)(uintptr_t)classes);
+    else if (umap_count(known) > 0)
+        umap_remove(known, oid);
     return classes;
 }
 
@@ -31,10 +58,10 @@ static void add_classes(struct sql_session *s, unsigned classes)
 
 void audited_follow(struct sql_session *s, const struct catalog_view *v)
 {
-    s->audit.of_roles = classes_of_role(v, s->identity.login_oid);
+    s->audit.of_roles = classes_of_role(s, v, s->identity.login_oid);
     if (s->context.user_oid != s->identity.login_oid)
-        s->audit.of_roles |= classes_of_role(v, s->context.session_user_oid) |
-                             classes_of_role(v, s->context.user_oid);
+        s->audit.of_roles |= classes_of_role(s, v, s->context.session_user_oid) |
+                             classes_of_role(s, v, s->context.user_oid);
     add_classes(s, s->audit.of_roles);
 }
 
@@ -43,11 +70,32 @@ unsigned session_audit_classes(const struct sql_session *s)
     return s->audit.of_roles | audit_classes(s->server->options.audit);
 }
 
+/* A session does not keep the room that one large statement needed. */
+static void clear_names(struct hmap *names)
+{
+    enum { NAMES_KEPT = 64 };
+    struct heap *heap = names->heap;
+
+    if (hmap_count(names) > NAMES_KEPT) {
+        hmap_deinit(names);
+        hmap_init(names, heap);
+    } else if (hmap_count(names) > 0) {
+        hmap_reset(names);
+    }
+}
+
 void audited_begin(struct sql_session *s)
 {
-    s->audit.classes = s->audit.of_plans = 0;
-    buf_reset(&s->audit.objects);
-    buf_reset(&s->audit.shape);
+    struct audited *x = &s->audit;
+
+    if (x->classes != 0) {
+        clear_names(&x->objects);
+        clear_names(&x->others);
+        buf_reset(&x->shape);
+        st_clear(x->skipped);
+        x->skipped = STATUS_OK;
+    }
+    x->classes = x->of_plans = x->of_effects = 0;
     add_classes(s, session_audit_classes(s));
 }
 
@@ -64,18 +112,59 @@ status audited_admit(const struct sql_session *s, const PgQuery__Node *node)
 
 /* ---- what a statement has used ---- */
 
-static void add_object(void *ctx, const char *name)
+static void add_object(void *names, const char *name)
 {
-    struct buf *list = ctx;
-    size_t      size = strlen(name);
+    hmap_put(names, slice_cstr(name), names);
+}
 
-    if (list->size >= OBJECTS_SIZE_MAX)
+static void add_relation(const struct sql_session *s, struct hmap *names, uint32_t schema_oid,
+                         const char *name)
+{
+    const struct schema_desc *schema = catalog_peek_schema(s->view, schema_oid);
+    char                      both[256];
+
+    snprintf(both, sizeof both, "%s%s%s", schema != NULL ? schema->name : "",
+             schema != NULL ? "." : "", name);
+    add_object(names, both);
+}
+
+static bool is_noting(const struct sql_session *s)
+{
+    return s->audit.classes != 0 && !replay_is_running(s);
+}
+
+void audited_note_relation(struct sql_context *c, uint32_t oid, bool is_write)
+{
+    struct sql_session      *s = c->session;
+    const struct table_desc *t;
+
+    if (!is_noting(s))
         return;
-    for (const char *all = buf_cstr(list), *at = all; size > 0 && (at = strstr(at, name)) != NULL;
-         at++)
-        if ((at == all || at[-1] == ' ') && (at[size] == '\0' || at[size] == ','))
-            return;
-    buf_printf(list, "%s%s", list->size > 0 ? ", " : "", name);
+    s->audit.of_effects |= BIT(is_write ? AUDIT_CLASS_WRITE : AUDIT_CLASS_READ);
+    t = catalog_peek_table(s->view, oid);
+    if (t != NULL)
+        add_relation(s, &s->audit.others, t->schema_oid, t->name);
+}
+
+void audited_note_skipped(struct sql_session *s, status warning)
+{
+    if (is_noting(s) && st_ok(s->audit.skipped))
+        s->audit.skipped = status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", status_message(warning));
+}
+
+void audited_note_identity(struct sql_session *s, enum setting_id id, status st)
+{
+    if (!s->open)
+        audited_begin(s);
+    if (!is_noting(s))
+        return;
+    s->audit.of_effects |= BIT(AUDIT_CLASS_ROLE);
+    if (st_ok(st))
+        add_object(&s->audit.others, s->identity.user);
+    if (s->open)
+        return;
+    buf_printf(&s->audit.shape, "set %s at login", setting_def_at(id)->name);
+    audited_record(s, NULL, SLICE_EMPTY, st);
 }
 
 void audited_note_plan(struct sql_session *s, const struct prepared *p)
@@ -88,14 +177,9 @@ void audited_note_plan(struct sql_session *s, const struct prepared *p)
         s->audit.of_plans |= BIT(AUDIT_CLASS_WRITE);
     if (p->has_rows || access->count > 1)
         s->audit.of_plans |= BIT(AUDIT_CLASS_READ);
-    for (size_t i = 0; i < access->count; i++) {
-        const struct relation_access *r = &access->relations[i];
-        const struct schema_desc     *schema = catalog_peek_schema(s->view, r->schema_oid);
-
-        add_object(&s->audit.objects, schema != NULL
-                                          ? arena_printf(s->scratch, "%s.%s", schema->name, r->name)
-                                          : r->name);
-    }
+    for (size_t i = 0; i < access->count; i++)
+        add_relation(s, &s->audit.objects, access->relations[i].schema_oid,
+                     access->relations[i].name);
 }
 
 void audited_note_prepared(struct sql_session *s, const struct prepared *p)
@@ -200,6 +284,8 @@ static enum audit_class choose_class(unsigned of_statement, unsigned asked)
 /* NULL: the error is no refusal. */
 static const char *reason_of(const struct sql_session *s, status st)
 {
+    if (st_ok(st))
+        return NULL;
     if (s->interrupt == INTERRUPT_ROLE_TIME && status_code(st) == ST_CANCELLED)
         return "the time limit of the role is reached";
     switch (status_code(st)) {
@@ -230,6 +316,32 @@ static const PgQuery__Node *parse_again(struct sql_session *s, struct arena *a, 
     return *is_sql && parsed.count > 0 ? parsed.statements[0].node : NULL;
 }
 
+/* Names that do not fit into one entry go into further ones, which are otherwise equal. */
+static void record_with_objects(struct sql_session *s, struct audit_event e)
+{
+    SCOPED(buf) struct buf list = {.heap = s->heap};
+    size_t                 at = 0, size = 0;
+    slice                  name;
+    void                  *unused;
+
+    while (hmap_next(&s->audit.others, &at, &name, &unused))
+        hmap_put(&s->audit.objects, name, unused);
+    for (at = 0; hmap_next(&s->audit.objects, &at, &name, &unused);) {
+        size_t more = entry_text_size(name) + strlen(", ");
+
+        if (size > 0 && size + more > ENTRY_TEXT_SIZE_MAX) {
+            e.objects = buf_cstr(&list);
+            audit_record(s->server->options.audit, &e);
+            buf_reset(&list);
+            size = 0;
+        }
+        buf_printf(&list, "%s%.*s", size > 0 ? ", " : "", SLICE_FMT(name));
+        size += more;
+    }
+    e.objects = buf_cstr(&list);
+    audit_record(s->server->options.audit, &e);
+}
+
 void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text, status st)
 {
     SCOPED(arena) struct arena *a = NULL;
@@ -242,22 +354,26 @@ void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text
                                      .sqlstate = st_ok(st) ? NULL : status_sqlstate(st),
                                      .reason = reason_of(s, st)};
     bool                        is_sql = true;
+    unsigned                    classes;
 
-    if (node == NULL && !st_ok(st)) {
+    if (node == NULL && !st_ok(st) && text.size > 0) {
         a = arena_new(s->heap, NULL);
         node = parse_again(s, a, text, &is_sql);
     }
-    e.outcome = st_ok(st) ? AUDIT_ALLOWED : e.reason != NULL ? AUDIT_REFUSED : AUDIT_FAILED;
-    e.class = choose_class(x->of_plans | (node != NULL ? classes_of(node) : 0), x->classes);
+    if (st_ok(st) && !st_ok(x->skipped))
+        e.reason = status_message(x->skipped);
+    e.outcome = e.reason != NULL ? AUDIT_REFUSED : st_ok(st) ? AUDIT_ALLOWED : AUDIT_FAILED;
+    classes = x->of_plans | (node != NULL ? classes_of(node) : 0);
+    e.class =
+        choose_class((classes != 0 ? classes : BIT(AUDIT_CLASS_OTHER)) | x->of_effects, x->classes);
     if (!audit_is_wanted(x->classes, &e))
         return;
-    if (x->objects.size == 0 && node != NULL)
+    if (hmap_count(&x->objects) == 0 && node != NULL)
         parse_list_names(s->heap, node, add_object, &x->objects);
     if (x->shape.size == 0 && is_sql) /* in what does not parse, a secret may look like a name */
         fingerprint(text, SHAPE_SIZE_MAX, &x->shape);
-    e.objects = buf_cstr(&x->objects);
     e.action = buf_cstr(&x->shape);
-    audit_record(s->server->options.audit, &e);
+    record_with_objects(s, e);
 }
 
 void audited_record_error(struct sql_session *s, const PgQuery__Node *node, slice text, status st)

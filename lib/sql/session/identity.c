@@ -10,28 +10,46 @@
 #include "sql/access/access.h"
 #include "sql/session/session_internal.h"
 
-/* A dropped role keeps the name that it had. Returns whether the name has changed. */
+static void name_unknown(char name[ROLE_NAME_SIZE], uint32_t oid)
+{
+    snprintf(name, ROLE_NAME_SIZE, "unknown (OID=%u)", oid);
+}
+
+/* A dropped role loses its name, which policies may know for a new role. Returns whether the name
+ * has changed. */
 static bool follow_name(const struct catalog_view *v, uint32_t oid, char name[ROLE_NAME_SIZE])
 {
     const struct role_desc *role = catalog_peek_role(v, oid);
+    char                    unknown[ROLE_NAME_SIZE];
+    const char             *now = role != NULL ? role->name : unknown;
 
-    if (role == NULL || strcmp(role->name, name) == 0)
+    if (oid == 0) /* nobody has logged in yet */
         return false;
-    snprintf(name, ROLE_NAME_SIZE, "%s", role->name);
+    if (role == NULL)
+        name_unknown(unknown, oid);
+    if (strcmp(now, name) == 0)
+        return false;
+    snprintf(name, ROLE_NAME_SIZE, "%s", now);
     return true;
 }
 
 /* Returns whether the current user has another name. */
+static bool follow_names(struct sql_session *s, const struct catalog_view *v)
+{
+    if (follow_name(v, s->context.session_user_oid, s->identity.session_user)) {
+        s->context.settings.generation++;
+        s->settings_changed = true;
+    }
+    return follow_name(v, s->context.user_oid, s->identity.user);
+}
+
+/* Likewise. */
 static bool follow(struct sql_session *s, const struct catalog_view *v)
 {
     struct identity *who = &s->identity;
     bool             is_superuser = access_is_superuser(v, s->context.user_oid);
-    bool             has_other_name = follow_name(v, s->context.user_oid, who->user);
+    bool             has_other_name = follow_names(s, v);
 
-    if (follow_name(v, s->context.session_user_oid, who->session_user)) {
-        s->context.settings.generation++;
-        s->settings_changed = true;
-    }
     if (is_superuser != who->is_superuser)
         settings_force(s->settings, SETTING_IS_SUPERUSER, is_superuser ? "on" : "off");
     who->is_superuser = is_superuser;
@@ -42,13 +60,21 @@ static bool follow(struct sql_session *s, const struct catalog_view *v)
 /* Plans know their role by its OID, but "$user" in the search path depends on its name. */
 void identity_follow(struct sql_session *s)
 {
-    s->context.settings.generation += follow(s, s->view);
+    bool has_other_name = follow(s, s->view);
+
+    s->context.settings.generation += has_other_name;
+}
+
+void identity_follow_names(struct sql_session *s)
+{
+    if (follow_names(s, s->view))
+        s->context.settings.generation++;
 }
 
 static void become(uint32_t *current, char name[ROLE_NAME_SIZE], uint32_t oid)
 {
     if (*current != oid)
-        snprintf(name, ROLE_NAME_SIZE, "unknown (OID=%u)", oid);
+        name_unknown(name, oid);
     *current = oid;
 }
 
@@ -109,8 +135,8 @@ static bool may_become(const struct sql_session *s, enum setting_id id, uint32_t
     return oid == login || access_is_superuser(s->view, login);
 }
 
-status identity_set(struct sql_session *s, enum setting_id id, const char *name,
-                    enum setting_scope scope)
+static status change(struct sql_session *s, enum setting_id id, const char *name,
+                     enum setting_scope scope)
 {
     char     text[sizeof "4294967295"];
     uint32_t oid;
@@ -126,6 +152,17 @@ status identity_set(struct sql_session *s, enum setting_id id, const char *name,
     if (id == SETTING_ROLE || scope == SETTING_AT_START)
         return STATUS_OK;
     return settings_set(s->settings, SETTING_ROLE, name != NULL ? "0" : NULL, scope);
+}
+
+status identity_set(struct sql_session *s, enum setting_id id, const char *name,
+                    enum setting_scope scope)
+{
+    uint32_t before = s->context.user_oid;
+    status   st = change(s, id, name, scope);
+
+    if (name != NULL || s->context.user_oid != before)
+        audited_note_identity(s, id, st);
+    return st;
 }
 
 const char *session_setting_text(const struct sql_session *s, enum setting_id id)

@@ -28,14 +28,15 @@ static bool may_maintain(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
 {
     const struct database_desc *database = catalog_own_database(s->view);
     uint32_t                    user = s->context.user_oid;
+    status                      warning;
 
     if (access_has_role(s->view, user, t->owner_oid) ||
         (database != NULL && access_has_role(s->view, user, database->owner_oid)))
         return true;
-    s->context.notice(&s->context, "WARNING",
-                      status_new(ST_SUCCESS,
-                                 "skipping \"%s\" --- only table or database owner can %s it",
-                                 t->name, stmt->is_vacuumcmd ? "vacuum" : "analyze"));
+    warning = status_new(ST_SUCCESS, "skipping \"%s\" --- only table or database owner can %s it",
+                         t->name, stmt->is_vacuumcmd ? "vacuum" : "analyze");
+    audited_note_skipped(s, warning);
+    s->context.notice(&s->context, "WARNING", warning);
     return false;
 }
 

@@ -12,11 +12,18 @@
 
 /* ---- life ---- */
 
+/* A Bind message may choose a name of any length, which the map of portals copies. */
+static size_t portal_cost(const char *name)
+{
+    return sizeof(struct portal) + 2 * strlen(name);
+}
+
 struct portal *portal_new(struct sql_session *s, const char *name, struct prepared *p)
 {
     size_t         name_size = strlen(name) + 1;
     struct portal *x = heap_must_alloc(s->heap, 1, sizeof *x + name_size);
 
+    mem_account_charge(&s->account, portal_cost(name));
     x->references = 1;
     memcpy(x->name, name, name_size);
     x->created_us = s->context.statement_start_us;
@@ -45,13 +52,13 @@ void portal_stop(struct portal *x)
 
 void portal_free(struct sql_session *s, struct portal *x)
 {
-    (void)s;
     if (x == NULL)
         return;
     portal_stop(x);
     if (--x->references > 0)
         return;
     runner_deinit(&x->run);
+    mem_account_release(&s->account, portal_cost(x->name));
     heap_free(x);
 }
 
@@ -308,6 +315,8 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
     session_close_portal(s, portal);
     interruptible_begin(s);
     st = statement_admit(s, p->text);
+    if (st_ok(st) && portal[0] != '\0')
+        st = mem_account_room(&s->account, portal_cost(portal));
     if (st_ok(st))
         st = bind(s, portal, p, v);
     if (!st_ok(st))

@@ -365,7 +365,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         if (s->commit_now)
             st = committed(s, transaction_end_statement(s, false));
     }
-    if (p->node != NULL && (!x->is_audited || !st_ok(st))) {
+    if (p->node != NULL && (!x->is_audited || !st_ok(st) || s->audit.of_effects != 0)) {
         x->is_audited = true;
         audit_statement(s, p->node, p->text, st);
     }

@@ -262,6 +262,8 @@ static void context_notice(struct sql_context *c, const char *severity, status s
     struct sql_session *s = session_of(c);
     const char         *least = settings_get(s->settings, SETTING_CLIENT_MIN_MESSAGES);
 
+    if (status_code(st) == ST_PRIVILEGE_NOT_GRANTED || status_code(st) == ST_PRIVILEGE_NOT_REVOKED)
+        audited_note_skipped(s, st);
     if (strcmp(severity, "INFO") != 0 && severity_rank(severity) < severity_rank(least)) {
         st_clear(st);
         return;
@@ -717,14 +719,13 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->database = heap_strdup(s->heap, start->database);
     s->client_address =
         heap_strdup(s->heap, start->client_address != NULL ? start->client_address : "");
-    s->settings = settings_new(s->heap, apply, report, s);
     s->search_path_changed = true;
     s->identity.is_superuser = true; /* the default of the setting */
     s->usage = &server->no_usage;
-    buf_init(&s->audit.objects, s->heap);
-    buf_init(&s->audit.shape, s->heap);
+    audited_init(s);
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
+    s->settings = settings_new(s->heap, &s->account, apply, report, s);
     s->scratch = arena_new(s->heap, &s->account);
     s->replay = replay_new(s->heap);
     s->plans = plan_cache_new(s->heap, PLANS_PER_SESSION);
@@ -828,8 +829,7 @@ void session_close(struct sql_session *s)
     heap_free(s->database);
     heap_free(s->client_address);
     heap_free(s->search_path_text);
-    buf_deinit(&s->audit.objects);
-    buf_deinit(&s->audit.shape);
+    audited_deinit(s);
     heap_free(s);
 }
 

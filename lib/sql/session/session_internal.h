@@ -43,11 +43,15 @@ struct identity {
 
 /* What the audit log is to learn of the running statement. Sets of classes are unsigned. */
 struct audited {
-    unsigned   of_roles; /* that the session's roles ask for */
-    unsigned   classes;  /* that anybody has asked for since it began; 0: nothing is noted */
-    unsigned   of_plans; /* that its plans belong to */
-    char       role[ROLE_NAME_SIZE];
-    struct buf objects, shape;
+    unsigned    of_roles;   /* that the session's roles ask for */
+    unsigned    classes;    /* that anybody has asked for since it began; 0: nothing is noted */
+    unsigned    of_plans;   /* that its plans belong to */
+    unsigned    of_effects; /* that it has done beside its plans: by functions and cascades */
+    char        role[ROLE_NAME_SIZE];
+    struct hmap objects, others; /* sets of names: of its plans, and of those effects */
+    struct buf  shape;
+    status      skipped;    /* the first warning about a part that it had no right to */
+    struct umap last_known; /* by OID, the classes of roles that have any: they outlive DROP ROLE */
 };
 
 struct sql_server {
@@ -201,6 +205,8 @@ extern const struct sql_facts session_facts;
 status MAY_YIELD identity_log_in(struct sql_session *s) MUST_CHECK;
 /* A transaction has begun: roles may have other names and attributes. */
 void             identity_follow(struct sql_session *s);
+/* Within a transaction, names are followed too: policies compare them. */
+void             identity_follow_names(struct sql_session *s);
 /* `id` is SETTING_ROLE or SETTING_SESSION_AUTHORIZATION. Finding gives 0 for the role "none". */
 status MAY_YIELD identity_find(struct sql_session *s, enum setting_id id, const char *name,
                                uint32_t *oid) MUST_CHECK;
@@ -245,6 +251,14 @@ status limits_time_is_up(const struct sql_session *s) MUST_CHECK;
 
 /* ---- audited.c ---- */
 
+void           audited_init(struct sql_session *s);
+void           audited_deinit(struct sql_session *s);
+/* What the statement does beside its plans. These three are for any statement. */
+void           audited_note_relation(struct sql_context *c, uint32_t oid, bool is_write);
+/* It has changed a setting of identity, or failed to. At the login this makes an entry of its own.
+ * `st` and `warning` are borrowed. */
+void           audited_note_identity(struct sql_session *s, enum setting_id id, status st);
+void           audited_note_skipped(struct sql_session *s, status warning);
 /* The session's roles, or their settings, may have changed. */
 void           audited_follow(struct sql_session *s, const struct catalog_view *v);
 /* A statement begins. The next four are for one with s->audit.classes. */

@@ -37,15 +37,16 @@ struct custom {
 };
 
 struct settings {
-    struct heap   *heap;
-    setting_apply  apply;
-    setting_report report;
-    void          *ctx;
-    struct value   values[SETTING_COUNT];
-    struct custom *customs;
-    size_t         custom_count;
-    struct undo   *undos;
-    size_t         undo_count, undo_capacity;
+    struct heap        *heap;
+    struct mem_account *account;
+    setting_apply       apply;
+    setting_report      report;
+    void               *ctx;
+    struct value        values[SETTING_COUNT];
+    struct custom      *customs;
+    size_t              custom_count;
+    struct undo        *undos;
+    size_t              undo_count, undo_capacity;
 };
 
 const struct setting_def *setting_def_at(size_t position)
@@ -63,29 +64,74 @@ int setting_find(slice name)
     return -1;
 }
 
-struct settings *settings_new(struct heap *heap, setting_apply apply, setting_report report,
-                              void *ctx)
+struct settings *settings_new(struct heap *heap, struct mem_account *account, setting_apply apply,
+                              setting_report report, void *ctx)
 {
     struct settings *s = heap_must_alloc(heap, 1, sizeof *s);
 
-    *s = (struct settings){.heap = heap, .apply = apply, .report = report, .ctx = ctx};
+    *s = (struct settings){
+        .heap = heap, .account = account, .apply = apply, .report = report, .ctx = ctx};
     return s;
 }
 
-static void value_free(struct value *v)
+/* ---- memory: the account pays for each text that is kept, and for each undo ---- */
+
+static size_t size_of(const char *text)
 {
-    heap_free(v->reset);
-    heap_free(v->committed);
-    heap_free(v->local);
+    return text != NULL ? strlen(text) + 1 : 0;
+}
+
+/* Both accept NULL. */
+static char *keep(struct settings *s, const char *text)
+{
+    mem_account_charge(s->account, size_of(text));
+    return text != NULL ? heap_strdup(s->heap, text) : NULL;
+}
+
+static void drop(struct settings *s, char *text)
+{
+    mem_account_release(s->account, size_of(text));
+    heap_free(text);
+}
+
+static void value_free(struct settings *s, struct value *v)
+{
+    drop(s, v->reset);
+    drop(s, v->committed);
+    drop(s, v->local);
+}
+
+/* The caller takes its texts over. */
+static struct undo pop_undo(struct settings *s)
+{
+    mem_account_release(s->account, sizeof *s->undos);
+    return s->undos[--s->undo_count];
 }
 
 static void undo_clear(struct settings *s)
 {
-    for (size_t i = 0; i < s->undo_count; i++) {
-        heap_free(s->undos[i].committed);
-        heap_free(s->undos[i].local);
+    enum { UNDOS_KEPT = 256 };
+
+    while (s->undo_count > 0) {
+        struct undo u = pop_undo(s);
+
+        drop(s, u.committed);
+        drop(s, u.local);
     }
-    s->undo_count = 0;
+    if (s->undo_capacity <= UNDOS_KEPT)
+        return;
+    heap_free(s->undos);
+    s->undos = NULL;
+    s->undo_capacity = 0;
+}
+
+/* Some room must remain, so that the session can still parse a RESET. A reset and a short value are
+ * never refused here: they may be what gives memory back. */
+static status check_room(struct settings *s, size_t size)
+{
+    enum { SHORT = 64, SPARE = 64 << 10 };
+
+    return size <= SHORT ? STATUS_OK : mem_account_room(s->account, size + SPARE);
 }
 
 void settings_free(struct settings *s)
@@ -95,14 +141,16 @@ void settings_free(struct settings *s)
     undo_clear(s);
     heap_free(s->undos);
     for (int id = 0; id < SETTING_COUNT; id++)
-        value_free(&s->values[id]);
+        value_free(s, &s->values[id]);
     for (size_t i = 0; i < s->custom_count; i++) {
-        heap_free(s->customs[i].name);
-        value_free(&s->customs[i].value);
+        drop(s, s->customs[i].name);
+        value_free(s, &s->customs[i].value);
     }
     heap_free(s->customs);
     heap_free(s);
 }
+
+/* ---- reading ---- */
 
 static const char *effective(const struct value *v, const char *fallback)
 {
@@ -382,18 +430,25 @@ static struct value *value_at(struct settings *s, int id)
     return id < SETTING_COUNT ? &s->values[id] : &s->customs[id - SETTING_COUNT].value;
 }
 
-static char *copy_or_null(struct settings *s, const char *text)
-{
-    return text != NULL ? heap_strdup(s->heap, text) : NULL;
-}
-
-static void push_undo(struct settings *s, int id)
+/* The undo takes over the texts that store() is about to replace. */
+static void push_undo(struct settings *s, int id, enum setting_scope scope)
 {
     struct value *v = value_at(s, id);
 
+    if (scope == SETTING_AT_START)
+        return;
     HEAP_GROW(s->heap, s->undos, s->undo_count, s->undo_capacity);
-    s->undos[s->undo_count++] = (struct undo){
-        .id = id, .committed = copy_or_null(s, v->committed), .local = copy_or_null(s, v->local)};
+    mem_account_charge(s->account, sizeof *s->undos);
+    s->undos[s->undo_count++] =
+        (struct undo){.id = id, .committed = v->committed, .local = v->local};
+    v->committed = scope == SETTING_FOR_TRANSACTION ? keep(s, v->committed) : NULL;
+    v->local = NULL;
+}
+
+/* What push_undo() and store() will charge for texts. */
+static size_t cost_of(const struct value *v, const char *text, enum setting_scope scope)
+{
+    return size_of(text) + (scope == SETTING_FOR_TRANSACTION ? size_of(v->committed) : 0);
 }
 
 /* Tell the session and the client about the value that holds now. The value held before, so it
@@ -414,17 +469,16 @@ static void announce(struct settings *s, int id, const char *before)
 
 static void store(struct settings *s, struct value *v, char *text, enum setting_scope scope)
 {
-    (void)s;
-    heap_free(v->local);
+    drop(s, v->local);
     v->local = NULL;
     switch (scope) {
     case SETTING_AT_START:
-        heap_free(v->reset);
+        drop(s, v->reset);
         v->reset = text;
         v->source = NULL;
         break;
     case SETTING_FOR_SESSION:
-        heap_free(v->committed);
+        drop(s, v->committed);
         v->committed = text;
         break;
     case SETTING_FOR_TRANSACTION:
@@ -445,6 +499,7 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
     if (d->flags & SETTING_READ_ONLY)
         return status_new(ST_CANNOT_CHANGE_PARAMETER, "parameter \"%s\" cannot be changed",
                           d->name);
+    TRY_RETURN(check_room(s, cost_of(v, value, scope)));
     if (value == NULL)
         value = v->reset != NULL ? v->reset : d->fallback;
     TRY_RETURN(normalise(s->heap, d, value, &text));
@@ -458,8 +513,8 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
         text = heap_strdup(s->heap, canonical);
     }
     before = heap_strdup(s->heap, settings_get(s, id));
-    if (scope != SETTING_AT_START)
-        push_undo(s, (int)id);
+    push_undo(s, (int)id, scope);
+    mem_account_charge(s->account, size_of(text));
     store(s, v, text, scope);
     if ((d->flags & SETTING_REPORT) && strcmp(before, text) != 0 && scope != SETTING_AT_START)
         s->report(s->ctx, d->name, text);
@@ -471,7 +526,7 @@ void settings_force(struct settings *s, enum setting_id id, const char *value)
 {
     if (strcmp(settings_get(s, id), value) == 0)
         return;
-    store(s, &s->values[id], heap_strdup(s->heap, value), SETTING_FOR_SESSION);
+    store(s, &s->values[id], keep(s, value), SETTING_FOR_SESSION);
     if (defs[id].flags & SETTING_REPORT)
         s->report(s->ctx, defs[id].name, value);
 }
@@ -499,6 +554,7 @@ status settings_set_custom(struct settings *s, slice name, const char *value,
         if (s->custom_count == CUSTOM_SETTINGS_MAX)
             return status_new(ST_LIMIT_EXCEEDED, "a session can hold at most %d customized options",
                               CUSTOM_SETTINGS_MAX);
+        TRY_RETURN(check_room(s, name.size));
         customs = heap_realloc(s->heap, s->customs, (s->custom_count + 1) * sizeof *customs);
         if (customs == NULL)
             return STATUS_OOM;
@@ -506,10 +562,11 @@ status settings_set_custom(struct settings *s, slice name, const char *value,
         i = (int)s->custom_count++;
         customs[i] = (struct custom){.name = heap_must_alloc(s->heap, 1, name.size + 1)};
         memcpy(customs[i].name, name.data, name.size);
+        mem_account_charge(s->account, size_of(customs[i].name));
     }
-    if (scope != SETTING_AT_START)
-        push_undo(s, SETTING_COUNT + i);
-    store(s, &s->customs[i].value, copy_or_null(s, value), scope);
+    TRY_RETURN(check_room(s, cost_of(&s->customs[i].value, value, scope)));
+    push_undo(s, SETTING_COUNT + i, scope);
+    store(s, &s->customs[i].value, keep(s, value), scope);
     return STATUS_OK;
 }
 
@@ -531,16 +588,16 @@ void settings_rollback_to(struct settings *s, size_t mark)
 {
     ASSERT(mark <= s->undo_count);
     while (s->undo_count > mark) {
-        struct undo  *u = &s->undos[--s->undo_count];
-        struct value *v = value_at(s, u->id);
-        char         *before =
-            copy_or_null(s, u->id < SETTING_COUNT ? settings_get(s, (enum setting_id)u->id) : "");
+        struct undo   u = pop_undo(s);
+        struct value *v = value_at(s, u.id);
+        char         *before = heap_strdup(
+                    s->heap, u.id < SETTING_COUNT ? settings_get(s, (enum setting_id)u.id) : "");
 
-        heap_free(v->committed);
-        heap_free(v->local);
-        v->committed = u->committed;
-        v->local = u->local;
-        announce(s, u->id, before);
+        drop(s, v->committed);
+        drop(s, v->local);
+        v->committed = u.committed;
+        v->local = u.local;
+        announce(s, u.id, before);
         heap_free(before);
     }
 }
@@ -553,7 +610,7 @@ static void drop_local(struct settings *s, int id)
     if (v->local == NULL)
         return;
     before = heap_strdup(s->heap, v->local);
-    heap_free(v->local);
+    drop(s, v->local);
     v->local = NULL;
     announce(s, id, before);
     heap_free(before);
@@ -561,10 +618,8 @@ static void drop_local(struct settings *s, int id)
 
 void settings_end_transaction(struct settings *s, bool committed)
 {
-    if (!committed) {
+    if (!committed)
         settings_rollback_to(s, 0);
-        return;
-    }
     for (size_t i = 0; i < s->undo_count; i++)
         drop_local(s, s->undos[i].id);
     undo_clear(s);
@@ -581,7 +636,7 @@ void settings_reset_all(struct settings *s)
                                   SETTING_FOR_SESSION)); /* a default is never refused */
     }
     for (size_t i = 0; i < s->custom_count; i++) {
-        push_undo(s, SETTING_COUNT + (int)i);
+        push_undo(s, SETTING_COUNT + (int)i, SETTING_FOR_SESSION);
         store(s, &s->customs[i].value, NULL, SETTING_FOR_SESSION);
     }
 }

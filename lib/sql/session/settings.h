@@ -61,8 +61,9 @@ typedef status (*setting_apply)(void *ctx, enum setting_id id, const char *value
 /* Called when a reported setting got another value, also by RESET or rollback. */
 typedef void (*setting_report)(void *ctx, const char *name, const char *value);
 
-struct settings *settings_new(struct heap *heap, setting_apply apply, setting_report report,
-                              void *ctx);
+/* `account`, which may be NULL, pays for the values and for what a rollback restores. */
+struct settings *settings_new(struct heap *heap, struct mem_account *account, setting_apply apply,
+                              setting_report report, void *ctx);
 void             settings_free(struct settings *s);
 
 /* The current value, numbers in the setting's unit; lives until the setting changes. */
@@ -84,7 +85,7 @@ enum setting_scope {
     SETTING_AT_START,        /* startup packet: becomes what RESET goes back to */
 };
 
-/* Check, normalise and apply a value; NULL resets. Errors: 22023, 55P02. */
+/* Check, normalise and apply a value; NULL resets. Errors: 22023, 55P02, 53200. */
 status settings_set(struct settings *s, enum setting_id id, const char *value,
                     enum setting_scope scope) MUST_CHECK;
 /* For values that the server itself knows (transaction_isolation, is_superuser): no check, no undo.

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/news.h"
 
 static enum txn_isolation isolation_of(const char *name)
 {
@@ -63,6 +64,11 @@ static enum txn_certainty certainty_of(const struct sql_session *s)
     return TXN_ASK_CLOCKS;
 }
 
+static void follow_names(void *session)
+{
+    identity_follow_names(session);
+}
+
 static status begin(struct sql_session *s)
 {
     struct txn_options o = {
@@ -93,21 +99,32 @@ static status begin(struct sql_session *s)
     s->context.txn = s->txn;
     s->context.catalog = s->view;
     catalog_view_set_role(s->view, &s->context.user_oid);
+    catalog_view_on_news(s->view, follow_names, s);
     identity_follow(s);
     limits_follow(s);
     session_apply_search_path(s);
     return STATUS_OK;
 }
 
+enum {
+    SAVEPOINT_COST = 256,       /* bytes, with its name and the transaction's part */
+    SAVEPOINT_SPARE = 64 << 10, /* must remain, so that the session can still parse a ROLLBACK */
+};
+
+static void savepoint_pop(struct sql_session *s)
+{
+    struct savepoint *p = s->savepoints;
+
+    s->savepoints = p->outer;
+    mem_account_release(&s->account, SAVEPOINT_COST);
+    heap_free(p->name);
+    heap_free(p);
+}
+
 static void forget(struct sql_session *s)
 {
-    while (s->savepoints != NULL) {
-        struct savepoint *p = s->savepoints;
-
-        s->savepoints = p->outer;
-        heap_free(p->name);
-        heap_free(p);
-    }
+    while (s->savepoints != NULL)
+        savepoint_pop(s);
     deferred_checks_cut(s->context.deferred, 0);
     catalog_view_close(s->view);
     txn_free(s->txn);
@@ -163,6 +180,7 @@ status transaction_begin_statement(struct sql_session *s)
         txn_set_certainty(s->txn, certainty_of(s));
     txn_step(s->txn);
     catalog_view_step(s->view);
+    identity_follow_names(s);
     if (s->search_path_changed)
         session_apply_search_path(s);
     return txn_confirm_locks(s->txn);
@@ -214,6 +232,9 @@ status transaction_end_statement(struct sql_session *s, bool failed)
             s->block = BLOCK_FAILED;
             replay_off(s);
             portals_fail_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
+            /* If these have filled the account, there must be room again to parse a ROLLBACK. */
+            deferred_checks_cut(s->context.deferred,
+                                s->savepoints != NULL ? s->savepoints->deferred_count : 0);
             settings_rollback_to(s->settings,
                                  s->savepoints != NULL ? s->savepoints->settings_mark : 0);
             /* Others need not wait for the locks of work that can no longer commit. */
@@ -441,15 +462,6 @@ static struct savepoint *savepoint_find(struct sql_session *s, const char *name)
     return p;
 }
 
-static void savepoint_pop(struct sql_session *s)
-{
-    struct savepoint *p = s->savepoints;
-
-    s->savepoints = p->outer;
-    heap_free(p->name);
-    heap_free(p);
-}
-
 static status need_block(struct sql_session *s, const char *command)
 {
     if (s->block == BLOCK_EXPLICIT || s->block == BLOCK_FAILED)
@@ -465,7 +477,9 @@ static status savepoint_set(struct sql_session *s, const char *name)
 
     TRY_RETURN(need_block(s, "SAVEPOINT"));
     TRY_RETURN(transaction_begin_statement(s));
+    TRY_RETURN(mem_account_room(&s->account, SAVEPOINT_COST + SAVEPOINT_SPARE));
     TRY_RETURN(txn_savepoint(s->txn, &id));
+    mem_account_charge(&s->account, SAVEPOINT_COST);
     p = heap_must_alloc(s->heap, 1, sizeof *p);
     p->name = heap_strdup(s->heap, name);
     p->settings_mark = settings_mark(s->settings);

@@ -9,13 +9,14 @@
 
 struct prepared *prepared_new(struct sql_context *c, const char *name)
 {
+    static char      unnamed[] = "";
     struct heap     *heap = c->env != NULL ? env_heap(c->env) : NULL;
     struct prepared *p = heap_must_alloc(heap, 1, sizeof *p);
 
     p->references = 1;
     p->prepared_us = c->statement_start_us;
-    p->name = heap_strdup(heap, name);
     p->arena = arena_new(heap, c->account);
+    p->name = name[0] != '\0' ? arena_strdup(p->arena, name) : unnamed;
     return p;
 }
 
@@ -40,7 +41,6 @@ void prepared_unref(struct prepared *p)
     forget_others(p);
     statement_entry_unref(p->entry);
     arena_free(p->arena);
-    heap_free(p->name);
     heap_free(p);
 }
 
