@@ -22,7 +22,7 @@ enum {
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
-    ENCRYPTION_US = 1000000,    /* for all nodes to say whether they encrypt */
+    ENCRYPTION_US = 750000,     /* for all nodes to say whether they encrypt */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
