@@ -10,8 +10,7 @@
 #include "client/credentials.h"
 #include "env/net.h"
 
-#define PORT_DEFAULT    ":8432"
-#define ADDRESS_DEFAULT "127.0.0.1" PORT_DEFAULT
+#define ADDRESS_DEFAULT "127.0.0.1:8432"
 
 enum { ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
 
@@ -116,16 +115,6 @@ static const char *without_password(const char *address)
     return at != NULL ? at + 1 : address;
 }
 
-/* A host alone has the default port. A URL has the port of its scheme. */
-static const char *port_for(const char *address)
-{
-    const char *host = without_password(address), *bracket = strchr(host, ']');
-
-    if (strchr(address, '/') != NULL || strchr(bracket != NULL ? bracket : host, ':') != NULL)
-        return "";
-    return PORT_DEFAULT;
-}
-
 /* Whether others on the network could read a request. */
 static bool is_exposed(const char *url)
 {
@@ -171,8 +160,7 @@ static CURLcode perform(struct control *c, struct exchange *x)
     SCOPED(buf) struct buf url = {0};
     CURLcode               code;
 
-    buf_printf(&url, "%s%s%s%s", scheme_for(c, x->address), x->address, port_for(x->address),
-               x->path);
+    buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
     buf_reset(&x->answer);
     curl_easy_reset(c->curl);
     curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));

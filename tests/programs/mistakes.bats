@@ -110,13 +110,3 @@ node() { timeout 30 linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0
     with_certs a/certs settings reset auth.rules
     fails 'a number up to 1000' as_admin a audit tail -n 10000
 }
-
-@test "a host without a port has port 8432" {
-    unshare -rn true || skip 'needs a network namespace'
-    # shellcheck disable=SC2016 # the inner shell expands them
-    unshare -rn bash -ec 'ip link set lo up
-        exec {ready}< <(exec linera-node --store mem: --log-level warn)
-        trap "kill $!; wait $!" EXIT
-        read -r -u "$ready"
-        linera-admin --http 127.0.0.1 status' 3>&-
-}
