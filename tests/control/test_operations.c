@@ -3,6 +3,7 @@
 
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
+#include "tests/env/sim_crashes.h"
 
 enum { SECOND_US = 1000 * 1000, PATIENCE_S = 60 };
 

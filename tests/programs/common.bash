@@ -45,3 +45,5 @@ end_node() {
 teardown() { end_node; }
 
 q() { psql -X -q -At -v ON_ERROR_STOP=1 -c "$1"; }
+
+needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }

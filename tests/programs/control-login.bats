@@ -160,6 +160,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
 }
 
 @test "a crashing node tells the others with its certificate; without a quorum an administrator's certificate suffices" {
+    needs_crash_handler
     PATH=${LINERA_BIN:-$ROOT/build/test/bin}:$PATH # only test builds have linera_crash()
     three_with_tls --chaos
     sql a "create user watcher password 'watcher-secret' in role pg_monitor"

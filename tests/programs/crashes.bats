@@ -8,6 +8,7 @@ load cluster
 setup() {
     STORE=$BATS_TEST_TMPDIR/store
     [ -x "$LINERA_BIN/linera-node" ] || skip "needs a test build: make BUILD=test programs"
+    needs_crash_handler
 }
 
 teardown() {
