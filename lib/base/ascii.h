@@ -4,6 +4,9 @@
 #define LINERA_BASE_ASCII_H
 
 #include <stdbool.h>
+#include <strings.h>
+
+#include "base/slice.h"
 
 static inline bool ascii_is_digit(char c)
 {
@@ -29,6 +32,11 @@ static inline int ascii_hex_value(char c)
     if (c >= 'a' && c <= 'f')
         return c - 'a' + 10;
     return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+}
+
+static inline bool ascii_eq_any_case(slice text, const char *word)
+{
+    return text.size == strlen(word) && strncasecmp(text.data, word, text.size) == 0;
 }
 
 #endif

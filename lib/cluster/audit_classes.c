@@ -1,8 +1,8 @@
 #include "cluster/audit_classes.h"
 
 #include <string.h>
-#include <strings.h>
 
+#include "base/ascii.h"
 #include "base/slice.h"
 
 static const char *const names[] = {
@@ -16,24 +16,19 @@ const char *audit_class_name(enum audit_class class)
     return names[class];
 }
 
-static bool is_word(slice text, const char *word)
-{
-    return strlen(word) == text.size && strncasecmp(text.data, word, text.size) == 0;
-}
-
 static bool add_word(slice word, unsigned *set)
 {
-    if (is_word(word, "all")) {
+    if (ascii_eq_any_case(word, "all")) {
         *set = (1U << AUDIT_CLASS_AUDIT) - 1;
         return true;
     }
     for (unsigned i = 0; i < AUDIT_CLASS_AUDIT; i++) {
-        if (is_word(word, names[i])) {
+        if (ascii_eq_any_case(word, names[i])) {
             *set |= 1U << i;
             return true;
         }
     }
-    return is_word(word, "none");
+    return ascii_eq_any_case(word, "none");
 }
 
 status audit_classes_parse(const char *text, unsigned *out)

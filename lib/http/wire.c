@@ -190,11 +190,6 @@ static slice trim(slice text)
     return text;
 }
 
-static bool is_named(slice name, const char *wanted)
-{
-    return name.size == strlen(wanted) && strncasecmp(name.data, wanted, name.size) == 0;
-}
-
 static status take_header(struct reading *r, slice line)
 {
     const struct {
@@ -212,10 +207,10 @@ static status take_header(struct reading *r, slice line)
 
     if (!words_take_until(&line, ':', &name) || name.size == 0 || trim(name).size != name.size)
         return malformed(r, "a header must be \"Name: value\" on one line");
-    if (is_named(name, "Connection"))
+    if (ascii_eq_any_case(name, "Connection"))
         r->wire->is_last |= strcasestr(arena_cstr(r->arena, line), "close") != NULL;
     for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-        if (!is_named(name, known[i].name))
+        if (!ascii_eq_any_case(name, known[i].name))
             continue;
         if (*known[i].value != NULL)
             return malformed(r, arena_printf(r->arena, "there are two headers %s", known[i].name));

@@ -1,8 +1,8 @@
 #include "sql/access/acl.h"
 
 #include <string.h>
-#include <strings.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/sort.h"
 
@@ -40,17 +40,12 @@ const char *privilege_name(uint32_t privilege)
     UNREACHABLE();
 }
 
-static bool is_word(slice s, const char *word)
-{
-    return s.size == strlen(word) && strncasecmp(s.data, word, s.size) == 0;
-}
-
 uint32_t privilege_by_name(slice name)
 {
     for (size_t i = 0; i < ARRAY_LEN(privilege_names); i++)
-        if (is_word(name, privilege_names[i]))
+        if (ascii_eq_any_case(name, privilege_names[i]))
             return 1u << i;
-    return is_word(name, "TEMP") ? ACL_TEMPORARY : 0;
+    return ascii_eq_any_case(name, "TEMP") ? ACL_TEMPORARY : 0;
 }
 
 const char *acl_kind_name(enum acl_kind kind)

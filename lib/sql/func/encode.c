@@ -2,6 +2,7 @@
 #include <openssl/evp.h>
 
 #include "base/utf8.h"
+#include "base/ascii.h"
 #include "sql/func/implement.h"
 #include "sql/func/text.h"
 #include "sql/types/string.h"
@@ -147,11 +148,6 @@ static status unknown_encoding(slice name)
                       SLICE_FMT(name));
 }
 
-static bool is_named(slice name, const char *what)
-{
-    return name.size == strlen(what) && strncasecmp(name.data, what, name.size) == 0;
-}
-
 /* The escape form of encode() leaves every byte but zero, high ones and the backslash alone. */
 static void escape_encode(slice s, struct buf *out)
 {
@@ -175,11 +171,11 @@ FN(binary_encode)
     buf_init_in(&b, call->arena);
     if (args[0].s.size > TEXT_SIZE_MAX / 4)
         return text_too_long();
-    if (is_named(args[1].s, "hex"))
+    if (ascii_eq_any_case(args[1].s, "hex"))
         hex_encode(args[0].s, &b);
-    else if (is_named(args[1].s, "base64"))
+    else if (ascii_eq_any_case(args[1].s, "base64"))
         base64_encode(args[0].s, &b);
-    else if (is_named(args[1].s, "escape"))
+    else if (ascii_eq_any_case(args[1].s, "escape"))
         escape_encode(args[0].s, &b);
     else
         return unknown_encoding(args[1].s);
@@ -191,11 +187,11 @@ FN(binary_decode)
     struct buf b SCOPED(buf);
 
     buf_init_in(&b, call->arena);
-    if (is_named(args[1].s, "hex"))
+    if (ascii_eq_any_case(args[1].s, "hex"))
         return hex_decode(call->arena, args[0].s, &out->s);
-    if (is_named(args[1].s, "escape"))
+    if (ascii_eq_any_case(args[1].s, "escape"))
         return bytea_escape_decode(call->arena, args[0].s, &out->s);
-    if (!is_named(args[1].s, "base64"))
+    if (!ascii_eq_any_case(args[1].s, "base64"))
         return unknown_encoding(args[1].s);
     TRY_RETURN(base64_decode(args[0].s, &b));
     return fn_return_text(call, buf_slice(&b), out);
@@ -241,7 +237,8 @@ FN(byteaGetBit)
 
 static status check_utf8_name(slice name, bool source)
 {
-    if (is_named(name, "UTF8") || is_named(name, "UTF-8") || is_named(name, "UNICODE"))
+    if (ascii_eq_any_case(name, "UTF8") || ascii_eq_any_case(name, "UTF-8") ||
+        ascii_eq_any_case(name, "UNICODE"))
         return STATUS_OK;
     return status_new(ST_INVALID_PARAMETER_VALUE,
                       source ? "invalid source encoding name \"%.*s\""
