@@ -27,7 +27,12 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 2 };
     X(AUTHENTICATION, 2, "passwords, tokens and rules for logins")                                 \
     X(TLS_ONLY, 2, "the refusal of nodes without TLS")                                             \
     X(ROLE_LIMITS, 2, "limits of roles")                                                           \
-    X(AUDIT, 2, "the audit log")
+    X(AUDIT, 2, "the audit log")                                                                   \
+    X(TYPES, 2, "this data type")                                                                  \
+    X(EXTENSIONS, 2, "extensions, collations and text search objects")                             \
+    X(INDEXES, 2, "this kind of index or constraint")                                              \
+    X(RELATIONS, 2, "this kind of relation")                                                       \
+    X(SIGNALS, 2, "advisory locks and notifications")
 
 enum gate {
 #define X(name, version, what) GATE_##name,
