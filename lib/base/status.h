@@ -154,7 +154,23 @@ typedef struct status_object *status;
     X(INDEX_CORRUPT, "XX002", false, "an index does not fit its table")                            \
     X(INVALID_GRANT_OPERATION, "0LP01", false, "this cannot be granted")                           \
     X(PRIVILEGE_NOT_GRANTED, "01007", false, "a warning: the grant option is missing")             \
-    X(PRIVILEGE_NOT_REVOKED, "01006", false, "a warning: there was nothing to revoke")
+    X(PRIVILEGE_NOT_REVOKED, "01006", false, "a warning: there was nothing to revoke")             \
+    X(INVALID_NTILE, "22014", false, "the argument of ntile is not positive")                      \
+    X(INVALID_NTH_VALUE, "22016", false, "the position of nth_value is not positive")              \
+    X(STRING_LENGTH_MISMATCH, "22026", false, "a string has another length than it must")          \
+    X(INVALID_SAMPLE_REPEAT, "2202G", false, "the seed of a table sample is null")                 \
+    X(INVALID_SAMPLE_ARGUMENT, "2202H", false, "the size of a table sample is not valid")          \
+    X(JSON_DATETIME, "22031", false, "a JSON item cannot be read as a date or time")               \
+    X(JSON_SUBSCRIPT, "22033", false, "a subscript in a JSON path is not valid")                   \
+    X(JSON_NOT_NUMERIC, "22036", false, "a JSON item cannot be read as a number")                  \
+    X(JSON_NOT_SINGLETON, "22038", false, "a JSON path must give exactly one item")                \
+    X(JSON_ARRAY_NOT_FOUND, "22039", false, "a JSON item is not an array")                         \
+    X(JSON_MEMBER_NOT_FOUND, "2203A", false, "a JSON object does not have the key")                \
+    X(JSON_NUMBER_NOT_FOUND, "2203B", false, "a JSON item is not a number")                        \
+    X(JSON_OBJECT_NOT_FOUND, "2203C", false, "a JSON item is not an object")                       \
+    X(EXCLUSION_VIOLATION, "23P01", false, "a row conflicts with another row")                     \
+    X(EXTERNAL_ROUTINE, "39000", false, "a library could not do what a function asked")            \
+    X(UNSAFE_ENUM_VALUE, "55P04", false, "an enum value is not committed yet")
 
 enum status_code {
 #define X(name, sqlstate, retry, meaning) ST_##name,
