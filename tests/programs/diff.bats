@@ -14,6 +14,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "dates, times, intervals and time zones mean what PostgreSQL 15 takes them for" { agrees literals --seed 1 --rounds 5; }
 
+@test "the script of each feature gets the answers of PostgreSQL 15" { agrees scripts; }
+
 @test "random queries on random tables have the rows that PostgreSQL 15 finds" { agrees queries --seed 1 --rounds 12; }
 
 @test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds 20; }
