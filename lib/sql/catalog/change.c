@@ -284,8 +284,7 @@ const char *relation_kind_name(enum relation_kind kind)
         return "sequence";
     case RELATION_VIEW:
         return "view";
-    case RELATION_TABLE:
-        break;
+    default:
+        return "table";
     }
-    return "table";
 }
