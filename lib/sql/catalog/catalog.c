@@ -254,6 +254,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     hmap_init(&c->names, c->heap);
     umap_init(&c->indexes, c->heap);
     umap_init(&c->changes, c->heap);
+    umap_init(&c->temp_spaces, c->heap);
     sequences_open(c);
     env_mutex_init(&c->oid_mutex);
     env_mutex_init(&c->refresh_mutex);
@@ -297,6 +298,7 @@ void catalog_close(struct catalog *c)
     umap_deinit(&c->objects);
     hmap_deinit(&c->names);
     umap_deinit(&c->indexes);
+    umap_deinit(&c->temp_spaces);
     env_mutex_deinit(&c->oid_mutex);
     env_mutex_deinit(&c->refresh_mutex);
     heap_free(c);

@@ -32,11 +32,13 @@ struct catalog {
     struct env        *env;
     struct heap       *heap;
     struct txn_system *txns;
-    struct umap        objects;      /* object_key() -> struct object *, committed */
-    struct hmap        names;        /* name key -> OID of the relation (or index), schema ... */
-    struct umap        indexes;      /* OID of an index -> OID of its table */
-    uint64_t           version;      /* of what is committed */
-    uint64_t           version_last; /* the newest number any view or commit has taken */
+    struct umap        objects;         /* object_key() -> struct object *, committed */
+    struct hmap        names;           /* name key -> OID of the relation (or index), schema ... */
+    struct umap        indexes;         /* OID of an index -> OID of its table */
+    uint64_t           version;         /* of what is committed */
+    uint64_t           version_last;    /* the newest number any view or commit has taken */
+    uint64_t           version_lasting; /* of the last change to what is not temporary */
+    struct umap        temp_spaces;     /* OID of a schema -> struct temp_space * of this node */
     uint32_t           oid_next, oid_end; /* reserved and not given out yet */
     struct env_mutex   oid_mutex;
     struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
@@ -69,6 +71,7 @@ struct catalog_view {
     struct txn        *txn;
     uint32_t           database_oid;
     const uint32_t    *role; /* that looks names up */
+    struct temp_space *temp; /* temporary.h; NULL: there is no session */
     struct arena      *arena;
     const char *const *path; /* the session's */
     size_t             path_count;
