@@ -33,6 +33,11 @@ enum clause {
     CLAUSE_GROUP_BY,
     CLAUSE_ORDER_BY,
     CLAUSE_DISTINCT_ON,
+    CLAUSE_WINDOW_PARTITION,
+    CLAUSE_WINDOW_ORDER,
+    CLAUSE_WINDOW_ROWS,
+    CLAUSE_WINDOW_RANGE,
+    CLAUSE_WINDOW_GROUPS,
     CLAUSE_LIMIT,
     CLAUSE_OFFSET,
     CLAUSE_RETURNING,
@@ -86,9 +91,10 @@ struct scope {
     enum clause        clause;
     bool lateral_active; /* binding a LATERAL item: the lateral_only ones are visible */
     bool in_aggregate;
-    bool keep_unknown;  /* the parent decides the type of bare literals */
-    int  visible_ctes;  /* of q->ctes: those written so far */
-    int  recursing_cte; /* position + 1 of the one whose recursive term is being bound; 0: none */
+    const PgQuery__SelectStmt *select;       /* for its WINDOW clause; NULL: another statement */
+    bool                       keep_unknown; /* the parent decides the type of bare literals */
+    int                        visible_ctes; /* of q->ctes: those written so far */
+    int recursing_cte; /* position + 1 of the one whose recursive term is being bound; 0: none */
     const PgQuery__WithClause *with;        /* NULL for WITH RECURSIVE, where no name is too late */
     const struct table_desc   *target_desc; /* of INSERT, UPDATE, DELETE */
     int named_table; /* the entry that the statement names: the target, or a view in front of it */

@@ -20,6 +20,16 @@ enum table_ref_kind {
 };
 
 struct join_column;
+struct column_list;   /* function.h */
+struct grouping_item; /* grouping_sets.h */
+struct search_cycle;  /* search_cycle.h */
+
+/* One of the functions of a FROM item. */
+struct function_item {
+    size_t                    column_count;
+    bool                      unpacks; /* it returns records: their fields are the columns */
+    const struct column_list *defined; /* AS (a int, b text); NULL: not written */
+};
 
 struct table_ref {
     enum table_ref_kind kind;
@@ -37,17 +47,20 @@ struct table_ref {
     const struct table_desc
         *table; /* RELATION; for an expanded view: its descriptor, beside `query`. Dropped columns
                    keep their place: column i is attnum i */
-    struct query       *query;             /* SUBQUERY */
-    struct expr        *function;          /* FUNCTION: EXPR_CALL or EXPR_SET_CALL */
-    bool                several_functions; /* ROWS FROM: `function` is an EXPR_ROW of them */
+    struct query               *query; /* SUBQUERY */
+    /* FUNCTION: EXPR_CALL or EXPR_SET_CALL. RELATION: TABLESAMPLE (func/sample.h), or NULL. */
+    struct expr                *function;
+    const struct function_item *function_items; /* FUNCTION: one for each function */
+    bool                several_functions;      /* ROWS FROM: `function` is an EXPR_ROW of them */
     bool                with_ordinality;
     struct expr      ***values; /* VALUES: rows of column_count expressions */
     size_t              value_row_count;
     int                 cte, cte_levels_up;
-    bool                reads_itself; /* CTE: in the recursive term of that very query */
-    struct join_column *join_columns; /* JOIN: column_count of them */
-    size_t              merged_count; /* JOIN: the first ones, which USING or NATURAL merged */
-    int                 left, right;  /* JOIN: entries of its inputs */
+    bool                reads_itself;   /* CTE: in the recursive term of that very query */
+    size_t              unlisted_count; /* CTE: the last columns, which * leaves out */
+    struct join_column *join_columns;   /* JOIN: column_count of them */
+    size_t              merged_count;   /* JOIN: the first ones, which USING or NATURAL merged */
+    int                 left, right;    /* JOIN: entries of its inputs */
     bool is_using_alias; /* JOIN ... USING (a) AS x: a name for merged columns of the next entry */
     bool used_for_write; /* the target of INSERT, UPDATE, DELETE, a view of it, or `excluded` */
 
@@ -92,8 +105,9 @@ struct from_node {
 
 struct target {
     struct expr *expr;
-    const char  *name;   /* output column name */
-    bool         hidden; /* for ORDER BY, GROUP BY, DISTINCT ON only; not returned */
+    const char  *name;       /* output column name */
+    bool         hidden;     /* for ORDER BY, GROUP BY, DISTINCT ON only; not returned */
+    bool         is_carried; /* not written: SEARCH or CYCLE hands it on to the next round */
     /* Where the value comes from unchanged, for RowDescription: relation OID and column number, or
      * 0. */
     uint32_t     origin_table;
@@ -145,8 +159,9 @@ struct cte {
     enum { CTE_DEFAULT, CTE_MATERIALIZED, CTE_NOT_MATERIALIZED } materialize;
     /* WITH RECURSIVE x AS (query UNION [ALL] recursive): the second names x once. Both are bound
      * one level below the WITH; NULL: not recursive. */
-    struct query *recursive;
-    bool          recursive_all;
+    struct query              *recursive;
+    bool                       recursive_all;
+    const struct search_cycle *search_cycle; /* NULL: neither clause */
 };
 
 /* INSERT and UPDATE: one assigned column. */
@@ -196,21 +211,27 @@ struct query {
     struct target     *targets;         /* hidden ones last */
     size_t             target_capacity; /* of `targets`, once the binder has added hidden ones */
     bool               has_aggregates, has_subqueries, has_set_calls, has_windows;
-    bool             is_conversion; /* made by the binder to cast the columns of its one subquery */
-    size_t           group_count;
-    int             *group; /* positions in targets; has_group with none is GROUP BY () */
+    bool   is_conversion; /* made by the binder to cast the columns of its one subquery */
+    size_t group_count;
+    int   *group; /* positions in targets; has_group with none is GROUP BY () */
     /* The first ones were written; the rest are columns that those determine (a grouped primary
      * key), which the query uses. */
-    size_t           group_written_count;
-    bool             has_group;
-    struct expr     *having;
-    bool             distinct;
-    size_t           distinct_on_count;
-    int             *distinct_on; /* positions in targets */
-    size_t           sort_count;
-    struct sort_key *sort;
-    struct expr     *limit, *offset; /* int8 expressions or NULL */
-    bool             limit_with_ties;
+    size_t group_written_count;
+    bool   has_group;
+    /* GROUP BY as it was written, where it has GROUPING SETS, ROLLUP or CUBE; else NULL. */
+    const struct grouping_item *grouping;
+    bool                        group_distinct;
+    /* 0: rows are grouped once, by all keys. Else for each set, which written keys it has. */
+    size_t                      grouping_set_count;
+    const bool                 *grouping_sets;
+    struct expr                *having;
+    bool                        distinct;
+    size_t                      distinct_on_count;
+    int                        *distinct_on; /* positions in targets */
+    size_t                      sort_count;
+    struct sort_key            *sort;
+    struct expr                *limit, *offset; /* int8 expressions or NULL */
+    bool                        limit_with_ties;
     struct set_op
                *set_op; /* then targets describe its result columns as EXPR_COLUMN of tables[0] */
     size_t      cte_count;

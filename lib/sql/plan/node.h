@@ -27,7 +27,7 @@ enum plan_kind {
     PLAN_AGGREGATE,
     PLAN_SORT,
     PLAN_UNIQUE,      /* drops neighbours that are equal in the first key_count keys */
-    PLAN_WINDOW,      /* row_number() and its kin over sorted rows */
+    PLAN_WINDOW,      /* window functions over sorted rows */
     PLAN_PROJECT_SET, /* set-returning functions of a target list */
     PLAN_APPEND,
     PLAN_SET_OP, /* INTERSECT, EXCEPT by hashing */
@@ -101,6 +101,7 @@ struct plan_aggregate {
     struct expr        *expr;  /* EXPR_AGGREGATE with slots in args, filter */
     struct plan_key    *order; /* positions count in args */
     const struct type **distinct_types;
+    const int32_t      *grouping; /* GROUPING(): its value in each set; NULL: a real aggregate */
 };
 
 enum aggregate_strategy { AGG_PLAIN, AGG_SORTED, AGG_HASHED };
@@ -155,9 +156,10 @@ struct plan_node {
             const char  *alias;
             struct expr *call;
             bool         several; /* `call` is an EXPR_ROW of functions that run side by side */
-            bool         ordinality;
-            size_t       column_count; /* of the function's row, ordinality included */
-            uint32_t    *column_types;
+            const struct function_item *items;
+            bool                        ordinality;
+            size_t    column_count; /* of the function's row, ordinality included */
+            uint32_t *column_types;
         } function;
         struct {
             int            table;
@@ -203,6 +205,8 @@ struct plan_node {
             struct plan_aggregate  *aggregates;
             bool                    whole;     /* DISTINCT: the input computes the groups */
             bool                    may_spill; /* no volatile expression: rows may be read twice */
+            size_t                  set_count; /* grouping sets; 0: none */
+            const bool             *sets;      /* set_count x group_count: the set has the key */
         } aggregate;
         struct {
             size_t        count;
@@ -210,7 +214,7 @@ struct plan_node {
         } project_set;
         struct {
             size_t           count;
-            struct expr    **calls; /* EXPR_WINDOW, all of one window */
+            struct expr    **calls; /* EXPR_WINDOW with the same keys; arguments over the input */
             size_t           key_count, partition_count;
             struct plan_key *keys; /* partition, then order: how the input is sorted */
         } window;
