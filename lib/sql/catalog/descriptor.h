@@ -95,6 +95,7 @@ struct column_desc {
     uint32_t          sequence_oid; /* the sequence this column owns (serial, identity); 0: none */
     /* The sequence whose nextval() the default calls, for DROP SEQUENCE; 0: none. */
     uint32_t          default_sequence_oid;
+    const char       *options; /* name=value,... as in pg_attribute.attoptions; NULL: none */
     const struct acl *acl;
     const char       *comment;
     const struct unknown_fields *unknown;
@@ -206,6 +207,8 @@ struct view_source {
     const char **columns;
 };
 
+enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
+
 struct policy_desc;   /* catalog/policy.h */
 struct virtual_table; /* catalog/virtual.h: rows made up on demand */
 
@@ -218,6 +221,12 @@ struct table_desc {
     uint32_t                database_oid;
     uint32_t                owner_oid;
     const char             *comment;
+    bool                    is_temporary; /* its schema is: catalog/temporary.h */
+    enum on_commit          on_commit;
+    bool                    is_unpopulated; /* a materialized view WITH NO DATA */
+    /* Only shown: pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
+    char                    replica_identity;
+    uint32_t                replica_index_oid, cluster_index_oid;
     /* The data's place in the key space. TRUNCATE and rewrites take a new one. */
     uint64_t                storage_id;
     size_t                  column_count; /* dropped ones included; columns[i].number == i + 1 */
@@ -257,12 +266,20 @@ struct table_desc {
     const struct unknown_fields *unknown;
 };
 
+/* A materialized view is a table that has a view_text. Only REFRESH writes its rows. */
+static inline bool relation_is_materialized(const struct table_desc *t)
+{
+    return t->kind == RELATION_TABLE && t->view_text != NULL;
+}
+
 /* ---- schemas, databases, roles ---- */
 
 struct schema_desc {
     uint32_t                     oid;
     uint32_t                     database_oid;
     const char                  *name;
+    bool                         is_temporary;
+    uint64_t                     node_id; /* of the session that a temporary one belongs to */
     uint32_t                     owner_oid;
     const char                  *comment;
     const struct acl            *acl;

@@ -36,6 +36,7 @@ struct unknown_fields {
     S(default_text)                                                                                \
     N(sequence_oid)                                                                                \
     N(default_sequence_oid)                                                                        \
+    S(options)                                                                                     \
     S(comment)
 #define PART_FIELDS(N, S)                                                                          \
     N(column)                                                                                      \
@@ -96,10 +97,18 @@ struct unknown_fields {
     N(job)                                                                                         \
     N(log_key_id)                                                                                  \
     N(is_being_copied)                                                                             \
+    N(is_temporary)                                                                                \
+    N(on_commit)                                                                                   \
+    N(is_unpopulated)                                                                              \
+    N(replica_identity)                                                                            \
+    N(replica_index_oid)                                                                           \
+    N(cluster_index_oid)                                                                           \
     N(row_security)                                                                                \
     N(forces_row_security)                                                                         \
     S(view_text)
 #define SCHEMA_FIELDS(N, S)                                                                        \
+    N(is_temporary)                                                                                \
+    N(node_id)                                                                                     \
     S(name)                                                                                        \
     N(database_oid)                                                                                \
     N(owner_oid)                                                                                   \

@@ -132,13 +132,18 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_int(r, COLUMN_AT(pg_class, relam), t->kind == RELATION_TABLE ? AM_HEAP : 0);
     row_int(r, COLUMN_AT(pg_class, relfilenode), t->kind == RELATION_VIEW ? 0 : (int64_t)t->oid);
     row_bool(r, COLUMN_AT(pg_class, relhasindex), has_indexes(t));
-    row_char(r, COLUMN_AT(pg_class, relkind), (char)t->kind);
+    row_char(r, COLUMN_AT(pg_class, relkind), relation_is_materialized(t) ? 'm' : (char)t->kind);
+    row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
+    row_bool(r, COLUMN_AT(pg_class, relispopulated), !t->is_unpopulated);
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)t->column_count);
     row_int(r, COLUMN_AT(pg_class, relchecks), (int64_t)count_checks(t));
-    row_bool(r, COLUMN_AT(pg_class, relhasrules), t->kind == RELATION_VIEW);
+    row_bool(r, COLUMN_AT(pg_class, relhasrules),
+             t->kind == RELATION_VIEW || relation_is_materialized(t));
     row_bool(r, COLUMN_AT(pg_class, relhastriggers), has_foreign_keys(t));
     row_char(r, COLUMN_AT(pg_class, relreplident),
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
+    if (t->replica_identity != 0)
+        row_char(r, COLUMN_AT(pg_class, relreplident), t->replica_identity);
     TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_class, relacl), ACL_ON_TABLE, t->oid, 0));
     if (stats != NULL)
         row_float(r, COLUMN_AT(pg_class, reltuples), (float)stats->rows);
@@ -159,6 +164,7 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
     row_int(r, COLUMN_AT(pg_class, relam), AM_BTREE);
     row_int(r, COLUMN_AT(pg_class, relfilenode), x->oid);
     row_char(r, COLUMN_AT(pg_class, relkind), RELATION_INDEX);
+    row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)(x->part_count + x->include_count));
     row_char(r, COLUMN_AT(pg_class, relreplident), 'n');
     return row_end(r);
@@ -229,6 +235,9 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
         row_char(r, COLUMN_AT(pg_attribute, attidentity), c->identity);
         row_char(r, COLUMN_AT(pg_attribute, attgenerated), c->generated_stored ? 's' : 0);
         row_bool(r, COLUMN_AT(pg_attribute, attisdropped), c->dropped);
+        if (c->options != NULL)
+            TRY_RETURN(row_input(r, COLUMN_AT(pg_attribute, attoptions),
+                                 arena_printf(r->a, "{%s}", c->options)));
         TRY_RETURN(
             row_acl_of(r, COLUMN_AT(pg_attribute, attacl), ACL_ON_COLUMN, t->oid, c->number));
         TRY_RETURN(row_end(r));
@@ -387,12 +396,12 @@ static status index_row(struct rows *r, const struct table_desc *t, const struct
     row_bool(r, COLUMN_AT(pg_index, indisprimary), x->primary);
     row_bool(r, COLUMN_AT(pg_index, indisexclusion), false);
     row_bool(r, COLUMN_AT(pg_index, indimmediate), true);
-    row_bool(r, COLUMN_AT(pg_index, indisclustered), false);
+    row_bool(r, COLUMN_AT(pg_index, indisclustered), x->oid == t->cluster_index_oid);
     row_bool(r, COLUMN_AT(pg_index, indisvalid), public);
     row_bool(r, COLUMN_AT(pg_index, indcheckxmin), false);
     row_bool(r, COLUMN_AT(pg_index, indisready), public);
     row_bool(r, COLUMN_AT(pg_index, indislive), true);
-    row_bool(r, COLUMN_AT(pg_index, indisreplident), false);
+    row_bool(r, COLUMN_AT(pg_index, indisreplident), x->oid == t->replica_index_oid);
     TRY_RETURN(index_vectors(r, t, x));
     row_text(r, COLUMN_AT(pg_index, indexprs), index_expressions(r->a, x));
     row_text(r, COLUMN_AT(pg_index, indpred), x->predicate_text);
@@ -531,7 +540,7 @@ status scan_pg_rewrite(struct rows *r)
 
     TRY_RETURN(tables(r, COLUMN_AT(pg_rewrite, ev_class), &list, &count));
     for (size_t i = 0; i < count; i++) {
-        if (list[i]->kind != RELATION_VIEW)
+        if (list[i]->kind != RELATION_VIEW && !relation_is_materialized(list[i]))
             continue;
         row_begin(r);
         row_int(r, COLUMN_AT(pg_rewrite, oid), list[i]->oid | OID_MADE_UP);
@@ -624,7 +633,7 @@ static status depends_of_constraints(struct rows *r, const struct table_desc *t)
 
 static status depends_of_view(struct rows *r, const struct table_desc *t)
 {
-    if (t->kind != RELATION_VIEW)
+    if (t->kind != RELATION_VIEW && !relation_is_materialized(t))
         return STATUS_OK;
     TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_REWRITE, t->oid | OID_MADE_UP, 0,
                                              CLASS_PG_CLASS, t->oid, 0, 'i'}));

@@ -469,9 +469,15 @@ static status find_referenced(const struct ddl *d, const struct table_desc *t,
     if ((*out)->oid < OID_FIRST_USER)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", (*out)->name);
-    if ((*out)->kind != RELATION_TABLE)
+    if ((*out)->kind != RELATION_TABLE || relation_is_materialized(*out))
         return status_new(ST_WRONG_OBJECT_TYPE, "referenced relation \"%s\" is not a table",
                           (*out)->name);
+    if ((*out)->is_temporary != t->is_temporary) {
+        const char *kind = t->is_temporary ? "temporary" : "permanent";
+
+        return status_new(ST_INVALID_TABLE_DEFINITION,
+                          "constraints on %s tables may reference only %s tables", kind, kind);
+    }
     return STATUS_OK;
 }
 
