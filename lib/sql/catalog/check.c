@@ -23,6 +23,12 @@ static bool are_columns(const struct table_desc *t, const int16_t *numbers, size
     return true;
 }
 
+/* The descriptor of a user's type may be read after its users. */
+static bool may_be_type(uint32_t oid)
+{
+    return oid >= OID_FIRST_USER || type_by_oid(oid) != NULL;
+}
+
 static status check_columns(const struct table_desc *t)
 {
     for (size_t i = 0; i < t->column_count; i++) {
@@ -33,7 +39,7 @@ static status check_columns(const struct table_desc *t)
         if (c->identity != IDENTITY_NONE && c->identity != IDENTITY_ALWAYS &&
             c->identity != IDENTITY_BY_DEFAULT)
             return damaged(t, "an unknown kind of identity column");
-        if (!c->dropped && type_by_oid(c->type) == NULL)
+        if (!c->dropped && !may_be_type(c->type))
             return damaged(t, "a column of an unknown type");
         if (c->generated_stored && c->default_text == NULL)
             return damaged(t, "a generated column without its expression");
@@ -47,9 +53,11 @@ static bool part_is_sound(const struct table_desc *t, const struct index_desc *i
     const struct type *type;
 
     if (p->column == 0)
-        return !ix->primary && p->expression_text != NULL && type_by_oid(p->type) != NULL;
+        return !ix->primary && p->expression_text != NULL && may_be_type(p->type);
     if (!is_column(t, p->column))
         return false;
+    if (t->columns[p->column - 1].type >= OID_FIRST_USER)
+        return true;
     type = type_by_oid(t->columns[p->column - 1].type);
     return type != NULL && type->key_encode != NULL && type->key_decode != NULL;
 }
@@ -113,7 +121,8 @@ status table_desc_check(const struct table_desc *t)
 {
     if (t->name == NULL)
         return status_new(ST_CORRUPT, "descriptor %u has no name", t->oid);
-    if (t->kind != RELATION_TABLE && t->kind != RELATION_SEQUENCE && t->kind != RELATION_VIEW)
+    if (t->kind != RELATION_COMPOSITE && t->kind != RELATION_TABLE &&
+        t->kind != RELATION_SEQUENCE && t->kind != RELATION_VIEW)
         return damaged(t, "an unknown kind of relation");
     if (t->kind == RELATION_VIEW && t->view_text == NULL)
         return damaged(t, "a view without its query");

@@ -20,6 +20,7 @@ enum relation_kind {
     RELATION_INDEX = 'i',
     RELATION_SEQUENCE = 'S',
     RELATION_VIEW = 'v',
+    RELATION_COMPOSITE = 'c', /* CREATE TYPE ... AS (...): columns without rows */
 };
 
 /* ---- privileges: see access/acl.h ---- */
@@ -251,15 +252,17 @@ struct table_desc {
     size_t                  source_count;
     struct view_source     *sources;
     size_t                  depends_count;
-    struct relation_dependency  *depends; /* views: what they read, for DROP ... CASCADE */
-    const struct acl            *acl;
-    bool                         row_security, forces_row_security;
-    size_t                       policy_count;
-    struct policy_desc          *policies; /* sorted by name */
-    size_t                       option_count;
-    const char                 **options; /* views: name=value, as in pg_class.reloptions */
+    struct relation_dependency *depends; /* views: what they read, for DROP ... CASCADE */
+    const struct acl           *acl;
+    const struct acl           *type_acl; /* of its row type */
+    uint32_t             of_type; /* CREATE TABLE ... OF: the relation of that type; 0: none */
+    bool                 row_security, forces_row_security;
+    size_t               policy_count;
+    struct policy_desc  *policies; /* sorted by name */
+    size_t               option_count;
+    const char         **options; /* views: name=value, as in pg_class.reloptions */
     /* Sequences: their value lives under their storage_id. */
-    struct sequence_desc         sequence;
+    struct sequence_desc sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
      * stored. */
     const struct virtual_table  *virtual_table;

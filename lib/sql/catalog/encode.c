@@ -95,6 +95,7 @@ struct unknown_fields {
     N(has_row_id)                                                                                  \
     N(next_key_id)                                                                                 \
     N(job)                                                                                         \
+    N(of_type)                                                                                     \
     N(log_key_id)                                                                                  \
     N(is_being_copied)                                                                             \
     N(is_temporary)                                                                                \
@@ -261,6 +262,7 @@ static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_
     linera__catalog__table__init(m);
     TABLE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
     m->acl = encode_acl(a, d->acl);
+    m->type_acl = encode_acl(a, d->type_acl);
     encode_table_queries(a, d, m);
     ENCODE_EACH(a, m, columns, d->column_count, d->columns, linera__catalog__column__init,
                 encode_column);
@@ -389,6 +391,8 @@ void object_encode(enum object_kind kind, uint32_t oid, uint64_t version, const 
         m.of_case = LINERA__CATALOG__DESCRIPTOR__OF_STATISTICS;
         m.statistics = encode_statistics(a, desc);
         break;
+    default:
+        UNREACHABLE();
     }
     size = linera__catalog__descriptor__get_packed_size(&m);
     buf_advance(out, linera__catalog__descriptor__pack(&m, buf_reserve(out, size)));
@@ -484,6 +488,7 @@ static status decode_table(struct arena *a, const Linera__Catalog__Table *m, str
     for (size_t i = 0; i < m->n_constraints; i++)
         TRY_RETURN(decode_constraint(a, m->constraints[i], &d->constraints[i]));
     decode_inbound(a, m, d);
+    d->type_acl = decode_acl(a, m->type_acl);
     decode_table_queries(a, m, d);
     if (m->sequence != NULL)
         decode_sequence(m->sequence, &d->sequence);
@@ -705,8 +710,9 @@ const char *object_name(const struct object *o)
         return o->role->name;
     case OBJECT_STATISTICS:
         return "statistics";
+    default:
+        return NULL;
     }
-    return NULL;
 }
 
 uint32_t object_parent(const struct object *o)
