@@ -43,6 +43,7 @@ enum clause {
     CLAUSE_RETURNING,
     CLAUSE_VALUES,
     CLAUSE_VALUES_SINGLE, /* the one row of INSERT ... VALUES: sets are allowed */
+    CLAUSE_MERGE_WHEN,
     CLAUSE_POLICY,
     CLAUSE_CHECK,
     CLAUSE_DEFAULT,
@@ -214,6 +215,10 @@ status check_grouping(struct scope *s) MUST_CHECK;
 status bind_insert(struct scope *s, const PgQuery__InsertStmt *n) MUST_CHECK;
 status bind_update(struct scope *s, const PgQuery__UpdateStmt *n) MUST_CHECK;
 status bind_delete(struct scope *s, const PgQuery__DeleteStmt *n) MUST_CHECK;
+status bind_merge(struct scope *s, const PgQuery__MergeStmt *n) MUST_CHECK;
+/* The assignments of WHEN NOT MATCHED THEN INSERT, one for each column. */
+status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
+                         struct assignment **out, size_t *out_count) MUST_CHECK;
 status bind_on_conflict(struct scope *s, const PgQuery__OnConflictClause *n) MUST_CHECK;
 status bind_returning(struct scope *s, PgQuery__Node *const *nodes, size_t count) MUST_CHECK;
 status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
@@ -222,6 +227,9 @@ void   query_add_row_check(struct query *q, const struct row_check *check);
 /* The column's default, or a null; identity columns take the next value of their sequence. */
 status bind_column_default(struct scope *s, const struct table_desc *t,
                            const struct column_desc *column, struct expr **out) MUST_CHECK;
+/* The same for a column of the target: that of a view in front of it comes first. */
+status bind_target_default(struct scope *s, const struct column_desc *column, struct expr **out)
+    MUST_CHECK;
 /* A value made fit for the column it is assigned to: DATATYPE_MISMATCH (42804) when it cannot. */
 status bind_assigned_value(struct scope *s, const struct column_desc *column, struct expr *e,
                            struct expr **out) MUST_CHECK;
@@ -231,15 +239,17 @@ status check_assignable(struct scope *s, const struct column_desc *column, const
 
 /* ---- view_write.c: all of it does nothing unless the statement names a view ---- */
 /* Follow views from *t to the table that they read. */
-status view_chain_find(struct scope *s, const struct table_desc **t) MUST_CHECK;
+status      view_chain_find(struct scope *s, const struct table_desc **t) MUST_CHECK;
 /* The table has its entry: add those of the views, and set s->named_table. */
-void   view_chain_enter(struct scope *s);
+void        view_chain_enter(struct scope *s);
 /* An expression over s->named_table becomes one over the target. */
-status view_chain_expr(struct scope *s, struct expr **e) MUST_CHECK;
+status      view_chain_expr(struct scope *s, struct expr **e) MUST_CHECK;
 /* The same for the whole statement, which is bound; the views add their conditions. */
-status view_chain_leave(struct scope *s) MUST_CHECK;
+status      view_chain_leave(struct scope *s) MUST_CHECK;
+/* The default that the first `step_count` views give the target's column; NULL: none. */
+const char *view_chain_default(const struct scope *s, size_t step_count, int16_t column);
 /* A column of s->named_table is assigned: note the privilege, and make it the target's column. */
-status target_column(struct scope *s, const struct column_desc **column, uint32_t privilege)
+status      target_column(struct scope *s, const struct column_desc **column, uint32_t privilege)
     MUST_CHECK;
 
 /* ---- bind_expr.c and neighbours: expressions ---- */

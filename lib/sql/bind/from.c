@@ -339,6 +339,7 @@ static void find_cte(struct scope *s, const char *name, int *index, int *levels)
             }
 }
 
+/* NULL: the query writes, and returns no rows. */
 static struct table_ref *cte_ref(struct scope *s, const char *name, int index, int levels)
 {
     struct scope     *at = s;
@@ -346,6 +347,8 @@ static struct table_ref *cte_ref(struct scope *s, const char *name, int index, i
 
     for (int i = 0; i < levels; i++)
         at = at->parent;
+    if (query_writes(at->q->ctes[index].query) && at->q->ctes[index].query->returning_count == 0)
+        return NULL;
     t = table_ref_of_query(s->b, at->q->ctes[index].query, name);
     for (size_t i = 0; i < t->column_count && i < at->q->ctes[index].column_name_count; i++)
         t->column_names[i] = at->q->ctes[index].column_names[i];
@@ -367,6 +370,11 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
         find_cte(s, r->relname, &cte, &levels);
     if (cte >= 0) {
         t = cte_ref(s, r->relname, cte, levels);
+        if (t == NULL)
+            return binder_at(s->b, r->location,
+                             status_new(ST_FEATURE_NOT_SUPPORTED,
+                                        "WITH query \"%s\" does not have a RETURNING clause",
+                                        r->relname));
     } else {
         TRY_RETURN(find_relation(s, r, HOLD_READ, &d));
         if (d->kind == RELATION_VIEW && d->virtual_table == NULL && !s->b->views_closed)
@@ -388,15 +396,7 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
 {
     const struct table_desc *d;
     struct table_ref        *t;
-    int                      cte = -1, levels;
 
-    if (r->schemaname[0] == '\0')
-        find_cte(s, r->relname, &cte, &levels);
-    if (cte >= 0)
-        return binder_at(s->b, r->location,
-                         status_new(ST_FEATURE_NOT_SUPPORTED,
-                                    "relation \"%s\" cannot be the target of a modifying statement",
-                                    r->relname));
     TRY_RETURN(find_relation(s, r, HOLD_WRITE, &d));
     TRY_RETURN(view_chain_find(s, &d));
     if (d->kind == RELATION_SEQUENCE)

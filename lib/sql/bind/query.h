@@ -5,7 +5,14 @@
 #include "sql/bind/expr.h"
 #include "sql/catalog/catalog.h"
 
-enum query_kind { QUERY_SELECT, QUERY_INSERT, QUERY_UPDATE, QUERY_DELETE, QUERY_VALUES };
+enum query_kind {
+    QUERY_SELECT,
+    QUERY_INSERT,
+    QUERY_UPDATE,
+    QUERY_DELETE,
+    QUERY_VALUES,
+    QUERY_MERGE
+};
 
 /* A range-table entry: something with columns that FROM, INSERT INTO, UPDATE ... names. */
 enum table_ref_kind {
@@ -171,6 +178,14 @@ struct assignment {
                             already replaced */
 };
 
+/* One WHEN of MERGE. Its expressions are among the query's assignments, a condition with column 0. */
+struct merge_action {
+    bool            is_matched;
+    enum query_kind kind;         /* QUERY_SELECT: DO NOTHING */
+    int             condition;    /* position in the assignments; -1: none */
+    size_t          first, count; /* what it assigns */
+};
+
 enum conflict_action { CONFLICT_ERROR, CONFLICT_NOTHING, CONFLICT_UPDATE };
 
 struct on_conflict {
@@ -189,6 +204,8 @@ enum row_check_kind {
     ROW_CHECK_UPDATE,          /* the changed one */
     ROW_CHECK_CONFLICT_READ,   /* the one in the way, before the WHERE of DO UPDATE sees it */
     ROW_CHECK_CONFLICT_UPDATE, /* the same after that */
+    ROW_CHECK_MERGE_UPDATE,    /* the one that MERGE is about to update */
+    ROW_CHECK_MERGE_DELETE,    /* ... or to delete */
     ROW_CHECK_VIEW,            /* any that was written: WITH CHECK OPTION */
 };
 
@@ -253,11 +270,14 @@ struct query {
                           and defaults. Generated columns: whoever writes the row computes them from
                           default_text, after the assignments, for INSERT and UPDATE */
     int  source_table; /* INSERT: the TABLE_REF_SUBQUERY of `source`, or -1 */
-    struct on_conflict *on_conflict;
-    size_t              returning_count;
-    struct target      *returning;
-    size_t              row_check_count, row_check_capacity;
-    struct row_check   *row_checks;
+    struct on_conflict  *on_conflict;
+    size_t               returning_count;
+    struct target       *returning;
+    size_t               row_check_count, row_check_capacity;
+    struct row_check    *row_checks;
+    /* MERGE: FROM joins the source with the target, and assignments[0] is the condition again. */
+    size_t               action_count;
+    struct merge_action *actions;
 
     uint32_t role; /* of a subquery that was taken out of a view: whose privileges count; else 0 */
     const struct query_access *access; /* of a whole statement, once it is authorized */
@@ -266,6 +286,11 @@ struct query {
     size_t    param_count;
     uint32_t *param_types;
 };
+
+static inline bool query_writes(const struct query *q)
+{
+    return q->kind != QUERY_SELECT && q->kind != QUERY_VALUES;
+}
 
 /* Does it call a volatile function, in a subquery at any depth either? */
 bool expr_calls_volatile(struct expr *e);

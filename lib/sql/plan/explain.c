@@ -196,6 +196,7 @@ static void put_modify(struct explain *x, const struct plan_modify *m)
 {
     buf_append_cstr(x->out, m->kind == QUERY_INSERT   ? "Insert"
                             : m->kind == QUERY_UPDATE ? "Update"
+                            : m->kind == QUERY_MERGE  ? "Merge"
                                                       : "Delete");
     put_relation(x, m->layout->desc->name, m->alias);
 }

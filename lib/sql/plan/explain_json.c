@@ -198,6 +198,7 @@ static void put_strategy(struct json *j, const struct plan_node *n)
         put_string(j, "Operation",
                    n->modify->kind == QUERY_INSERT   ? "Insert"
                    : n->modify->kind == QUERY_UPDATE ? "Update"
+                   : n->modify->kind == QUERY_MERGE  ? "Merge"
                                                      : "Delete");
     }
 }

@@ -91,6 +91,7 @@ struct subplan {
     const char       *name;      /* "SubPlan 1", "InitPlan 2", "CTE x" */
     bool       changes_by_round; /* within a recursive term, and reads what the round before gave */
     bool       uses_outer;       /* depends on values from outside, so it runs again for each row */
+    bool       is_unread;        /* a WITH query that runs only for what it writes */
     bool       hashed;           /* ANY over '=': rows are kept in a table */
     /* Outer values that alone decide the result, so that it holds until one changes; or none. */
     size_t     input_count;
@@ -261,7 +262,7 @@ struct plan_node {
     };
 };
 
-/* INSERT, UPDATE, DELETE. Expressions are over a wide row: the target's columns by attnum - 1, then
+/* INSERT, UPDATE, DELETE, MERGE. Expressions are over a wide row: the target's columns by attnum - 1, then
  * the input's outputs; for ON CONFLICT the target's columns, then the proposed row's. */
 struct plan_modify {
     enum query_kind            kind;
@@ -273,6 +274,8 @@ struct plan_modify {
         int16_t      column;
         struct expr *value;
     } * assignments;
+    size_t                     action_count;
+    const struct merge_action *actions;
     struct expr        *recheck;   /* the condition, for rows that changed meanwhile; NULL: none */
     bool                locks_key; /* UPDATE changes columns of a unique key */
     struct on_conflict *on_conflict; /* expressions already over the wide row; NULL: none */

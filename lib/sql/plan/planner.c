@@ -282,7 +282,7 @@ static status plan_this_level(struct level *lv, struct plan_node **out)
         TRY_RETURN(rewrite_query(lv));
     level_number_tables(lv);
     TRY_RETURN(plan_ctes(lv));
-    if (q->kind == QUERY_INSERT || q->kind == QUERY_UPDATE || q->kind == QUERY_DELETE)
+    if (query_writes(q))
         return plan_modification(lv, out);
     if (q->set_op != NULL) {
         TRY_RETURN(plan_set_operation(lv, out));
@@ -318,7 +318,7 @@ status plan_level_from(struct level *lv, struct path_set *out)
 
 static void set_columns(struct planner *p, const struct query *q)
 {
-    bool dml = q->kind == QUERY_INSERT || q->kind == QUERY_UPDATE || q->kind == QUERY_DELETE;
+    bool                 dml = query_writes(q);
     const struct target *t = dml ? q->returning : q->targets;
     size_t               n = dml ? q->returning_count : q->target_count;
     struct plan         *plan = p->plan;

@@ -368,16 +368,14 @@ status plan_ctes(struct level *lv)
         struct level     *inner;
         struct plan_node *node;
 
-        if (cte->query->kind != QUERY_SELECT && cte->query->kind != QUERY_VALUES)
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "data-modifying statements in WITH are not supported");
-        if (cte->ref_count == 0)
+        if (cte->ref_count == 0 && !query_writes(cte->query))
             continue; /* inlined, or never read: PostgreSQL does not run it either */
         TRY_RETURN(plan_inner(lv, cte->query, &inner, &node));
         if (cte->recursive != NULL)
             node = recursive_union(lv, cte, node);
         TRY_RETURN(add_subplan(lv->p, node, inner, &lv->cte_plans[i]));
         lv->cte_plans[i]->name = arena_printf(lv->p->a, "CTE %s", cte->name);
+        lv->cte_plans[i]->is_unread = cte->ref_count == 0;
         use_outer_values(lv, inner);
         if (cte->recursive != NULL)
             TRY_RETURN(plan_recursive_term(lv, i));
