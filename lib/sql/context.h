@@ -41,6 +41,7 @@ struct sql_settings {
     int                     extra_float_digits;
     bool                    bytea_output_escape; /* false: hex */
     bool                    standard_conforming_strings;
+    bool                    is_for_storage; /* values print so that no RENAME changes them */
     bool                    row_security; /* false: a statement that a policy would filter fails */
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
     bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
