@@ -114,12 +114,15 @@ static bool all_private(const struct txn *t, slice start, slice end)
 status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_cursor **out)
 {
     struct txn_cursor *c;
+    hlc_ts             now = 0;
 
     TRY_RETURN(txn_enter(t));
     if (scan->lock != LOCK_NONE && t->as_of)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "row locks are not supported in a historical transaction");
     TRY_RETURN(txn_ensure_read_ts(t, 0));
+    if (scan->is_current)
+        TRY_RETURN(hlc_now(t->system->clock, &now));
     c = cursor_new(t->system);
     if (c == NULL)
         return STATUS_OOM;
@@ -134,6 +137,12 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     c->seq = txn_read_seq(t);
     c->ts = t->isolation == TXN_READ_COMMITTED ? t->read_ts : 0;
     c->limit = t->limit_ts;
+    if (scan->is_current) {
+        c->is_current = true;
+        c->seq = UINT32_MAX;
+        c->ts = now;
+        c->limit = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, now) : now;
+    }
     c->batch_rows =
         scan->limit_hint != 0 ? MIN(scan->limit_hint, (uint64_t)BATCH_ROWS_MAX) : BATCH_ROWS_FIRST;
     c->own = own_begin(c);
@@ -245,6 +254,24 @@ static status scan_at_read_ts(struct txn_cursor *c)
     }
 }
 
+/* Its timestamp is its own, so it moves without a proof. The commit must follow what it has seen:
+ * an absent key may be one that was removed after the snapshot. */
+static status scan_current(struct txn_cursor *c)
+{
+    struct txn *t = c->txn;
+
+    for (;;) {
+        struct kv_read read = {.untracked = c->untracked, .ts = c->ts, .limit = c->limit};
+
+        TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
+        if (c->scan.ended != KV_SCAN_UNCERTAIN)
+            break;
+        c->ts = c->scan.uncertain_ts;
+    }
+    t->floor_ts = MAX(t->floor_ts, c->ts + 1);
+    return STATUS_OK;
+}
+
 static status fetch(struct txn_cursor *c)
 {
     slice from;
@@ -260,10 +287,10 @@ static status fetch(struct txn_cursor *c)
         .arena = c->rows,
     };
     c->at = 0;
-    TRY_RETURN(scan_at_read_ts(c));
+    TRY_RETURN(c->is_current ? scan_current(c) : scan_at_read_ts(c));
     if (c->scan.row_count == 0 && !c->untracked)
         TRY_RETURN(txn_confirm_absence(c->txn));
-    if (!c->untracked)
+    if (!c->untracked && !c->is_current)
         note_batch(c);
     c->done = c->scan.ended == KV_SCAN_DONE;
     if (!c->done)

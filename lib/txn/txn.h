@@ -225,6 +225,10 @@ struct txn_scan {
     uint64_t limit_hint;     /* rows the caller expects to need; 0: all. Never cuts the result. */
     enum lock_strength lock; /* LOCK_NONE for a plain scan; else each row is locked, then read */
     enum lock_wait     wait; /* LOCK_SKIP leaves rows out that others hold */
+    /* Ignore the snapshot: give all that is committed now, and all own writes, also those of the
+     * running statement. For a caller whose lock keeps others from adding what it looks for. It does
+     * not count as a read, but the transaction commits after it. No write while it is open. */
+    bool               is_current;
 };
 
 /* On success *out is the caller's; it sees what precedes the running statement, for as long as it
@@ -255,6 +259,10 @@ status MAY_YIELD txn_put(struct txn *t, slice key, slice value) MUST_CHECK;
 /* Set `key`, or remove it when `value` is empty, even if it has changed since the snapshot: for a
  * value that follows from what txn_lock_read() has given. Takes the lock FOR NO KEY UPDATE. */
 status MAY_YIELD txn_overwrite(struct txn *t, slice key, slice value) MUST_CHECK;
+
+/* Set `key`, or remove it when `value` is empty, without a lock. Every writer of the key must also
+ * write one other key, whose lock then orders both: the row of an index entry. */
+status MAY_YIELD txn_write_covered(struct txn *t, slice key, slice value) MUST_CHECK;
 
 struct txn_existing {
     bool  exists;       /* the key has a value already: nothing was written */

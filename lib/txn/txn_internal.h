@@ -101,7 +101,7 @@ struct txn_cursor {
     struct arena       *bounds; /* start and end */
     struct arena       *rows;   /* the batch at hand */
     slice               start, end;
-    bool                reverse, untracked;
+    bool                reverse, untracked, is_current;
     enum lock_strength  lock;
     enum lock_wait      wait;
     uint32_t            seq;   /* sees writes of earlier statements */

@@ -126,16 +126,28 @@ static status lock_node(struct txn *t, slice key, enum lock_strength strength, s
     return STATUS_OK;
 }
 
-static status write(struct txn *t, struct keymap_node *n, bool tombstone, slice value)
+static status add_revision(struct txn *t, struct keymap_node *n, bool tombstone, slice value)
 {
     uint32_t keep_seq = t->savepoint != NULL ? t->savepoint->seq : 0;
 
-    ASSERT(node_lock(t, n) >= LOCK_NO_KEY_UPDATE);
     if (!list_empty(&t->cursors))
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
     t->wrote_in_step = true;
     return txn_charge(t);
+}
+
+static status write(struct txn *t, struct keymap_node *n, bool tombstone, slice value)
+{
+    ASSERT(node_lock(t, n) >= LOCK_NO_KEY_UPDATE);
+    return add_revision(t, n, tombstone, value);
+}
+
+status txn_write_covered(struct txn *t, slice key, slice value)
+{
+    TRY_RETURN(txn_check_write(t, key, value));
+    TRY_RETURN(txn_make_room(t));
+    return add_revision(t, keymap_add(&t->buffer.map, key), value.size == 0, value);
 }
 
 static status write_blindly(struct txn *t, slice key, enum lock_strength strength, bool tombstone,
