@@ -23,7 +23,7 @@ VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/v
 PKGS      := libuv libssl libcrypto libsodium libcurl libcjson libpq readline liblz4 \
              libzstd zlib libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c
 PKG_CFLAGS := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(shell pkg-config --cflags-only-I $(PKGS) 2>/dev/null)))
-PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lpg_query -lstemmer -lboost_context -lpthread -lm
+PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lpg_query -lstemmer -lcrypt -lboost_context -lpthread -lm
 
 # ---- flags -----------------------------------------------------------------------
 BASE   := -std=c17 -D_GNU_SOURCE -g -fvisibility=hidden -fno-omit-frame-pointer -fno-common -ffp-contract=off -fPIE
