@@ -497,6 +497,8 @@ static status start_sql(struct node *n)
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
     struct sql_server_options   o = {.sql_memory = n->options.sql_memory,
                                      .connections_max = n->options.connections_max,
+                                     .port = n->options.sql.port,
+                                     .offers_tls = n->tls != NULL,
                                      .temp_is_encrypted = n->options.engine.store_key != NULL,
                                      .tiny_jobs = n->options.tiny_jobs,
                                      .auto_analyze = true,

@@ -45,7 +45,9 @@ struct sql_settings {
     bool                    row_security; /* false: a statement that a policy would filter fails */
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
     bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
-    uint64_t generation; /* grows when a plan made before may mean something else */
+    bool     no_seqscan, no_indexscan, no_bitmapscan;
+    bool     skips_foreign_keys; /* session_replication_role = replica */
+    uint64_t generation;         /* grows when a plan made before may mean something else */
 };
 
 struct sql_context {

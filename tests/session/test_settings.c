@@ -64,7 +64,7 @@ static void every_default_is_valid(void **state)
     for (size_t i = 0; setting_def_at(i) != NULL; i++) {
         const struct setting_def *d = setting_def_at(i);
 
-        if (d->flags & SETTING_READ_ONLY)
+        if (d->flags & (SETTING_FIXED | SETTING_OF_LOGIN))
             continue;
         assert_st_ok(
             settings_set(f->settings, (enum setting_id)i, d->fallback, SETTING_FOR_SESSION));

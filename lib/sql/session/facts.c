@@ -1,20 +1,29 @@
 /* What system views show of the session and its server: see sql/catalog/facts.h. */
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/sort.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings.h"
 
-static const char *number(struct arena *a, const struct setting_def *d, int64_t v)
+static const char *number(struct arena *a, const struct setting_def *d, double v)
 {
-    return d->kind == SETTING_INT ? arena_printf(a, "%lld", (long long)v) : NULL;
+    return d->kind == SETTING_INT    ? arena_printf(a, "%.0f", v)
+           : d->kind == SETTING_REAL ? arena_printf(a, "%g", v)
+                                     : NULL;
 }
 
 static const char *context_of(const struct setting_def *d)
 {
-    if (d->flags & SETTING_READ_ONLY)
-        return "internal";
-    return d->flags & (SETTING_SUPERUSER | SETTING_OF_ROLE) ? "superuser" : "user";
+    bool is_privileged = (d->flags & (SETTING_SUPERUSER | SETTING_OF_ROLE)) != 0;
+
+    if (d->flags & SETTING_FIXED)
+        return d->flags & SETTING_OF_START    ? "postmaster"
+               : d->flags & SETTING_OF_SERVER ? "sighup"
+                                              : "internal";
+    if (d->flags & SETTING_OF_LOGIN)
+        return is_privileged ? "superuser-backend" : "backend";
+    return is_privileged ? "superuser" : "user";
 }
 
 static struct setting_info describe_setting(const struct settings *s, struct arena *a, int id)
@@ -41,6 +50,13 @@ static struct setting_info describe_setting(const struct settings *s, struct are
                                  .enum_values = d->kind == SETTING_ENUM ? d->values : NULL};
 }
 
+static int compare_settings(const void *a, const void *b, void *ctx)
+{
+    (void)ctx;
+    return strcasecmp(((const struct setting_info *)a)->name,
+                      ((const struct setting_info *)b)->name);
+}
+
 static struct setting_info *facts_settings(struct sql_context *c, struct arena *a, size_t *count)
 {
     struct setting_info *infos = ARENA_ARRAY(a, struct setting_info, SETTING_COUNT);
@@ -49,6 +65,7 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
     for (int id = 0; id < SETTING_COUNT; id++)
         if (!(setting_def_at((size_t)id)->flags & SETTING_UNLISTED))
             infos[(*count)++] = describe_setting(c->session->settings, a, id);
+    sort_stable(NULL, infos, *count, sizeof *infos, compare_settings, NULL);
     return infos;
 }
 

@@ -75,6 +75,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                              .catalog = c,
                              .txns = txns,
                              .options = *options,
+                             .start_us = sql_now_us(env),
                              .zones = time_zones_new(env_heap(env))};
     if (options->temp_dir != NULL)
         s->temp_dir = heap_strdup(s->heap, options->temp_dir);
@@ -446,9 +447,17 @@ static status apply_date_style(struct sql_session *s, const char *value, const c
 
 static status apply_client_encoding(const char *value, const char **canonical)
 {
-    *canonical = strcasecmp(value, "sql_ascii") == 0 ? "SQL_ASCII" : "UTF8";
-    if (strcasecmp(value, "utf8") == 0 || strcasecmp(value, "utf-8") == 0 ||
-        strcasecmp(value, "unicode") == 0 || strcasecmp(value, "sql_ascii") == 0)
+    char   name[16];
+    size_t size = 0;
+
+    /* Only letters and digits count: asyncpg sends the name in quotes. */
+    for (const char *at = value; *at != '\0' && size + 1 < sizeof name; at++)
+        if (strchr("'\"-_ ", *at) == NULL)
+            name[size++] = *at;
+    name[size] = '\0';
+    *canonical = strcasecmp(name, "sqlascii") == 0 ? "SQL_ASCII" : "UTF8";
+    if (strcasecmp(name, "utf8") == 0 || strcasecmp(name, "unicode") == 0 ||
+        strcasecmp(name, "sqlascii") == 0)
         return STATUS_OK;
     return status_hint(
         status_new(ST_FEATURE_NOT_SUPPORTED, "client encoding \"%s\" is not supported", value),
@@ -481,18 +490,25 @@ static enum interval_style interval_style_of(const char *value)
     UNREACHABLE(); /* the table of settings lets nothing else through */
 }
 
-/* Ways to join that the planner shall avoid: plans made before are not what it would make now. */
-static void apply_enable(struct sql_session *s, enum setting_id id, bool on)
+/* What the planner shall avoid. NULL: `id` is another kind of setting. */
+static bool *avoided_by(struct sql_settings *o, enum setting_id id)
 {
-    struct sql_settings *o = &s->context.settings;
-
-    if (id == SETTING_ENABLE_HASHJOIN)
-        o->no_hashjoin = !on;
-    else if (id == SETTING_ENABLE_MERGEJOIN)
-        o->no_mergejoin = !on;
-    else
-        o->no_nestloop = !on;
-    s->context.settings.generation++;
+    switch (id) {
+    case SETTING_ENABLE_HASHJOIN:
+        return &o->no_hashjoin;
+    case SETTING_ENABLE_MERGEJOIN:
+        return &o->no_mergejoin;
+    case SETTING_ENABLE_NESTLOOP:
+        return &o->no_nestloop;
+    case SETTING_ENABLE_SEQSCAN:
+        return &o->no_seqscan;
+    case SETTING_ENABLE_INDEXSCAN:
+        return &o->no_indexscan;
+    case SETTING_ENABLE_BITMAPSCAN:
+        return &o->no_bitmapscan;
+    default:
+        return NULL;
+    }
 }
 
 /* `value` is about to become that of `id`. */
@@ -518,7 +534,12 @@ static void apply_keep_alive(struct sql_session *s, enum setting_id id, const ch
 static status apply(void *ctx, enum setting_id id, const char *value, const char **canonical)
 {
     struct sql_session *s = ctx;
+    bool               *avoided = avoided_by(&s->context.settings, id);
 
+    if (avoided != NULL) {
+        *avoided = strcmp(value, "off") == 0;
+        s->context.settings.generation++;
+    }
     switch (id) {
     case SETTING_DATE_STYLE:
         s->context.settings.generation++;
@@ -544,13 +565,19 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         return transaction_apply(s, id, value);
     case SETTING_STANDARD_CONFORMING_STRINGS:
     case SETTING_DEFAULT_WITH_OIDS:
-        if (strcmp(value, id == SETTING_DEFAULT_WITH_OIDS ? "off" : "on") != 0)
+    case SETTING_ARRAY_NULLS:
+    case SETTING_TRANSFORM_NULL_EQUALS:
+        if (strcmp(value, setting_def_at(id)->fallback) != 0)
             return refuse(setting_def_at(id)->name, value);
         break;
-    case SETTING_ENABLE_HASHJOIN:
-    case SETTING_ENABLE_MERGEJOIN:
-    case SETTING_ENABLE_NESTLOOP:
-        apply_enable(s, id, strcmp(value, "on") == 0);
+    case SETTING_SESSION_REPLICATION_ROLE:
+        s->context.settings.skips_foreign_keys = strcmp(value, "replica") == 0;
+        break;
+    case SETTING_DEFAULT_TEXT_SEARCH_CONFIG:
+    case SETTING_TRGM_SIMILARITY:
+    case SETTING_TRGM_WORD_SIMILARITY:
+    case SETTING_TRGM_STRICT_WORD_SIMILARITY:
+        s->context.settings.generation++;
         break;
     case SETTING_ROLE:
     case SETTING_SESSION_AUTHORIZATION:
@@ -598,15 +625,20 @@ void session_report_settings(struct sql_session *s)
     if (!s->settings_changed)
         return;
     s->settings_changed = false;
-    for (int id = 0; id < SETTING_COUNT; id++) {
-        const struct setting_def *d = setting_def_at((size_t)id);
-        const char               *value = session_setting_text(s, (enum setting_id)id);
+    for (size_t id = 0, count = 0; id < SETTING_COUNT; id++) {
+        const struct setting_def *d = setting_def_at(id);
+        const char               *value;
+        char                    **told;
 
-        if (!(d->flags & SETTING_REPORT) ||
-            (s->reported[id] != NULL && strcmp(s->reported[id], value) == 0))
+        if (!(d->flags & SETTING_REPORT))
             continue;
-        heap_free(s->reported[id]);
-        s->reported[id] = heap_strdup(s->heap, value);
+        ASSERT(count < ARRAY_LEN(s->reported));
+        told = &s->reported[count++];
+        value = session_setting_text(s, (enum setting_id)id);
+        if (*told != NULL && strcmp(*told, value) == 0)
+            continue;
+        heap_free(*told);
+        *told = heap_strdup(s->heap, value);
         st_clear(s->sink->parameter_status(s->sink, d->name, value));
     }
 }
@@ -701,6 +733,19 @@ static void describe_statement(void *ctx, struct buf *out)
     fingerprint(slice_cstr(s->query_text), sizeof s->query_text, out);
 }
 
+static void preset_settings(struct sql_session *s)
+{
+    const struct sql_server_options *o = &s->server->options;
+    char                             text[24];
+
+    snprintf(text, sizeof text, "%zu", o->connections_max);
+    if (o->connections_max != 0)
+        settings_preset(s->settings, SETTING_MAX_CONNECTIONS, text);
+    snprintf(text, sizeof text, "%u", o->port);
+    settings_preset(s->settings, SETTING_PORT, text);
+    settings_preset(s->settings, SETTING_SSL, o->offers_tls ? "on" : "off");
+}
+
 static struct sql_session *session_new(struct sql_server *server, const struct session_start *start,
                                        struct result_sink *sink)
 {
@@ -726,6 +771,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->settings = settings_new(s->heap, &s->account, apply, report, s);
+    preset_settings(s);
     s->scratch = arena_new(s->heap, &s->account);
     s->replay = replay_new(s->heap);
     s->plans = plan_cache_new(s->heap, PLANS_PER_SESSION);
@@ -816,8 +862,8 @@ void session_close(struct sql_session *s)
     sequence_session_free(s->context.sequences);
     deferred_checks_free(s->context.deferred);
     settings_free(s->settings);
-    for (int id = 0; id < SETTING_COUNT; id++)
-        heap_free(s->reported[id]);
+    for (size_t i = 0; i < ARRAY_LEN(s->reported); i++)
+        heap_free(s->reported[i]);
     arena_free(s->scratch);
     limits_leave(s);
     mem_member_leave(&s->account);

@@ -23,6 +23,8 @@ struct sql_server_options {
     size_t      sql_memory;     /* bytes all statements together may hold; 0: no limit */
     size_t      session_memory; /* bytes one statement may hold; 0: no limit */
     size_t      connections_max;
+    unsigned    port; /* this and the next are for SHOW */
+    bool        offers_tls;
     bool        auto_analyze; /* take statistics of tables that have changed enough */
     bool        tiny_jobs;    /* see struct ddl_hooks */
     const char *temp_dir; /* for temporary files; copied; made when needed. NULL: nothing spills */

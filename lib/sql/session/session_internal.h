@@ -20,9 +20,10 @@
 #include "txn/txn.h"
 
 struct fiber;
+struct fn_call;
 struct held_rows;
 
-enum { SEARCH_PATH_MAX = 32, ROLE_NAME_SIZE = 64 };
+enum { SEARCH_PATH_MAX = 32, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
 /* The limits of a role, and what its sessions on this node have used of them. 0: no limit. */
 struct role_usage {
@@ -60,6 +61,7 @@ struct sql_server {
     struct catalog           *catalog;
     struct txn_system        *txns;
     struct sql_server_options options;
+    int64_t                   start_us;
     struct mem_account        account;
     char                     *temp_dir; /* NULL: nothing spills */
     bool                      temp_is_encrypted;
@@ -176,10 +178,10 @@ struct sql_session {
     bool                 isolation_named;  /* the client has set the level of this transaction */
     struct held_rows    *held;   /* rows go there, not to the client; NULL: to the client */
     struct replay       *replay; /* of the running transaction */
-    bool                 settings_changed;        /* a reported one; perhaps back to what it was */
-    char                *reported[SETTING_COUNT]; /* what the client was told; NULL: nothing */
-    bool                 search_path_changed;     /* since it was last split into names */
-    char                *search_path_text;        /* holds the names */
+    bool                 settings_changed;       /* a reported one; perhaps back to what it was */
+    char                *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
+    bool                 search_path_changed;    /* since it was last split into names */
+    char                *search_path_text;       /* holds the names */
     const char          *search_path[SEARCH_PATH_MAX];
     size_t               search_path_count;
 
@@ -195,6 +197,9 @@ struct sql_session {
 
 /* session.c: by process id. */
 void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);
+
+/* functions.c: FEATURE_NOT_SUPPORTED in work without a client, such as a job. */
+status session_of_call(const struct fn_call *call, struct sql_session **out) MUST_CHECK;
 
 /* facts.c */
 extern const struct sql_facts session_facts;

@@ -1,6 +1,7 @@
 #include "sql/session/settings.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -42,7 +43,7 @@ struct settings {
     setting_apply       apply;
     setting_report      report;
     void               *ctx;
-    struct value        values[SETTING_COUNT];
+    struct value       *values[SETTING_COUNT]; /* NULL: never set */
     struct custom      *customs;
     size_t              custom_count;
     struct undo        *undos;
@@ -57,7 +58,8 @@ const struct setting_def *setting_def_at(size_t position)
 int setting_find(slice name)
 {
     for (int id = 0; id < SETTING_COUNT; id++) {
-        if (strlen(defs[id].name) == name.size &&
+        if (name.size > 0 && (defs[id].name[0] | 0x20) == (name.data[0] | 0x20) &&
+            strlen(defs[id].name) == name.size &&
             strncasecmp(defs[id].name, name.data, name.size) == 0)
             return id;
     }
@@ -140,8 +142,11 @@ void settings_free(struct settings *s)
         return;
     undo_clear(s);
     heap_free(s->undos);
-    for (int id = 0; id < SETTING_COUNT; id++)
-        value_free(s, &s->values[id]);
+    for (int id = 0; id < SETTING_COUNT; id++) {
+        if (s->values[id] != NULL)
+            value_free(s, s->values[id]);
+        heap_free(s->values[id]);
+    }
     for (size_t i = 0; i < s->custom_count; i++) {
         drop(s, s->customs[i].name);
         value_free(s, &s->customs[i].value);
@@ -151,6 +156,23 @@ void settings_free(struct settings *s)
 }
 
 /* ---- reading ---- */
+
+static const struct value *value_of(const struct settings *s, enum setting_id id)
+{
+    static const struct value unset;
+
+    return s->values[id] != NULL ? s->values[id] : &unset;
+}
+
+/* To change it. */
+static struct value *value_at(struct settings *s, int id)
+{
+    if (id >= SETTING_COUNT)
+        return &s->customs[id - SETTING_COUNT].value;
+    if (s->values[id] == NULL)
+        s->values[id] = heap_must_alloc(s->heap, 1, sizeof(struct value));
+    return s->values[id];
+}
 
 static const char *effective(const struct value *v, const char *fallback)
 {
@@ -162,30 +184,30 @@ static const char *effective(const struct value *v, const char *fallback)
 
 const char *settings_get(const struct settings *s, enum setting_id id)
 {
-    return effective(&s->values[id], defs[id].fallback);
+    return effective(value_of(s, id), defs[id].fallback);
 }
 
 const char *settings_get_reset(const struct settings *s, enum setting_id id)
 {
-    return s->values[id].reset != NULL ? s->values[id].reset : defs[id].fallback;
+    return value_of(s, id)->reset != NULL ? value_of(s, id)->reset : defs[id].fallback;
 }
 
 const char *settings_get_source(const struct settings *s, enum setting_id id)
 {
-    const struct value *v = &s->values[id];
+    const struct value *v = value_of(s, id);
 
     if (defs[id].flags & SETTING_OF_ROLE)
         return strcmp(settings_get(s, id), defs[id].fallback) == 0 ? "default" : "user";
     return v->local != NULL || v->committed != NULL ? "session"
            : v->reset == NULL                       ? "default"
-           : defs[id].flags & SETTING_READ_ONLY     ? "override"
+           : defs[id].flags & SETTING_FIXED         ? "override"
            : v->source != NULL                      ? v->source
                                                     : "client";
 }
 
 void settings_note_source(struct settings *s, enum setting_id id, const char *source)
 {
-    s->values[id].source = source;
+    value_at(s, (int)id)->source = source;
 }
 
 /* ---- checking and normalising ---- */
@@ -210,48 +232,59 @@ static bool parse_bool(const char *text, bool *out)
     return false;
 }
 
-struct unit {
+/* Within a family from the largest to the smallest. */
+static const struct unit {
     const char *name;
-    double      factor; /* in the base unit of its family */
+    bool        is_time;
+    double      size; /* in us or bytes */
+} units[] = {
+    {"d", true, 86400e6},  {"h", true, 3600e6},   {"min", true, 60e6},   {"s", true, 1e6},
+    {"ms", true, 1e3},     {"us", true, 1},       {"TB", false, 0x1p40}, {"GB", false, 0x1p30},
+    {"MB", false, 0x1p20}, {"kB", false, 0x1p10}, {"B", false, 1},
 };
 
-static const struct unit time_units[] = {{"us", 0.001}, {"ms", 1},     {"s", 1000},
-                                         {"min", 60e3}, {"h", 3600e3}, {"d", 86400e3}};
-static const struct unit size_units[] = {{"B", 1.0 / 1024},
-                                         {"kB", 1},
-                                         {"MB", 1024},
-                                         {"GB", 1024.0 * 1024},
-                                         {"TB", 1024.0 * 1024 * 1024}};
+/* What a bare number means. Blocks, "8kB", are a unit of settings that no value may name. */
+static struct unit unit_of(const struct setting_def *d)
+{
+    for (size_t i = 0; i < ARRAY_LEN(units); i++)
+        if (strcmp(units[i].name, d->unit) == 0)
+            return units[i];
+    return (struct unit){d->unit, false, 8192};
+}
 
 /* "5s" for a setting in ms is 5000. */
-static bool parse_int(const struct setting_def *d, const char *text, int64_t *out)
+static bool parse_number(const struct setting_def *d, const char *text, double *out)
 {
-    const struct unit *units = NULL;
-    size_t             count = 0;
-    char              *end;
-    double             v;
+    char  *end;
+    size_t size;
 
     errno = 0;
-    v = strtod(text, &end);
-    if (end == text || errno != 0)
+    *out = strtod(text, &end);
+    if (end == text || errno != 0 || isnan(*out))
         return false;
-    while (*end == ' ')
-        end++;
-    if (*end != '\0' && d->unit != NULL) {
-        bool is_time = strcmp(d->unit, "ms") == 0 || strcmp(d->unit, "s") == 0;
-
-        units = is_time ? time_units : size_units;
-        count = is_time ? ARRAY_LEN(time_units) : ARRAY_LEN(size_units);
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(end, units[i].name) == 0) {
-            v *= strcmp(d->unit, "s") == 0 ? units[i].factor / 1000 : units[i].factor;
-            end += strlen(end);
+    end += strspn(end, " ");
+    size = strcspn(end, " ");
+    if (size == 0)
+        return true;
+    if (d->unit == NULL || end[size + strspn(end + size, " ")] != '\0')
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+        if (units[i].is_time == unit_of(d).is_time &&
+            slice_eq_cstr(slice_make(end, size), units[i].name)) {
+            *out = *out * units[i].size / unit_of(d).size;
+            return true;
         }
     }
-    if (*end != '\0' || !(v > -9.2e18 && v < 9.2e18))
+    return false;
+}
+
+static bool parse_int(const struct setting_def *d, const char *text, int64_t *out)
+{
+    double v;
+
+    if (!parse_number(d, text, &v) || !(v > -9.2e18 && v < 9.2e18))
         return false;
-    *out = (int64_t)(v < 0 ? v - 0.5 : v + 0.5);
+    *out = (int64_t)rint(v);
     return true;
 }
 
@@ -292,6 +325,18 @@ static status invalid_value(const struct setting_def *d, const char *value)
     return status_hint(st, "Available values: %s.", words);
 }
 
+static status check_range(const struct setting_def *d, double v)
+{
+    int digits = d->kind == SETTING_INT ? 19 : 6;
+
+    if (v >= d->min && v <= d->max)
+        return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE,
+                      "%.*g%s%s is outside the valid range for parameter \"%s\" (%.*g .. %.*g)",
+                      digits, v, d->unit != NULL ? " " : "", d->unit != NULL ? d->unit : "",
+                      d->name, digits, d->min, digits, d->max);
+}
+
 /* The value as SHOW prints it, on the heap. */
 static status normalise(struct heap *heap, const struct setting_def *d, const char *value,
                         char **out)
@@ -300,6 +345,7 @@ static status normalise(struct heap *heap, const struct setting_def *d, const ch
     size_t      size;
     bool        b;
     int64_t     v;
+    double      real;
     char        text[32];
 
     switch (d->kind) {
@@ -312,12 +358,7 @@ static status normalise(struct heap *heap, const struct setting_def *d, const ch
     case SETTING_INT:
         if (!parse_int(d, value, &v))
             return invalid_value(d, value);
-        if (v < d->min || v > d->max)
-            return status_new(
-                ST_INVALID_PARAMETER_VALUE,
-                "%lld%s%s is outside the valid range for parameter \"%s\" (%lld .. %lld)",
-                (long long)v, d->unit != NULL ? " " : "", d->unit != NULL ? d->unit : "", d->name,
-                (long long)d->min, (long long)d->max);
+        TRY_RETURN(check_range(d, (double)v));
         snprintf(text, sizeof text, "%lld", (long long)v);
         *out = heap_strdup(heap, text);
         return STATUS_OK;
@@ -329,6 +370,12 @@ static status normalise(struct heap *heap, const struct setting_def *d, const ch
         memcpy(*out, found, size);
         return STATUS_OK;
     case SETTING_REAL:
+        if (!parse_number(d, value, &real))
+            return invalid_value(d, value);
+        TRY_RETURN(check_range(d, real));
+        snprintf(text, sizeof text, "%g", real);
+        *out = heap_strdup(heap, text);
+        return STATUS_OK;
     case SETTING_STRING:
         *out = heap_strdup(heap, value);
         return STATUS_OK;
@@ -351,7 +398,8 @@ int64_t setting_number(enum setting_id id, const char *value)
     int64_t                   v;
 
     ASSERT(d->kind == SETTING_INT);
-    return parse_int(d, value, &v) ? MIN(MAX(v, d->min), d->max) : d->min;
+    return parse_int(d, value, &v) ? MIN(MAX(v, (int64_t)d->min), (int64_t)d->max)
+                                   : (int64_t)d->min;
 }
 
 /* Identifiers with dots between them. */
@@ -386,24 +434,15 @@ status setting_check_custom_name(slice name)
 
 const char *setting_with_unit(struct arena *a, enum setting_id id, const char *value)
 {
-    static const struct {
-        int64_t     factor;
-        const char *unit;
-    } times[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}, {1, "ms"}},
-      sizes[] = {{1 << 30, "TB"}, {1 << 20, "GB"}, {1 << 10, "MB"}, {1, "kB"}};
-    const char *unit = defs[id].unit;
-    int64_t     v = unit != NULL ? atoll(value) : 0;
-    bool        is_time = unit != NULL && strcmp(unit, "ms") == 0;
-    size_t      count = is_time ? ARRAY_LEN(times) : ARRAY_LEN(sizes);
+    const struct setting_def *d = &defs[id];
+    double                    v = d->unit != NULL ? strtod(value, NULL) * unit_of(d).size : 0;
 
-    if (v <= 0 || strncmp(defs[id].name, "tcp_", 4) == 0) /* these PostgreSQL prints bare */
+    if (v <= 0 || strncmp(d->name, "tcp_", 4) == 0) /* these PostgreSQL prints bare */
         return value;
-    for (size_t i = 0; i < count; i++) {
-        int64_t factor = is_time ? times[i].factor : sizes[i].factor;
-
-        if (v % factor == 0)
-            return arena_printf(a, "%lld%s", (long long)(v / factor),
-                                is_time ? times[i].unit : sizes[i].unit);
+    for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+        if (units[i].is_time == unit_of(d).is_time &&
+            (fmod(v, units[i].size) == 0 || units[i].size == 1))
+            return arena_printf(a, "%.15g%s", v / units[i].size, units[i].name);
     }
     UNREACHABLE();
 }
@@ -424,11 +463,6 @@ int64_t settings_get_int(const struct settings *s, enum setting_id id)
 }
 
 /* ---- changing ---- */
-
-static struct value *value_at(struct settings *s, int id)
-{
-    return id < SETTING_COUNT ? &s->values[id] : &s->customs[id - SETTING_COUNT].value;
-}
 
 /* The undo takes over the texts that store() is about to replace. */
 static void push_undo(struct settings *s, int id, enum setting_scope scope)
@@ -487,22 +521,32 @@ static void store(struct settings *s, struct value *v, char *text, enum setting_
     }
 }
 
+static status check_changeable(const struct setting_def *d, enum setting_scope scope)
+{
+    const char *why = d->flags & SETTING_READ_ONLY   ? "changed"
+                      : d->flags & SETTING_OF_START  ? "changed without restarting the server"
+                      : d->flags & SETTING_OF_SERVER ? "changed now"
+                      : (d->flags & SETTING_OF_LOGIN) && scope != SETTING_AT_START
+                          ? "set after connection start"
+                          : NULL;
+
+    return why == NULL ? STATUS_OK
+                       : status_new(ST_CANNOT_CHANGE_PARAMETER, "parameter \"%s\" cannot be %s",
+                                    d->name, why);
+}
+
 status settings_set(struct settings *s, enum setting_id id, const char *value,
                     enum setting_scope scope)
 {
     const struct setting_def *d = &defs[id];
-    struct value             *v = &s->values[id];
+    struct value             *v = value_at(s, (int)id);
     char                     *text = NULL, *before;
     const char               *canonical = NULL;
     status                    st;
 
-    if (d->flags & SETTING_READ_ONLY)
-        return status_new(ST_CANNOT_CHANGE_PARAMETER, "parameter \"%s\" cannot be changed",
-                          d->name);
+    TRY_RETURN(check_changeable(d, scope));
     TRY_RETURN(check_room(s, cost_of(v, value, scope)));
-    if (value == NULL)
-        value = v->reset != NULL ? v->reset : d->fallback;
-    TRY_RETURN(normalise(s->heap, d, value, &text));
+    TRY_RETURN(normalise(s->heap, d, value != NULL ? value : settings_get_reset(s, id), &text));
     st = s->apply(s->ctx, id, text, &canonical);
     if (!st_ok(st)) {
         heap_free(text);
@@ -514,10 +558,10 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
     }
     before = heap_strdup(s->heap, settings_get(s, id));
     push_undo(s, (int)id, scope);
-    mem_account_charge(s->account, size_of(text));
-    store(s, v, text, scope);
+    store(s, v, value == NULL && scope == SETTING_FOR_SESSION ? NULL : keep(s, text), scope);
     if ((d->flags & SETTING_REPORT) && strcmp(before, text) != 0 && scope != SETTING_AT_START)
         s->report(s->ctx, d->name, text);
+    heap_free(text);
     heap_free(before);
     return STATUS_OK;
 }
@@ -526,9 +570,15 @@ void settings_force(struct settings *s, enum setting_id id, const char *value)
 {
     if (strcmp(settings_get(s, id), value) == 0)
         return;
-    store(s, &s->values[id], keep(s, value), SETTING_FOR_SESSION);
+    store(s, value_at(s, (int)id), keep(s, value), SETTING_FOR_SESSION);
     if (defs[id].flags & SETTING_REPORT)
         s->report(s->ctx, defs[id].name, value);
+}
+
+void settings_preset(struct settings *s, enum setting_id id, const char *value)
+{
+    ASSERT(defs[id].flags & SETTING_FIXED);
+    store(s, value_at(s, (int)id), keep(s, value), SETTING_AT_START);
 }
 
 static int custom_find(const struct settings *s, slice name)
@@ -631,7 +681,9 @@ void settings_reset_all(struct settings *s)
         bool is_own = id == SETTING_TRANSACTION_ISOLATION || id == SETTING_TRANSACTION_READ_ONLY ||
                       id == SETTING_TRANSACTION_DEFERRABLE;
 
-        if (!(defs[id].flags & (SETTING_READ_ONLY | SETTING_IDENTITY | SETTING_OF_ROLE)) && !is_own)
+        if (s->values[id] != NULL && !is_own &&
+            !(defs[id].flags &
+              (SETTING_FIXED | SETTING_OF_LOGIN | SETTING_IDENTITY | SETTING_OF_ROLE)))
             st_clear(settings_set(s, (enum setting_id)id, NULL,
                                   SETTING_FOR_SESSION)); /* a default is never refused */
     }

@@ -22,6 +22,10 @@ enum setting_flags {
     SETTING_SUPERUSER = 1 << 5, /* SET needs a superuser, or GRANT SET ON PARAMETER */
     SETTING_IDENTITY = 1 << 6,  /* holds the OID of a role; RESET ALL leaves it alone */
     SETTING_OF_ROLE = 1 << 7,   /* only ALTER ROLE ... SET changes it, for open sessions too */
+    SETTING_OF_START = 1 << 8,  /* fixed when the node starts */
+    SETTING_OF_SERVER = 1 << 9, /* of the node, not of a session */
+    SETTING_OF_LOGIN = 1 << 10, /* only the start of a session sets it */
+    SETTING_FIXED = SETTING_READ_ONLY | SETTING_OF_START | SETTING_OF_SERVER,
 };
 
 enum setting_id {
@@ -35,8 +39,8 @@ struct setting_def {
     const char       *name;
     enum setting_kind kind;
     const char       *fallback; /* value at start */
-    const char       *unit;     /* "ms", "kB" or NULL: what a bare number means */
-    int64_t           min, max; /* SETTING_INT */
+    const char       *unit;     /* "ms", "kB" ... or NULL: what a bare number means */
+    double            min, max; /* SETTING_INT, SETTING_REAL */
     const char       *values;   /* SETTING_ENUM: "a|b|c" */
     unsigned          flags;
     const char       *category; /* pg_settings.category */
@@ -91,6 +95,9 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
 /* For values that the server itself knows (transaction_isolation, is_superuser): no check, no undo.
  */
 void   settings_force(struct settings *s, enum setting_id id, const char *value);
+
+/* For a SETTING_FIXED: the value that this node has. */
+void settings_preset(struct settings *s, enum setting_id id, const char *value);
 
 /* Names with a dot that nobody has defined: kept as text, as PostgreSQL keeps customised options.
  */

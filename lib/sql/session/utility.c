@@ -165,18 +165,15 @@ static const char *const show_all_names[] = {"name", "setting", "description"};
 
 static status show_all(struct sql_session *s, bool describe)
 {
-    const char **cells = ARENA_ARRAY(s->scratch, const char *, SETTING_COUNT * 3);
-    size_t       count = 0;
+    size_t                     count;
+    const struct setting_info *all = session_facts.settings(&s->context, s->scratch, &count);
+    const char               **cells = ARENA_ARRAY(s->scratch, const char *, count * 3);
 
-    for (int id = 0; id < SETTING_COUNT; id++) {
-        const struct setting_def *d = setting_def_at((size_t)id);
+    for (size_t i = 0; i < count; i++) {
+        const char **row = &cells[i * 3];
 
-        if (d->flags & SETTING_UNLISTED)
-            continue;
-        cells[count * 3] = d->name;
-        cells[count * 3 + 1] = setting_with_unit(s->scratch, (enum setting_id)id,
-                                                 settings_get(s->settings, (enum setting_id)id));
-        cells[count++ * 3 + 2] = d->text;
+        TRY_RETURN(show_name(s, all[i].name, &row[0], &row[1]));
+        row[2] = all[i].text;
     }
     return send_text_rows(s, show_all_names, 3, cells, count, describe);
 }
