@@ -1,6 +1,6 @@
 #include "sql/bind/expr.h"
 
-#include "sql/bind/query.h"
+#include "sql/bind/parts.h"
 #include "sql/types/type.h"
 
 struct expr *expr_new(struct arena *a, enum expr_kind kind, uint32_t type, int32_t typmod,
@@ -331,4 +331,20 @@ uint32_t set_call_column_type(const struct expr *call, size_t column)
             return type_by_oid(call->call.args[i]->type)->element_oid;
     }
     return OID_ANYELEMENT;
+}
+
+static bool equal_or_absent(const struct expr *a, const struct expr *b)
+{
+    return a == NULL || b == NULL ? a == b : expr_equal(a, b);
+}
+
+bool expr_equal_parts(const struct expr *a, const struct expr *b)
+{
+    if (a->kind == EXPR_FIELD)
+        return a->field.position == b->field.position &&
+               expr_equal(a->field.record, b->field.record);
+    return a->subscript.is_slice == b->subscript.is_slice &&
+           expr_equal(a->subscript.array, b->subscript.array) &&
+           equal_or_absent(a->subscript.index, b->subscript.index) &&
+           equal_or_absent(a->subscript.upper, b->subscript.upper);
 }
