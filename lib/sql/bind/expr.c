@@ -101,7 +101,10 @@ bool expr_walk_children(struct expr *e, expr_visit visit, void *ctx)
     case EXPR_FIELD:
         return visit(&e->field.record, ctx);
     case EXPR_WINDOW:
-        return walk_array(e->window.keys, e->window.key_count, visit, ctx);
+        return walk_array(e->window.args, e->window.arg_count, visit, ctx) &&
+               walk_array(&e->window.filter, 1, visit, ctx) &&
+               walk_array(e->window.keys, e->window.key_count, visit, ctx) &&
+               walk_array(e->window.offsets, ARRAY_LEN(e->window.offsets), visit, ctx);
     case EXPR_AGGREGATE:
         return walk_array(e->aggregate.args, e->aggregate.arg_count + e->aggregate.sort_arg_count,
                           visit, ctx) &&
@@ -134,6 +137,7 @@ static void own_arrays(struct arena *a, struct expr *e)
         break;
     case EXPR_WINDOW:
         e->window.keys = copy_array(a, e->window.keys, e->window.key_count);
+        e->window.args = copy_array(a, e->window.args, e->window.arg_count);
         break;
     case EXPR_AND:
     case EXPR_OR:

@@ -60,7 +60,8 @@ enum bool_test {
     TEST_NOT_UNKNOWN
 };
 
-struct sort_key; /* query.h */
+struct sort_key;   /* query.h */
+struct window_def; /* window.h */
 
 struct expr {
     enum expr_kind kind;
@@ -164,10 +165,15 @@ struct expr {
             const char  *name;
         } field;
         struct {
-            const struct function *fn;
-            struct expr          **keys; /* PARTITION BY, then ORDER BY */
-            size_t                 key_count, partition_count;
-            bool                  *descending, *nulls_first;
+            const struct function   *fn;
+            struct expr            **keys; /* PARTITION BY, then ORDER BY */
+            size_t                   key_count, partition_count;
+            bool                    *descending, *nulls_first;
+            struct expr             *offsets[2]; /* of the frame's start and end; NULL: none */
+            struct expr            **args;
+            size_t                   arg_count;
+            struct expr             *filter;
+            const struct window_def *def;
         } window;
         struct {
             const struct function *fn;
