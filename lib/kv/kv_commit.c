@@ -678,6 +678,12 @@ void kv_condense_locks(struct kv *kv, struct kv_txn *t)
                         slice_make(&end, 1), key_group);
 }
 
+bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
+{
+    return !t->owner.lost && replicator_may_ingest(kv->replicator) &&
+           lock_table_take_span(eval_locks(kv->evaluator), &t->owner, first, last, key_group);
+}
+
 /* This node leads all ranges as long as there is no other node. */
 static status commit_tables(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {

@@ -305,6 +305,23 @@ static void replace_spans(struct condensing *c)
         span_free(span_of(it));
 }
 
+/* Make the covers, and the spans that the owner has, its new spans. False: others hold too much. */
+static bool extend_spans(struct condensing *c)
+{
+    LIST_FOR_EACH (it, &c->table->spans) {
+        const struct lock_span *s = span_of(it);
+
+        if (s->owner == c->owner)
+            cover(c, s->start, last_key(s->end), s->strength, s->stage);
+    }
+    if (!find_foreign(c))
+        return false;
+    sort_stable(env_heap(c->table->env), c->foreign, c->foreign_count, sizeof *c->foreign,
+                compare_starts, NULL);
+    replace_spans(c);
+    return true;
+}
+
 /* Add the newest row locks to the spans. True: another round is worth it. */
 static bool condense_some(struct condensing *c)
 {
@@ -317,18 +334,7 @@ static bool condense_some(struct condensing *c)
         cover(c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
         taken++;
     }
-    LIST_FOR_EACH (it, &c->table->spans) {
-        const struct lock_span *s = span_of(it);
-
-        if (s->owner == c->owner)
-            cover(c, s->start, last_key(s->end), s->strength, s->stage);
-    }
-    if (!find_foreign(c))
-        return false;
-    sort_stable(env_heap(c->table->env), c->foreign, c->foreign_count, sizeof *c->foreign,
-                compare_starts, NULL);
-    replace_spans(c);
-    return release_condensed(c, h) > 0 && h != NULL;
+    return extend_spans(c) && release_condensed(c, h) > 0 && h != NULL;
 }
 
 void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start, slice end,
@@ -340,4 +346,48 @@ void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start
         env_yield(t->env);
     heap_free(c.covers);
     heap_free(c.foreign);
+}
+
+/* ---- a span at once ---- */
+
+/* Whether others have locks or spans in [first, last], or too many to look at. */
+static bool others_may_hold(const struct lock_table *t, const struct lock_owner *o, slice first,
+                            slice last)
+{
+    size_t seen = 0;
+
+    LIST_FOR_EACH (it, &t->owners) {
+        struct lock_walk walk = {.owner = CONTAINER_OF(it, struct lock_owner, link)};
+        slice            key;
+
+        while (walk.owner != o && lock_walk_next(&walk, &key)) {
+            if (++seen > FOREIGN_MAX || (slice_cmp(key, first) >= 0 && slice_cmp(key, last) <= 0))
+                return true;
+        }
+    }
+    LIST_FOR_EACH (it, &t->spans) {
+        const struct lock_span *s = span_of(it);
+
+        if (s->owner != o && slice_cmp(s->start, last) <= 0 && slice_cmp(first, s->end) < 0)
+            return true;
+    }
+    return false;
+}
+
+bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice first, slice last,
+                          slice (*group)(slice key))
+{
+    struct condensing c = {.table = t, .owner = o, .group = group};
+    bool              taken;
+
+    ASSERT(slice_cmp(first, last) <= 0 && slice_starts_with(last, group(first)));
+    if (others_may_hold(t, o, first, last))
+        return false;
+    cover(&c, first, last, LOCK_UPDATE, o->stage);
+    taken = extend_spans(&c);
+    ASSERT(!taken ||
+           (lock_spans_hold(t, o, first, LOCK_UPDATE) && lock_spans_hold(t, o, last, LOCK_UPDATE)));
+    heap_free(c.covers);
+    heap_free(c.foreign);
+    return taken;
 }

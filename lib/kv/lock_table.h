@@ -74,6 +74,11 @@ bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_
 void MAY_YIELD lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start,
                                    slice end, slice (*group)(slice key));
 
+/* Give `o` LOCK_UPDATE on all keys of [first, last], which are of one group. The span joins those
+ * that lock_table_condense() has made. False: others may hold locks there; nothing has changed. */
+bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice first, slice last,
+                          slice (*group)(slice key));
+
 /* Whether somebody other than `o` holds a lock that conflicts with `strength`. */
 bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o, slice key,
                           uint64_t hash, enum lock_strength strength);

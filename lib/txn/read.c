@@ -204,6 +204,11 @@ static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct tx
     TRY_RETURN(txn_make_room(t));
     TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
     stored = !own.is_one;
+    if (stored && q->was_seen && txn_has_claimed(t, key)) {
+        txn_node_note(t, keymap_add(&t->buffer.map, key), LOCK_UPDATE, true);
+        out->found = true;
+        return STATUS_OK;
+    }
     q->hash = key_hash(key);
     q->read = q->note = stored;
     if (txn_is_private(t, key)) {

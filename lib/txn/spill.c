@@ -28,6 +28,9 @@ struct spilled {
     size_t              dead_count, dead_capacity;
     size_t              locks_max;    /* row locks; more become locks on spans */
     bool                is_by_choice; /* txn_expect_bulk(): another attempt can do without */
+    bool                has_claim;    /* of txn_lock_seen_span(), on [claim_start, claim_end) */
+    struct buf          claim_start, claim_end;
+    uint32_t            claim_stage;
 };
 
 static uint64_t revision_of(uint32_t seq, uint32_t run)
@@ -278,6 +281,8 @@ static status begin_spilling(struct txn *t)
     TRY_RETURN(st);
     t->spilled = heap_must_alloc(heap, 1, sizeof *t->spilled);
     *t->spilled = (struct spilled){.heap = heap, .runs = runs};
+    buf_init(&t->spilled->claim_start, heap);
+    buf_init(&t->spilled->claim_end, heap);
     return STATUS_OK;
 }
 
@@ -373,9 +378,52 @@ void spill_free(struct txn *t)
     if (s == NULL)
         return;
     engine_runs_close(s->runs);
+    buf_deinit(&s->claim_start);
+    buf_deinit(&s->claim_end);
     heap_free(s->dead);
     heap_free(s);
     t->spilled = NULL;
+}
+
+/* ---- locks on spans ---- */
+
+bool txn_locks_spans(const struct txn *t)
+{
+    return spill_run(t) > 0;
+}
+
+status txn_lock_seen_span(struct txn *t, slice first, slice last)
+{
+    struct spilled *s = t->spilled;
+    struct kv_span  span;
+    bool            changed;
+    hlc_ts          now;
+
+    ASSERT(txn_locks_spans(t));
+    TRY_RETURN(txn_enter(t));
+    s->has_claim = false;
+    if (t->read_ts == 0 || txn_is_private(t, first) ||
+        !kv_lock_span(t->system->kv, &t->kv, first, last))
+        return STATUS_OK;
+    buf_set(&s->claim_start, first);
+    buf_set(&s->claim_end, last);
+    buf_append(&s->claim_end, "", 1);
+    span = (struct kv_span){buf_slice(&s->claim_start), buf_slice(&s->claim_end)};
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    TRY_RETURN(txn_fail(t, kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &changed)));
+    s->has_claim = !changed;
+    s->claim_stage = t->kv.owner.stage;
+    t->floor_ts = MAX(t->floor_ts, t->read_ts + 1);
+    return STATUS_OK;
+}
+
+bool spill_has_claimed(const struct txn *t, slice key)
+{
+    const struct spilled *s = t->spilled;
+
+    return s->has_claim && s->claim_stage >= t->undone_stage &&
+           slice_cmp(key, buf_slice(&s->claim_end)) < 0 &&
+           slice_cmp(key, buf_slice(&s->claim_start)) >= 0;
 }
 
 /* ---- the commit ---- */

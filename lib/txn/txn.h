@@ -195,6 +195,12 @@ status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength streng
 status MAY_YIELD txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
     MUST_CHECK;
 
+/* Whether the transaction is so large that it also locks the rows between those that it changes. */
+bool             txn_locks_spans(const struct txn *t);
+/* Such a transaction will call txn_lock_seen() for rows of [first, last], keys of one index. If
+ * nobody else has locked or changed anything there, one lock and one check serve for all of them. */
+status MAY_YIELD txn_lock_seen_span(struct txn *t, slice first, slice last) MUST_CHECK;
+
 /* For a lock that may turn out to be needless: txn_unlock_since() gives back all that were taken
  * after the mark. No write and no savepoint may lie between the two. What was read still counts. */
 uint32_t       txn_lock_mark(struct txn *t);

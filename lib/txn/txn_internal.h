@@ -215,6 +215,13 @@ status MAY_YIELD txn_find_spilled(struct txn *t, slice key, uint32_t seq, struct
 status MAY_YIELD txn_find_own(struct txn *t, slice key, uint32_t seq, struct arena *a,
                               struct own_write *out) MUST_CHECK;
 
+/* Whether txn_lock_seen_span() has locked the key, and found no version above the snapshot. */
+bool               spill_has_claimed(const struct txn *t, slice key);
+static inline bool txn_has_claimed(const struct txn *t, slice key)
+{
+    return UNLIKELY(t->spilled != NULL) && spill_has_claimed(t, key);
+}
+
 /* Own writes in runs, in order of key or in reverse, as statement `seq` sees them; tombstones too.
  * From `from` on, which is a key forward, and the end of those to come in reverse (empty: none). */
 struct spill_scan {
