@@ -156,7 +156,7 @@ static status set_protocol(struct tls_context *c)
                                     SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_num_tickets(c->ssl, 0);
     SSL_CTX_set_session_cache_mode(c->ssl, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_mode(c->ssl, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_read_ahead(c->ssl, 1); /* one recv for the header and the body of a record */
     SSL_CTX_set_cert_verify_callback(c->ssl, on_certificate, NULL);
     return STATUS_OK;
