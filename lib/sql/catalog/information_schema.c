@@ -487,10 +487,9 @@ static const char *constraint_type(enum constraint_kind kind)
         return "UNIQUE";
     case CONSTRAINT_FOREIGN:
         return "FOREIGN KEY";
-    case CONSTRAINT_CHECK:
-        break;
+    default:
+        return "CHECK";
     }
-    return "CHECK";
 }
 
 static status table_constraint(struct rows *r, const struct table_desc *t,
