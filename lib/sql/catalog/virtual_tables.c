@@ -23,10 +23,10 @@ static const struct {
     const char *relation;
     scan_fn    *scan;
 } scans[] = {
-#define SCAN_ENTRY(relation_) {.relation = #relation_, .scan = scan_##relation_},
-    SCANS(SCAN_ENTRY)
-#undef SCAN_ENTRY
-        {.relation = NULL, .scan = scan_nothing},
+#define SCAN(relation_) {.relation = #relation_, .scan = scan_##relation_},
+#include "sql/catalog/scans.def"
+#undef SCAN
+    {.relation = NULL, .scan = scan_nothing},
 };
 
 static scan_fn *scan_of(const char *relation)
