@@ -56,13 +56,16 @@ struct plan_key {                /* one key of a sort, a grouping, a merge */
 /* What is known of one part of an index's key. Values are of the part's type, or of one that
  * encodes alike. */
 struct part_bound {
-    enum { PART_EQUAL, PART_IN, PART_IS_NULL, PART_RANGE } kind;
+    enum { PART_EQUAL, PART_IN, PART_IS_NULL, PART_RANGE, PART_TERMS } kind;
     struct expr **values; /* EQUAL: one; IN: elements or one array; RANGE: low, high, NULL: open */
     size_t        value_count;
     bool          in_array;
     bool          low_inclusive, high_inclusive;
     /* RANGE from (a, b) > (x, y): values[2...] continue values[long_end] over the next parts. */
     size_t        long_end;
+    /* TERMS, of an inverted index, in any order: `part operator_name values[0]`. */
+    size_t        part;
+    const char   *operator_name;
 };
 
 struct plan_scan {
