@@ -2,7 +2,7 @@
  * does not matter. */
 #include <string.h>
 
-#include "sql/bind/query.h"
+#include "sql/bind/parts.h"
 #include "sql/types/type.h"
 
 static bool equal_queries(const struct query *a, const struct query *b);
@@ -241,15 +241,10 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
     case EXPR_ROW_COMPARE:
         return equal_row_compare(a, b);
     case EXPR_SUBSCRIPT:
-        return a->subscript.is_slice == b->subscript.is_slice &&
-               expr_equal(a->subscript.array, b->subscript.array) &&
-               equal_or_null(a->subscript.index, b->subscript.index) &&
-               equal_or_null(a->subscript.upper, b->subscript.upper);
+    case EXPR_FIELD:
+        return expr_equal_parts(a, b);
     case EXPR_WINDOW:
         return a->window.fn == b->window.fn && expr_same_window(a, b);
-    case EXPR_FIELD:
-        return a->field.position == b->field.position &&
-               expr_equal(a->field.record, b->field.record);
     case EXPR_AGGREGATE:
         return equal_aggregate(a, b);
     case EXPR_SUBQUERY:
