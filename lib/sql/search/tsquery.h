@@ -1,0 +1,91 @@
+/* lib/sql/search/tsquery.h: a search as a tree of lexemes and operators, and whether it matches.
+ *
+ * The packed value is the nodes in prefix order, the right operand before the left; the empty query
+ * has no bytes.
+ *
+ *     lexeme: 0 u8 | weights, and 16 for a prefix, u8 | size varint | bytes
+ *     operator: its ts_kind u8 | for a phrase: distance u16le */
+#ifndef LINERA_SQL_SEARCH_TSQUERY_H
+#define LINERA_SQL_SEARCH_TSQUERY_H
+
+#include "base/buf.h"
+#include "sql/search/tsvector.h"
+
+/* The operators have the numbers of PostgreSQL's binary form. */
+enum ts_kind { TS_LEXEME, TS_NOT, TS_AND, TS_OR, TS_PHRASE };
+enum { TS_DISTANCE_MAX = 1 << 14 };
+
+struct ts_node {
+    enum ts_kind    kind;
+    struct ts_node *left, *right; /* TS_NOT has only `right` */
+    uint16_t        distance;     /* TS_PHRASE */
+    /* TS_LEXEME: */
+    slice           lexeme;
+    uint8_t         weights;   /* bit 0 is D, bit 3 is A; 0: any */
+    bool            is_prefix; /* stands for every lexeme that begins with it */
+    size_t          term;      /* its position in tsquery.terms */
+};
+
+/* An unpacked query. Borrows the packed bytes. */
+struct tsquery {
+    struct ts_node  *root;  /* NULL: the empty query, which matches nothing */
+    struct ts_node **terms; /* the lexemes; one may occur several times */
+    size_t           term_count, node_count;
+};
+
+/* CORRUPT: the bytes are no query. */
+status           tsquery_open(struct arena *a, slice packed, struct tsquery *out) MUST_CHECK;
+/* `root` may be NULL. LIMIT_EXCEEDED: the query is too large. */
+status MAY_YIELD tsquery_pack(struct sql_context *c, struct arena *a, const struct ts_node *root,
+                              slice *out) MUST_CHECK;
+/* Append the text form of a tree. */
+status MAY_YIELD tsquery_print(struct sql_context *c, const struct ts_node *n, struct buf *out)
+    MUST_CHECK;
+
+struct ts_node *ts_lexeme_new(struct arena *a, slice lexeme);
+struct ts_node *ts_operator_new(struct arena *a, enum ts_kind kind, unsigned distance,
+                                struct ts_node *left, struct ts_node *right);
+/* The number by which PostgreSQL orders the lexemes of queries, lowest first. */
+uint32_t        ts_lexeme_rank(slice lexeme);
+
+/* ---- matching (match.c) ---- */
+
+enum ts_answer { TS_NO, TS_MAYBE, TS_YES };
+
+/* Whether the document matches. Phrases take memory from `a`. */
+status MAY_YIELD tsquery_matches(struct sql_context *c, struct arena *a, const struct tsquery *q,
+                                 slice vector, bool *out) MUST_CHECK;
+
+/* For an index, which knows lexemes but neither positions nor weights. present[i] says whether the
+ * document has terms[i]; TS_MAYBE for one that was not looked up. An answer of TS_MAYBE asks for
+ * tsquery_matches(). If TS_NO for all terms does not give TS_NO, the index cannot narrow the search. */
+status MAY_YIELD tsquery_may_match(struct sql_context *c, const struct tsquery *q,
+                                   const enum ts_answer *present, enum ts_answer *out) MUST_CHECK;
+
+/* Positions, ascending and distinct. */
+struct ts_positions {
+    int32_t *at;
+    size_t   count, capacity;
+};
+
+/* Something to match against. */
+struct ts_document {
+    struct sql_context *context;
+    struct arena       *arena;
+    /* Whether the term occurs. Unless `out` is NULL, adds its positions there by
+     * ts_positions_add(), or answers TS_MAYBE if they are not known. */
+    enum ts_answer (*find)(struct ts_document *d, const struct ts_node *term,
+                           struct ts_positions *out);
+};
+
+/* In any order; repeats count once. */
+void             ts_positions_add(struct arena *a, struct ts_positions *p, int32_t position);
+status MAY_YIELD ts_document_matches(struct ts_document *d, const struct ts_node *n, bool *out)
+    MUST_CHECK;
+
+static inline bool ts_term_takes_weight(const struct ts_node *term, unsigned weight)
+{
+    return term->weights == 0 || (term->weights & BIT(weight)) != 0;
+}
+
+#endif
