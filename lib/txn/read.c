@@ -54,17 +54,22 @@ static void advance_cursors(struct txn *t, hlc_ts ts)
     }
 }
 
-status txn_advance(struct txn *t, hlc_ts ts)
+status txn_try_advance(struct txn *t, hlc_ts ts)
 {
     ASSERT(!t->as_of);
     if (ts == 0)
         TRY_RETURN(hlc_now(t->system->clock, &ts));
     ASSERT(ts > t->read_ts);
-    TRY_RETURN(txn_fail(t, prove_reads_unchanged(t, ts)));
+    TRY_RETURN(prove_reads_unchanged(t, ts));
     advance_cursors(t, ts);
     t->read_ts = ts;
     t->limit_ts = MAX(t->limit_ts, ts);
     return STATUS_OK;
+}
+
+status txn_advance(struct txn *t, hlc_ts ts)
+{
+    return txn_fail(t, txn_try_advance(t, ts));
 }
 
 status txn_catch_up(struct txn *t, slice start, slice end)
@@ -185,6 +190,7 @@ uint32_t txn_lock_mark(struct txn *t)
 void txn_unlock_since(struct txn *t, uint32_t mark)
 {
     t->undone_stage = ++t->kv.owner.stage;
+    t->guard_count = 0; /* some may go */
     kv_undo_locks(t->system->kv, &t->kv, mark);
 }
 

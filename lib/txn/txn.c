@@ -364,6 +364,7 @@ void txn_forget_snapshot(struct txn *t)
 void txn_step(struct txn *t)
 {
     t->must_confirm = true;
+    t->target = 0;
     next_command(t);
     if (t->isolation == TXN_READ_COMMITTED && !t->as_of)
         txn_forget_snapshot(t);

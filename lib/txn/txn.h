@@ -71,6 +71,7 @@ struct txn_stats {
     uint64_t refresh_failures; /* ... or not */
     uint64_t commit_pushes;    /* commit timestamps moved above reads of others */
     uint64_t lock_waits;
+    uint64_t guard_waits, guard_timeouts; /* adaptive.h */
 };
 void txn_system_stats(const struct txn_system *s, struct txn_stats *out);
 

@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "kv/kv.h"
 #include "txn/buffer.h"
+#include "txn/lessons.h"
 #include "txn/readset.h"
 #include "txn/txn.h"
 
@@ -21,6 +22,7 @@ struct txn_system {
     bool             uncertainty;
     size_t           buffer_size; /* of a transaction's writes in memory; 0: no limit */
     struct txn_stats stats;
+    struct lessons   lessons;
 };
 
 /*           state         may end by commit */
@@ -54,6 +56,8 @@ struct private_span {
     struct private_span *next;
     slice                start, end;
 };
+
+enum { TXN_GUARDS_MAX = 32 };
 
 struct txn {
     struct list        link;
@@ -93,6 +97,12 @@ struct txn {
     txn_last_step_fn    *last_step;
     void                *last_step_arg;
     struct engine_batch  batch;
+    /* adaptive.c */
+    struct txn_trace    *trace;  /* NULL: not followed */
+    uint32_t             target; /* the table that the running statement writes; 0: none */
+    bool                 shuns_guards;
+    size_t               guard_count;
+    uint64_t            *guards; /* hashes of their keys, in `arena` */
 };
 
 struct txn_cursor {
@@ -158,6 +168,8 @@ bool             txn_is_private(const struct txn *t, slice key);
 /* ---- read.c ---- */
 /* Move the read timestamp up to `ts` (0: now) if nothing that was read has changed. */
 status MAY_YIELD txn_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
+/* The same, but SERIALIZATION leaves the transaction as it was. */
+status MAY_YIELD txn_try_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
 /* Whether reads must be remembered for a refresh. */
 bool             txn_tracks_reads(const struct txn *t);
 void             txn_note_point(struct txn *t, slice key);

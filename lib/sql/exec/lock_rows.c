@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/op.h"
+#include "txn/adaptive.h"
 
 struct lock_op {
     struct op           op;
@@ -43,6 +44,8 @@ static status lock_open(struct op *op)
     for (size_t i = 0; i < n->lock.count; i++) {
         TRY_RETURN(table_open(x->c, x->arena, n->lock.locks[i].layout, &o->tables[i]));
         table_row_init(n->lock.locks[i].layout, x->arena, &o->rows[i]);
+        if (n->lock.locks[i].wait == LOCK_WAIT_SKIP || n->lock.locks[i].wait == LOCK_WAIT_ERROR)
+            txn_shun_guards(x->c->txn);
     }
     return n->lock.recheck != NULL ? eval_compile(&x->eval, n->lock.recheck, &o->recheck)
                                    : STATUS_OK;

@@ -1,0 +1,160 @@
+#include "txn/adaptive.h"
+
+#include "base/assert.h"
+#include "kv/hash.h"
+#include "txn/txn_internal.h"
+
+enum {
+    WAIT_US = 1000 * 1000, /* its holder may be a connection of the client that waits */
+    PREFIX_MAX = 256,
+};
+
+/* ---- learning ---- */
+
+void txn_follow(struct txn *t, struct txn_trace *trace)
+{
+    t->trace = trace;
+    if (trace == NULL || trace->txn_id == t->id)
+        return;
+    trace->txn_id = t->id;
+    trace->shape = 0;
+    trace->read_count = trace->written_count = 0;
+}
+
+static bool has_written(const struct txn_trace *trace, uint32_t table)
+{
+    for (size_t i = 0; i < trace->written_count; i++) {
+        if (trace->written[i] == table)
+            return true;
+    }
+    return false;
+}
+
+void txn_system_learn(struct txn_system *s, const struct txn_trace *trace)
+{
+    for (size_t i = 0; i < trace->read_count; i++) {
+        if (has_written(trace, trace->reads[i].table))
+            lessons_count_loss(&s->lessons, s->env, &trace->reads[i]);
+    }
+}
+
+void txn_note_target(struct txn *t, uint32_t table)
+{
+    struct txn_trace *trace = t->trace;
+
+    t->target = table;
+    if (trace != NULL && trace->written_count < TRACE_TABLES_MAX && !has_written(trace, table))
+        trace->written[trace->written_count++] = table;
+}
+
+void txn_shun_guards(struct txn *t)
+{
+    t->shuns_guards = true;
+}
+
+struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access)
+{
+    struct txn_system  *s = t->system;
+    struct txn_trace   *trace = t->trace;
+    struct txn_guarding g = {.level = GUARD_NONE};
+
+    if (trace != NULL && t->isolation == TXN_SERIALIZABLE && !t->read_only && t->target != table &&
+        trace->read_count < TRACE_READS_MAX) {
+        uint64_t chain[] = {trace->shape, table, access};
+
+        g.shape = trace->shape = key_hash(slice_make(chain, sizeof chain)) | 1ULL << 63;
+        g.level = lessons_count_run(&s->lessons, s->env, g.shape);
+        trace->reads[trace->read_count++] = (struct traced_read){g.shape, table, g.level};
+    } else if (t->target == table && lessons_is_disputed(&s->lessons, s->env, table)) {
+        g.level = GUARD_KEYS;
+    }
+    return g;
+}
+
+/* ---- guards ---- */
+
+static bool has_guard(const struct txn *t, uint64_t hash)
+{
+    for (size_t i = 0; i < t->guard_count; i++) {
+        if (t->guards[i] == hash)
+            return true;
+    }
+    return false;
+}
+
+/* Ask for the guard of a prefix, unless the transaction has it or has enough of them. *l tells. */
+static status take_guard(struct txn *t, slice prefix, struct kv_lock *l)
+{
+    static const char suffix[] = "\0guard";
+    char              key[PREFIX_MAX + sizeof suffix];
+    size_t            size = MIN(prefix.size, (size_t)PREFIX_MAX);
+    status            st;
+
+    memcpy(key, prefix.data, size);
+    memcpy(key + size, suffix, sizeof suffix);
+    *l = (struct kv_lock){.key = slice_make(key, size + sizeof suffix),
+                          .strength = LOCK_UPDATE,
+                          .wait = LOCK_WAIT,
+                          .timeout_us = WAIT_US};
+    l->hash = key_hash(l->key);
+    if (t->guard_count == TXN_GUARDS_MAX || has_guard(t, l->hash))
+        return STATUS_OK;
+    if (t->lock_timeout_us != 0)
+        l->timeout_us = MIN(l->timeout_us, t->lock_timeout_us);
+    st = kv_lock(t->system->kv, &t->kv, l);
+    l->key = SLICE_EMPTY;
+    t->system->stats.guard_waits += l->waited;
+    TRY_RETURN(st);
+    if (t->guards == NULL)
+        t->guards = ARENA_ARRAY(t->arena, uint64_t, TXN_GUARDS_MAX);
+    t->guards[t->guard_count++] = l->hash;
+    return STATUS_OK;
+}
+
+/* Show the read what the former holders have committed. If earlier reads forbid that, the
+ * transaction may still commit before them, unless it has just waited for one. */
+static status catch_up(struct txn *t, bool waited)
+{
+    status st = t->read_ts != 0 ? txn_try_advance(t, 0) : STATUS_OK;
+
+    if (waited || status_code(st) != ST_SERIALIZATION)
+        return txn_fail(t, st);
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status give_up(struct txn *t, const struct txn_guarding *g, status st)
+{
+    if (status_code(st) == ST_DEADLOCK) { /* the client has asked for no lock */
+        st_clear(st);
+        return txn_fail(t, txn_concurrent_update(false));
+    }
+    if (status_code(st) != ST_LOCK_NOT_AVAILABLE)
+        return txn_fail(t, st);
+    st_clear(st);
+    t->system->stats.guard_timeouts++;
+    t->shuns_guards = true;
+    if (g->shape != 0)
+        lessons_count_timeout(&t->system->lessons, t->system->env, g->shape);
+    return STATUS_OK;
+}
+
+status txn_guard(struct txn *t, const struct txn_guarding *g, slice table_prefix, slice prefix)
+{
+    struct kv_lock table = {0}, keys = {0};
+    status         st = STATUS_OK;
+
+    ASSERT(g->level != GUARD_NONE);
+    TRY_RETURN(txn_enter(t));
+    if (t->shuns_guards || txn_is_private(t, prefix))
+        return STATUS_OK;
+    if (g->level == GUARD_TABLE)
+        st = take_guard(t, table_prefix, &table);
+    if (st_ok(st))
+        st = take_guard(t, prefix, &keys);
+    if (!st_ok(st))
+        return give_up(t, g, st);
+    if (g->shape == 0 || !(table.granted || keys.granted))
+        return STATUS_OK;
+    return catch_up(t, table.waited || keys.waited);
+}

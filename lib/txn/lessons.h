@@ -1,0 +1,31 @@
+/* lib/txn/lessons.h: what a node has learned about the reads that lose conflicts. Hints in tables of
+ * a fixed size, where a new entry displaces an old one. Zeroed at first. */
+#ifndef LINERA_TXN_LESSONS_H
+#define LINERA_TXN_LESSONS_H
+
+#include "txn/adaptive.h"
+
+enum { LESSONS_MAX = 1024, DISPUTED_MAX = 64 };
+
+struct lessons {
+    struct lesson {
+        uint64_t         shape;
+        enum guard_level level;
+        uint32_t         debt;     /* rises with each loss, falls with each run */
+        uint64_t         until_us; /* of the level; of GUARD_NONE: nothing is learned before */
+    } of_reads[LESSONS_MAX];
+    struct disputed {
+        uint32_t table;
+        uint64_t until_us;
+    } disputed[DISPUTED_MAX];
+};
+
+/* Count a run of the read, and tell how it is guarded. */
+enum guard_level lessons_count_run(struct lessons *l, struct env *env, uint64_t shape);
+void lessons_count_loss(struct lessons *l, struct env *env, const struct traced_read *read);
+/* The read has waited for its guard in vain: leave it unguarded for a while. */
+void lessons_count_timeout(struct lessons *l, struct env *env, uint64_t shape);
+/* Whether some read of the table is guarded. */
+bool lessons_is_disputed(struct lessons *l, struct env *env, uint32_t table);
+
+#endif
