@@ -227,6 +227,6 @@ static status interval_avg_finish(UNUSED struct fn_call *call, void *state, datu
 }
 
 AGGREGATE(sum_interval) = {sizeof(struct interval_sum), interval_sum_update, interval_sum_combine,
-                           interval_sum_finish};
+                           interval_sum_finish, false};
 AGGREGATE(avg_interval) = {sizeof(struct interval_sum), interval_sum_update, interval_sum_combine,
-                           interval_avg_finish};
+                           interval_avg_finish, false};
