@@ -1,5 +1,6 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
+#include "sql/catalog/temporary.h"
 #include "sql/catalog/facts.h"
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
@@ -196,7 +197,8 @@ FN(pg_relation_is_publishable)
     const struct object *o = peek(call, OBJECT_TABLE, (uint32_t)args[0].i);
 
     *null = o == NULL;
-    out->b = o != NULL && o->table->kind == RELATION_TABLE && o->oid >= OID_FIRST_USER;
+    out->b = o != NULL && o->table->kind == RELATION_TABLE && o->oid >= OID_FIRST_USER &&
+             !o->table->is_temporary && !relation_is_materialized(o->table);
     return STATUS_OK;
 }
 
@@ -208,13 +210,14 @@ FN(pg_is_in_recovery)
 
 FN(pg_my_temp_schema)
 {
-    out->i = 0;
+    out->i = call->context->catalog != NULL ? catalog_temp_schema(call->context->catalog) : 0;
     return STATUS_OK;
 }
 
 FN(pg_is_other_temp_schema)
 {
-    out->b = false;
+    out->b = peek(call, OBJECT_SCHEMA, (uint32_t)args[0].i) != NULL &&
+             catalog_is_other_temp(call->context->catalog, (uint32_t)args[0].i);
     return STATUS_OK;
 }
 

@@ -3,6 +3,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/news.h"
+#include "sql/catalog/temporary.h"
 
 enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
 
@@ -58,6 +59,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->txn = txn;
     v->database_oid = database_oid;
     v->role = &bootstrap_role;
+    v->temp = NULL;
     *out = v;
     return STATUS_OK;
 }
@@ -119,6 +121,10 @@ status catalog_view_prove(struct catalog_view *v)
     if (v->proved)
         return STATUS_OK;
     TRY_RETURN(catalog_prove(v->catalog));
+    /* Its names would otherwise lead to the permanent tables that the temporary ones hid. */
+    if (UNLIKELY(v->temp != NULL && v->temp->is_lost))
+        return status_new(ST_ADMIN_SHUTDOWN,
+                          "terminating connection because its temporary schema was dropped");
     TRY_RETURN(view_confirm_holds(v));
     if (v->on_news != NULL && v->version_proved != v->catalog->version)
         v->on_news(v->news_ctx);
@@ -347,6 +353,8 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
 
 static uint32_t schema_oid_by_name(const struct catalog_view *v, const char *name)
 {
+    if (strcmp(name, TEMP_SCHEMA_ALIAS) == 0)
+        return catalog_temp_schema(v);
     uint32_t oid = view_find_name(v, OBJECT_SCHEMA, v->database_oid, name);
 
     return oid != 0 ? oid : view_find_name(v, OBJECT_SCHEMA, 0, name);
@@ -368,12 +376,33 @@ static uint32_t path_schema(const struct catalog_view *v, size_t position)
     return oid != 0 && access_has(v, *v->role, ACL_ON_SCHEMA, oid, ACL_USAGE) ? oid : 0;
 }
 
+static bool path_names_temp(const struct catalog_view *v)
+{
+    for (size_t i = 0; i < v->path_count; i++)
+        if (strcmp(v->path[i], TEMP_SCHEMA_ALIAS) == 0)
+            return true;
+    return false;
+}
+
+bool catalog_path_is_temporary(const struct catalog_view *v)
+{
+    for (size_t i = 0; i < v->path_count; i++) {
+        if (strcmp(v->path[i], TEMP_SCHEMA_ALIAS) == 0)
+            return true;
+        if (path_schema(v, i) != 0)
+            break;
+    }
+    return false;
+}
+
 /* The schemas in order of search, 0 for names that lead nowhere. `oids` has room for path_count +
- * 1. */
+ * 2: the implicit ones come first. */
 static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
 {
     size_t count = 0;
 
+    if (catalog_temp_schema(v) != 0 && !path_names_temp(v))
+        oids[count++] = catalog_temp_schema(v);
     if (!v->path_names_pg_catalog)
         oids[count++] = OID_SCHEMA_PG_CATALOG;
     for (size_t i = 0; i < v->path_count; i++)
@@ -385,7 +414,7 @@ enum { PATH_MAX_ON_STACK = 64 };
 
 static uint32_t relation_oid(struct catalog_view *v, const char *schema, const char *name)
 {
-    uint32_t oids[PATH_MAX_ON_STACK], oid = 0;
+    uint32_t oids[PATH_MAX_ON_STACK + 1], oid = 0;
     size_t   count;
 
     if (schema != NULL) {
@@ -495,7 +524,7 @@ status catalog_search_path(struct catalog_view *v, struct arena *a, bool implici
     for (size_t i = 0; i < n; i++) {
         const struct object *o;
 
-        if (oids[i] == 0 || (i == 0 && !v->path_names_pg_catalog && !implicit))
+        if (oids[i] == 0 || (i < n - v->path_count && !implicit))
             continue;
         o = view_peek(v, OBJECT_SCHEMA, oids[i]);
         if (o != NULL)
@@ -718,7 +747,7 @@ bool catalog_table_is_visible(struct catalog_view *v, const struct table_desc *t
 bool catalog_relation_is_visible(struct catalog_view *v, uint32_t schema_oid, const char *name)
 {
     st_clear(catalog_view_prove(v));
-    uint32_t oids[PATH_MAX_ON_STACK];
+    uint32_t oids[PATH_MAX_ON_STACK + 1];
     size_t   count;
 
     if (v->path_count >= PATH_MAX_ON_STACK)

@@ -1,0 +1,20 @@
+/* lib/sql/session/temp_sweeper.h: drops the temporary schemas whose sessions have ended.
+ *
+ * A node knows its own sessions, so it drops their schemas at once, after a restart too. It drops
+ * those of another node once that node has been out of reach for a minute. */
+#ifndef LINERA_SQL_SESSION_TEMP_SWEEPER_H
+#define LINERA_SQL_SESSION_TEMP_SWEEPER_H
+
+#include "sql/catalog/temporary.h"
+#include "sql/statement/background.h"
+
+struct temp_sweeper;
+
+/* `node` is borrowed until the stop, which accepts NULL. */
+status temp_sweeper_start(const struct background *node, struct temp_sweeper **out) MUST_CHECK;
+void MAY_YIELD temp_sweeper_stop(struct temp_sweeper *w);
+
+/* The session of `space` has ended. */
+void temp_sweeper_take(struct temp_sweeper *w, struct temp_space *space);
+
+#endif
