@@ -5,6 +5,7 @@
 #include "sql/access/access.h"
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/policy.h"
+#include "sql/catalog/temporary.h"
 
 struct authorizer {
     struct sql_context  *c;
@@ -55,7 +56,7 @@ static bool is_unread_cte(const struct query *q, const struct query *inner)
 {
     for (size_t i = 0; i < q->cte_count; i++)
         if (q->ctes[i].query == inner)
-            return q->ctes[i].ref_count == 0;
+            return q->ctes[i].ref_count == 0 && !query_writes(inner);
     return false;
 }
 
@@ -124,6 +125,7 @@ static void list_relation(const struct frame *f, size_t table)
 
     if (!t->used_for_write)
         t->privileges |= ACL_SELECT;
+    access->writes |= t->used_for_write;
     ARENA_GROW(z->a, access->relations, access->count, z->capacity);
     ARENA_GROW(z->a, z->refs, access->count, z->ref_capacity);
     z->refs[access->count] = f->is_unread ? NULL : t;
@@ -133,6 +135,7 @@ static void list_relation(const struct frame *f, size_t table)
                                  .kind = t->table->kind,
                                  .name = arena_strdup(z->a, t->table->name),
                                  .role = role_for(f, t),
+                                 .is_written = t->used_for_write,
                                  .has_policies = has_policies(f, table)};
 }
 
@@ -240,8 +243,10 @@ static bool has_privilege(const struct catalog_view *v, uint32_t role, const str
 /* Takes `st` over. */
 static void note_refusal(struct authorizer *z, status st)
 {
-    if (z->access->refusal == NULL)
+    if (z->access->refusal == NULL && !st_ok(st)) {
         z->access->refusal = arena_strdup(z->a, status_message(st));
+        z->access->refusal_code = status_code(st);
+    }
     st_clear(st);
 }
 
@@ -253,6 +258,13 @@ static void judge_relation(struct authorizer *z, struct relation_access *r,
         r->is_refused = !has_privilege(z->c->catalog, r->role, t, left & -left);
     if (r->is_refused)
         note_refusal(z, access_denied(t->table));
+    note_refusal(z, catalog_refuse_other_temp(z->c->catalog, t->table));
+    if (relation_is_materialized(t->table) && (r->privileges & ACL_UPDATE) != 0)
+        note_refusal(z, status_new(ST_WRONG_OBJECT_TYPE,
+                                   "cannot lock rows in materialized view \"%s\"", r->name));
+    if (t->table->is_unpopulated)
+        note_refusal(z, status_new(ST_WRONG_STATE,
+                                   "materialized view \"%s\" has not been populated", r->name));
 }
 
 status query_authorize(struct sql_context *c, struct arena *a, struct query *q)
@@ -283,5 +295,5 @@ status query_refusal(const struct query *q)
 {
     if (q->access == NULL || q->access->refusal == NULL)
         return STATUS_OK;
-    return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", q->access->refusal);
+    return status_new(q->access->refusal_code, "%s", q->access->refusal);
 }

@@ -15,6 +15,7 @@ struct relation_access {
     const char        *name;       /* a copy: it outlives the descriptor */
     uint32_t           role;       /* whose privileges count: inside of a view, its owner */
     uint32_t           privileges; /* all of them are needed: access/acl.h */
+    bool               is_written;
     bool               is_refused;
     bool               has_policies; /* row security applies */
 };
@@ -22,7 +23,9 @@ struct relation_access {
 struct query_access {
     size_t                  count;
     struct relation_access *relations; /* outer ones first; a relation may be there twice */
-    const char             *refusal;   /* the first one, also of a function; NULL: none */
+    enum status_code        refusal_code;
+    bool                    writes;  /* the statement does, or one of its WITH queries */
+    const char             *refusal; /* the first one, also of a function; NULL: none */
 };
 
 /* Set q->access, and add the policies to the query. INSUFFICIENT_PRIVILEGE: policies apply and
@@ -30,7 +33,8 @@ struct query_access {
 status MAY_YIELD query_authorize(struct sql_context *c, struct arena *a, struct query *q)
     MUST_CHECK;
 
-/* INSUFFICIENT_PRIVILEGE when query_authorize() has noted a refusal. */
+/* What query_authorize() has noted: INSUFFICIENT_PRIVILEGE, or WRONG_STATE for a materialized view
+ * without data. */
 status query_refusal(const struct query *q) MUST_CHECK;
 
 #endif

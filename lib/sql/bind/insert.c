@@ -115,7 +115,7 @@ static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__Li
 
     st = match_count(s, in, row->n_items,
                      row->n_items > in->count ? node_location(row->items[in->count]) : -1);
-    s->clause = CLAUSE_VALUES_SINGLE;
+    s->clause = s->q->kind == QUERY_MERGE ? CLAUSE_VALUES : CLAUSE_VALUES_SINGLE;
     for (size_t i = 0; i < in->count && st_ok(st); i++) {
         const PgQuery__Node *n = row->items[i];
         bool                 is_default = n->node_case == NODE(SET_TO_DEFAULT);
@@ -154,7 +154,7 @@ static status bind_values_row_item(struct scope *s, struct scope *inner, struct 
         return STATUS_OK;
     }
     if (n->node_case == NODE(SET_TO_DEFAULT))
-        return bind_column_default(s, in->table, in->columns[i], out);
+        return bind_target_default(s, in->columns[i], out);
     TRY_RETURN(bind_expr(inner, n, &e));
     return bind_assigned_value(inner, in->columns[i], e, out);
 }
@@ -342,11 +342,11 @@ static status bind_source(struct scope *s, struct insert *in)
     return bind_many_rows(s, in, n->select_stmt);
 }
 
-static status make_assignments(struct scope *s, struct insert *in)
+static status make_assignments(struct scope *s, struct insert *in, struct assignment **out,
+                               size_t *count)
 {
-    struct query *q = s->q;
-
-    q->assignments = ARENA_ARRAY(s->b->a, struct assignment, in->table->column_count + 1);
+    *count = 0;
+    *out = ARENA_ARRAY(s->b->a, struct assignment, in->table->column_count + 1);
     for (size_t c = 0; c < in->table->column_count; c++) {
         const struct column_desc *column = &in->table->columns[c];
         struct expr              *e = NULL;
@@ -357,11 +357,22 @@ static status make_assignments(struct scope *s, struct insert *in)
             if (in->columns[i] == column)
                 e = in->values[i];
         if (e == NULL)
-            TRY_RETURN(bind_column_default(s, in->table, column, &e));
-        q->assignments[q->assignment_count++] =
-            (struct assignment){.column = column->number, .value = e};
+            TRY_RETURN(bind_target_default(s, column, &e));
+        (*out)[(*count)++] = (struct assignment){.column = column->number, .value = e};
     }
     return STATUS_OK;
+}
+
+status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
+                         struct assignment **out, size_t *out_count)
+{
+    PgQuery__InsertStmt stmt = {
+        .n_cols = n->n_target_list, .cols = n->target_list, .override = n->override};
+    struct insert in = {.n = &stmt, .table = s->target_desc};
+
+    TRY_RETURN(find_columns(s, &in));
+    TRY_RETURN(bind_one_row(s, &in, &(PgQuery__List){.n_items = n->n_values, .items = n->values}));
+    return make_assignments(s, &in, out, out_count);
 }
 
 status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
@@ -374,7 +385,7 @@ status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
     TRY_RETURN(find_columns(s, &in));
     in.table = s->target_desc;
     TRY_RETURN(bind_source(s, &in));
-    TRY_RETURN(make_assignments(s, &in));
+    TRY_RETURN(make_assignments(s, &in, &s->q->assignments, &s->q->assignment_count));
     /* Only now may names mean the new row's columns: the source must not see them. */
     TRY_RETURN(scope_add_item(s, s->named_table));
     if (n->on_conflict_clause != NULL)

@@ -28,6 +28,21 @@ status bind_column_default(struct scope *s, const struct table_desc *t,
     return STATUS_OK;
 }
 
+static status bind_view_default(struct scope *s, const struct column_desc *column, const char *text,
+                                struct expr **out)
+{
+    return bind_expression_text(s->b->c, s->b->a, text, NULL, column->type, column->typmod, out);
+}
+
+status bind_target_default(struct scope *s, const struct column_desc *column, struct expr **out)
+{
+    const char *text = view_chain_default(s, s->step_count, column->number);
+
+    return text != NULL && column->identity != IDENTITY_ALWAYS
+               ? bind_view_default(s, column, text, out)
+               : bind_column_default(s, s->target_desc, column, out);
+}
+
 status check_assignable(struct scope *s, const struct column_desc *column, const struct expr *value,
                         bool is_default, const char *verb, bool override_system, int location)
 {
@@ -170,9 +185,14 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
 
     TRY_RETURN(
         check_assignable(s, column, NULL, is_default, "UPDATE", false, node_location(single)));
-    if (is_default && s->step_count > 0 && column->identity != IDENTITY_ALWAYS)
-        /* It is the view's default, which has none. Only INSERT falls back on the table's. */
-        return bind_assigned_value(s, column, expr_null(s->b->a, column->type, -1), out);
+    if (is_default && s->step_count > 0 && column->identity != IDENTITY_ALWAYS) {
+        /* Only INSERT falls back on the defaults of what the named view reads. */
+        const char *text = view_chain_default(s, 1, column->number);
+
+        return text != NULL
+                   ? bind_view_default(s, column, text, out)
+                   : bind_assigned_value(s, column, expr_null(s->b->a, column->type, -1), out);
+    }
     if (is_default)
         return bind_column_default(s, s->target_desc, column, out);
     if (single->node_case == NODE(MULTI_ASSIGN_REF))

@@ -204,12 +204,36 @@ static status add_conflict_checks(const struct policy_use *u)
     return add_new_row_checks(u, ROW_CHECK_UPDATE, POLICY_UPDATE);
 }
 
+/* Only what the role cannot read counts as not matched. An action on any other row that its policies
+ * forbid is an error. */
+static status add_merge_policies(const struct policy_use *u)
+{
+    struct table_ref *t = u->q->tables[u->table];
+    struct conditions all = {0};
+
+    if ((t->privileges & ACL_SELECT) != 0) {
+        TRY_RETURN(add_filter(u, POLICY_SELECT, &all));
+        t->visible = combine(u->a, EXPR_AND, &all);
+    }
+    if ((t->privileges & ACL_UPDATE) != 0) {
+        TRY_RETURN(add_check(u, ROW_CHECK_MERGE_UPDATE, POLICY_UPDATE, POLICY_USING));
+        TRY_RETURN(add_new_row_checks(u, ROW_CHECK_UPDATE, POLICY_UPDATE));
+    }
+    if ((t->privileges & ACL_DELETE) != 0)
+        TRY_RETURN(add_check(u, ROW_CHECK_MERGE_DELETE, POLICY_DELETE, POLICY_USING));
+    if ((t->privileges & ACL_INSERT) != 0)
+        TRY_RETURN(add_check(u, ROW_CHECK_INSERT, POLICY_INSERT, POLICY_CHECK));
+    return STATUS_OK;
+}
+
 status policies_add(const struct policy_use *u)
 {
     const struct query *q = u->q;
 
     if (u->table != q->target_table || q->kind == QUERY_DELETE)
         return add_filters(u);
+    if (q->kind == QUERY_MERGE)
+        return add_merge_policies(u);
     if (q->kind == QUERY_UPDATE) {
         TRY_RETURN(add_filters(u));
         return add_new_row_checks(u, ROW_CHECK_UPDATE, POLICY_UPDATE);

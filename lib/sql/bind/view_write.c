@@ -53,7 +53,8 @@ const char *view_write_obstacle(const struct query *q, bool needs_column)
     if (clause_in_the_way(q) != NULL)
         return clause_in_the_way(q);
     if (q->table_count != 1 || q->tables[0]->table == NULL ||
-        q->tables[0]->table->kind == RELATION_SEQUENCE)
+        q->tables[0]->table->kind == RELATION_SEQUENCE ||
+        relation_is_materialized(q->tables[0]->table))
         return "Views that do not select from a single table or view are not automatically "
                "updatable.";
     for (size_t i = 0; i < q->target_count; i++)
@@ -67,10 +68,10 @@ static status writable_at(struct binder b, const struct table_desc *t, struct wr
     struct writable below;
     struct query   *q;
 
-    out->deletes = out->inserts = t->kind == RELATION_TABLE;
+    out->deletes = out->inserts = t->kind == RELATION_TABLE && !relation_is_materialized(t);
     out->columns = ARENA_ARRAY(b.a, bool, t->column_count + 1);
     memset(out->columns, out->inserts && t->virtual_table == NULL, t->column_count);
-    if (t->view_text == NULL || ++b.view_depth > VIEW_DEPTH_MAX)
+    if (t->view_text == NULL || relation_is_materialized(t) || ++b.view_depth > VIEW_DEPTH_MAX)
         return STATUS_OK;
     b.view = t;
     b.text = slice_cstr(t->view_text);
@@ -168,6 +169,14 @@ status view_chain_find(struct scope *s, const struct table_desc **t)
 {
     size_t capacity = 0;
 
+    if (s->q->kind == QUERY_MERGE && (*t)->view_text != NULL)
+        return status_detail(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                        "cannot execute MERGE on relation \"%s\"", (*t)->name),
+                             "This operation is not supported for %s.",
+                             relation_is_materialized(*t) ? "materialized views" : "views");
+    if (relation_is_materialized(*t))
+        return status_new(ST_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"",
+                          (*t)->name);
     while ((*t)->view_text != NULL) {
         ARENA_GROW(s->b->a, s->steps, s->step_count, capacity);
         TRY_RETURN(read_step(s, *t, &s->steps[s->step_count]));
@@ -217,6 +226,27 @@ status target_column(struct scope *s, const struct column_desc **column, uint32_
         table_ref_need(s->b->a, s->q->tables[step->next_entry], number, privilege);
     }
     return STATUS_OK;
+}
+
+/* The target's column behind one of the view at `step`; 0: it is computed. */
+static int16_t column_of_target(const struct scope *s, size_t step, int16_t column)
+{
+    for (; step < s->step_count && column != 0; step++)
+        column = s->steps[step].columns[column - 1];
+    return column;
+}
+
+const char *view_chain_default(const struct scope *s, size_t step_count, int16_t column)
+{
+    for (size_t i = 0; i < step_count; i++) {
+        const struct table_desc *view = s->steps[i].view;
+
+        for (size_t k = 0; k < view->column_count; k++)
+            if (view->columns[k].default_text != NULL &&
+                column_of_target(s, i, view->columns[k].number) == column)
+                return view->columns[k].default_text;
+    }
+    return NULL;
 }
 
 /* ---- from a view's columns to those of what it reads ---- */

@@ -141,7 +141,7 @@ status scan_pg_tables(struct rows *r)
     for (size_t i = 0; i < count; i++) {
         const struct table_desc *t = list[i];
 
-        if (t->kind != RELATION_TABLE)
+        if (t->kind != RELATION_TABLE || relation_is_materialized(t))
             continue;
         row_begin(r);
         row_text(r, COLUMN_AT(pg_tables, schemaname), row_schema_name(r, t->schema_oid));

@@ -1,4 +1,4 @@
-/* INSERT, UPDATE, DELETE: the input that finds the rows, and expressions over the wide row (node.h:
+/* INSERT, UPDATE, DELETE, MERGE: the input that finds the rows, and expressions over the wide row (node.h:
  * the target's columns, then the input's outputs). */
 #include <string.h>
 
@@ -191,19 +191,30 @@ static status resolve_conflict(struct level *lv, struct plan_modify *m, struct e
 }
 
 /* Does the change touch a column that a unique index, and so maybe a foreign key, looks at? */
-static bool touches_key(const struct plan_modify *m)
+static bool touches_key(const struct plan_modify *m, size_t first, size_t count)
 {
     for (size_t i = 0; i < m->layout->index_count; i++) {
         const struct index_desc *ix = m->layout->indexes[i].desc;
 
         for (size_t k = 0; ix->unique && k < ix->part_count; k++) {
-            for (size_t s = 0; s < m->assignment_count; s++) {
+            for (size_t s = first; s < first + count; s++) {
                 if (m->assignments[s].column == ix->parts[k].column)
                     return true;
             }
         }
     }
     return false;
+}
+
+static bool locks_key(const struct plan_modify *m)
+{
+    for (size_t i = 0; i < m->action_count; i++) {
+        const struct merge_action *action = &m->actions[i];
+
+        if (action->kind == QUERY_UPDATE && touches_key(m, action->first, action->count))
+            return true;
+    }
+    return m->kind != QUERY_MERGE && touches_key(m, 0, m->assignment_count);
 }
 
 static void mark_locked(struct plan_node *n, int table)
@@ -224,6 +235,8 @@ static status target_of(struct level *lv, struct plan_modify *m)
     plan_note_table(lv->p, ref->table->oid);
     m->kind = lv->q->kind;
     m->alias = ref->alias;
+    m->action_count = lv->q->action_count;
+    m->actions = lv->q->actions;
     m->given = ref->column_privileges;
     TRY_RETURN(table_layout_new(lv->p->c, lv->p->a, ref->table, &m->layout));
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
@@ -254,7 +267,8 @@ status plan_modification(struct level *lv, struct plan_node **out)
         exprs_add(lv->p->a, &lv->extra, lv->q->assignments[i].value);
     TRY_RETURN(plan_level_from(lv, &paths));
     input = cheapest(&paths);
-    mark_locked(input, lv->q->target_table);
+    if (m->kind != QUERY_MERGE) /* which may leave a row unlocked */
+        mark_locked(input, lv->q->target_table);
     want = m->kind == QUERY_INSERT ? input_of_insert(lv) : input_of_change(lv);
     row = row_exprs(lv->p, lv->q->target_table, m->layout);
     take_all(lv, row, m->layout);
@@ -269,7 +283,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     TRY_RETURN(resolve_returning(lv, m, &wide));
     TRY_RETURN(resolve_conflict(lv, m, row));
     TRY_RETURN(resolve_checks(lv, m, row));
-    m->locks_key = touches_key(m);
+    m->locks_key = locks_key(m);
     n = node_new(lv->p, PLAN_MODIFY);
     n->left = input;
     n->rows = lv->q->returning_count > 0 ? input->rows : 0;
@@ -277,6 +291,8 @@ status plan_modification(struct level *lv, struct plan_node **out)
     n->modify = m;
     n->output_count = m->returning_count;
     n->outputs = m->returning;
+    n->want_count = m->returning_count; /* the scans of a WITH query take their types from these */
+    n->want = m->returning;
     n->raw_types = ARENA_ARRAY(lv->p->a, uint32_t, m->returning_count);
     for (size_t i = 0; i < m->returning_count; i++)
         n->raw_types[i] = m->returning[i]->type;

@@ -1,0 +1,47 @@
+/* Which statements can write to a relation, or to a column of it. */
+#include "sql/bind/view_write.h"
+#include "sql/func/implement.h"
+
+/* The bits of pg_relation_is_updatable(). */
+enum { TAKES_UPDATE = 4, TAKES_INSERT = 8, TAKES_DELETE = 16 };
+
+/* Of a relation that does not exist: nothing, and no columns. */
+static status find_writable(const struct fn_call *call, uint32_t oid, struct writable *out,
+                            size_t *column_count)
+{
+    struct sql_context       *c = call->context;
+    const struct table_desc **list = NULL;
+    size_t                    count = 0;
+
+    *out = (struct writable){0};
+    *column_count = 0;
+    if (c->catalog != NULL)
+        TRY_RETURN(catalog_list_tables(c->catalog, call->arena, &list, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (list[i]->oid != oid)
+            continue;
+        *column_count = list[i]->column_count;
+        return relation_writable(c, call->arena, &(struct table_list){list, count}, list[i], out);
+    }
+    return STATUS_OK;
+}
+
+FN(pg_relation_is_updatable)
+{
+    struct writable w;
+    size_t          column_count;
+
+    TRY_RETURN(find_writable(call, (uint32_t)args[0].i, &w, &column_count));
+    out->i = (w.inserts ? TAKES_INSERT | TAKES_UPDATE : 0) | (w.deletes ? TAKES_DELETE : 0);
+    return STATUS_OK;
+}
+
+FN(pg_column_is_updatable)
+{
+    struct writable w;
+    size_t          column_count;
+
+    TRY_RETURN(find_writable(call, (uint32_t)args[0].i, &w, &column_count));
+    out->b = args[1].i > 0 && (size_t)args[1].i <= column_count && w.columns[args[1].i - 1];
+    return STATUS_OK;
+}
