@@ -173,7 +173,7 @@ void audited_note_plan(struct sql_session *s, const struct prepared *p)
 
     if (access == NULL || replay_is_running(s))
         return;
-    if (p->planned->target_oid != 0)
+    if (access->writes)
         s->audit.of_plans |= BIT(AUDIT_CLASS_WRITE);
     if (p->has_rows || access->count > 1)
         s->audit.of_plans |= BIT(AUDIT_CLASS_READ);
@@ -231,10 +231,12 @@ static unsigned classes_of(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_SELECT_STMT:
         return statement_is_plannable(node) ? read : ddl | read;
     case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
+    case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
         return ddl | read;
     case PG_QUERY__NODE__NODE_INSERT_STMT:
     case PG_QUERY__NODE__NODE_UPDATE_STMT:
     case PG_QUERY__NODE__NODE_DELETE_STMT:
+    case PG_QUERY__NODE__NODE_MERGE_STMT:
     case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
         return write;
     case PG_QUERY__NODE__NODE_COPY_STMT:

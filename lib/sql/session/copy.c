@@ -99,6 +99,8 @@ static status resolve(struct copy *c, slice whole)
 
     if (r == NULL) {
         TRY_RETURN(copy_set_options(c));
+        if (c->stmt->query->node_case == PG_QUERY__NODE__NODE_MERGE_STMT)
+            return status_new(ST_FEATURE_NOT_SUPPORTED, "MERGE not supported in COPY");
         return resolve_query(c, whole);
     }
     schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
@@ -106,6 +108,9 @@ static status resolve(struct copy *c, slice whole)
                                     c->stmt->is_from ? HOLD_WRITE : HOLD_READ, &c->table));
     if (c->table == NULL)
         return catalog_relation_missing(c->s->view, schema, r->relname);
+    if (relation_is_materialized(c->table))
+        return status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s materialized view \"%s\"",
+                          c->stmt->is_from ? "to" : "from", r->relname);
     if (c->table->kind != RELATION_TABLE)
         return status_hint(
             status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s \"%s\"",

@@ -52,6 +52,11 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
     p->node = p->node->declare_cursor_stmt->query;
     prepared_inherit_params(s, p);
     TRY(st, prepared_plan(&s->context, p, NULL), out);
+    if (p->planned->query->access->writes) {
+        st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                        "DECLARE CURSOR must not contain data-modifying statements in WITH");
+        goto out;
+    }
     audit_plan(s, p);
     x = portal_new(s, stmt->portalname, p);
     session_inherit_params(s, &x->run);

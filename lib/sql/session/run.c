@@ -177,6 +177,8 @@ const char *command_tag(struct arena *a, const PgQuery__Node *node, uint64_t row
         return counted_tag(a, "INSERT 0 ", rows);
     case PG_QUERY__NODE__NODE_UPDATE_STMT:
         return counted_tag(a, "UPDATE ", rows);
+    case PG_QUERY__NODE__NODE_MERGE_STMT:
+        return counted_tag(a, "MERGE ", rows);
     default:
         ASSERT(node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT);
         return counted_tag(a, "DELETE ", rows);

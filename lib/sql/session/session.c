@@ -104,6 +104,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
         st = job_runner_start(env, txns, s->job_kinds, ARRAY_LEN(s->job_kinds), &s->jobs);
     if (st_ok(st))
         st = auto_analyze_start(s);
+    if (st_ok(st))
+        st = temp_sweeper_start(&s->background, &s->temp_sweeper);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -121,6 +123,7 @@ void sql_server_free(struct sql_server *s)
     umap_deinit(&s->by_process_id);
     limits_free(s);
     auto_analyze_stop(s);
+    temp_sweeper_stop(s->temp_sweeper);
     job_runner_stop(s->jobs);
     session_watch_stop(s);
     statement_stats_free(s->stats);
@@ -856,6 +859,7 @@ void session_close(struct sql_session *s)
     replay_free(s);
     session_close_all_statements(s);
     plan_cache_free(s->plans);
+    temp_sweeper_take(s->server->temp_sweeper, &s->temp);
     normalised_deinit(&s->normalised);
     hmap_deinit(&s->statements);
     hmap_deinit(&s->portals);

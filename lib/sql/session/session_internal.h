@@ -14,6 +14,7 @@
 #include "sql/session/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
+#include "sql/session/temp_sweeper.h"
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
@@ -68,6 +69,7 @@ struct sql_server {
     struct background         background;
     struct job_kind           job_kinds[2];
     struct job_runner        *jobs;
+    struct temp_sweeper      *temp_sweeper;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
@@ -161,6 +163,7 @@ struct sql_session {
     const struct portal *utility; /* runs a utility statement; NULL: none, or a simple query */
     struct txn          *txn;
     struct catalog_view *view;
+    struct temp_space    temp;
     struct txn          *resume; /* replay.c: the snapshot that the next transaction reads at */
     enum txn_block       block;
     struct savepoint    *savepoints;

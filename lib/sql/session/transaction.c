@@ -1,6 +1,7 @@
 /* The transaction of a session: PostgreSQL's blocks (15, chapter 55.2.3 and the notes of BEGIN) on
  * lib/txn. */
 #include "sql/catalog/change.h"
+#include "sql/ddl/temporary.h"
 #include "sql/exec/write.h"
 #include "sql/session/session_internal.h"
 
@@ -99,6 +100,7 @@ static status begin(struct sql_session *s)
     s->context.txn = s->txn;
     s->context.catalog = s->view;
     catalog_view_set_role(s->view, &s->context.user_oid);
+    catalog_view_set_temp(s->view, &s->temp);
     catalog_view_on_news(s->view, follow_names, s);
     identity_follow(s);
     limits_follow(s);
@@ -206,6 +208,8 @@ status transaction_commit(struct sql_session *s)
 
     portals_close_all(s);
     st = s->txn != NULL ? deferred_checks_run(&s->context, s->context.deferred) : STATUS_OK;
+    if (st_ok(st) && s->txn != NULL)
+        st = ddl_on_commit(&s->context);
     if (st_ok(st) && s->txn != NULL)
         st = txn_commit(s->txn);
     else if (s->txn != NULL)

@@ -9,6 +9,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/sequence.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/temporary.h"
 #include "sql/exec/eval.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
@@ -324,6 +325,7 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         TRY_RETURN(need_no_block(s, "DISCARD ALL"));
         session_close_named_statements(s);
         portals_close_all(s);
+        TRY_RETURN(ddl_discard_temp(&s->context));
         settings_reset_all(s->settings);
         sequence_session_reset(s->context.sequences);
         return identity_set(s, SETTING_SESSION_AUTHORIZATION, NULL, SETTING_FOR_SESSION);
@@ -336,8 +338,8 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         sequence_session_reset(s->context.sequences);
         return STATUS_OK;
     default:
-        *tag = "DISCARD TEMP"; /* there are no temporary tables to drop */
-        return STATUS_OK;
+        *tag = "DISCARD TEMP";
+        return ddl_discard_temp(&s->context);
     }
 }
 

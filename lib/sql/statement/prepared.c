@@ -52,6 +52,7 @@ bool statement_is_plannable(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_INSERT_STMT:
     case PG_QUERY__NODE__NODE_UPDATE_STMT:
     case PG_QUERY__NODE__NODE_DELETE_STMT:
+    case PG_QUERY__NODE__NODE_MERGE_STMT:
         return true;
     default:
         return false;
@@ -86,6 +87,7 @@ static void list_tables(struct planned *planned)
     const struct query_access *access = planned->query->access;
 
     planned->table_oids = ARENA_ARRAY(planned->arena, uint32_t, access->count);
+    planned->table_is_written = ARENA_ARRAY(planned->arena, bool, access->count);
     for (size_t i = 0; i < access->count; i++) {
         size_t at = 0;
 
@@ -93,6 +95,7 @@ static void list_tables(struct planned *planned)
             at++;
         if (at == planned->table_count)
             planned->table_oids[planned->table_count++] = access->relations[i].oid;
+        planned->table_is_written[at] |= access->relations[i].is_written;
     }
 }
 
@@ -120,8 +123,6 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     planned->row_security = c->settings.row_security;
     TRY_RETURN(query_authorize(c, a, q));
     list_tables(planned);
-    if (q->target_table >= 0)
-        planned->target_oid = q->tables[q->target_table]->table->oid;
     return STATUS_OK;
 }
 
@@ -259,8 +260,8 @@ status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
         uint32_t                 oid = p->planned->table_oids[i];
         const struct table_desc *t;
 
-        TRY_RETURN(catalog_hold_by_oid(c->catalog, oid,
-                                       oid == p->planned->target_oid ? HOLD_WRITE : HOLD_READ, &t));
+        TRY_RETURN(catalog_hold_by_oid(
+            c->catalog, oid, p->planned->table_is_written[i] ? HOLD_WRITE : HOLD_READ, &t));
     }
     *current = plan_is_current(c, p);
     c->queried = true;

@@ -23,7 +23,7 @@ struct planned {
     bool          uses_catalog; /* something was looked up for it */
     size_t        table_count;
     uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
-    uint32_t      target_oid; /* the one that it writes; 0: none */
+    bool         *table_is_written;
 };
 
 enum { OTHER_PLANS_MAX = 3 };
@@ -64,7 +64,7 @@ void             planned_unref(struct planned *p);
 status MAY_YIELD prepared_parse(struct sql_context *c, struct prepared *p, slice text) MUST_CHECK;
 /* Copy the types of $1 ...; the binder decides those that are 0. */
 void             prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t count);
-/* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE or DELETE. */
+/* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE, DELETE or MERGE. */
 bool             statement_is_plannable(const PgQuery__Node *node);
 
 /* The first half of prepared_plan(), for a caller that needs the parameter types or
