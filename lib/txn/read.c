@@ -91,6 +91,24 @@ status txn_catch_up(struct txn *t, slice start, slice end)
     return changed ? txn_advance(t, now) : STATUS_OK;
 }
 
+status txn_try_catch_up(struct txn *t)
+{
+    hlc_ts now;
+    status st;
+
+    if (t->read_ts == 0 || t->as_of)
+        return STATUS_OK;
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    st = prove_reads_unchanged(t, now);
+    if (status_code(st) == ST_SERIALIZATION) {
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
+    t->read_ts = 0;
+    return txn_ensure_read_ts(t, now);
+}
+
 static void give_own_value(const struct own_write *own, struct arena *a, slice *value, bool *found)
 {
     *found = !own->tombstone;

@@ -37,7 +37,7 @@ static hlc_ts oldest_read(void *ctx)
  * the wall clock's microseconds, so that it is above those of earlier lives. */
 enum { ID_NUMBER_BITS = 48 };
 
-static uint64_t next_id(struct txn_system *s)
+uint64_t txn_system_next_id(struct txn_system *s)
 {
     s->id_last = (s->id_last + 1) & ((UINT64_C(1) << ID_NUMBER_BITS) - 1);
     return s->id_base | s->id_last;
@@ -198,7 +198,7 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
         options = &defaults;
     txn_reset(t);
     t->system = s;
-    t->id = next_id(s);
+    t->id = txn_system_next_id(s);
     t->isolation = options->isolation;
     t->certainty = TXN_UNCERTAIN;
     t->read_only = options->read_only || options->as_of != 0;
@@ -683,6 +683,15 @@ static status commit_writes(struct txn *t)
         return st;
     DASSERT(c.ts >= t->read_ts); /* an answer of another node's, so not in release */
     t->commit_ts = c.ts;
+    return STATUS_OK;
+}
+
+status txn_commit_after_now(struct txn *t)
+{
+    hlc_ts now;
+
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    t->floor_ts = MAX(t->floor_ts, now);
     return STATUS_OK;
 }
 

@@ -61,6 +61,9 @@ void txn_system_set_buffer_size(struct txn_system *s, size_t size);
 /* Call `fn` for keys of KEY_SPACE_SYSTEM that others write: see kv_on_system_write(). */
 void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key), void *ctx);
 
+/* An id as txn_id() gives, for an owner of locks that is no transaction. */
+uint64_t txn_system_next_id(struct txn_system *s);
+
 /* Counters since the start. */
 struct txn_stats {
     uint64_t begun, committed, rolled_back;
@@ -175,6 +178,9 @@ status MAY_YIELD txn_get(struct txn *t, slice key, struct arena *a, slice *value
  * writers out of the span and builds something from its rows. The snapshot moves up if it must.
  * SERIALIZATION: it must, and earlier reads do not allow that. */
 status MAY_YIELD txn_catch_up(struct txn *t, slice start, slice end) MUST_CHECK;
+
+/* Between statements: move the snapshot up to now if all that was read is unchanged; else keep it. */
+status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 
 /* Lock first, then read: enum lock_strength and enum lock_wait are in kv/lock.h. */
 struct txn_row {
@@ -318,6 +324,8 @@ status           txn_release(struct txn *t, txn_savepoint_id savepoint) MUST_CHE
 
 /* ---- end ---- */
 
+/* Commit at a timestamp above all that this node has seen so far. */
+status MAY_YIELD txn_commit_after_now(struct txn *t) MUST_CHECK;
 /* OK: committed and durable. OUTCOME_UNKNOWN (08007): perhaps. Anything else: rolled
  * back. In every case the transaction has ended, its locks are released. Not interrupted by
  * fiber_cancel() once the writes are on their way. */

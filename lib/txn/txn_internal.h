@@ -18,7 +18,7 @@ struct txn_system {
     size_t           pool_count;
     struct list      cursors; /* closed cursors, kept likewise */
     size_t           cursor_count;
-    uint64_t         id_base, id_last; /* see next_id() */
+    uint64_t         id_base, id_last; /* txn_system_next_id() */
     bool             uncertainty;
     size_t           buffer_size; /* of a transaction's writes in memory; 0: no limit */
     struct txn_stats stats;

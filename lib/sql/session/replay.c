@@ -110,6 +110,9 @@ static bool is_repeatable(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_VARIABLE_SET_STMT:
     case PG_QUERY__NODE__NODE_VARIABLE_SHOW_STMT:
     case PG_QUERY__NODE__NODE_LOCK_STMT:
+    case PG_QUERY__NODE__NODE_NOTIFY_STMT:
+    case PG_QUERY__NODE__NODE_LISTEN_STMT:
+    case PG_QUERY__NODE__NODE_UNLISTEN_STMT:
         return true;
     case PG_QUERY__NODE__NODE_TRANSACTION_STMT:
         switch (node->transaction_stmt->kind) {
