@@ -50,6 +50,10 @@ status bind_view_node(struct sql_context *c, struct arena *a, const PgQuery__Nod
 status bind_view_text(struct sql_context *c, struct arena *a, const struct table_desc *view,
                       struct query **out) MUST_CHECK;
 
+/* The stored query of a materialized view, to be planned. */
+status bind_materialized(struct sql_context *c, struct arena *a, const struct table_desc *view,
+                         struct query **out) MUST_CHECK;
+
 /* Bind an expression that stands alone: a default, check, index expression or predicate. Columns
  * are those of `table` (NULL: none), as EXPR_COLUMN of entry 0. `target_type` 0: as it comes, else
  * coerced by assignment. `what` says what it is, and so what it may hold: "check constraint",

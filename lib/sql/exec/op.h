@@ -77,6 +77,8 @@ struct execution {
     struct mem_account     account;
     struct eval_context    eval;
     struct op             *root;
+    struct write_session  *writes; /* of all operators that write; NULL: none was opened */
+    bool                   has_written;
     struct txn_cursor     *view;  /* of execution_keep_view(); or NULL */
     struct op_stats      **stats; /* by node id; NULL: not instrumented */
     struct subplan_state **subplans;
@@ -88,6 +90,9 @@ struct execution {
     bool                   instrument, done;
     struct row_feed       *feed; /* NULL: an ordinary run */
 };
+
+/* Run the WITH queries that write to their end, then check what the whole statement has written. */
+status execution_finish_writes(struct execution *x) MUST_CHECK;
 
 status op_new(struct execution *x, const struct plan_node *n, struct op **out) MUST_CHECK;
 /* READ_ONLY_TRANSACTION (25006) naming the command, before anything is done. */
