@@ -23,6 +23,13 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     [ "$(q "select count(*) from t where v between 11 and 20")" = 10 ]
 }
 
+@test "a DELETE that locks spans removes its rows and no others, and can be undone" {
+    start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
+    q "create table t (k int primary key, v int, pad text); $fill"
+    q 'begin; delete from t where k % 2 = 0; savepoint a; delete from t; rollback to a; delete from t where k % 3 = 0; commit'
+    [ "$(q 'select count(*), count(*) filter (where k % 6 in (1, 5)) from t')" = "$((rows / 3))|$((rows / 3))" ]
+}
+
 @test "statements over many rows keep to their memory: foreign keys, DISTINCT and ORDER BY in aggregates" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 32MiB
     q 'create table p (k int primary key); insert into p select generate_series(1, 100);

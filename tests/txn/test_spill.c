@@ -72,11 +72,72 @@ static void reads_of_others(struct engine_world *w)
     txn_fixture_close(&f);
 }
 
+/* A transaction that has left memory, and has a snapshot. */
+static struct txn *begin_large(struct txn_fixture *f)
+{
+    struct txn *t;
+
+    assert_st_ok(txn_begin(f->txns, &(struct txn_options){.isolation = TXN_READ_COMMITTED}, &t));
+    for (char key[] = ROW("a0"); key[sizeof key - 2] <= '3'; key[sizeof key - 2]++)
+        assert_st_ok(txn_put(t, slice_cstr(key), slice_cstr("1")));
+    txn_step(t);
+    (void)txn_read_ts(t);
+    return t;
+}
+
+static void lock_span(struct txn *t, const char *first, const char *last)
+{
+    assert_st_ok(txn_lock_seen_span(t, slice_cstr(first), slice_cstr(last)));
+}
+
+static void spans_at_once(struct engine_world *w)
+{
+    struct txn_fixture f;
+    struct txn        *t;
+    struct txn_row     row;
+
+    if (w->options.type != ENGINE_LSM)
+        return;
+    open_fixture(&f, w);
+    for (char key[] = ROW("c"); key[sizeof key - 2] <= 't'; key[sizeof key - 2]++)
+        txn_fixture_put(&f, key, "0");
+    t = begin_large(&f);
+    assert_true(txn_locks_spans(t));
+    txn_fixture_put(&f, ROW("h"), "1");
+
+    lock_span(t, ROW("c"), ROW("e"));
+    DIALOGUE(&f, "b begin", "b lock " ROW("d") " keyshare nowait -> 55P03", "b rollback");
+    assert_st_ok(txn_lock_seen(t, slice_cstr(ROW("d")), f.arena, &row));
+    assert_true(row.found && !row.changed);
+    assert_st_ok(txn_delete(t, slice_cstr(ROW("d"))));
+
+    lock_span(t, ROW("g"), ROW("i")); /* a row has changed there */
+    assert_st_ok(txn_lock_seen(t, slice_cstr(ROW("h")), f.arena, &row));
+    assert_true(row.found && row.changed);
+
+    {
+        struct txn *other;
+
+        assert_st_ok(txn_begin(f.txns, NULL, &other));
+        assert_st_ok(txn_lock(other, slice_cstr(ROW("n")), LOCK_KEY_SHARE, LOCK_WAIT, NULL));
+        lock_span(t, ROW("m"), ROW("o"));
+        txn_set_lock_timeout(t, 1);
+        assert_st_code(txn_lock_seen(t, slice_cstr(ROW("n")), f.arena, &row),
+                       ST_LOCK_NOT_AVAILABLE);
+        txn_free(other);
+    }
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+    assert_string_equal(txn_fixture_get(&f, ROW("d")), "none");
+    txn_fixture_close(&f);
+}
+
 static const struct engine_case cases[] = {
     {"transactions of one client do what a map with undo does", random_transactions},
     {"others wait for the locks of spilled writes", locks},
     {"a deadlock over the locks of spilled writes is found", deadlock},
     {"what a spilled transaction has read must be unchanged", reads_of_others},
+    {"one lock serves a span only if nobody has locked or changed it", spans_at_once},
 };
 
 int main(void)

@@ -3,6 +3,7 @@
 #include "cluster/ranges.h"
 #include "control/call.h"
 #include "sql/session/session.h"
+#include "txn/txn.h"
 
 status serve_health(struct call *c)
 {
@@ -52,12 +53,18 @@ status serve_ready(struct call *c)
     X(COUNTER, replays_diverged, "sql_replays_diverged_total",                                     \
       "Conflicts after which the client would have seen other results.")
 
+#define TXN_METRICS(X)                                                                             \
+    X(COUNTER, guard_waits, "sql_adaptive_lock_waits_total", "Waits for an adaptive lock.")        \
+    X(COUNTER, guard_timeouts, "sql_adaptive_lock_timeouts_total",                                 \
+      "Waits after which a statement went on without its adaptive lock.")
+
 struct sql_metrics {
     SQL_METRICS(METRIC_FIELD)
+    TXN_METRICS(METRIC_FIELD)
 };
 
 #define X(...) METRIC_DESC(struct sql_metrics, __VA_ARGS__)
-static const struct metric_desc sql_descs[] = {SQL_METRICS(X)};
+static const struct metric_desc sql_descs[] = {SQL_METRICS(X) TXN_METRICS(X)};
 #undef X
 
 static const struct metric_desc statement_us_desc = {
@@ -68,12 +75,17 @@ status serve_metrics(struct call *c)
 {
     struct metrics     *m = c->plane->metrics;
     struct sql_counters n = {0};
+    struct txn_stats    txns;
     struct sql_metrics  copy = {0};
 
     if (c->plane->sql != NULL) {
         sql_server_counters(c->plane->sql, &n);
 #define X(kind, field, ...) copy.field.value = n.field;
         SQL_METRICS(X)
+#undef X
+        txn_system_stats(c->plane->txns, &txns);
+#define X(kind, field, ...) copy.field.value = txns.field;
+        TXN_METRICS(X)
 #undef X
         metrics_add(m, sql_descs, ARRAY_LEN(sql_descs), &copy, NULL);
         metrics_add(m, &statement_us_desc, 1, n.statement_us, NULL);

@@ -1,0 +1,58 @@
+#!/usr/bin/env bats
+# Reads that have lost conflicts queue for what they will write.
+bats_require_minimum_version 1.5.0
+load common
+
+metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 == name {print $2}'; }
+
+# One thread with two connections: the first reads, the second changes the row, the first loses. Prints each round's SQLSTATE.
+lose_updates() { # STATEMENTS OF THE SECOND CONNECTION...
+    /usr/bin/python3 - "$@" <<'PYTHON'
+import sys
+import psycopg2
+
+first, second = psycopg2.connect(""), psycopg2.connect("")
+for _ in range(6):
+    first.cursor().execute("select n from counter where id = 1")
+    for sql in sys.argv[1:]:
+        second.cursor().execute(sql)
+    second.commit()
+    try:
+        first.cursor().execute("update counter set n = 0 where id = 1")
+        first.commit()
+    except psycopg2.Error as e:
+        print(e.pgcode)
+        first.rollback()
+PYTHON
+}
+
+start_with_counter() {
+    start_node mem:
+    q 'create table counter (id int primary key, n int); insert into counter values (1, 0)'
+}
+
+@test "fewer than 1 % of transactions that read, compute and write fail" {
+    LINERA_BIN=${LINERA_BIN:-bin} "$BATS_TEST_DIRNAME/../bench/read-compute-write" check 3>&-
+}
+
+@test "a client that waits for its own other connection goes on, and no update is lost" {
+    start_with_counter
+    run lose_updates 'select n from counter where id = 1' 'update counter set n = n + 1 where id = 1'
+    [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
+    [ "$(metric sql_adaptive_lock_timeouts_total)" = 1 ]
+    [ "$(q 'select n from counter')" = 6 ]
+}
+
+@test "a writer that does not read gives way to adaptive locks only for a while" {
+    start_with_counter
+    PGOPTIONS='-c lock_timeout=20ms' run lose_updates 'update counter set n = n + 1 where id = 1'
+    [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
+    [ "$(metric sql_adaptive_lock_timeouts_total)" -ge 1 ]
+}
+
+@test "linera.adaptive_locks = off learns nothing" {
+    start_with_counter
+    PGOPTIONS='-c linera.adaptive_locks=off' run lose_updates 'select n from counter where id = 1' 'update counter set n = n + 1 where id = 1'
+    [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
+    [ "$(metric sql_adaptive_lock_waits_total)" = 0 ]
+}
