@@ -16,9 +16,14 @@ int text_compare(datum a, datum b)
     return slice_cmp(a.s, b.s);
 }
 
+uint64_t type_hash_bytes(slice s)
+{
+    return hash_bytes(s.data, s.size, 0);
+}
+
 uint64_t text_hash(datum v)
 {
-    return hash_bytes(v.s.data, v.s.size, 0);
+    return type_hash_bytes(v.s);
 }
 
 void text_key_encode(datum v, struct buf *out, bool *exact)
