@@ -114,8 +114,7 @@ bool access_has_column(const struct catalog_view *v, uint32_t role, const struct
 
 status access_denied(const struct table_desc *t)
 {
-    return securable_denied(
-        &(struct securable){.noun = relation_kind_name(t->kind), .name = t->name});
+    return securable_denied(&(struct securable){.noun = relation_noun(t), .name = t->name});
 }
 
 status access_check_relation(const struct catalog_view *v, uint32_t role,
@@ -132,7 +131,7 @@ static status not_owner(const char *noun, const char *name)
 status access_check_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
 {
     return access_has_role(v, role, t->owner_oid) ? STATUS_OK
-                                                  : not_owner(relation_kind_name(t->kind), t->name);
+                                                  : not_owner(relation_noun(t), t->name);
 }
 
 /* ---- anything else ---- */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/access/role_set.h"
+#include "sql/catalog/temporary.h"
 #include "sql/func/function.h"
 #include "sql/types/type.h"
 
@@ -97,7 +98,7 @@ static void find_relation(const struct table_desc *t, struct securable *s)
         s->acl = t->acl;
         s->initial = s->is_stored ? NULL : system_table_acl(t->name);
     }
-    s->noun = relation_kind_name(t->kind);
+    s->noun = relation_noun(t);
     s->name = t->name;
     s->owner = t->owner_oid;
 }
@@ -259,6 +260,11 @@ bool securable_allows(const struct catalog_view *v, const struct securable *s, u
 {
     struct role_set roles;
 
+    if (s->target.kind == ACL_ON_SCHEMA && s->target.oid == catalog_temp_schema(v))
+        return (any & ACL_USAGE) != 0 ||
+               ((any & ACL_CREATE) != 0 &&
+                access_has(v, role, ACL_ON_DATABASE,
+                           catalog_peek_schema(v, s->target.oid)->database_oid, ACL_TEMPORARY));
     if (access_is_superuser(v, role) || (granted(s, role, NULL) & any) != 0)
         return any != 0;
     role_set_init(&roles, v, role, ROLES_INHERITED);

@@ -1,6 +1,7 @@
 #include "sql/catalog/internal.h"
 
 #include "kv/keys.h"
+#include "sql/catalog/temporary.h"
 
 /* Subspaces of /system that belong to the catalog. Formats: docs/formats.md. */
 enum {
@@ -152,6 +153,8 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
     struct object *before =
         o != NULL ? umap_put(&c->objects, key, o) : umap_remove(&c->objects, key);
 
+    if (o != NULL || before != NULL)
+        temp_note_change(c, o != NULL ? o : before, o == NULL);
     if (kind == OBJECT_TABLE && before != NULL && o == NULL)
         changes_forget(c, before, NULL);
     if (kind == OBJECT_STATISTICS && (before != NULL || o != NULL))

@@ -165,6 +165,8 @@ const struct column_desc     *table_column_by_name(const struct table_desc *t,
 const struct constraint_desc *table_constraint_by_oid(const struct table_desc *t, uint32_t oid);
 /* "table", "view" ... */
 const char                   *relation_kind_name(enum relation_kind kind);
+/* The same, or "materialized view". */
+const char                   *relation_noun(const struct table_desc *t);
 /* "C", "POSIX" or "default". */
 const char                   *collation_name(uint32_t oid);
 

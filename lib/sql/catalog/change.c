@@ -275,6 +275,11 @@ const char *collation_name(uint32_t oid)
     return oid == OID_COLLATION_C ? "C" : oid == OID_COLLATION_POSIX ? "POSIX" : "default";
 }
 
+const char *relation_noun(const struct table_desc *t)
+{
+    return relation_is_materialized(t) ? "materialized view" : relation_kind_name(t->kind);
+}
+
 const char *relation_kind_name(enum relation_kind kind)
 {
     switch (kind) {

@@ -62,7 +62,7 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
         st_clear(catalog_schema_by_oid(d->v, item->oid, &schema));
         return arena_printf(d->a, "schema %s", schema != NULL ? schema->name : "?");
     }
-    kind = relation_kind_name(t->kind);
+    kind = relation_noun(t);
     name = ddl_relation_name(d, t);
     switch (item->kind) {
     case DROP_CONSTRAINT:
@@ -109,7 +109,7 @@ static status add_readers(struct drop *p, uint32_t table, int16_t column, size_t
     for (size_t i = 0; i < p->table_count; i++) {
         const struct table_desc *t = p->tables[i];
 
-        if (t->kind == RELATION_VIEW && view_reads(t, table, column))
+        if (t->view_text != NULL && view_reads(t, table, column))
             TRY_RETURN(add_item(p, DROP_RELATION, t->oid, 0, false, cause));
         for (size_t k = 0; k < t->policy_count; k++)
             if (policy_reads(&t->policies[k], table, column))
@@ -141,7 +141,7 @@ static status add_grouping_views(struct drop *p, const struct table_desc *t, siz
     for (size_t i = 0; i < p->table_count; i++) {
         bool needs;
 
-        if (p->tables[i]->kind != RELATION_VIEW || !view_reads(p->tables[i], t->oid, 0))
+        if (p->tables[i]->view_text == NULL || !view_reads(p->tables[i], t->oid, 0))
             continue;
         TRY_RETURN(view_needs_key(p->d, p->tables[i], t->oid, &needs));
         if (needs)
@@ -156,7 +156,7 @@ static status add_defaults(struct drop *p, uint32_t relation, size_t cause)
     for (size_t i = 0; i < p->table_count; i++) {
         const struct table_desc *t = p->tables[i];
 
-        for (size_t j = 0; t->kind == RELATION_TABLE && j < t->column_count; j++) {
+        for (size_t j = 0; j < t->column_count; j++) {
             const struct column_desc *c = &t->columns[j];
             bool                      reads;
 
@@ -514,13 +514,14 @@ static status missing(const struct ddl *d, const PgQuery__DropStmt *s, const cha
 
 static status wrong_kind(const struct table_desc *t, const char *name, const char *kind)
 {
-    const char *is = t == NULL ? "index" : relation_kind_name(t->kind);
+    const char *is = t == NULL ? "index" : relation_noun(t);
     bool        vowel = kind[0] == 'i';
 
     return status_hint(
         status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not %s %s", name, vowel ? "an" : "a", kind),
         "Use DROP %s to remove %s %s.",
         is[0] == 't'   ? "TABLE"
+        : is[0] == 'm' ? "MATERIALIZED VIEW"
         : is[0] == 'v' ? "VIEW"
         : is[0] == 's' ? "SEQUENCE"
                        : "INDEX",
@@ -543,15 +544,18 @@ static status find_relation(const struct ddl *d, const PgQuery__DropStmt *s,
                             struct drop_item *out, bool *found)
 {
     const struct table_desc *t;
-    const char              *schema, *name, *kind_name = relation_kind_name(kind);
-    size_t                   index;
+    const char              *schema, *name,
+        *kind_name = s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW
+                         ? "materialized view"
+                         : relation_kind_name(kind);
+    size_t index;
 
     *found = false;
     node_names(node, &schema, &name);
     TRY_RETURN(catalog_hold_guarded(d->v, schema, name, HOLD_CHANGE, may_drop, &t, &index));
     if (t == NULL)
         return missing(d, s, kind_name, schema, name);
-    if (kind != (index != SIZE_MAX ? RELATION_INDEX : t->kind))
+    if (!ddl_equal(kind_name, index != SIZE_MAX ? "index" : relation_noun(t)))
         return wrong_kind(index != SIZE_MAX ? NULL : t, name, kind_name);
     TRY_RETURN(ddl_check_kind(t, WANT_ANY));
     *out = index != SIZE_MAX ? (struct drop_item){DROP_INDEX, t->oid, t->indexes[index].oid}
@@ -597,6 +601,9 @@ static status find_target(const struct ddl *d, const PgQuery__DropStmt *s,
     case PG_QUERY__OBJECT_TYPE__OBJECT_VIEW:
         d->result->tag = "DROP VIEW";
         return find_relation(d, s, node, RELATION_VIEW, out, found);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
+        d->result->tag = "DROP MATERIALIZED VIEW";
+        return find_relation(d, s, node, RELATION_TABLE, out, found);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE:
         d->result->tag = "DROP SEQUENCE";
         return find_relation(d, s, node, RELATION_SEQUENCE, out, found);
@@ -615,9 +622,6 @@ static status find_target(const struct ddl *d, const PgQuery__DropStmt *s,
 static const char *absent_kind(PgQuery__ObjectType type, const char **tag)
 {
     switch (type) {
-    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
-        *tag = "DROP MATERIALIZED VIEW";
-        return "materialized view";
     case PG_QUERY__OBJECT_TYPE__OBJECT_TYPE:
         *tag = "DROP TYPE";
         return "type";

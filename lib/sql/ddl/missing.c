@@ -68,9 +68,7 @@ static const struct node_name statements[] = {
     NODE(IMPORT_FOREIGN_SCHEMA_STMT, "IMPORT FOREIGN SCHEMA"),
     NODE(LISTEN_STMT, "LISTEN"),
     NODE(LOAD_STMT, "LOAD"),
-    NODE(MERGE_STMT, "MERGE"),
     NODE(NOTIFY_STMT, "NOTIFY"),
-    NODE(REFRESH_MAT_VIEW_STMT, "REFRESH MATERIALIZED VIEW"),
     NODE(RULE_STMT, "CREATE RULE"),
     NODE(SEC_LABEL_STMT, "SECURITY LABEL"),
 };
@@ -97,7 +95,6 @@ static const struct node_name objects[] = {
     OBJECT(FUNCTION, "functions"),
     OBJECT(LANGUAGE, "languages"),
     OBJECT(LARGEOBJECT, "large objects"),
-    OBJECT(MATVIEW, "materialized views"),
     OBJECT(OPCLASS, "operator classes"),
     OBJECT(OPERATOR, "operators"),
     OBJECT(OPFAMILY, "operator families"),
