@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "sql/exec/guard.h"
 #include "sql/exec/spill.h"
 #include "sql/types/array.h"
 
@@ -14,7 +15,8 @@ enum {
 };
 
 struct span {
-    slice start, end; /* [start, end); an empty end is open */
+    slice  start, end; /* [start, end); an empty end is open */
+    size_t fixed;      /* bytes of `start` that equalities have given */
 };
 
 struct scan_op {
@@ -32,6 +34,7 @@ struct scan_op {
     struct txn_cursor *cursor;
     size_t             batch_rows; /* grows: a LIMIT above may want few */
     struct buf         key;
+    struct scan_guard  guard;
 };
 
 static status scan_open(struct op *op)
@@ -82,7 +85,8 @@ static void add_span(struct scan_op *o, slice start, slice end)
 {
     ARENA_GROW(o->op.arena, o->spans, o->span_count, o->span_capacity);
     o->spans[o->span_count++] =
-        (struct span){arena_copy(o->op.arena, start), arena_copy(o->op.arena, end)};
+        (struct span){arena_copy(o->op.arena, start), arena_copy(o->op.arena, end),
+                      o->by_points ? start.size : o->key.size};
 }
 
 /* All keys that begin with what stands in o->key. */
@@ -309,6 +313,9 @@ static status find_spans(struct scan_op *o)
     if (o->finders == NULL || !o->by_points)
         TRY_RETURN(add_spans(o, 0));
     order_spans(o);
+    for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++)
+        TRY_RETURN(
+            scan_guard(&o->op, &o->guard, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
     return STATUS_OK;
 }
 

@@ -122,6 +122,10 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
 status table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                      enum lock_wait wait, struct arena *a, struct table_row *row,
                      struct txn_row *lock) MUST_CHECK;
+/* Before table_lock_seen() of the rows of a batch, whose keys are in `keys`: see
+ * txn_lock_seen_span(). */
+status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)
+    MUST_CHECK;
 /* Lock a row that the statement has read, in order to delete it: see txn_lock_seen(). */
 status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
     MUST_CHECK;

@@ -52,6 +52,21 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     return STATUS_OK;
 }
 
+status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)
+{
+    size_t count = batch_live_count(b);
+    slice  first, last;
+
+    if (count == 0 || !txn_locks_spans(t->txn))
+        return STATUS_OK;
+    first = keys->values[batch_live_row(b, 0)].s;
+    last = keys->values[batch_live_row(b, count - 1)].s;
+    if (slice_cmp(first, last) >= 0)
+        return STATUS_OK;
+    buf_set(&t->key, row_full_key(t, first));
+    return txn_lock_seen_span(t->txn, buf_slice(&t->key), row_full_key(t, last));
+}
+
 status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
 {
     uint32_t mark = mark_locks(t);
