@@ -88,7 +88,7 @@ status ddl_claim_relation(const struct ddl *d, const struct schema_desc *schema,
                           bool *taken) MUST_CHECK;
 
 /* What a statement's relation must be: bits of 1 << kind. */
-enum { WANT_TABLE = 1, WANT_VIEW = 2, WANT_SEQUENCE = 4, WANT_ANY = 7 };
+enum { WANT_TABLE = 1, WANT_VIEW = 2, WANT_SEQUENCE = 4, WANT_MATERIALIZED = 8, WANT_ANY = 15 };
 status ddl_check_kind(const struct table_desc *t, unsigned want) MUST_CHECK;
 /* Find the relation and hold it exclusively. UNDEFINED_TABLE, or *out NULL with `missing_ok`;
  * WRONG_OBJECT_TYPE; INSUFFICIENT_PRIVILEGE for system tables, and for all but the owner. */
@@ -329,8 +329,19 @@ status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s)
  * the name is, which is the caller's to refuse. */
 status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not_exists,
                    bool *taken, struct table_desc **out) MUST_CHECK;
+/* INVALID_TABLE_DEFINITION: the table is not temporary. */
+status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action) MUST_CHECK;
 status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s) MUST_CHECK;
+/* Row `at` of a query's result, as a new row of such a table. It borrows from the batch. */
+void   table_row_of_batch(const struct batch *b, size_t at, struct table_row *row);
+/* The columns of a table that a query fills. */
+status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
+                              const struct query *q, struct table_desc *t) MUST_CHECK;
 status ddl_create_table_as(const struct ddl *d, const PgQuery__CreateTableAsStmt *s) MUST_CHECK;
+status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAsStmt *s) MUST_CHECK;
+status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s) MUST_CHECK;
+status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt *s) MUST_CHECK;
+status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *s) MUST_CHECK;
 status ddl_select_into(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
 status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s) MUST_CHECK;
 status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s) MUST_CHECK;
