@@ -219,7 +219,7 @@ struct scan_state {
     size_t          capacity, bytes;
 };
 
-static void scan_add(struct scan_state *s, slice key, slice value)
+static void scan_add(struct scan_state *s, slice key, slice value, hlc_ts ts)
 {
     struct kv_scan *scan = s->scan;
     struct arena   *a = scan->arena;
@@ -231,7 +231,7 @@ static void scan_add(struct scan_state *s, slice key, slice value)
                                    capacity * sizeof *scan->rows);
         s->capacity = capacity;
     }
-    scan->rows[scan->row_count++] = (struct kv_row){arena_copy(a, key), arena_copy(a, value)};
+    scan->rows[scan->row_count++] = (struct kv_row){arena_copy(a, key), arena_copy(a, value), ts};
     s->bytes += key.size + value.size;
 }
 
@@ -269,7 +269,7 @@ static status scan_rows(struct engine_iter *it, const struct kv_read *read, stru
         }
         if (it->tombstone)
             continue;
-        scan_add(&s, it->key, it->value);
+        scan_add(&s, it->key, it->value, it->ts);
         if (scan_is_full(&s)) {
             scan->ended = KV_SCAN_LIMIT;
             scan->resume = resume_behind(scan, it->key);

@@ -86,7 +86,8 @@ status MAY_YIELD eval_get_newest_seen(struct evaluator *e, slice key, uint64_t h
 void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_id);
 
 struct kv_row {
-    slice key, value;
+    slice  key, value;
+    hlc_ts ts; /* of the version, if the scan asks for it */
 };
 
 /* Why a scan stopped. */
@@ -98,7 +99,7 @@ enum kv_scan_end {
 
 struct kv_scan {
     slice            start, end; /* empty `end`: no upper end */
-    bool             reverse;
+    bool             reverse, with_ts;
     size_t           rows_max, bytes_max; /* at least one row is read whatever its size */
     /* Results; rows and resume are in the arena. */
     struct arena    *arena;

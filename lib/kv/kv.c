@@ -304,8 +304,8 @@ static status take_rows(const struct ask *q, struct kv_scan *scan)
     scan->rows = ARENA_ARRAY(scan->arena, struct kv_row, rows->n_rows + 1);
     scan->row_count = rows->n_rows;
     for (size_t i = 0; i < rows->n_rows; i++)
-        scan->rows[i] =
-            (struct kv_row){pb_slice(rows->rows[i]->key), pb_slice(rows->rows[i]->value)};
+        scan->rows[i] = (struct kv_row){pb_slice(rows->rows[i]->key),
+                                        pb_slice(rows->rows[i]->value), rows->rows[i]->ts};
     scan->ended = (enum kv_scan_end)rows->ended;
     scan->resume = pb_slice(rows->resume);
     scan->uncertain_ts = rows->uncertain_ts;
@@ -327,6 +327,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     m.span = &span;
     m.at = q.at = &at;
     m.reverse = scan->reverse;
+    m.with_ts = scan->with_ts;
     m.rows_max = scan->rows_max;
     m.bytes_max = scan->bytes_max;
     q.request.of_case = KV__REQUEST__OF_SCAN;

@@ -3,6 +3,7 @@
  * A lock in this store's table is held while its lease is. A claim is held for `promise_us` after
  * its store has confirmed the stamp, because no successor grants a lock earlier. */
 #include "base/assert.h"
+#include "kv/advisory.h"
 #include "kv/kv_locks.h"
 
 enum {
@@ -160,6 +161,24 @@ status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certa
     t->owner.lost |= status_code(st) != ST_FEATURE_NOT_SUPPORTED;
     st_clear(st);
     return t->owner.lost ? locks_were_lost() : locks_have_moved();
+}
+
+uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
+{
+    uint64_t held_us = env_mono_us(kv->env);
+
+    if (t->owner.lost || !own_leases_hold(kv, t, 0))
+        return 0;
+    if (t->claims == NULL)
+        return held_us;
+    LIST_FOR_EACH (it, &t->claims->shares) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+
+        if (g->held_us + RECENT_US < held_us)
+            grants_ask(kv, g->stamp.node);
+        held_us = MIN(held_us, g->held_us);
+    }
+    return held_us;
 }
 
 Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,

@@ -5,7 +5,11 @@
  * times only if it was there all the time between, because locks are not given back before the end
  * of a transaction; so all edges that are left existed at once, and a cycle among them is no
  * phantom. The victim is the transaction of the cycle with the highest number, and the store where
- * it waits ends that wait. So there is one victim, even if several stores find the cycle. */
+ * it waits ends that wait. So there is one victim, even if several stores find the cycle.
+ *
+ * A session has one owner for each advisory lock, so no table sees a cycle over these. Here an edge
+ * leads to whichever owner of the blocker's session waits. A wait for an advisory lock is the victim
+ * before all others, since only its end makes a client give up its other advisory locks. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/kv_internal.h"
@@ -34,10 +38,10 @@ static int compare_edges(const void *x, const void *y, void *ctx)
     return (a->blocker > b->blocker) - (a->blocker < b->blocker);
 }
 
-static void add_edge(struct graph *g, uint64_t waiter, uint64_t wait, uint64_t blocker)
+static void add_edge(struct graph *g, struct lock_edge e)
 {
     ARENA_GROW(g->arena, g->edges, g->count, g->capacity);
-    g->edges[g->count++] = (struct lock_edge){waiter, wait, blocker};
+    g->edges[g->count++] = e;
 }
 
 static void add_own(struct kv *kv, struct graph *g)
@@ -47,7 +51,7 @@ static void add_own(struct kv *kv, struct graph *g)
         lock_table_edges(eval_locks(kv->evaluator), LONG_US, g->arena, &count);
 
     for (size_t i = 0; i < count; i++)
-        add_edge(g, edges[i].waiter, edges[i].wait, edges[i].blocker);
+        add_edge(g, edges[i]);
 }
 
 /* Treat a node that does not answer as one without waiters. */
@@ -68,14 +72,24 @@ static void add_others(struct kv *kv, uint64_t node, struct graph *g)
         return;
     }
     edges = q.answer->edges;
-    for (size_t i = 0; i < MIN(edges->n_waiters, MIN(edges->n_waits, edges->n_blockers)); i++)
-        add_edge(g, edges->waiters[i], edges->waits[i], edges->blockers[i]);
+    for (size_t i = 0; i < MIN(edges->n_waiters, MIN(edges->n_waits, edges->n_blockers)); i++) {
+        struct lock_edge e = {
+            .waiter = edges->waiters[i], .wait = edges->waits[i], .blocker = edges->blockers[i]};
+
+        if (i < edges->n_waiter_processes && i < edges->n_blocker_processes &&
+            i < edges->n_are_advisory) {
+            e.waiter_process = edges->waiter_processes[i];
+            e.blocker_process = edges->blocker_processes[i];
+            e.is_advisory = edges->are_advisory[i];
+        }
+        add_edge(g, e);
+    }
 }
 
 static void collect(struct kv *kv, struct graph *g)
 {
     uint64_t nodes[NODES_MAX];
-    size_t   count = kv_nodes(kv, nodes, NODES_MAX);
+    size_t   count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, NODES_MAX) : 0;
 
     for (size_t i = 0; i < count; i++) {
         if (nodes[i] != kv->options.node_id)
@@ -99,6 +113,23 @@ static void intersect(struct graph *g, const struct graph *other)
     g->count = kept;
 }
 
+static void follow_sessions(struct kv *kv, struct graph *g)
+{
+    struct umap waits; /* by process id */
+
+    umap_init(&waits, env_heap(kv->env));
+    for (size_t i = 0; i < g->count; i++)
+        if (g->edges[i].waiter_process != 0)
+            umap_put(&waits, g->edges[i].waiter_process, &g->edges[i]);
+    for (struct lock_edge *e = g->edges; e < g->edges + g->count; e++) {
+        const struct lock_edge *next = umap_get(&waits, e->blocker_process);
+
+        if (next != NULL && (e->is_advisory || next->is_advisory))
+            e->blocker = next->waiter;
+    }
+    umap_deinit(&waits);
+}
+
 static size_t first_edge_of(const struct graph *g, uint64_t waiter)
 {
     size_t low = 0, high = g->count;
@@ -114,12 +145,21 @@ static size_t first_edge_of(const struct graph *g, uint64_t waiter)
     return low;
 }
 
+static bool waits_for_advisory(const struct graph *g, uint64_t txn_id)
+{
+    size_t i = first_edge_of(g, txn_id);
+
+    return i < g->count && g->edges[i].waiter == txn_id && g->edges[i].is_advisory;
+}
+
 /* Compare transaction ids without the node number in their upper 16 bits. Otherwise the victim
  * would always be a transaction of the highest node. */
-static bool is_below(uint64_t txn_id, uint64_t than)
+static bool is_below(const struct graph *g, uint64_t txn_id, uint64_t than)
 {
     uint64_t a = txn_id << 16, b = than << 16;
 
+    if (waits_for_advisory(g, txn_id) != waits_for_advisory(g, than))
+        return waits_for_advisory(g, than);
     return a != b ? a < b : txn_id < than;
 }
 
@@ -141,7 +181,7 @@ static bool is_highest_of_cycle(struct kv *kv, const struct graph *g, uint64_t v
             uint64_t blocker = g->edges[i].blocker;
 
             found |= blocker == victim;
-            if (is_below(blocker, victim) && !umap_has(&seen, blocker)) {
+            if (is_below(g, blocker, victim) && !umap_has(&seen, blocker)) {
                 umap_put(&seen, blocker, kv);
                 queue[end++] = blocker;
             }
@@ -173,6 +213,7 @@ static void search_main(struct env *env, void *arg)
     collect(kv, &first);
     collect(kv, &second);
     intersect(&second, &first);
+    follow_sessions(kv, &second);
     break_cycles(kv, &second);
     arena_free(first.arena);
     kv->searching = false;
@@ -181,8 +222,7 @@ static void search_main(struct env *env, void *arg)
 
 void search_deadlocks(struct kv *kv)
 {
-    if (kv->options.rpc == NULL || kv->options.nodes == NULL || kv->searching ||
-        !lock_has_waited(eval_locks(kv->evaluator), LONG_US))
+    if (kv->searching || !lock_has_waited(eval_locks(kv->evaluator), LONG_US))
         return;
     kv->searching = background_start(kv, "kv deadlocks", search_main, kv);
 }

@@ -90,6 +90,7 @@ static void put_rows(struct served *s, const struct kv_scan *scan)
         kv__row__init(&each[i]);
         each[i].key = pb_bytes(scan->rows[i].key);
         each[i].value = pb_bytes(scan->rows[i].value);
+        each[i].ts = scan->with_ts ? scan->rows[i].ts : 0;
         out->rows[i] = &each[i];
     }
     out->ended = scan->ended;
@@ -104,6 +105,7 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
 {
     struct kv_read read;
     struct kv_scan scan = {.reverse = m->reverse,
+                           .with_ts = m->with_ts,
                            .rows_max = m->rows_max,
                            .bytes_max = MIN(m->bytes_max, (uint64_t)ROWS_BYTES_MAX),
                            .arena = s->arena};
@@ -574,11 +576,18 @@ static status serve_waits(struct served *s)
     out->waiters = ARENA_ARRAY(s->arena, uint64_t, count + 1);
     out->waits = ARENA_ARRAY(s->arena, uint64_t, count + 1);
     out->blockers = ARENA_ARRAY(s->arena, uint64_t, count + 1);
+    out->waiter_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
+    out->blocker_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
+    out->are_advisory = ARENA_ARRAY(s->arena, protobuf_c_boolean, count + 1);
     out->n_waiters = out->n_waits = out->n_blockers = count;
+    out->n_waiter_processes = out->n_blocker_processes = out->n_are_advisory = count;
     for (size_t i = 0; i < count; i++) {
         out->waiters[i] = edges[i].waiter;
         out->waits[i] = edges[i].wait;
         out->blockers[i] = edges[i].blocker;
+        out->waiter_processes[i] = edges[i].waiter_process;
+        out->blocker_processes[i] = edges[i].blocker_process;
+        out->are_advisory[i] = edges[i].is_advisory;
     }
     s->answer->of_case = KV__ANSWER__OF_EDGES;
     s->answer->edges = out;

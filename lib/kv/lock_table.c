@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/advisory.h"
 #include "kv/lock_internal.h"
 
 enum { BUCKETS_MIN = 256 };
@@ -174,11 +175,27 @@ static struct lock_hold *hold_of(const struct lock *l, const struct lock_owner *
     return NULL;
 }
 
+static bool is_same_holder(const struct lock *l, const struct lock_owner *a,
+                           const struct lock_owner *b)
+{
+    return a == b || (a->process_id == b->process_id && a->process_id != 0 &&
+                      advisory_key_take(lock_key(l), NULL));
+}
+
+static bool is_holder(const struct lock *l, const struct lock_owner *o)
+{
+    for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next) {
+        if (is_same_holder(l, h->owner, o))
+            return true;
+    }
+    return false;
+}
+
 bool lock_conflicts_with_holders(const struct lock *l, const struct lock_owner *o,
                                  enum lock_strength strength)
 {
     for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next) {
-        if (h->owner != o && lock_conflicts(h->strength, strength))
+        if (lock_conflicts(h->strength, strength) && !is_same_holder(l, h->owner, o))
             return true;
     }
     return false;
@@ -297,7 +314,10 @@ static void check_holders(const struct lock *l)
         ASSERT(h->lock == l);
         ASSERT(h->owner != NULL);
         ASSERT(h->strength != LOCK_NONE);
-        counts[h->strength]++;
+        if (!advisory_key_take(lock_key(l), NULL))
+            counts[h->strength]++;
+        else if (h->strength >= LOCK_NO_KEY_UPDATE)
+            ASSERT(!lock_conflicts_with_holders(l, h->owner, h->strength));
     }
     for (int a = LOCK_KEY_SHARE; a < LOCK_STRENGTH_COUNT; a++) {
         for (int b = a; b < LOCK_STRENGTH_COUNT; b++) {
@@ -431,7 +451,7 @@ status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint6
         l = lock_add(t, key, hash);
     else
         must_wait = lock_conflicts_with_holders(l, o, strength) ||
-                    (mine == NULL && conflicts_with_waiters(l, strength));
+                    (conflicts_with_waiters(l, strength) && !is_holder(l, o));
     if (l == NULL)
         return STATUS_OOM;
     if (must_wait && wait == LOCK_SKIP)
@@ -439,7 +459,7 @@ status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint6
     if (must_wait && wait == LOCK_NOWAIT)
         return not_available();
     if (must_wait)
-        return acquire_waiting(t, l, o, strength, mine != NULL, timeout_us, out);
+        return acquire_waiting(t, l, o, strength, is_holder(l, o), timeout_us, out);
     out->granted = grant(t, l, o, strength, o->stage) != NULL;
     DCHECK(lock_check(l));
     return out->granted ? STATUS_OK : STATUS_OOM;
@@ -458,6 +478,16 @@ bool lock_has_waited(const struct lock_table *t, uint64_t age_us)
            is_old(t, CONTAINER_OF(t->waiters.next, struct lock_waiter, link), age_us);
 }
 
+static struct lock_edge edge_of(const struct lock_waiter *w, const struct lock_owner *blocker)
+{
+    return (struct lock_edge){.waiter = w->owner->id,
+                              .wait = w->number,
+                              .blocker = blocker->id,
+                              .waiter_process = w->owner->process_id,
+                              .blocker_process = blocker->process_id,
+                              .is_advisory = advisory_key_take(lock_key(w->lock), NULL)};
+}
+
 struct lock_edge *lock_table_edges(const struct lock_table *t, uint64_t age_us, struct arena *a,
                                    size_t *count)
 {
@@ -471,13 +501,14 @@ struct lock_edge *lock_table_edges(const struct lock_table *t, uint64_t age_us, 
             break;
         for (const struct lock_hold *h = w->lock->holders; h != NULL && n < LOCK_EDGES_MAX;
              h = h->lock_next) {
-            if (h->owner != w->owner && lock_conflicts(h->strength, w->strength))
-                edges[n++] = (struct lock_edge){w->owner->id, w->number, h->owner->id};
+            if (lock_conflicts(h->strength, w->strength) &&
+                !is_same_holder(w->lock, h->owner, w->owner))
+                edges[n++] = edge_of(w, h->owner);
         }
         for (const struct lock_waiter *o = w->lock->waiters; o != w && n < LOCK_EDGES_MAX;
              o = o->next) {
             if (lock_conflicts(o->strength, w->strength))
-                edges[n++] = (struct lock_edge){w->owner->id, w->number, o->owner->id};
+                edges[n++] = edge_of(w, o->owner);
         }
     }
     *count = n;

@@ -7,7 +7,7 @@
  *
  * Invariants of each lock, checked whenever it changes in tests and in simulation; and of all by
  * lock_table_check():
- * 1. Two holders of one key do not conflict.
+ * 1. Two holders of one key do not conflict. On an advisory key, a session counts as one holder.
  * 2. The first waiter of a key conflicts with a holder; a key without holders has no waiters.
  * 3. An owner waits for one key at a time. */
 #ifndef LINERA_KV_LOCK_TABLE_H
@@ -128,6 +128,8 @@ enum { LOCK_EDGES_MAX = 10000 };
 struct lock_edge {
     uint64_t waiter, wait; /* transaction, and the table's number for this wait of it */
     uint64_t blocker;
+    uint32_t waiter_process, blocker_process;
+    bool     is_advisory; /* the key: see advisory.h */
 };
 struct lock_edge *lock_table_edges(const struct lock_table *t, uint64_t age_us, struct arena *a,
                                    size_t *count);

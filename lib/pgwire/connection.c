@@ -19,9 +19,25 @@ void connection_fatal(struct connection *c, status st)
     st_clear(st);
 }
 
+static status put_notifications(struct connection *c)
+{
+    struct session_notification n;
+
+    while (session_take_notification(c->session, &n)) {
+        wire_begin(&c->wire, 'A');
+        wire_put_i32(&c->wire, n.process_id);
+        wire_put_text(&c->wire, n.channel);
+        wire_put_text(&c->wire, n.payload);
+        wire_end(&c->wire);
+        TRY_RETURN(wire_flush_if_full(&c->wire));
+    }
+    return STATUS_OK;
+}
+
 static status ready(struct connection *c)
 {
-    session_report_settings(c->session);
+    session_get_ready(c->session);
+    TRY_RETURN(put_notifications(c));
     wire_begin(&c->wire, 'Z');
     buf_put_u8(&c->wire.out, (uint8_t)session_transaction_state(c->session));
     wire_end(&c->wire);
@@ -329,6 +345,36 @@ static status stopped(void)
     return status_new(ST_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 
+struct input_wait {
+    struct conn *conn;
+    uint64_t     deadline_us;
+};
+
+static status await_input(void *arg)
+{
+    const struct input_wait *w = arg;
+
+    return conn_readable_wait(w->conn, w->deadline_us);
+}
+
+/* Send notifications as they come, until the client speaks. */
+static status notify_while_idle(struct connection *c, uint64_t deadline_us)
+{
+    struct input_wait w = {c->conn, deadline_us};
+
+    while (c->idle && session_is_listening(c->session)) {
+        status st = session_await_notifications(c->session, await_input, &w);
+
+        if (st != STATUS_NO_DATA)
+            return st;
+        TRY_RETURN(put_notifications(c));
+        TRY_RETURN(wire_flush(&c->wire));
+        if (c->stopping != STOP_NOT)
+            return stopped();
+    }
+    return STATUS_OK;
+}
+
 /* The next message. A client may keep silent for as long as its session lets it; in the middle of a
  * pipeline or a COPY there is no such limit, as in PostgreSQL. */
 static status next_message(struct connection *c, char *type, slice *body)
@@ -340,7 +386,9 @@ static status next_message(struct connection *c, char *type, slice *body)
         c->at_rest && session_transaction_state(c->session) == 'I' && !wire_has_input(&c->wire);
     if (c->stopping == STOP_NOW || (c->stopping == STOP_WHEN_IDLE && c->idle))
         return stopped();
-    st = wire_read_message(&c->wire, deadline_us, type, body);
+    st = notify_while_idle(c, deadline_us);
+    if (st_ok(st))
+        st = wire_read_message(&c->wire, deadline_us, type, body);
     c->idle = false;
     if (status_code(st) == ST_CANCELLED) { /* the server stops, or somebody ends this session */
         st_clear(st);
@@ -384,6 +432,6 @@ status connection_serve(struct connection *c)
         if (status_code(st) == ST_NO_DATA)
             return STATUS_OK;
         if (!st_ok(st))
-            return st;
+            return session_explain_end(c->session, st);
     }
 }

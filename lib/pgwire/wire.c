@@ -328,6 +328,12 @@ status wire_check_size(const struct wire *w)
                       WIRE_MESSAGE_SIZE_MAX);
 }
 
+void wire_put_text(struct wire *w, slice text)
+{
+    buf_append_slice(&w->out, text);
+    buf_put_u8(&w->out, 0);
+}
+
 void wire_forget(struct wire *w)
 {
     buf_reset(&w->out);

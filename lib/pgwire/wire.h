@@ -92,6 +92,9 @@ static inline void wire_put_cstr(struct wire *w, const char *text)
     buf_append(&w->out, text, strlen(text) + 1);
 }
 
+/* A text and the zero byte that ends it. */
+void wire_put_text(struct wire *w, slice text);
+
 /* Drop all that was written and not yet sent. */
 void   wire_forget(struct wire *w);
 /* Send what was written. Blocks the fiber while the client does not read. MAY_YIELD. */

@@ -36,7 +36,8 @@ enum rpc_class {
     X(CATALOG, 50, KV, CALL, NODE, "takes back the lease on the catalog's version")                \
     X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
     X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")                    \
-    X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")
+    X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")                     \
+    X(NOTIFY, 54, KV, SEND, NODE, "a transaction with notifications has committed")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

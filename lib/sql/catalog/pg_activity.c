@@ -2,6 +2,7 @@
  * pg_blocking_pids(), pg_prepared_statements, pg_cursors. */
 #include <string.h>
 
+#include "kv/advisory.h"
 #include "kv/keys.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/rows.h"
@@ -86,6 +87,8 @@ static const char *wait_event_of(const struct lock_fact *l)
     enum object_kind kind;
     uint32_t         oid;
 
+    if (advisory_key_take(l->key_prefix, NULL))
+        return "advisory";
     if (!catalog_key_is_descriptor(l->key_prefix, &kind, &oid))
         return "tuple";
     return kind == OBJECT_TABLE ? "relation" : "object";
@@ -191,13 +194,43 @@ static const char *mode_name(bool relation, enum lock_strength strength)
     return (relation ? relations : rows)[strength];
 }
 
+static status finish_lock_row(struct rows *r, const struct lock_fact *l, const char *mode)
+{
+    row_text(r, COLUMN_AT(pg_locks, virtualtransaction),
+             arena_printf(r->a, "%u/%llu", l->process_id, (unsigned long long)l->txn_id));
+    if (l->process_id != 0)
+        row_int(r, COLUMN_AT(pg_locks, pid), l->process_id);
+    row_text(r, COLUMN_AT(pg_locks, mode), mode);
+    row_bool(r, COLUMN_AT(pg_locks, granted), l->granted);
+    row_bool(r, COLUMN_AT(pg_locks, fastpath), false);
+    return row_end(r);
+}
+
+/* The other strengths are those that a commit takes beside its session's lock. */
+static status advisory_row(struct rows *r, const struct lock_fact *l,
+                           const struct advisory_name *name)
+{
+    if (l->strength != LOCK_SHARE && l->strength != LOCK_UPDATE)
+        return STATUS_OK;
+    row_begin(r);
+    row_text(r, COLUMN_AT(pg_locks, locktype), "advisory");
+    row_int(r, COLUMN_AT(pg_locks, database), name->database_oid);
+    row_int(r, COLUMN_AT(pg_locks, classid), (uint32_t)(name->number >> 32));
+    row_int(r, COLUMN_AT(pg_locks, objid), (uint32_t)name->number);
+    row_int(r, COLUMN_AT(pg_locks, objsubid), name->form);
+    return finish_lock_row(r, l, l->strength == LOCK_SHARE ? "ShareLock" : "ExclusiveLock");
+}
+
 static status lock_row(struct rows *r, const struct lock_fact *l, const struct table_desc *of_row)
 {
-    enum object_kind kind;
-    uint32_t         oid = 0;
-    bool             descriptor = catalog_key_is_descriptor(l->key_prefix, &kind, &oid);
-    bool             relation = descriptor && kind == OBJECT_TABLE;
+    enum object_kind     kind;
+    uint32_t             oid = 0;
+    bool                 descriptor = catalog_key_is_descriptor(l->key_prefix, &kind, &oid);
+    bool                 relation = descriptor && kind == OBJECT_TABLE;
+    struct advisory_name name;
 
+    if (advisory_key_take(l->key_prefix, &name))
+        return advisory_row(r, l, &name);
     row_begin(r);
     row_text(r, COLUMN_AT(pg_locks, locktype),
              relation         ? "relation"
@@ -209,14 +242,7 @@ static status lock_row(struct rows *r, const struct lock_fact *l, const struct t
     } else if (descriptor) {
         row_int(r, COLUMN_AT(pg_locks, objid), oid);
     }
-    row_text(r, COLUMN_AT(pg_locks, virtualtransaction),
-             arena_printf(r->a, "%u/%llu", l->process_id, (unsigned long long)l->txn_id));
-    if (l->process_id != 0)
-        row_int(r, COLUMN_AT(pg_locks, pid), l->process_id);
-    row_text(r, COLUMN_AT(pg_locks, mode), mode_name(descriptor, l->strength));
-    row_bool(r, COLUMN_AT(pg_locks, granted), l->granted);
-    row_bool(r, COLUMN_AT(pg_locks, fastpath), false);
-    return row_end(r);
+    return finish_lock_row(r, l, mode_name(descriptor, l->strength));
 }
 
 status scan_pg_locks(struct rows *r)
@@ -284,7 +310,7 @@ static datum *blockers_of(struct arena *a, const struct activity *all, size_t at
                                  : umap_has(&ahead, l->txn_id);
         bool is_listed = *count > 0 && ids[*count - 1].i == l->process_id; /* holds and waits */
 
-        if (blocks && !is_listed && l->txn_id != waiter->txn_id)
+        if (blocks && !is_listed && l->process_id != waiter->process_id)
             ids[(*count)++].i = l->process_id;
     }
     umap_deinit(&ahead);

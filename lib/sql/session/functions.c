@@ -18,3 +18,18 @@ FN(pg_postmaster_start_time)
     out->i = s->server->start_us;
     return STATUS_OK;
 }
+
+/* Unique in the cluster. It grows with time on one node, not from node to node. */
+FN(pg_current_xact_id)
+{
+    if (call->context->txn == NULL)
+        return status_new(ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
+    out->i = (int64_t)(txn_id(call->context->txn) & INT64_MAX);
+    return STATUS_OK;
+}
+
+FN(pg_current_xact_id_if_assigned)
+{
+    *null = call->context->txn == NULL || !txn_has_writes(call->context->txn);
+    return *null ? STATUS_OK : fn_pg_current_xact_id(call, args, nulls, out, null);
+}

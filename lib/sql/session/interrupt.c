@@ -32,8 +32,10 @@ static uint64_t look_at_sessions(struct sql_server *server)
 
     LIST_FOR_EACH (it, &server->sessions) {
         struct sql_session *s = CONTAINER_OF(it, struct sql_session, link);
-        uint64_t            at_us = now_us + LOOK_US;
+        uint64_t            at_us = advisory_watch(s);
 
+        if (at_us == 0)
+            at_us = now_us + LOOK_US;
         if (s->running && s->deadline_us != 0 && s->deadline_us <= now_us)
             interrupt(s, s->deadline_kind);
         else if (s->running && s->sink->is_gone != NULL && s->sink->is_gone(s->sink))
@@ -167,6 +169,21 @@ void session_terminate(struct sql_session *s)
     s->terminated = true;
     s->interrupt = INTERRUPT_NONE; /* or the statement's end would clear the cancellation */
     fiber_cancel(s->fiber);
+}
+
+void session_end(struct sql_session *s, status reason)
+{
+    st_clear(s->end_reason);
+    s->end_reason = reason;
+    session_terminate(s);
+}
+
+status session_explain_end(struct sql_session *s, status st)
+{
+    if (st_ok(s->end_reason))
+        return st;
+    st_clear(st);
+    return status_copy(s->end_reason);
 }
 
 /* ---- idle sessions ---- */

@@ -70,6 +70,7 @@ static status statement_ended(struct sql_session *s, status st)
     /* As in PostgreSQL, a block's first query takes the snapshot even if it reads no row. */
     if (s->txn != NULL && s->block != BLOCK_IMPLICIT && s->context.queried)
         (void)txn_read_ts(s->txn);
+    advisory_sweep(s);
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
     s->has_paid = false;
@@ -132,6 +133,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
 {
     struct retry retry = {0};
 
+    s->is_final = false;
     for (;; q->is_retry = true) {
         size_t mark = 0;
         status st;
@@ -143,11 +145,16 @@ static inline status run_request(struct sql_session *s, struct request *q)
         st = q->attempt(s, q);
         if (st_ok(st))
             return st;
-        st = q->is_alone ? restart(s, st, &retry, mark) : replay_retry(s, st, q->node, q->portal);
+        if (UNLIKELY(s->is_final))
+            replay_off(s);
+        else
+            st = q->is_alone ? restart(s, st, &retry, mark)
+                             : replay_retry(s, st, q->node, q->portal);
         if (!st_ok(st)) {
             s->context.busy_table = 0; /* the client's next transaction may be another one */
             return st;
         }
+        advisory_undo_statement(s);
     }
 }
 
@@ -388,6 +395,7 @@ void session_note_error(struct sql_session *s)
     st_clear(transaction_end_statement(s, true)); /* a failing end never fails */
     if (s->block == BLOCK_NONE)
         portals_close_all(s);
+    advisory_sweep(s);
 }
 
 static status attempt_commit(struct sql_session *s, struct request *q)
@@ -537,7 +545,9 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
 {
     struct request q = {.attempt = attempt_parsed, .node = stmt->node, .text = stmt->text};
 
-    q.is_alone = !s->several && s->block == BLOCK_NONE && statement_is_plannable(stmt->node);
+    q.is_alone = !s->several && s->block == BLOCK_NONE &&
+                 (statement_is_plannable(stmt->node) ||
+                  stmt->node->node_case == PG_QUERY__NODE__NODE_NOTIFY_STMT);
     return run_simple(s, &q);
 }
 

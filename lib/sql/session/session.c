@@ -17,6 +17,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/exec/write.h"
 #include "sql/parse/fingerprint.h"
+#include "sql/session/feed.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/timezone.h"
 
@@ -97,6 +98,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     umap_init(&s->role_usages, s->heap);
     init_process_ids(s);
     peers_start(s);
+    s->feed = feed_new(env, txns, &s->account);
     s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_step, s};
     s->job_kinds[1] = (struct job_kind){ANALYZE_JOB_KIND, auto_analyze_step, s};
     st = session_watch_start(s);
@@ -120,6 +122,7 @@ void sql_server_free(struct sql_server *s)
         return;
     ASSERT(s->session_count == 0);
     peers_stop(s);
+    feed_free(s->feed);
     umap_deinit(&s->by_process_id);
     limits_free(s);
     auto_analyze_stop(s);
@@ -623,8 +626,9 @@ static void report(void *ctx, const char *name, const char *value)
     s->settings_changed = true; /* told before the next ReadyForQuery, if it still holds then */
 }
 
-void session_report_settings(struct sql_session *s)
+void session_get_ready(struct sql_session *s)
 {
+    advisory_sweep(s);
     if (!s->settings_changed)
         return;
     s->settings_changed = false;
@@ -771,6 +775,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->identity.is_superuser = true; /* the default of the setting */
     s->usage = &server->no_usage;
     audited_init(s);
+    advisory_init(s);
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->settings = settings_new(s->heap, &s->account, apply, report, s);
@@ -837,7 +842,7 @@ status session_open(struct sql_server *server, const struct session_start *start
     s->start_us = s->context.statement_start_us;
     s->open = true;
     s->settings_changed = true;
-    session_report_settings(s);
+    session_get_ready(s);
     *out = s;
     return STATUS_OK;
 
@@ -856,6 +861,9 @@ void session_close(struct sql_session *s)
     if (s->block != BLOCK_NONE)
         transaction_rollback(s);
     portals_close_all(s);
+    advisory_deinit(s);
+    notify_free(s);
+    st_clear(s->end_reason);
     replay_free(s);
     session_close_all_statements(s);
     plan_cache_free(s->plans);

@@ -204,9 +204,24 @@ void   session_close_portal(struct sql_session *s, const char *name);
  * then it rolls back what was implicit, or marks an explicit transaction as failed. */
 status session_sync(struct sql_session *s, bool failed) MUST_CHECK;
 
-/* Tell the sink of reported settings (ParameterStatus) whose value is another than it was told
- * last: before each ReadyForQuery, as PostgreSQL does. */
-void session_report_settings(struct sql_session *s);
+/* Before each ReadyForQuery, as PostgreSQL does: release the advisory locks of a transaction that
+ * has ended, and tell the sink of reported settings (ParameterStatus) that have changed. */
+void session_get_ready(struct sql_session *s);
+
+struct session_notification {
+    uint32_t process_id;
+    slice    channel, payload; /* borrowed until the next call or yield */
+};
+/* False: none waits, or a transaction is open. Never yields. */
+bool   session_take_notification(struct sql_session *s, struct session_notification *out);
+bool   session_is_listening(const struct sql_session *s);
+/* For a listening session: return what `wait` returns, a cancellable wait for the client. NO_DATA:
+ * notifications have come first. A fiber_cancel() at the same time may be lost then. */
+status session_await_notifications(struct sql_session *s, status (*wait)(void *arg), void *arg)
+    MUST_CHECK;
+
+/* The connection ends with `st`, which is taken over. Returns it, or the session's own reason. */
+status session_explain_end(struct sql_session *s, status st) MUST_CHECK;
 
 /* How long the client may now keep silent (idle_in_transaction_session_timeout and
  * idle_session_timeout), as a deadline; 0: as long as it likes. Between statements only. */

@@ -11,6 +11,8 @@
 #include "sql/bind/bind.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
+#include "sql/session/advisory.h"
+#include "sql/session/notify.h"
 #include "sql/session/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
@@ -20,6 +22,7 @@
 #include "sql/statement/runner.h"
 #include "txn/txn.h"
 
+struct feed;
 struct fiber;
 struct fn_call;
 struct held_rows;
@@ -69,6 +72,7 @@ struct sql_server {
     struct background         background;
     struct job_kind           job_kinds[2];
     struct job_runner        *jobs;
+    struct feed              *feed;
     struct temp_sweeper      *temp_sweeper;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
@@ -139,7 +143,8 @@ struct savepoint {
     size_t            settings_mark;
     txn_savepoint_id  txn_savepoint;
     size_t            deferred_count; /* foreign-key checks put off before it */
-    bool              read_only;      /* the transaction, when it was made */
+    size_t            notify_mark;
+    bool              read_only; /* the transaction, when it was made */
 };
 
 struct sql_session {
@@ -196,6 +201,12 @@ struct sql_session {
     bool                   is_counted;    /* against limits of connections */
     bool                   has_paid;      /* the running statement was counted against the rate */
     enum interrupt         deadline_kind; /* what deadline_us stands for */
+
+    struct advisory_locks advisory;
+    struct notifying     *notifying;       /* notify.c; NULL before its first use */
+    status                end_reason;      /* of session_end(); owned */
+    bool                  is_final;        /* the running statement must not be attempted again */
+    bool                  shares_snapshot; /* the transaction has exported or imported it */
 };
 
 /* session.c: by process id. */
@@ -306,6 +317,8 @@ status session_check_interrupts(struct sql_context *c) MUST_CHECK;
 void   session_cancel(struct sql_session *s);
 /* End the session: a cancellation that stays, as at the server's end. */
 void   session_terminate(struct sql_session *s);
+/* The same, and tell its client why; `reason` is taken over. */
+void   session_end(struct sql_session *s, status reason);
 
 /* ---- peers.c ---- */
 

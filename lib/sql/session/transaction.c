@@ -128,6 +128,8 @@ static void forget(struct sql_session *s)
     while (s->savepoints != NULL)
         savepoint_pop(s);
     deferred_checks_cut(s->context.deferred, 0);
+    advisory_end_since(s, 0);
+    notify_rollback_to(s, 0);
     catalog_view_close(s->view);
     txn_free(s->txn);
     s->view = NULL;
@@ -136,6 +138,7 @@ static void forget(struct sql_session *s)
     s->context.catalog = NULL;
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
+    s->shares_snapshot = s->advisory.has_acquired = false;
 }
 
 /* The attempt before this one gave way to a job. This one holds nothing yet, so it can wait. */
@@ -176,6 +179,7 @@ status transaction_begin_statement(struct sql_session *s)
             replay_new_transaction(s);
         }
         TRY_RETURN(begin(s));
+        TRY_RETURN(advisory_confirm(s));
         return LIKELY(s->context.busy_table == 0) ? STATUS_OK : await_busy_table(s);
     }
     if (!s->context.queried)
@@ -185,7 +189,9 @@ status transaction_begin_statement(struct sql_session *s)
     identity_follow_names(s);
     if (s->search_path_changed)
         session_apply_search_path(s);
-    return txn_confirm_locks(s->txn);
+    TRY_RETURN(advisory_confirm(s));
+    TRY_RETURN(txn_confirm_locks(s->txn));
+    return advisory_catch_up(s);
 }
 
 void transaction_abandon(struct sql_session *s)
@@ -202,18 +208,24 @@ void transaction_rollback(struct sql_session *s)
     transaction_abandon(s);
 }
 
+static status commit(struct sql_session *s)
+{
+    TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
+    TRY_RETURN(ddl_on_commit(&s->context));
+    TRY_RETURN(notify_before_commit(s));
+    TRY_RETURN(advisory_fence(s));
+    return txn_commit(s->txn);
+}
+
 status transaction_commit(struct sql_session *s)
 {
     status st;
 
     portals_close_all(s);
-    st = s->txn != NULL ? deferred_checks_run(&s->context, s->context.deferred) : STATUS_OK;
-    if (st_ok(st) && s->txn != NULL)
-        st = ddl_on_commit(&s->context);
-    if (st_ok(st) && s->txn != NULL)
-        st = txn_commit(s->txn);
-    else if (s->txn != NULL)
+    st = s->txn != NULL ? commit(s) : STATUS_OK;
+    if (!st_ok(st))
         txn_rollback(s->txn);
+    notify_after_commit(s, st_ok(st));
     forget(s);
     settings_end_transaction(s->settings, st_ok(st));
     auto_analyze_wake(s->server);
@@ -241,6 +253,8 @@ status transaction_end_statement(struct sql_session *s, bool failed)
                                 s->savepoints != NULL ? s->savepoints->deferred_count : 0);
             settings_rollback_to(s->settings,
                                  s->savepoints != NULL ? s->savepoints->settings_mark : 0);
+            notify_rollback_to(s, s->savepoints != NULL ? s->savepoints->notify_mark : 0);
+            advisory_end_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
             /* Others need not wait for the locks of work that can no longer commit. */
             if (s->savepoints != NULL)
                 return txn_rollback_to(s->txn, s->savepoints->txn_savepoint);
@@ -489,6 +503,7 @@ static status savepoint_set(struct sql_session *s, const char *name)
     p->settings_mark = settings_mark(s->settings);
     p->txn_savepoint = id;
     p->deferred_count = deferred_checks_count(s->context.deferred);
+    p->notify_mark = notify_mark(s);
     p->read_only = txn_is_read_only(s->txn);
     p->outer = s->savepoints;
     s->savepoints = p;
@@ -532,11 +547,28 @@ static status savepoint_rollback(struct sql_session *s, const char *name)
     portals_close_since(s, p->txn_savepoint);
     TRY_RETURN(txn_rollback_to(s->txn, p->txn_savepoint));
     deferred_checks_cut(s->context.deferred, p->deferred_count);
+    notify_rollback_to(s, p->notify_mark);
+    advisory_end_since(s, p->txn_savepoint);
     while (s->savepoints != p)
         savepoint_pop(s);
     settings_rollback_to(s->settings, p->settings_mark);
     s->block = BLOCK_EXPLICIT;
     return STATUS_OK;
+}
+
+static status not_prepared(void)
+{
+    return status_new(ST_FEATURE_NOT_SUPPORTED,
+                      "prepared transactions (PREPARE TRANSACTION) are not supported");
+}
+
+/* It ends the block, whatever comes of it. */
+static status prepare_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
+{
+    bool could_commit = s->block == BLOCK_EXPLICIT;
+
+    TRY_RETURN(rollback_block(s, stmt));
+    return could_commit ? not_prepared() : STATUS_OK;
 }
 
 status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
@@ -564,8 +596,10 @@ status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt
     case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO:
         *tag = "ROLLBACK";
         return savepoint_rollback(s, stmt->savepoint_name);
+    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_PREPARE:
+        *tag = "ROLLBACK";
+        return prepare_block(s, stmt);
     default:
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "prepared transactions (PREPARE TRANSACTION) are not supported");
+        return not_prepared();
     }
 }

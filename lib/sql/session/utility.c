@@ -328,6 +328,8 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         TRY_RETURN(ddl_discard_temp(&s->context));
         settings_reset_all(s->settings);
         sequence_session_reset(s->context.sequences);
+        advisory_unlock_all(s);
+        TRY_RETURN(notify_unlisten(s, SLICE_EMPTY));
         return identity_set(s, SETTING_SESSION_AUTHORIZATION, NULL, SETTING_FOR_SESSION);
     case PG_QUERY__DISCARD_MODE__DISCARD_PLANS:
         *tag = "DISCARD PLANS";
@@ -435,6 +437,8 @@ static bool needs_snapshot(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_VARIABLE_SHOW_STMT:
     case PG_QUERY__NODE__NODE_CONSTRAINTS_SET_STMT:
     case PG_QUERY__NODE__NODE_FETCH_STMT:
+    case PG_QUERY__NODE__NODE_LISTEN_STMT:
+    case PG_QUERY__NODE__NODE_NOTIFY_STMT:
     case PG_QUERY__NODE__NODE_UNLISTEN_STMT:
         return false;
     default:
@@ -489,9 +493,15 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
         *tag = "LOCK TABLE";
         return maintenance_lock(s, node->lock_stmt);
     case PG_QUERY__NODE__NODE_UNLISTEN_STMT:
-        *tag = "UNLISTEN"; /* nothing is listened to, so there is nothing to end: connection pools
-                              send this */
-        return STATUS_OK;
+        *tag = "UNLISTEN";
+        return notify_unlisten(s, slice_cstr(node->unlisten_stmt->conditionname));
+    case PG_QUERY__NODE__NODE_LISTEN_STMT:
+        *tag = "LISTEN";
+        return notify_listen(s, slice_cstr(node->listen_stmt->conditionname));
+    case PG_QUERY__NODE__NODE_NOTIFY_STMT:
+        *tag = "NOTIFY";
+        return notify_send(s, slice_cstr(node->notify_stmt->conditionname),
+                           slice_cstr(node->notify_stmt->payload));
     default:
         if (ddl_handles(node))
             return run_ddl(s, node, text, tag);

@@ -1,0 +1,369 @@
+#include "sql/session/advisory.h"
+
+#include "cluster/version.h"
+#include "kv/advisory.h"
+#include "kv/hash.h"
+#include "sql/func/implement.h"
+#include "sql/session/session_internal.h"
+
+enum {
+    LOCK_COST = 512, /* bytes, with the lock table's part */
+    WATCH_US = 100 * 1000,
+    UNPROVED_US = 1800 * 1000, /* a store keeps the locks of a silent node for two seconds */
+};
+
+struct advisory_lock {
+    struct kv_txn    holder;
+    char             key[ADVISORY_KEY_SIZE + 1]; /* the last byte tells whether it is shared */
+    uint64_t         count;                      /* of the session's calls, less its unlocks */
+    uint64_t         new_count;                  /* of these, in the running statement */
+    bool             is_of_transaction;
+    txn_savepoint_id savepoint; /* the innermost one when the transaction first took it */
+    uint64_t         held_us;   /* it is known to have been held then */
+};
+
+/* What a call asks for. */
+enum { SHARED = 1 << 0, TRY_ONLY = 1 << 1, OF_TRANSACTION = 1 << 2 };
+
+static struct kv *kv_of(const struct sql_session *s)
+{
+    return txn_system_kv(s->server->txns);
+}
+
+static slice key_of(const struct advisory_lock *l)
+{
+    return slice_make(l->key, ADVISORY_KEY_SIZE);
+}
+
+static bool is_shared(const struct advisory_lock *l)
+{
+    return l->key[ADVISORY_KEY_SIZE] != 0;
+}
+
+static bool is_used(const struct advisory_lock *l)
+{
+    return l->count > 0 || l->is_of_transaction;
+}
+
+/* Start with *at = 0; NULL behind the last. */
+static struct advisory_lock *next_lock(const struct sql_session *s, size_t *at)
+{
+    slice key;
+    void *l;
+
+    return hmap_count(&s->advisory.by_key) > 0 && hmap_next(&s->advisory.by_key, at, &key, &l)
+               ? l
+               : NULL;
+}
+
+/* ---- releasing ---- */
+
+static void lock_free(struct sql_session *s, struct advisory_lock *l)
+{
+    mem_account_release(&s->account, LOCK_COST);
+    heap_free(l);
+}
+
+/* The next client may ask another node as soon as this one answers, so wait for the stores. */
+static void release(struct sql_session *s, struct kv_txn *const *holders, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct advisory_lock *l = CONTAINER_OF(holders[i], struct advisory_lock, holder);
+
+        hmap_remove(&s->advisory.by_key, slice_make(l->key, sizeof l->key));
+    }
+    kv_end_and_wait(kv_of(s), holders, count);
+    for (size_t i = 0; i < count; i++)
+        lock_free(s, CONTAINER_OF(holders[i], struct advisory_lock, holder));
+}
+
+static void release_unused(struct sql_session *s)
+{
+    struct kv_txn       **holders = NULL;
+    size_t                count = 0, capacity = 0;
+    struct advisory_lock *l;
+
+    s->advisory.has_unused = false;
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        if (is_used(l))
+            continue;
+        HEAP_GROW(s->heap, holders, count, capacity);
+        holders[count++] = &l->holder;
+    }
+    release(s, holders, count);
+    heap_free(holders);
+}
+
+void advisory_sweep(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; s->advisory.has_new && (l = next_lock(s, &at)) != NULL;)
+        l->new_count = 0;
+    s->advisory.has_new = false;
+    if (UNLIKELY(s->advisory.has_unused))
+        release_unused(s);
+}
+
+void advisory_undo_statement(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        l->count -= MIN(l->count, l->new_count);
+        l->new_count = 0;
+        s->advisory.has_unused |= !is_used(l);
+    }
+}
+
+void advisory_end_since(struct sql_session *s, txn_savepoint_id savepoint)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        l->is_of_transaction &= l->savepoint < savepoint;
+        s->advisory.has_unused |= !is_used(l);
+    }
+}
+
+void advisory_unlock_all(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;)
+        l->count = 0;
+    release_unused(s);
+}
+
+void advisory_init(struct sql_session *s)
+{
+    hmap_init(&s->advisory.by_key, s->heap);
+}
+
+void advisory_deinit(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        kv_end(kv_of(s), &l->holder, false);
+        lock_free(s, l);
+    }
+    hmap_deinit(&s->advisory.by_key);
+}
+
+/* ---- proving that they are held ---- */
+
+/* Nothing but the end of its connection tells a client that it no longer has a lock. */
+static status end_session(struct sql_session *s)
+{
+    session_end(s, status_detail(status_new(ST_CONNECTION_FAILURE,
+                                            "terminating connection because an advisory lock "
+                                            "was lost"),
+                                 "This node and the node that kept the lock were out of contact."));
+    return status_new(ST_ADMIN_SHUTDOWN, "the session is ending");
+}
+
+static status confirm(struct sql_session *s, struct advisory_lock *l, enum kv_certainty certainty)
+{
+    status st = kv_confirm_locks(kv_of(s), &l->holder, certainty);
+
+    if (status_code(st) != ST_SERIALIZATION)
+        return st;
+    s->is_final = true;
+    if (l->count == 0)
+        return st;
+    st_clear(st);
+    return end_session(s);
+}
+
+status advisory_confirm(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;)
+        TRY_RETURN(confirm(s, l, KV_LOCKS_RECENT));
+    return STATUS_OK;
+}
+
+/* The commit proves the locks of its own transaction only, so that takes each lock too. Its weaker
+ * strengths exclude the same holders, and pg_locks can tell them apart. */
+static status fence(struct sql_session *s, const struct advisory_lock *l, bool *is_taken_away)
+{
+    return txn_lock(s->txn, key_of(l), is_shared(l) ? LOCK_KEY_SHARE : LOCK_NO_KEY_UPDATE,
+                    LOCK_SKIP, is_taken_away);
+}
+
+status advisory_fence(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        bool is_taken_away = false;
+
+        if (txn_has_writes(s->txn) && !kv_is_alone(kv_of(s)))
+            TRY_RETURN(fence(s, l, &is_taken_away));
+        l->holder.owner.lost |= is_taken_away;
+        TRY_RETURN(confirm(s, l, KV_LOCKS_CURRENT));
+    }
+    return STATUS_OK;
+}
+
+uint64_t advisory_watch(struct sql_session *s)
+{
+    uint64_t              now_us;
+    struct advisory_lock *l;
+
+    if (LIKELY(hmap_count(&s->advisory.by_key) == 0) || s->terminated || kv_is_alone(kv_of(s)))
+        return 0;
+    now_us = env_mono_us(s->server->env);
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        uint64_t held_us = kv_locks_held_at(kv_of(s), &l->holder);
+
+        l->held_us = MAX(l->held_us, held_us);
+        if (l->count > 0 && (l->holder.owner.lost || l->held_us + UNPROVED_US < now_us)) {
+            st_clear(end_session(s));
+            return 0;
+        }
+    }
+    return now_us + WATCH_US;
+}
+
+/* REPEATABLE READ keeps its snapshot, as in PostgreSQL. READ COMMITTED takes a new one anyway. */
+status advisory_catch_up(struct sql_session *s)
+{
+    if (LIKELY(!s->advisory.has_acquired))
+        return STATUS_OK;
+    s->advisory.has_acquired = false;
+    return txn_isolation(s->txn) == TXN_SERIALIZABLE && s->resume == NULL && !s->shares_snapshot
+               ? txn_try_catch_up(s->txn)
+               : STATUS_OK;
+}
+
+/* ---- the SQL functions ---- */
+
+static void put_key(const struct fn_call *call, const datum *args, unsigned flags,
+                    char key[ADVISORY_KEY_SIZE + 1])
+{
+    struct advisory_name name = {.database_oid = call->context->database_oid,
+                                 .form = (uint8_t)call->arg_count,
+                                 .number = (uint64_t)args[0].i};
+
+    if (call->arg_count == 2)
+        name.number = name.number << 32 | (uint32_t)args[1].i;
+    advisory_key_put(key, &name);
+    key[ADVISORY_KEY_SIZE] = (char)(flags & SHARED);
+}
+
+/* *out is NULL when another session has the lock and the call does not wait. */
+static status acquire(struct sql_session *s, slice key, unsigned flags, struct advisory_lock **out)
+{
+    struct kv_lock        request = {.strength = flags & SHARED ? LOCK_SHARE : LOCK_UPDATE,
+                                     .wait = flags & TRY_ONLY ? LOCK_SKIP : LOCK_WAIT,
+                                     .timeout_us = txn_lock_timeout(s->txn)};
+    struct advisory_lock *l;
+    status                st;
+
+    TRY_RETURN(gate_require(s->server->txns, GATE_SIGNALS));
+    TRY_RETURN(mem_account_room(&s->account, LOCK_COST));
+    mem_account_charge(&s->account, LOCK_COST);
+    l = heap_must_alloc(s->heap, 1, sizeof *l);
+    memcpy(l->key, key.data, sizeof l->key);
+    l->holder.owner.id = txn_system_next_id(s->server->txns);
+    l->holder.owner.process_id = s->process_id;
+    request.key = key_of(l);
+    request.hash = key_hash(request.key);
+    st = kv_lock(kv_of(s), &l->holder, &request);
+    if (st_ok(st) && request.granted) {
+        l->held_us = env_mono_us(s->server->env);
+        hmap_put(&s->advisory.by_key, key, l);
+        s->advisory.has_acquired = true;
+        *out = l;
+        return STATUS_OK;
+    }
+    /* Another attempt would keep the other locks, and meet the same deadlock. */
+    s->is_final |= status_code(st) == ST_DEADLOCK;
+    kv_end(kv_of(s), &l->holder, false); /* also a grant that has crossed the time-out */
+    lock_free(s, l);
+    return st;
+}
+
+static status lock(struct fn_call *call, const datum *args, unsigned flags, datum *out)
+{
+    char                  key[ADVISORY_KEY_SIZE + 1];
+    struct sql_session   *s;
+    struct advisory_lock *l;
+
+    TRY_RETURN(session_of_call(call, &s));
+    put_key(call, args, flags, key);
+    l = hmap_get(&s->advisory.by_key, slice_make(key, sizeof key));
+    if (l == NULL)
+        TRY_RETURN(acquire(s, slice_make(key, sizeof key), flags, &l));
+    if (flags & TRY_ONLY)
+        out->b = l != NULL;
+    else
+        out->s = SLICE_EMPTY;
+    if (l == NULL)
+        return STATUS_OK;
+    if (!(flags & OF_TRANSACTION)) {
+        l->count++;
+        l->new_count++;
+        s->advisory.has_new = s->context.touched_outside = true;
+    } else if (!l->is_of_transaction) {
+        l->is_of_transaction = true;
+        l->savepoint = txn_innermost_savepoint(s->txn);
+    }
+    return STATUS_OK;
+}
+
+static status unlock(struct fn_call *call, const datum *args, unsigned flags, datum *out)
+{
+    char                  key[ADVISORY_KEY_SIZE + 1];
+    struct sql_session   *s;
+    struct advisory_lock *l;
+
+    TRY_RETURN(session_of_call(call, &s));
+    put_key(call, args, flags, key);
+    l = hmap_get(&s->advisory.by_key, slice_make(key, sizeof key));
+    out->b = l != NULL && l->count > 0;
+    if (!out->b) {
+        s->context.notice(&s->context, "WARNING",
+                          status_new(ST_SUCCESS, "you don't own a lock of type %s",
+                                     flags & SHARED ? "ShareLock" : "ExclusiveLock"));
+        return STATUS_OK;
+    }
+    s->is_final = s->context.touched_outside = true;
+    TRY_RETURN(confirm(s, l, KV_LOCKS_CURRENT)); /* true says that it was held up to here */
+    l->count--;
+    if (!is_used(l))
+        release(s, &(struct kv_txn *){&l->holder}, 1);
+    return STATUS_OK;
+}
+
+#define ADVISORY_FN(name, action, flags)                                                           \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        return action(call, args, flags, out);                                                     \
+    }
+
+ADVISORY_FN(pg_advisory_lock, lock, 0)
+ADVISORY_FN(pg_advisory_lock_shared, lock, SHARED)
+ADVISORY_FN(pg_try_advisory_lock, lock, TRY_ONLY)
+ADVISORY_FN(pg_try_advisory_lock_shared, lock, TRY_ONLY | SHARED)
+ADVISORY_FN(pg_advisory_xact_lock, lock, OF_TRANSACTION)
+ADVISORY_FN(pg_advisory_xact_lock_shared, lock, OF_TRANSACTION | SHARED)
+ADVISORY_FN(pg_try_advisory_xact_lock, lock, OF_TRANSACTION | TRY_ONLY)
+ADVISORY_FN(pg_try_advisory_xact_lock_shared, lock, OF_TRANSACTION | TRY_ONLY | SHARED)
+ADVISORY_FN(pg_advisory_unlock, unlock, 0)
+ADVISORY_FN(pg_advisory_unlock_shared, unlock, SHARED)
+
+FN(pg_advisory_unlock_all)
+{
+    struct sql_session *s;
+
+    TRY_RETURN(session_of_call(call, &s));
+    if (hmap_count(&s->advisory.by_key) > 0)
+        s->is_final = s->context.touched_outside = true;
+    advisory_unlock_all(s);
+    out->s = SLICE_EMPTY;
+    return STATUS_OK;
+}

@@ -1,0 +1,27 @@
+-- Settings that tools read and set: kinds, units, ranges, and who may change them when.
+select current_setting('max_connections')::int > 0, current_setting('block_size'), current_setting('ssl') in ('on', 'off');
+set random_page_cost = 1.10;
+set effective_cache_size = '1GB';
+set vacuum_cost_delay = '300us';
+set maintenance_work_mem = 131072;
+set wal_sender_timeout = '1.5min';
+set plan_cache_mode = FORCE_custom_plan;
+select name, setting, unit, vartype, context, source, min_val, max_val, current_setting(name) from pg_settings
+    where name in ('random_page_cost', 'effective_cache_size', 'vacuum_cost_delay', 'maintenance_work_mem', 'wal_sender_timeout', 'plan_cache_mode') order by 1;
+set random_page_cost = -1;
+set random_page_cost = 'NaN';
+set random_page_cost = '1kB';
+set effective_cache_size = '1min';
+set max_connections = 5;
+set fsync = off;
+set log_connections = on;
+set block_size = 1;
+begin;
+set local enable_seqscan = off;
+set synchronous_commit = off;
+commit;
+select current_setting('enable_seqscan'), current_setting('synchronous_commit');
+reset all;
+select name, setting, source from pg_settings where name in ('random_page_cost', 'enable_seqscan') order by 1;
+set client_encoding = '''utf-8''';
+show client_encoding;
