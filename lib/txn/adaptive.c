@@ -33,7 +33,8 @@ static bool has_written(const struct txn_trace *trace, uint32_t table)
 void txn_system_learn(struct txn_system *s, const struct txn_trace *trace)
 {
     for (size_t i = 0; i < trace->read_count; i++) {
-        if (has_written(trace, trace->reads[i].table))
+        /* Guards can deadlock before the first write. */
+        if (trace->reads[i].level != GUARD_NONE || has_written(trace, trace->reads[i].table))
             lessons_count_loss(&s->lessons, s->env, &trace->reads[i]);
     }
 }
