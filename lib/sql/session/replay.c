@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
+#include "txn/adaptive.h"
 
 enum {
     STEPS_MAX = 256,
@@ -23,13 +24,14 @@ struct step {
 };
 
 struct replay {
-    struct arena *arena; /* texts */
-    struct step  *steps;
-    size_t        count, capacity, bytes, mark;
-    struct retry  retry;
-    bool          off; /* this transaction is not run again */
-    bool          running;
-    bool          retrying; /* the statement that had failed runs again */
+    struct arena    *arena; /* texts */
+    struct step     *steps;
+    size_t           count, capacity, bytes, mark;
+    struct retry     retry;
+    struct txn_trace trace; /* for adaptive locks, which learn from what no replay has saved */
+    bool             off;   /* this transaction is not run again */
+    bool             running;
+    bool             retrying; /* the statement that had failed runs again */
 };
 
 struct replay *replay_new(struct heap *heap)
@@ -93,8 +95,19 @@ void replay_off(struct sql_session *s)
 
 /* ---- keeping what has run ---- */
 
+static void follow(struct sql_session *s)
+{
+    if (s->block == BLOCK_EXPLICIT && s->txn != NULL)
+        txn_follow(s->txn, settings_get_int(s->settings, SETTING_ADAPTIVE_LOCKS) != 0
+                               ? &s->replay->trace
+                               : NULL);
+    else
+        s->replay->trace.read_count = 0;
+}
+
 void replay_begin(struct sql_session *s)
 {
+    follow(s);
     s->replay->mark = s->sink->mark(s->sink);
     s->context.touched_outside = false;
     s->sink->digest_begin(s->sink);
@@ -238,6 +251,7 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
         s->context.statement_start_us = e->start_us;
         s->sink = sink->silent(sink);
         s->sink->digest_begin(s->sink);
+        follow(s);
         st = run_step(s, e);
         digest = s->sink->digest_end(s->sink);
         TRY_RETURN(st);
@@ -326,7 +340,8 @@ static status hold_again(struct sql_session *s, struct portal *x)
     return prepared_revalidate(&s->context, x->run.statement);
 }
 
-status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
+static status try_replay(struct sql_session *s, status st, const PgQuery__Node *node,
+                         struct portal *x)
 {
     enum txn_block was = s->block;
     struct txn    *kept = NULL;
@@ -364,5 +379,15 @@ status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node,
         return again;
     }
     st_clear(again);
+    return st;
+}
+
+status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
+{
+    struct txn_trace lost = s->replay->trace; /* a replay begins a new one */
+
+    st = try_replay(s, st, node, x);
+    if (status_is_conflict(st))
+        txn_system_learn(s->server->txns, &lost);
     return st;
 }
