@@ -33,6 +33,7 @@ static const struct {
     [CLAUSE_RETURNING]        = {"RETURNING", "RETURNING", NULL, false, false, true},
     [CLAUSE_VALUES]           = {"VALUES", "VALUES", NULL, false, false, true},
     [CLAUSE_VALUES_SINGLE]    = {"VALUES", "VALUES", NULL, false, true, true},
+    [CLAUSE_MERGE_WHEN]       = {"MERGE WHEN", "MERGE WHEN conditions", NULL, false, false, true},
     [CLAUSE_POLICY]           = {"POLICY", "policy expressions", NULL, false, false, true},
     [CLAUSE_CHECK]            = {"CHECK", "check constraints", "check constraint", false, false, true},
     [CLAUSE_DEFAULT]          = {"DEFAULT", "DEFAULT expressions", "DEFAULT expression", false, false, false},
@@ -206,7 +207,7 @@ static status bind_by_kind(struct scope *s, const PgQuery__Node *node)
     case NODE(DELETE_STMT):
         return bind_delete(s, node->delete_stmt);
     case NODE(MERGE_STMT):
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "MERGE is not supported");
+        return bind_merge(s, node->merge_stmt);
     default:
         return status_new(ST_FEATURE_NOT_SUPPORTED, "this statement cannot be planned");
     }
@@ -221,6 +222,8 @@ static enum query_kind kind_of(const PgQuery__Node *node)
         return QUERY_UPDATE;
     case NODE(DELETE_STMT):
         return QUERY_DELETE;
+    case NODE(MERGE_STMT):
+        return QUERY_MERGE;
     default:
         return QUERY_SELECT;
     }
@@ -284,6 +287,15 @@ status bind_view_text(struct sql_context *c, struct arena *a, const struct table
         if (!q->targets[i].hidden)
             q->targets[i].name = view->columns[column++].name;
     *out = q;
+    return arena_check(a);
+}
+
+status bind_materialized(struct sql_context *c, struct arena *a, const struct table_desc *view,
+                         struct query **out)
+{
+    struct binder b = {.c = c, .a = a, .text = slice_cstr(view->view_text), .view = view};
+
+    TRY_RETURN(bind_view_query(&b, out));
     return arena_check(a);
 }
 

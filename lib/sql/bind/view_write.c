@@ -102,6 +102,15 @@ static const char *verb_of(enum query_kind kind)
     return kind == QUERY_INSERT ? "insert into" : kind == QUERY_UPDATE ? "update" : "delete from";
 }
 
+static status not_updatable(const struct scope *s, const struct table_desc *view,
+                            const struct column_desc *column)
+{
+    return status_detail(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"",
+                   verb_of(s->q->kind), column->name, view->name),
+        "View columns that are not columns of their base relation are not updatable.");
+}
+
 static status read_step(struct scope *s, const struct table_desc *view, struct view_step *out)
 {
     struct sql_context *c = s->b->c;
@@ -117,8 +126,13 @@ static status read_step(struct scope *s, const struct table_desc *view, struct v
                            "Write to the tables that the view reads instead.");
     *out = (struct view_step){.view = view, .query = q, .role = view_reader(view, c->user_oid)};
     out->columns = ARENA_ARRAY(s->b->a, int16_t, view->column_count + 1);
-    for (size_t i = 0; i < view->column_count; i++)
+    for (size_t i = 0; i < view->column_count; i++) {
         out->columns[i] = plain_column(q, i);
+        /* Each INSERT assigns a column that has a default. */
+        if (s->q->kind == QUERY_INSERT && out->columns[i] == 0 &&
+            view->columns[i].default_text != NULL)
+            return not_updatable(s, view, &view->columns[i]);
+    }
     return catalog_hold_by_oid(c->catalog, q->tables[0]->table->oid, HOLD_WRITE, &out->next);
 }
 
@@ -218,10 +232,7 @@ status target_column(struct scope *s, const struct column_desc **column, uint32_
         int16_t                 number = step->columns[(*column)->number - 1];
 
         if (number == 0)
-            return status_detail(
-                status_new(ST_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"",
-                           verb_of(s->q->kind), (*column)->name, step->view->name),
-                "View columns that are not columns of their base relation are not updatable.");
+            return not_updatable(s, step->view, *column);
         *column = &step->next->columns[number - 1];
         table_ref_need(s->b->a, s->q->tables[step->next_entry], number, privilege);
     }

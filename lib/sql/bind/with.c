@@ -17,9 +17,17 @@ static status check_name(struct scope *s, const PgQuery__WithClause *w, size_t a
 
 static status check_cte(struct scope *s, const PgQuery__CommonTableExpr *c)
 {
-    if (c->ctequery->node_case != NODE(SELECT_STMT))
-        return binder_unsupported(s->b, c->location,
-                                  "data-modifying statements in WITH are not supported");
+    bool writes = c->ctequery->node_case != NODE(SELECT_STMT);
+
+    if (c->ctequery->node_case == NODE(MERGE_STMT))
+        return binder_unsupported(s->b, c->location, "MERGE not supported in WITH query");
+    if (writes && s->parent != NULL)
+        return binder_unsupported(
+            s->b, c->location,
+            "WITH clause containing a data-modifying statement must be at the top level");
+    if (writes && s->b->views_closed)
+        return binder_unsupported(s->b, -1,
+                                  "views must not contain data-modifying statements in WITH");
     if (c->search_clause != NULL || c->cycle_clause != NULL)
         return binder_unsupported(s->b, c->location, "SEARCH and CYCLE of WITH are not supported");
     return STATUS_OK;

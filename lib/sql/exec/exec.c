@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/bind/authorize.h"
-#include "sql/catalog/statistics.h"
 #include "sql/exec/op.h"
+#include "sql/exec/write.h"
 
 static struct heap *heap_of(struct sql_context *c)
 {
@@ -104,10 +104,45 @@ status execution_keep_view(struct execution *x)
     return txn_keep_view(x->c->txn, &x->view);
 }
 
+static status drain_if_writing(struct execution *x, const struct subplan *s)
+{
+    struct kept_row   *rows;
+    struct spill_tape *tape;
+    size_t             count;
+
+    return s->node->kind == PLAN_MODIFY ? cte_rows(x, s->id, SIZE_MAX, &rows, &count, &tape)
+                                        : STATUS_OK;
+}
+
+/* Those that nothing reads run last, and the last of them first, as in PostgreSQL. */
+status execution_finish_writes(struct execution *x)
+{
+    x->has_written = true;
+    for (size_t i = 0; i < x->plan->subplan_count; i++)
+        if (!x->plan->subplans[i]->is_unread)
+            TRY_RETURN(drain_if_writing(x, x->plan->subplans[i]));
+    for (size_t i = x->plan->subplan_count; i-- > 0;)
+        TRY_RETURN(drain_if_writing(x, x->plan->subplans[i]));
+    return x->writes != NULL ? write_session_finish(x->writes) : STATUS_OK;
+}
+
+/* A SELECT writes before its first row, because its client may never ask for the last one. It then
+ * reads what preceded the statement. */
+static status write_first(struct execution *x)
+{
+    const struct query_access *access = x->plan->query->access;
+
+    if (x->has_written || x->plan->root->kind == PLAN_MODIFY || access == NULL || !access->writes)
+        return STATUS_OK;
+    TRY_RETURN(execution_keep_view(x));
+    return execution_finish_writes(x);
+}
+
 static status next_batch(struct execution *x)
 {
     status st;
 
+    TRY_RETURN(write_first(x));
     if (x->view == NULL)
         return op_next(x->root, &x->pending);
     txn_use_view(x->c->txn, x->view);
@@ -122,9 +157,6 @@ status execution_next(struct execution *x, size_t rows_max, const struct batch *
         status st = x->done ? STATUS_NO_DATA : next_batch(x);
 
         if (!st_ok(st)) {
-            if (st == STATUS_NO_DATA && !x->done && x->plan->root->kind == PLAN_MODIFY)
-                catalog_note_changes(x->c->catalog, x->plan->root->modify->layout->desc->oid,
-                                     x->row_count);
             x->done = true;
             x->pending = NULL;
             return st == STATUS_NO_DATA ? st : txn_confirm_error(x->c->txn, st);
@@ -148,6 +180,7 @@ void execution_close(struct execution *x)
         return;
     op_close(x->root);
     subplans_close(x);
+    write_session_close(x->writes);
     txn_cursor_close(x->view);
     arena_free(x->arena);
 }

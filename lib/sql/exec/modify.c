@@ -1,4 +1,4 @@
-/* INSERT, UPDATE, DELETE. The input finds rows; this locks them, looks again when they changed
+/* INSERT, UPDATE, DELETE, MERGE. The input finds rows; this locks them, looks again when they changed
  * meanwhile (READ COMMITTED), computes the new row over the wide row (plan/node.h) and writes it.
  *
  * Reads see what precedes the statement, so no row is met twice. RETURNING's rows are
@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/catalog/statistics.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/op.h"
 #include "sql/exec/write.h"
@@ -14,7 +15,6 @@
 struct modify_op {
     struct op                 op;
     const struct plan_modify *plan;
-    struct write_session     *session;
     struct write_target      *target;
     size_t                    columns, inputs; /* of the target; of the input */
     struct eval             **assignments, **returning, **conflict_sets, **checks;
@@ -26,8 +26,10 @@ struct modify_op {
     struct batch              raw;
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
+    uint64_t                  row_count;
     bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
+    bool has_rivals;    /* a WITH query writes, and an expression may start it */
     bool done;
 };
 
@@ -59,6 +61,8 @@ static const char *command_name(const struct modify_op *o)
         return o->op.x->feed != NULL ? "COPY FROM" : "INSERT";
     case QUERY_UPDATE:
         return "UPDATE";
+    case QUERY_MERGE:
+        return "MERGE";
     default:
         ASSERT(o->plan->kind == QUERY_DELETE);
         return "DELETE";
@@ -81,12 +85,16 @@ static status modify_open(struct op *op)
     o->wide_nulls = ARENA_ARRAY(x->arena, bool, width);
     table_row_init(m->layout, x->arena, &o->old);
     table_row_init(m->layout, x->arena, &o->row);
-    o->session = write_session_new(x->c, x->arena);
-    TRY_RETURN(write_target_open(o->session, m->write, &o->target));
+    if (x->writes == NULL)
+        x->writes = write_session_new(x->c, x->arena);
+    TRY_RETURN(write_target_open(x->writes, m->write, &o->target));
     o->needs_columns = m->kind != QUERY_DELETE || m->returning_count > 0 ||
                        (m->recheck != NULL && txn_isolation(x->c->txn) == TXN_READ_COMMITTED) ||
                        write_delete_needs_columns(o->target);
     o->has_seen_rows = op->node->left->kind == PLAN_SCAN && !op->node->left->scan.keys_only;
+    for (size_t i = 0; i < x->plan->subplan_count; i++)
+        o->has_rivals |= x->plan->subplans[i]->node->kind == PLAN_MODIFY &&
+                         x->plan->subplans[i]->node != op->node;
     o->assignments = ARENA_ARRAY(x->arena, struct eval *, m->assignment_count);
     for (size_t i = 0; i < m->assignment_count; i++)
         TRY_RETURN(eval_compile(&x->eval, m->assignments[i].value, &o->assignments[i]));
@@ -102,11 +110,6 @@ static status modify_open(struct op *op)
         row_shape_from_types(x, op->node->raw_types, m->returning_count, &o->shape);
     }
     return STATUS_OK;
-}
-
-static void modify_close(struct op *op)
-{
-    write_session_close(((struct modify_op *)op)->session);
 }
 
 static status modify_rewind(struct op *op)
@@ -141,8 +144,8 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
                            const struct table_row *row)
 {
     const struct table_layout *l = o->plan->layout;
-    bool                       is_old =
-        check->kind == ROW_CHECK_CONFLICT_READ || check->kind == ROW_CHECK_CONFLICT_UPDATE;
+    bool is_old = check->kind != ROW_CHECK_INSERT && check->kind != ROW_CHECK_UPDATE;
+    bool is_merged = check->kind == ROW_CHECK_MERGE_UPDATE || check->kind == ROW_CHECK_MERGE_DELETE;
 
     if (check->kind == ROW_CHECK_VIEW)
         return with_failing_row(status_new(ST_WITH_CHECK_VIOLATION,
@@ -150,7 +153,8 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
                                            check->name),
                                 o->op.x->c, l, row, o->plan->given);
     return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                      "new row violates row-level security policy%s%s for table \"%s\"",
+                      "%s row violates row-level security policy%s%s for table \"%s\"",
+                      is_merged ? "target" : "new",
                       check->name != NULL ? arena_printf(o->op.rows, " \"%s\"", check->name) : "",
                       is_old ? " (USING expression)" : "", l->desc->name);
 }
@@ -186,7 +190,7 @@ static status keep_returning(struct modify_op *o, const struct table_row *row)
     struct kept_row r;
 
     TRY_RETURN(run_checks(o, ROW_CHECK_VIEW, row));
-    o->op.x->row_count++;
+    o->row_count++;
     if (n == 0)
         return STATUS_OK;
     wide_target(o, row);
@@ -202,21 +206,36 @@ static status keep_returning(struct modify_op *o, const struct table_row *row)
     return STATUS_OK;
 }
 
-/* ---- INSERT ---- */
-
-static status compute_insert(struct modify_op *o)
+static status assign(struct modify_op *o, size_t first, size_t count)
 {
     struct eval_row wide = wide_row(o);
 
-    memset(o->row.nulls, true, o->columns);
-    for (size_t i = 0; i < o->plan->assignment_count; i++) {
+    for (size_t i = first; i < first + count; i++) {
         size_t at = (size_t)o->plan->assignments[i].column - 1;
 
         TRY_RETURN(
             eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]));
     }
-    return complete_row(o, ROW_CHECK_INSERT);
+    return STATUS_OK;
 }
+
+/* Update the locked row to o->row, or delete it if `row` is NULL. A WITH query may have written it
+ * while its conditions and new values were computed: then that change stands. */
+static status write_locked(struct modify_op *o, struct table_row *row)
+{
+    struct txn_row lock = {0};
+
+    if (o->has_rivals)
+        TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_NO_KEY_UPDATE,
+                                 LOCK_WAIT, o->op.rows, NULL, &lock));
+    if (lock.own_command)
+        return STATUS_OK;
+    TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
+                           : write_delete(o->target, &o->old));
+    return keep_returning(o, row != NULL ? row : &o->old);
+}
+
+/* ---- INSERT ---- */
 
 static status cannot_affect_twice(void)
 {
@@ -228,7 +247,7 @@ static status cannot_affect_twice(void)
 
 static enum lock_strength update_strength(const struct modify_op *o)
 {
-    return o->plan->locks_key || o->plan->kind != QUERY_UPDATE ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
+    return o->plan->locks_key || o->plan->kind == QUERY_INSERT ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
 }
 
 /* DO UPDATE on the row that was there. *again: it has gone meanwhile, insert once more. */
@@ -265,8 +284,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
                             &o->row.nulls[at]));
     }
     TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
-    TRY_RETURN(write_update(o->target, &o->old, &o->row));
-    return keep_returning(o, &o->row);
+    return write_locked(o, &o->row);
 }
 
 static status insert_or_resolve(struct modify_op *o)
@@ -294,9 +312,11 @@ static status insert_or_resolve(struct modify_op *o)
     return STATUS_OK;
 }
 
-static status insert_row(struct modify_op *o)
+static status insert_row(struct modify_op *o, size_t first, size_t count)
 {
-    TRY_RETURN(compute_insert(o));
+    memset(o->row.nulls, true, o->columns);
+    TRY_RETURN(assign(o, first, count));
+    TRY_RETURN(complete_row(o, ROW_CHECK_INSERT));
     if (o->plan->on_conflict != NULL)
         return insert_or_resolve(o);
     TRY_RETURN(write_insert(o->target, &o->row));
@@ -329,21 +349,13 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
     return STATUS_OK;
 }
 
-static status update_row(struct modify_op *o)
+static status update_row(struct modify_op *o, size_t first, size_t count)
 {
-    struct eval_row wide = wide_row(o);
-
     memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
     memcpy(o->row.nulls, o->old.nulls, o->columns);
-    for (size_t i = 0; i < o->plan->assignment_count; i++) {
-        size_t at = (size_t)o->plan->assignments[i].column - 1;
-
-        TRY_RETURN(
-            eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]));
-    }
+    TRY_RETURN(assign(o, first, count));
     TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
-    TRY_RETURN(write_update(o->target, &o->old, &o->row));
-    return keep_returning(o, &o->row);
+    return write_locked(o, &o->row);
 }
 
 static status change_row(struct modify_op *o, const struct batch *b, size_t at)
@@ -356,13 +368,129 @@ static status change_row(struct modify_op *o, const struct batch *b, size_t at)
     TRY_RETURN(lock_row(o, key->values[at].s, &take));
     if (!take)
         return STATUS_OK;
-    if (o->plan->kind == QUERY_UPDATE)
-        return update_row(o);
-    TRY_RETURN(write_delete(o->target, &o->old));
-    return keep_returning(o, &o->old);
+    return o->plan->kind == QUERY_UPDATE ? update_row(o, 0, o->plan->assignment_count)
+                                         : write_locked(o, NULL);
+}
+
+/* ---- MERGE ---- */
+
+/* The first action whose condition holds for the wide row. NULL: none, or DO NOTHING. */
+static status choose_action(struct modify_op *o, bool is_matched, const struct merge_action **out)
+{
+    struct eval_row wide = wide_row(o);
+
+    *out = NULL;
+    for (size_t i = 0; i < o->plan->action_count; i++) {
+        const struct merge_action *action = &o->plan->actions[i];
+        bool                       holds = action->is_matched == is_matched;
+
+        if (holds && action->condition >= 0)
+            TRY_RETURN(
+                eval_condition(o->assignments[action->condition], &wide, o->op.rows, &holds));
+        if (holds) {
+            *out = action->kind != QUERY_SELECT ? action : NULL;
+            break;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Only a row that gets an action is locked, so a condition is first asked of the snapshot's row. */
+static status choose_before_lock(struct modify_op *o, slice key, const struct merge_action **out)
+{
+    const struct merge_action *first = o->plan->actions, *end = first + o->plan->action_count;
+    bool                       found = true;
+
+    while (first < end && !first->is_matched)
+        first++;
+    if (first < end && first->condition >= 0) {
+        TRY_RETURN(
+            table_get(write_target_table(o->target), key, o->op.rows, NULL, &o->old, &found));
+        wide_target(o, &o->old);
+    }
+    *out = NULL;
+    return found ? choose_action(o, true, out) : STATUS_OK;
+}
+
+/* Whether the locked row, which has changed meanwhile, still joins with the source's row. */
+static status still_matches(struct modify_op *o, bool *out)
+{
+    struct eval_row wide = wide_row(o);
+
+    *out = true;
+    if (o->recheck != NULL)
+        TRY_RETURN(eval_condition(o->recheck, &wide, o->op.rows, out));
+    return *out ? eval_condition(o->assignments[0], &wide, o->op.rows, out) : STATUS_OK;
+}
+
+/* *is_matched turns false when another transaction has deleted the row, or moved it out of the join. */
+static status merge_matched(struct modify_op *o, slice key, bool *is_matched)
+{
+    const struct merge_action *action;
+    struct txn_row             lock;
+
+    TRY_RETURN(choose_before_lock(o, key, &action));
+    if (action == NULL)
+        return STATUS_OK;
+    o->old.key = key;
+    TRY_RETURN(table_get_for(write_target_table(o->target), key,
+                             action->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o),
+                             LOCK_WAIT, o->op.rows, &o->old, &lock));
+    if (lock.own_command)
+        return status_hint(
+            status_new(ST_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time"),
+            "Ensure that not more than one source row matches any one target row.");
+    *is_matched = table_row_remains(&lock);
+    if (*is_matched)
+        wide_target(o, &o->old);
+    if (*is_matched && lock.changed)
+        TRY_RETURN(still_matches(o, is_matched));
+    if (*is_matched && lock.changed)
+        TRY_RETURN(choose_action(o, true, &action));
+    if (!*is_matched || action == NULL)
+        return STATUS_OK;
+    if (action->kind == QUERY_DELETE) {
+        TRY_RETURN(run_checks(o, ROW_CHECK_MERGE_DELETE, &o->old));
+        return write_locked(o, NULL);
+    }
+    TRY_RETURN(run_checks(o, ROW_CHECK_MERGE_UPDATE, &o->old));
+    return update_row(o, action->first, action->count);
+}
+
+static status merge_row(struct modify_op *o, const struct batch *b, size_t at)
+{
+    const struct column       *key = &b->columns[o->plan->key_position];
+    const struct merge_action *action = NULL;
+    bool                       is_matched = !key->nulls[at];
+
+    if (is_matched)
+        TRY_RETURN(merge_matched(o, key->values[at].s, &is_matched));
+    if (!is_matched)
+        TRY_RETURN(choose_action(o, false, &action));
+    return action != NULL ? insert_row(o, action->first, action->count) : STATUS_OK;
 }
 
 /* ---- running ---- */
+
+static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
+{
+    wide_input(o, b, at);
+    if (o->plan->kind == QUERY_INSERT)
+        return insert_row(o, 0, o->plan->assignment_count);
+    return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : change_row(o, b, at);
+}
+
+static status finish(struct modify_op *o)
+{
+    struct execution *x = o->op.x;
+
+    if (o->op.node == x->plan->root) {
+        x->row_count = o->row_count;
+        TRY_RETURN(execution_finish_writes(x));
+    }
+    catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count);
+    return STATUS_OK;
+}
 
 static status modify_all(struct modify_op *o)
 {
@@ -372,17 +500,14 @@ static status modify_all(struct modify_op *o)
     while (st_ok(st = op_next(o->op.left, &b))) {
         arena_reset(o->op.rows);
         for (size_t i = 0; i < batch_live_count(b); i++) {
-            size_t at = batch_live_row(b, i);
-
-            wide_input(o, b, at);
-            TRY_RETURN(o->plan->kind == QUERY_INSERT ? insert_row(o) : change_row(o, b, at));
+            TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
             TRY_RETURN(sql_turn(o->op.x->c));
         }
         TRY_RETURN(mem_account_check(&o->op.x->account));
         if (o->op.x->feed == NULL) /* which looks for itself, not at every row */
             TRY_RETURN(sql_check_interrupts(o->op.x->c));
     }
-    return st == STATUS_NO_DATA ? write_session_finish(o->session) : st;
+    return st == STATUS_NO_DATA ? finish(o) : st;
 }
 
 static status modify_next(struct op *op, const struct batch **out)
@@ -406,5 +531,4 @@ static status modify_next(struct op *op, const struct batch **out)
 const struct op_class op_modify = {.size = sizeof(struct modify_op),
                                    .open = modify_open,
                                    .rewind = modify_rewind,
-                                   .next = modify_next,
-                                   .close = modify_close};
+                                   .next = modify_next};
