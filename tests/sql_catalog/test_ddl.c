@@ -286,7 +286,7 @@ DDL_TEST(errors)
           "2BP01: cannot drop index t_pkey because constraint t_pkey on table t requires it\n"
           "HINT: You can drop constraint t_pkey on table t instead.");
     fails(d, "CREATE SEQUENCE s INCREMENT 0", "22023: INCREMENT must not be zero");
-    fails(d, "CREATE TEMP TABLE x (a int)", "0A000: temporary relations are not supported");
+    fails(d, "CREATE TEMP TABLE x (a int)", "0A000: temporary relations need a session");
 }
 
 DDL_TEST(drop_cascades)

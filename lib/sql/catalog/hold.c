@@ -6,6 +6,7 @@
 #include "kv/holders.h"
 #include "kv/keys.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/temporary.h"
 
 enum {
     JOB_LOOK_US = 10 * 1000,
@@ -257,7 +258,10 @@ uint64_t catalog_version(struct catalog_view *v)
         (v->version != 0 || view_is_mixed(v) || holds_old_version(v)))
         view_new_version(v);
     v->version_seen = v->catalog->version;
-    return v->version != 0 ? v->version : v->catalog->version;
+    if (v->version != 0)
+        return v->version;
+    return v->temp != NULL ? MAX(v->catalog->version_lasting, v->temp->version)
+                           : v->catalog->version;
 }
 
 /* ---- holding ---- */

@@ -5,6 +5,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
+#include "sql/catalog/temporary.h"
 #include "sql/types/calendar.h"
 
 static const char *database_name(struct rows *r)
@@ -39,16 +40,21 @@ static bool owns(const struct rows *r, const struct table_desc *t)
     return access_has_role(r->v, r->c->user_oid, t->owner_oid);
 }
 
+static bool is_listed(const struct rows *r, const struct table_desc *t)
+{
+    return !relation_is_materialized(t) && !catalog_is_other_temp(r->v, t->schema_oid);
+}
+
 /* To its owner, and to a role with one of the privileges on the table or on any column. */
 static bool shows(const struct rows *r, const struct table_desc *t, uint32_t any)
 {
-    return owns(r, t) || access_has_column(r->v, r->c->user_oid, t, 0, any);
+    return is_listed(r, t) && (owns(r, t) || access_has_column(r->v, r->c->user_oid, t, 0, any));
 }
 
 static bool shows_column(const struct rows *r, const struct table_desc *t, int16_t column)
 {
-    return owns(r, t) ||
-           access_has_column(r->v, r->c->user_oid, t, column, acl_kind_privileges(ACL_ON_COLUMN));
+    return is_listed(r, t) && (owns(r, t) || access_has_column(r->v, r->c->user_oid, t, column,
+                                                               acl_kind_privileges(ACL_ON_COLUMN)));
 }
 
 /* ---- schemata, tables, views ---- */
@@ -96,7 +102,9 @@ status scan_tables(struct rows *r)
         row_begin(r);
         NAME_OF_TABLE(r, tables, table_catalog, table_schema, table_name, t);
         row_text(r, COLUMN_AT(tables, table_type),
-                 t->kind == RELATION_VIEW ? "VIEW" : "BASE TABLE");
+                 t->kind == RELATION_VIEW ? "VIEW"
+                 : t->is_temporary        ? "LOCAL TEMPORARY"
+                                          : "BASE TABLE");
         row_text(r, COLUMN_AT(tables, is_insertable_into), yes_no(w.inserts));
         row_text(r, COLUMN_AT(tables, is_typed), "NO");
         TRY_RETURN(row_end(r));
@@ -172,6 +180,33 @@ status scan_pg_views(struct rows *r)
         row_text(r, COLUMN_AT(pg_views, viewname), list[i]->name);
         row_text(r, COLUMN_AT(pg_views, viewowner), row_role_name(r, list[i]->owner_oid));
         row_text(r, COLUMN_AT(pg_views, definition), text);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+scan_fn scan_pg_matviews;
+
+status scan_pg_matviews(struct rows *r)
+{
+    const struct table_desc **list;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t = list[i];
+        const char              *text;
+
+        if (!relation_is_materialized(t))
+            continue;
+        TRY_RETURN(view_text(r, t, &text));
+        row_begin(r);
+        row_text(r, COLUMN_AT(pg_matviews, schemaname), row_schema_name(r, t->schema_oid));
+        row_text(r, COLUMN_AT(pg_matviews, matviewname), t->name);
+        row_text(r, COLUMN_AT(pg_matviews, matviewowner), row_role_name(r, t->owner_oid));
+        row_bool(r, COLUMN_AT(pg_matviews, hasindexes), t->index_count > 1);
+        row_bool(r, COLUMN_AT(pg_matviews, ispopulated), !t->is_unpopulated);
+        row_text(r, COLUMN_AT(pg_matviews, definition), text);
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;

@@ -11,6 +11,12 @@ static bool like_includes(const PgQuery__TableLikeClause *like, PgQuery__TableLi
     return (like->options & (1u << (option - 1))) != 0;
 }
 
+static const char *like_comment(const PgQuery__TableLikeClause *like, const char *comment)
+{
+    return like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_COMMENTS) ? comment
+                                                                                        : NULL;
+}
+
 static status like_column(const struct ddl *d, struct table_desc *t,
                           const PgQuery__TableLikeClause *like, const struct table_desc *from,
                           const struct column_desc *column, int16_t *map)
@@ -27,8 +33,7 @@ static status like_column(const struct ddl *d, struct table_desc *t,
     copy->typmod = column->typmod;
     copy->collation = column->collation;
     copy->not_null = column->not_null;
-    if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_COMMENTS))
-        copy->comment = column->comment;
+    copy->comment = like_comment(like, column->comment);
     if (column->generated_stored) {
         if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_GENERATED)) {
             copy->default_text = column->default_text;
@@ -128,6 +133,7 @@ static status like_checks(const struct ddl *d, struct table_desc *t, const struc
         for (size_t j = 0; j < c->column_count; j++)
             copy.columns[j] = l->map[c->columns[j] - 1];
         copy.validated = true;
+        copy.comment = like_comment(l->like, c->comment);
         *draft_add_constraint(d, t) = copy;
     }
     return STATUS_OK;
@@ -150,6 +156,7 @@ static status like_index(const struct ddl *d, struct table_desc *t, const struct
         is_key |= l->from->constraints[i].index_oid == from->oid &&
                   l->from->constraints[i].kind == CONSTRAINT_UNIQUE;
     x.state = INDEX_PUBLIC;
+    x.comment = like_comment(l->like, from->comment);
     if (x.primary && t->index_count > 0 && t->indexes[0].primary)
         return status_new(ST_INVALID_TABLE_DEFINITION,
                           "multiple primary keys for table \"%s\" are not allowed", t->name);
@@ -264,6 +271,7 @@ static status new_table(const struct ddl *d, const struct schema_desc *schema, c
     t->kind = RELATION_TABLE;
     t->name = name;
     t->schema_oid = schema->oid;
+    t->is_temporary = schema->is_temporary;
     t->database_oid = schema->database_oid;
     t->owner_oid = d->c->user_oid;
     t->acl = default_privileges_for(d, ACL_ON_TABLE, t->owner_oid, schema->oid);
@@ -288,6 +296,18 @@ status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not
     return new_table(d, schema, rv->relname, out);
 }
 
+status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action)
+{
+    if (action > PG_QUERY__ON_COMMIT_ACTION__ONCOMMIT_NOOP && !t->is_temporary)
+        return status_new(ST_INVALID_TABLE_DEFINITION,
+                          "ON COMMIT can only be used on temporary tables");
+    if (action == PG_QUERY__ON_COMMIT_ACTION__ONCOMMIT_DELETE_ROWS)
+        t->on_commit = ON_COMMIT_DELETE_ROWS;
+    else if (action == PG_QUERY__ON_COMMIT_ACTION__ONCOMMIT_DROP)
+        t->on_commit = ON_COMMIT_DROP;
+    return STATUS_OK;
+}
+
 status storage_is_new(const struct ddl *d, const struct table_desc *t)
 {
     SCOPED(buf) struct buf start = {0}, end = {0};
@@ -297,6 +317,18 @@ status storage_is_new(const struct ddl *d, const struct table_desc *t)
     key_append_table(&start, t->storage_id);
     key_append_prefix_end(&end, buf_slice(&start));
     return txn_mark_private(d->c->txn, buf_slice(&start), buf_slice(&end));
+}
+
+/* The foreign keys, or all other constraints. */
+static status add_constraints(const struct ddl *d, struct table_desc *t, const struct pending *all,
+                              bool foreign)
+{
+    struct pending some = {0};
+
+    for (size_t i = 0; i < all->count; i++)
+        if ((all->items[i].node->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN) == foreign)
+            pending_add(d, &some, all->items[i].node, all->items[i].column);
+    return constraint_add_all(d, t, &some);
 }
 
 status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
@@ -311,9 +343,11 @@ status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
     TRY_RETURN(table_begin(d, s->relation, s->if_not_exists, &taken, &t));
     if (t == NULL)
         return STATUS_OK;
+    TRY_RETURN(table_set_on_commit(t, s->oncommit));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
-    TRY_RETURN(constraint_add_all(d, t, &pending));
+    TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
+    TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
     return catalog_put_table(d->v, t);
 }

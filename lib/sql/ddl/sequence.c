@@ -158,7 +158,7 @@ static status set_owner(const struct ddl *d, struct table_desc *t, const PgQuery
         return catalog_relation_missing(d->v,
                                         n > 2 ? ddl_node_string(names->list->items[n - 3]) : NULL,
                                         ddl_node_string(names->list->items[n - 2]));
-    if (owner->kind != RELATION_TABLE)
+    if (owner->kind != RELATION_TABLE || relation_is_materialized(owner))
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                         "sequence cannot be owned by relation \"%s\"", owner->name),
                              "This operation is not supported for %ss.",
@@ -248,6 +248,7 @@ static status new_sequence(const struct ddl *d, const struct schema_desc *schema
     t->kind = RELATION_SEQUENCE;
     t->name = name;
     t->schema_oid = schema->oid;
+    t->is_temporary = schema->is_temporary;
     t->database_oid = schema->database_oid;
     t->owner_oid = owner;
     t->acl = default_privileges_for(d, ACL_ON_SEQUENCE, owner, schema->oid);

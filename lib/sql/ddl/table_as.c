@@ -2,11 +2,12 @@
 #include "sql/ddl/internal.h"
 
 #include "sql/catalog/facts.h"
+#include "sql/exec/eval.h"
 #include "sql/exec/table.h"
 #include "sql/statement/runner.h"
 
-static status define_columns(const struct ddl *d, const PgQuery__IntoClause *into,
-                             const struct query *q, struct table_desc *t)
+status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
+                              const struct query *q, struct table_desc *t)
 {
     const struct target *targets =
         q->kind == QUERY_SELECT || q->kind == QUERY_VALUES ? q->targets : q->returning;
@@ -24,6 +25,7 @@ static status define_columns(const struct ddl *d, const PgQuery__IntoClause *int
         named++;
         if (table_column_by_name(t, name) != NULL)
             return status_new(ST_DUPLICATE_COLUMN, "column \"%s\" specified more than once", name);
+        TRY_RETURN(column_refuse_system_name(name));
         c = draft_add_column(d, t);
         c->name = name;
         c->type = targets[i].expr->type == OID_UNKNOWN ? OID_TEXT : targets[i].expr->type;
@@ -42,6 +44,15 @@ static status define_columns(const struct ddl *d, const PgQuery__IntoClause *int
     return STATUS_OK;
 }
 
+void table_row_of_batch(const struct batch *b, size_t at, struct table_row *row)
+{
+    for (size_t k = 0; k < b->column_count; k++) {
+        row->nulls[k] = b->columns[k].may_be_null && b->columns[k].nulls[at];
+        row->values[k] = b->columns[k].values[at];
+    }
+    row->key = SLICE_EMPTY;
+}
+
 struct destination {
     struct sql_context *c;
     struct table       *table;
@@ -54,19 +65,34 @@ static status insert_batch(void *arg, const struct batch *b)
     struct table_row   *row = &to->row;
 
     for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t at = batch_live_row(b, i);
-
-        for (size_t k = 0; k < b->column_count; k++) {
-            row->nulls[k] = b->columns[k].may_be_null && b->columns[k].nulls[at];
-            row->values[k] = b->columns[k].values[at];
-        }
-        row->key = SLICE_EMPTY;
+        table_row_of_batch(b, batch_live_row(b, i), row);
         TRY_RETURN(table_insert(to->table, row));
     }
     return sql_check_interrupts(to->c);
 }
 
-static status fill(const struct ddl *d, struct prepared *p, const struct table_desc *t)
+static status take_arguments(const struct ddl *d, const PgQuery__ExecuteStmt *s, struct runner *r)
+{
+    const struct prepared *p = r->statement;
+
+    if (p->param_count == 0)
+        return STATUS_OK;
+    if (s->n_params != p->param_count)
+        return status_new(ST_SYNTAX_ERROR,
+                          "wrong number of parameters for prepared statement \"%s\"", s->name);
+    runner_alloc_params(r, p->param_count);
+    for (size_t i = 0; i < p->param_count; i++) {
+        struct expr *e;
+
+        TRY_RETURN(bind_expression_node(d->c, r->arena, s->params[i], d->text, NULL,
+                                        p->param_types[i], -1, "EXECUTE parameters", &e));
+        TRY_RETURN(eval_constant(d->c, r->arena, e, &r->params[i], &r->param_nulls[i]));
+    }
+    return STATUS_OK;
+}
+
+static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node *query,
+                   const struct table_desc *t)
 {
     const struct table_layout *layout;
     struct destination         to = {.c = d->c};
@@ -74,6 +100,8 @@ static status fill(const struct ddl *d, struct prepared *p, const struct table_d
     status                     st;
 
     runner_init(&r, d->c, p, d->c->account);
+    if (query->node_case == PG_QUERY__NODE__NODE_EXECUTE_STMT)
+        TRY(st, take_arguments(d, query->execute_stmt, &r), out);
     TRY(st, runner_open(&r), out);
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
@@ -85,13 +113,13 @@ out:
     return st;
 }
 
-static status define_and_fill(const struct ddl *d, struct prepared *p,
+static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQuery__Node *query,
                               const PgQuery__IntoClause *into, struct table_desc *t)
 {
     TRY_RETURN(prepared_bind(d->c, p));
     for (size_t i = 0; i < p->bound->table_count; i++)
         facts_note_relation(d->c, p->bound->table_oids[i], false);
-    TRY_RETURN(define_columns(d, into, p->bound->query, t));
+    TRY_RETURN(table_columns_of_query(d, into, p->bound->query, t));
     index_add_row_id(d, t);
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
@@ -99,7 +127,28 @@ static status define_and_fill(const struct ddl *d, struct prepared *p,
         return STATUS_OK;
     d->result->tag = "SELECT";
     d->result->has_rows = true;
-    return fill(d, p, t);
+    return fill(d, p, query, t);
+}
+
+/* A copy of the session's statement, which keeps its own plans. */
+static status copy_prepared(const struct ddl *d, const char *name, struct prepared *p)
+{
+    size_t                      count = 0, i = 0;
+    const struct prepared_info *all =
+        d->c->facts != NULL ? d->c->facts->prepared(d->c, d->a, &count) : NULL;
+
+    while (i < count && !ddl_equal(all[i].name, name))
+        i++;
+    if (i == count)
+        return status_new(ST_INVALID_STATEMENT_NAME, "prepared statement \"%s\" does not exist",
+                          name);
+    TRY_RETURN(prepared_parse(d->c, p, slice_cstr(all[i].statement)));
+    if (p->node != NULL && p->node->node_case == PG_QUERY__NODE__NODE_PREPARE_STMT)
+        p->node = p->node->prepare_stmt->query;
+    if (p->node == NULL || p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
+        return status_new(ST_WRONG_OBJECT_TYPE, "prepared statement is not a SELECT");
+    prepared_set_param_types(p, all[i].param_types, all[i].param_count);
+    return STATUS_OK;
 }
 
 static status create_as(const struct ddl *d, const PgQuery__Node *query,
@@ -117,11 +166,14 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
         return STATUS_OK;
     if (taken)
         return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name);
+    TRY_RETURN(table_set_on_commit(t, into->on_commit));
     p = prepared_new(d->c, "");
     p->text.data = d->text; /* for the positions of errors */
     p->node = query;
-    p->forbids_params = true;
-    st = define_and_fill(d, p, into, t);
+    p->forbids_params = query->node_case != PG_QUERY__NODE__NODE_EXECUTE_STMT;
+    st = p->forbids_params ? STATUS_OK : copy_prepared(d, query->execute_stmt->name, p);
+    if (st_ok(st))
+        st = define_and_fill(d, p, query, into, t);
     prepared_unref(p);
     return st;
 }
@@ -129,9 +181,7 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
 status ddl_create_table_as(const struct ddl *d, const PgQuery__CreateTableAsStmt *s)
 {
     if (s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW)
-        return ddl_unsupported("materialized views are not supported");
-    if (s->query->node_case == PG_QUERY__NODE__NODE_EXECUTE_STMT)
-        return ddl_unsupported("CREATE TABLE AS EXECUTE is not supported");
+        return ddl_create_materialized(d, s);
     return create_as(d, s->query, s->into, s->if_not_exists);
 }
 

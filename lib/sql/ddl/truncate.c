@@ -182,7 +182,7 @@ static status comment_on_index(const struct ddl *d, const PgQuery__CommentStmt *
 }
 
 static status comment_on_relation(const struct ddl *d, const PgQuery__CommentStmt *s,
-                                  const char *schema, const char *name, enum relation_kind kind)
+                                  const char *schema, const char *name, const char *noun)
 {
     const struct table_desc *before;
     struct table_desc       *t;
@@ -190,9 +190,8 @@ static status comment_on_relation(const struct ddl *d, const PgQuery__CommentStm
     TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, name, &before));
     if (before == NULL)
         return catalog_relation_missing(d->v, schema, name);
-    if (before->kind != kind || before->oid < OID_FIRST_USER)
-        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name,
-                          relation_kind_name(kind));
+    if (!ddl_equal(relation_noun(before), noun) || before->oid < OID_FIRST_USER)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name, noun);
     t = table_desc_copy(d->a, before, 0);
     t->comment = comment_text(s);
     return catalog_put_table(d->v, t);
@@ -245,11 +244,13 @@ status ddl_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
     node_names(s->object, &schema, &name);
     switch (s->objtype) {
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABLE:
-        return comment_on_relation(d, s, schema, name, RELATION_TABLE);
+        return comment_on_relation(d, s, schema, name, "table");
     case PG_QUERY__OBJECT_TYPE__OBJECT_VIEW:
-        return comment_on_relation(d, s, schema, name, RELATION_VIEW);
+        return comment_on_relation(d, s, schema, name, "view");
+    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
+        return comment_on_relation(d, s, schema, name, "materialized view");
     case PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE:
-        return comment_on_relation(d, s, schema, name, RELATION_SEQUENCE);
+        return comment_on_relation(d, s, schema, name, "sequence");
     case PG_QUERY__OBJECT_TYPE__OBJECT_INDEX:
         return comment_on_index(d, s, schema, name);
     case PG_QUERY__OBJECT_TYPE__OBJECT_COLUMN:

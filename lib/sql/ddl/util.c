@@ -2,6 +2,7 @@
 #include "sql/ddl/privileges.h"
 
 #include "sql/catalog/facts.h"
+#include "sql/ddl/temporary.h"
 #include "sql/exec/write.h"
 
 #include <stdio.h>
@@ -228,26 +229,43 @@ status ddl_schema_name(const struct ddl *d, const PgQuery__RangeVar *rv, const c
                   rv->location);
 }
 
+static status check_persistence(const struct ddl *d, char persistence,
+                                const struct schema_desc *schema)
+{
+    const char *problem = NULL;
+
+    if (catalog_is_other_temp(d->v, schema->oid))
+        problem = "cannot create relations in temporary schemas of other sessions";
+    else if (persistence == 't' && !schema->is_temporary)
+        problem = "cannot create temporary relation in non-temporary schema";
+    else if (persistence == 'u' && schema->is_temporary)
+        problem = "only temporary relations may be created in temporary schemas";
+    return problem == NULL ? STATUS_OK : status_new(ST_INVALID_TABLE_DEFINITION, "%s", problem);
+}
+
 status ddl_target_schema(const struct ddl *d, const PgQuery__RangeVar *rv,
                          const struct schema_desc **out)
 {
+    char        persistence = given(rv->relpersistence) ? rv->relpersistence[0] : 'p';
     const char *name;
 
     TRY_RETURN(ddl_schema_name(d, rv, &name));
-    if (given(rv->relpersistence) && rv->relpersistence[0] == 't')
-        return ddl_unsupported("temporary relations are not supported");
-    if (given(rv->relpersistence) && rv->relpersistence[0] == 'u')
+    if (persistence == 'u')
         ddl_notice(d, status_new(ST_SUCCESS,
                                  "UNLOGGED has no effect: relation \"%s\" is stored "
                                  "like any other",
                                  rv->relname));
-    if (name == NULL)
+    if (name != NULL ? ddl_equal(name, TEMP_SCHEMA_ALIAS)
+                     : persistence == 't' || catalog_path_is_temporary(d->v))
+        TRY_RETURN(temp_schema_open(d, out));
+    else if (name == NULL)
         TRY_RETURN(catalog_creation_schema(d->v, out));
     else
         TRY_RETURN(catalog_schema_by_name(d->v, name, out));
     if (*out == NULL)
         return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name);
     TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, (*out)->oid, ACL_CREATE));
+    TRY_RETURN(check_persistence(d, persistence, *out));
     if ((*out)->oid == OID_SCHEMA_PG_CATALOG || (*out)->oid == OID_SCHEMA_INFORMATION)
         return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
                                         "permission denied to create \"%s.%s\"", (*out)->name,
@@ -288,9 +306,10 @@ const char *ddl_relation_name(const struct ddl *d, const struct table_desc *t)
 
 status ddl_check_kind(const struct table_desc *t, unsigned want)
 {
-    unsigned is = t->kind == RELATION_TABLE  ? WANT_TABLE
-                  : t->kind == RELATION_VIEW ? WANT_VIEW
-                                             : WANT_SEQUENCE;
+    unsigned is = relation_is_materialized(t) ? WANT_MATERIALIZED
+                  : t->kind == RELATION_TABLE ? WANT_TABLE
+                  : t->kind == RELATION_VIEW  ? WANT_VIEW
+                                              : WANT_SEQUENCE;
 
     if (t->oid < OID_FIRST_USER)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
@@ -298,9 +317,10 @@ status ddl_check_kind(const struct table_desc *t, unsigned want)
     if ((is & want) != 0)
         return STATUS_OK;
     return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", t->name,
-                      want == WANT_SEQUENCE ? "sequence"
-                      : want == WANT_VIEW   ? "view"
-                                            : "table");
+                      want == WANT_SEQUENCE       ? "sequence"
+                      : want == WANT_VIEW         ? "view"
+                      : want == WANT_MATERIALIZED ? "materialized view"
+                                                  : "table");
 }
 
 status ddl_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned want,
@@ -316,8 +336,10 @@ status ddl_hold_relation(const struct ddl *d, const PgQuery__RangeVar *rv, unsig
 
     TRY_RETURN(ddl_schema_name(d, rv, &schema));
     TRY_RETURN(catalog_hold_by_name(d->v, schema, rv->relname, hold, out));
-    if (*out != NULL)
+    if (*out != NULL) {
+        TRY_RETURN(catalog_refuse_other_temp(d->v, *out));
         return ddl_check_kind(*out, want);
+    }
     if (!missing_ok)
         return catalog_relation_missing(d->v, schema, rv->relname);
     ddl_notice(d, status_new(ST_SUCCESS, "relation \"%s\" does not exist, skipping", rv->relname));
@@ -332,7 +354,7 @@ status ddl_guarded_relation(const struct ddl *d, const PgQuery__RangeVar *rv, en
 
     TRY_RETURN(ddl_schema_name(d, rv, &schema));
     TRY_RETURN(catalog_hold_guarded(d->v, schema, rv->relname, hold, guard, out, &index));
-    return *out != NULL && index == SIZE_MAX ? STATUS_OK
+    return *out != NULL && index == SIZE_MAX ? catalog_refuse_other_temp(d->v, *out)
                                              : catalog_relation_missing(d->v, schema, rv->relname);
 }
 

@@ -209,7 +209,7 @@ status query_store(const struct ddl *d, const struct query *q, struct stored_que
     return STATUS_OK;
 }
 
-static status store_query(const struct ddl *d, const struct query *q, struct table_desc *t)
+status view_store_query(const struct ddl *d, const struct query *q, struct table_desc *t)
 {
     struct stored_query stored;
 
@@ -397,7 +397,7 @@ static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, stru
 
 static status finish_view(const struct ddl *d, struct query *q, struct table_desc *t)
 {
-    TRY_RETURN(store_query(d, q, t));
+    TRY_RETURN(view_store_query(d, q, t));
     for (size_t i = 0; i < t->depends_count; i++)
         if (t->depends[i].table_oid == t->oid)
             return status_new(ST_INVALID_OBJECT_DEFINITION,
@@ -420,7 +420,37 @@ static void keep_columns(const struct table_desc *before, struct table_desc *t)
     for (size_t i = 0; i < before->column_count; i++) {
         t->columns[i].comment = before->columns[i].comment;
         t->columns[i].acl = before->columns[i].acl;
+        t->columns[i].default_text = before->columns[i].default_text;
+        t->columns[i].default_sequence_oid = before->columns[i].default_sequence_oid;
     }
+}
+
+bool query_reads_temporary(const struct ddl *d, const struct query *q)
+{
+    struct reads r = {.d = d};
+
+    read_query(&r, q, NULL);
+    for (size_t i = 0; i < r.count; i++) {
+        const struct table_desc *t = catalog_peek_table(d->v, r.items[i].table_oid);
+
+        if (t != NULL && t->is_temporary)
+            return true;
+    }
+    return false;
+}
+
+/* A view of something temporary is temporary. */
+static status view_schema(const struct ddl *d, PgQuery__RangeVar name, const struct query *q,
+                          const struct schema_desc **out)
+{
+    if (ddl_equal(name.relpersistence, "u"))
+        return status_new(ST_SYNTAX_ERROR,
+                          "views cannot be unlogged because they do not have storage");
+    if (!ddl_equal(name.relpersistence, "t") && query_reads_temporary(d, q)) {
+        name.relpersistence = arena_strdup(d->a, "t");
+        ddl_notice(d, status_new(ST_SUCCESS, "view \"%s\" will be a temporary view", name.relname));
+    }
+    return ddl_target_schema(d, &name, out);
 }
 
 status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
@@ -433,8 +463,8 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
 
     d->result->tag = "CREATE VIEW";
     TRY_RETURN(take_options(d, s, t));
-    TRY_RETURN(ddl_target_schema(d, s->view, &schema));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
+    TRY_RETURN(view_schema(d, *s->view, q, &schema));
     TRY_RETURN(refuse_needless_check(t, q));
     TRY_RETURN(view_columns(d, s, q, t));
     TRY_RETURN(ddl_claim_relation(d, schema, s->view->relname, &taken));
@@ -459,6 +489,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
     t->kind = RELATION_VIEW;
     t->name = s->view->relname;
     t->schema_oid = schema->oid;
+    t->is_temporary = schema->is_temporary;
     t->database_oid = schema->database_oid;
     return finish_view(d, q, t);
 }
@@ -498,6 +529,6 @@ status view_keep_names(const struct ddl *d, const struct table_desc *view)
         return STATUS_OK;
     t = table_desc_copy(d->a, before, 0);
     TRY_RETURN(bind_view_text(d->c, d->a, t, &q));
-    TRY_RETURN(store_query(d, q, t));
+    TRY_RETURN(view_store_query(d, q, t));
     return catalog_put_table(d->v, t);
 }

@@ -17,4 +17,9 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
  * column or a schema in it has another name. */
 status view_keep_names(const struct ddl *d, const struct table_desc *view) MUST_CHECK;
 
+/* Make the bound query that of the view or materialized view. */
+status view_store_query(const struct ddl *d, const struct query *q, struct table_desc *t)
+    MUST_CHECK;
+bool query_reads_temporary(const struct ddl *d, const struct query *q);
+
 #endif

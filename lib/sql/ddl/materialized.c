@@ -1,0 +1,301 @@
+/* CREATE and REFRESH MATERIALIZED VIEW. Both run the stored query as the view's owner, into storage
+ * that is private to the transaction. That storage then replaces the old one or, with CONCURRENTLY,
+ * is compared with it, so that readers continue and only rows that differ are written. */
+#include "sql/ddl/view.h"
+
+#include "cluster/version.h"
+#include "sql/bind/authorize.h"
+#include "sql/catalog/facts.h"
+#include "sql/catalog/statistics.h"
+#include "sql/exec/exec.h"
+
+/* One storage of the view. */
+struct side {
+    struct table              *table;
+    const struct index_layout *key; /* CONCURRENTLY: the unique index that tells rows apart */
+    struct table_row           row;
+};
+
+struct refresh {
+    const struct ddl *d;
+    size_t            key_position; /* in the indexes; 0: not CONCURRENTLY */
+    struct side       old, new_;
+    struct arena     *scratch; /* of one row */
+    uint64_t          row_count;
+};
+
+static status side_open(const struct refresh *r, const struct table_desc *t, struct side *out)
+{
+    TRY_RETURN(ddl_open_table(r->d, t, &out->table));
+    table_row_init(table_layout_of(out->table), r->d->a, &out->row);
+    out->key = &table_layout_of(out->table)->indexes[r->key_position];
+    return STATUS_OK;
+}
+
+/* By their bytes: 1.0 must give way to 1.00, and a type may lack an equality. */
+static bool rows_are_identical(const struct refresh *r)
+{
+    const struct table_layout *l = table_layout_of(r->new_.table);
+    SCOPED(buf) struct buf     x = {0}, y = {0};
+
+    for (size_t i = 0; i < l->column_count; i++) {
+        if (r->old.row.nulls[i] != r->new_.row.nulls[i])
+            return false;
+        if (r->old.row.nulls[i])
+            continue;
+        type_value_encode(l->types[i], r->old.row.values[i], &x);
+        type_value_encode(l->types[i], r->new_.row.values[i], &y);
+        if (x.size != y.size)
+            return false;
+    }
+    return slice_eq(buf_slice(&x), buf_slice(&y));
+}
+
+/* ---- running the query ---- */
+
+/* Two identical rows have an error of their own. Any other duplicate fails as it always does. */
+static status insert_distinct(struct refresh *r)
+{
+    struct table_conflict conflict;
+    struct txn_row        lock;
+
+    TRY_RETURN(table_insert_or_find(r->new_.table, &r->new_.row, &r->new_.key->desc->oid, 1,
+                                    r->scratch, &conflict));
+    if (!conflict.found)
+        return STATUS_OK;
+    TRY_RETURN(table_get_for(r->new_.table, conflict.row_key, LOCK_UPDATE, LOCK_WAIT, r->scratch,
+                             &r->old.row, &lock));
+    if (lock.found && rows_are_identical(r))
+        return status_new(ST_CARDINALITY_VIOLATION,
+                          "new data for materialized view \"%s\" contains duplicate rows without "
+                          "any null columns",
+                          table_layout_of(r->new_.table)->desc->name);
+    r->new_.row.key = SLICE_EMPTY;
+    return table_insert(r->new_.table, &r->new_.row);
+}
+
+static status insert_batch(struct refresh *r, const struct batch *b)
+{
+    struct table_row *row = &r->new_.row;
+
+    ASSERT(b->column_count == table_layout_of(r->new_.table)->column_count);
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        table_row_of_batch(b, batch_live_row(b, i), row);
+        arena_reset(r->scratch);
+        TRY_RETURN(r->key_position != 0 ? insert_distinct(r) : table_insert(r->new_.table, row));
+        r->row_count++;
+    }
+    return STATUS_OK;
+}
+
+static status run_query(struct refresh *r, const struct table_desc *t)
+{
+    const struct ddl   *d = r->d;
+    struct execution   *x;
+    const struct batch *b;
+    struct query       *q;
+    struct plan        *plan;
+    status              st;
+
+    TRY_RETURN(bind_materialized(d->c, d->a, t, &q));
+    TRY_RETURN(query_authorize(d->c, d->a, q));
+    for (size_t i = 0; i < q->access->count; i++)
+        facts_note_relation(d->c, q->access->relations[i].oid, false);
+    TRY_RETURN(plan_query(d->c, d->a, q, &plan));
+    TRY_RETURN(side_open(r, t, &r->new_));
+    TRY_RETURN(execution_open(d->c, plan, NULL, NULL, 0, d->c->account, false, &x));
+    do {
+        st = execution_next(x, 0, &b);
+    } while (st_ok(st) && st_ok(st = insert_batch(r, b)));
+    execution_close(x);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* ---- CONCURRENTLY ---- */
+
+/* Read the row of `to` with the key of the current row of `from`. A key with a null finds none. */
+static status find_partner(struct refresh *r, const struct side *from, struct side *to, bool *found)
+{
+    datum parts[INDEX_KEY_PARTS_MAX];
+    bool  nulls[INDEX_KEY_PARTS_MAX];
+    slice key;
+
+    for (size_t i = 0; i < to->key->part_count; i++) {
+        parts[i] = from->row.values[to->key->parts[i].column - 1];
+        nulls[i] = from->row.nulls[to->key->parts[i].column - 1];
+    }
+    TRY_RETURN(table_find_unique(to->table, to->key, parts, nulls, r->scratch, &key, found));
+    return *found ? table_get(to->table, key, r->scratch, NULL, &to->row, found) : STATUS_OK;
+}
+
+static status delete_if_outdated(struct refresh *r)
+{
+    bool found;
+
+    TRY_RETURN(find_partner(r, &r->old, &r->new_, &found));
+    return found && rows_are_identical(r) ? STATUS_OK : table_delete(r->old.table, &r->old.row);
+}
+
+static status insert_if_missing(struct refresh *r)
+{
+    bool found;
+
+    TRY_RETURN(find_partner(r, &r->new_, &r->old, &found));
+    r->new_.row.key = SLICE_EMPTY;
+    return found ? STATUS_OK : table_insert(r->old.table, &r->new_.row);
+}
+
+static status each_row(struct refresh *r, struct side *s, status (*visit)(struct refresh *))
+{
+    const struct table_layout *l = table_layout_of(s->table);
+    struct txn_cursor         *cursor;
+    slice                      key, value;
+    status                     st;
+
+    txn_step_within_statement(r->d->c->txn);
+    TRY_RETURN(table_scan_open(s->table, &(struct table_scan){.index = &l->indexes[0]}, &cursor));
+    for (;;) {
+        arena_reset(r->scratch);
+        TRY(st, txn_cursor_next(cursor, &key, &value), done);
+        TRY(st, table_decode_entry(l, &l->indexes[0], r->scratch, key, value, NULL, &s->row), done);
+        TRY(st, visit(r), done);
+        TRY(st, sql_turn(r->d->c), done);
+    }
+done:
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* All deletions come first: a value of another unique index may pass from one row to another. */
+static status write_differences(struct refresh *r, const struct table_desc *before,
+                                const struct table_desc *t)
+{
+    TRY_RETURN(side_open(r, before, &r->old));
+    TRY_RETURN(table_catch_up(r->old.table));
+    TRY_RETURN(run_query(r, t));
+    TRY_RETURN(each_row(r, &r->old, delete_if_outdated));
+    return each_row(r, &r->new_, insert_if_missing);
+}
+
+static bool can_match_rows(const struct index_desc *x)
+{
+    for (size_t i = 0; i < x->part_count; i++)
+        if (x->parts[i].column == 0)
+            return false;
+    return x->unique && x->state == INDEX_PUBLIC && x->predicate_text == NULL;
+}
+
+static status find_key(const struct ddl *d, const struct table_desc *t, bool skips_data,
+                       size_t *position)
+{
+    if (t->is_unpopulated)
+        return ddl_unsupported(
+            "CONCURRENTLY cannot be used when the materialized view is not populated");
+    if (skips_data)
+        return status_new(ST_SYNTAX_ERROR,
+                          "CONCURRENTLY and WITH NO DATA options cannot be used together");
+    for (*position = 1; *position < t->index_count; ++*position)
+        if (can_match_rows(&t->indexes[*position]))
+            return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "cannot refresh materialized view \"%s\" concurrently",
+                                  ddl_relation_name(d, t)),
+                       "Create a unique index with no WHERE clause on one or more columns of the "
+                       "materialized view.");
+}
+
+/* ---- the statements ---- */
+
+static status refuse_setting(struct sql_context *c, slice name, slice value, bool local)
+{
+    (void)c;
+    (void)value;
+    (void)local;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "cannot set parameter \"%.*s\" within security-restricted operation",
+                      SLICE_FMT(name));
+}
+
+/* Fill the new storage of `t`, and with a key bring `before` up to it. The owner's query must not
+ * use the rights or change the session of the role that refreshes. */
+static status populate(struct refresh *r, const struct table_desc *before,
+                       const struct table_desc *t)
+{
+    struct sql_context *c = r->d->c;
+    struct actor        user = ddl_act_as(r->d, t->owner_oid);
+    status (*setting_set)(struct sql_context *, slice, slice, bool) = c->setting_set;
+    status st;
+
+    c->setting_set = refuse_setting;
+    r->scratch = arena_new(arena_heap(r->d->a), c->account);
+    st = r->key_position != 0 ? write_differences(r, before, t) : run_query(r, t);
+    table_close(r->old.table);
+    table_close(r->new_.table);
+    arena_free(r->scratch);
+    c->setting_set = setting_set;
+    ddl_act_again(r->d, user);
+    catalog_note_changes(r->d->v, t->oid, r->row_count);
+    return st;
+}
+
+status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAsStmt *s)
+{
+    struct refresh     r = {.d = d};
+    struct table_desc *t;
+    struct query      *q;
+    bool               taken;
+
+    d->result->tag = "CREATE MATERIALIZED VIEW";
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
+    TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
+    if (ddl_equal(s->into->rel->relpersistence, "u"))
+        return ddl_unsupported("materialized views cannot be unlogged");
+    if (query_reads_temporary(d, q))
+        return ddl_unsupported("materialized views must not use temporary tables or views");
+    TRY_RETURN(options_check(d, s->into->options, s->into->n_options, OPTIONS_OF_TABLE));
+    TRY_RETURN(table_begin(d, s->into->rel, s->if_not_exists, &taken, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    if (taken)
+        return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name);
+    TRY_RETURN(table_columns_of_query(d, s->into, q, t));
+    TRY_RETURN(view_store_query(d, q, t));
+    t->is_unpopulated = s->into->skip_data;
+    index_add_row_id(d, t);
+    TRY_RETURN(storage_is_new(d, t));
+    TRY_RETURN(catalog_put_table(d->v, t));
+    if (t->is_unpopulated)
+        return STATUS_OK;
+    TRY_RETURN(populate(&r, NULL, t));
+    *d->result = (struct ddl_result){.tag = "SELECT", .has_rows = true, .rows = r.row_count};
+    return STATUS_OK;
+}
+
+status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
+{
+    struct refresh           r = {.d = d};
+    const struct table_desc *before;
+    struct table_desc       *t;
+    uint32_t                 storage;
+
+    d->result->tag = "REFRESH MATERIALIZED VIEW";
+    TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false,
+                                 s->concurrent ? HOLD_EXTEND : HOLD_CHANGE, &before));
+    if (!relation_is_materialized(before))
+        return ddl_unsupported("\"%s\" is not a materialized view", before->name);
+    if (s->concurrent)
+        TRY_RETURN(find_key(d, before, s->skip_data, &r.key_position));
+    TRY_RETURN(ddl_refuse_in_use(d, before, d->result->tag));
+    facts_note_relation(d->c, before->oid, true);
+    TRY_RETURN(catalog_new_oid(d->v, &storage));
+    t = table_desc_copy(d->a, before, 0);
+    t->storage_id = storage;
+    t->is_unpopulated = s->skip_data;
+    TRY_RETURN(storage_is_new(d, t));
+    if (!s->skip_data)
+        TRY_RETURN(populate(&r, before, t));
+    if (s->concurrent)
+        return table_wipe(d->c, t, SIZE_MAX);
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return table_wipe(d->c, before, SIZE_MAX);
+}
