@@ -52,6 +52,9 @@ static bool part_is_sound(const struct table_desc *t, const struct index_desc *i
 {
     const struct type *type;
 
+    if ((unsigned)p->terms >= TERMS_COUNT || (p->terms != TERMS_ORDERED) != index_is_inverted(ix) ||
+        (p->exclusion_operator != 0) != (ix->enforces == CONSTRAINT_EXCLUSION))
+        return false;
     if (p->column == 0)
         return !ix->primary && p->expression_text != NULL && may_be_type(p->type);
     if (!is_column(t, p->column))
@@ -59,13 +62,17 @@ static bool part_is_sound(const struct table_desc *t, const struct index_desc *i
     if (t->columns[p->column - 1].type >= OID_FIRST_USER)
         return true;
     type = type_by_oid(t->columns[p->column - 1].type);
-    return type != NULL && type->key_encode != NULL && type->key_decode != NULL;
+    return type != NULL &&
+           (index_is_inverted(ix) || (type->key_encode != NULL && type->key_decode != NULL));
 }
 
 static status check_index(const struct table_desc *t, const struct index_desc *ix, bool holds_rows)
 {
     if (ix->state != INDEX_PUBLIC && ix->state != INDEX_WRITE_ONLY && ix->state != INDEX_LOGGED)
         return damaged(t, "an index in an unknown state");
+    if ((unsigned)ix->method >= METHOD_COUNT || (ix->unique && index_is_inverted(ix)) ||
+        (ix->enforces != 0 && (ix->unique || holds_rows)))
+        return damaged(t, "an index of an unknown kind");
     if (ix->name == NULL && !(holds_rows && t->has_row_id))
         return damaged(t, "an index without a name");
     for (size_t i = 0; i < ix->part_count; i++) {
@@ -100,12 +107,16 @@ static bool is_action(enum fk_action a)
 
 static status check_constraint(const struct table_desc *t, const struct constraint_desc *c)
 {
-    if (c->name == NULL || !are_columns(t, c->columns, c->column_count) ||
-        !are_columns(t, c->on_delete_set, c->on_delete_set_count))
+    /* An exclusion constraint has 0 for each of its expressions. */
+    for (size_t i = 0; i < c->column_count; i++)
+        if (!is_column(t, c->columns[i]) && (c->columns[i] != 0 || c->kind != CONSTRAINT_EXCLUSION))
+            return damaged(t, "a constraint on something that is not there");
+    if (c->name == NULL || !are_columns(t, c->on_delete_set, c->on_delete_set_count))
         return damaged(t, "a constraint on something that is not there");
     switch (c->kind) {
     case CONSTRAINT_PRIMARY:
     case CONSTRAINT_UNIQUE:
+    case CONSTRAINT_EXCLUSION:
         return STATUS_OK;
     case CONSTRAINT_CHECK:
         return c->check_text != NULL ? STATUS_OK : damaged(t, "a check without its expression");

@@ -104,16 +104,55 @@ struct column_desc {
 
 enum { INDEX_KEY_PARTS_MAX = 32 };
 
+enum constraint_kind {
+    CONSTRAINT_PRIMARY = 'p',
+    CONSTRAINT_UNIQUE = 'u',
+    CONSTRAINT_CHECK = 'c',
+    CONSTRAINT_FOREIGN = 'f',
+    CONSTRAINT_EXCLUSION = 'x',
+};
+
+/* What USING has said. It does not decide how the entries look: enum term_kind does. */
+enum index_method {
+    METHOD_BTREE,
+    METHOD_HASH,
+    METHOD_GIST,
+    METHOD_GIN,
+    METHOD_BRIN,
+    METHOD_SPGIST,
+    METHOD_COUNT
+};
+
+/* Which terms an inverted index takes from the values of a part (exec/terms.h). Stored. */
+enum term_kind {
+    TERMS_ORDERED, /* the index is not inverted */
+    TERMS_NONE,
+    TERMS_SCALAR,
+    TERMS_ARRAY,
+    TERMS_JSONB,
+    TERMS_JSONB_PATH,
+    TERMS_TSVECTOR,
+    TERMS_TRIGRAM,
+    TERMS_HSTORE,
+    TERMS_RANGE,
+    TERMS_NETWORK,
+    TERMS_SHAPE,
+    TERMS_COUNT
+};
+
 struct index_part {
-    int16_t     column;          /* column number; 0: an expression */
-    const char *expression_text; /* when column is 0; */
-    const char *name;            /* pg_attribute.attname of the part; NULL: the column's, "expr" */
-    uint32_t    type;
-    bool        descending;
-    bool        nulls_first;
+    int16_t        column;          /* column number; 0: an expression */
+    const char    *expression_text; /* when column is 0; */
+    const char    *name; /* pg_attribute.attname of the part; NULL: the column's, "expr" */
+    uint32_t       type;
+    bool           descending;
+    bool           nulls_first;
     /* As written in CREATE INDEX, for printing: each orders by code point. */
-    uint32_t    collation;      /* 0: the column's */
-    const char *operator_class; /* NULL: the type's own */
+    uint32_t       collation;      /* 0: the column's */
+    const char    *operator_class; /* NULL: the type's own */
+    const char    *class_options;  /* as index_desc.options_text */
+    enum term_kind terms;
+    uint32_t       exclusion_operator; /* WITH of an exclusion constraint; 0: none */
 };
 
 /* States of an index that a job builds, from last to first. Only PUBLIC ones are read. */
@@ -136,16 +175,36 @@ struct index_desc {
     size_t                       include_count; /* columns kept in the entry beside the key */
     int16_t                      include[INDEX_KEY_PARTS_MAX];
     const char                  *predicate_text; /* partial index; NULL: none */
+    enum index_method            method;
+    /* An exclusion constraint, or a deferrable key, whose conflicts writers search for in this
+     * index (exec/exclusion.c); 0: none. The index is then neither `unique` nor `primary`. */
+    enum constraint_kind         enforces;
+    const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;
     const struct unknown_fields *unknown;
 };
 
-enum constraint_kind {
-    CONSTRAINT_PRIMARY = 'p',
-    CONSTRAINT_UNIQUE = 'u',
-    CONSTRAINT_CHECK = 'c',
-    CONSTRAINT_FOREIGN = 'f',
-};
+static inline bool index_is_inverted(const struct index_desc *x)
+{
+    return x->part_count > 0 && x->parts[0].terms != TERMS_ORDERED;
+}
+
+/* As SQL sees it: also the index of a deferrable key. */
+static inline bool index_is_primary_key(const struct index_desc *x)
+{
+    return x->primary || x->enforces == CONSTRAINT_PRIMARY;
+}
+
+static inline bool index_is_unique_key(const struct index_desc *x)
+{
+    return x->unique || x->enforces == CONSTRAINT_PRIMARY || x->enforces == CONSTRAINT_UNIQUE;
+}
+
+/* Whether the constraint has an index of its own, with its name. */
+static inline bool constraint_owns_index(enum constraint_kind kind)
+{
+    return kind != CONSTRAINT_CHECK && kind != CONSTRAINT_FOREIGN;
+}
 
 /* pg_constraint.confupdtype and confdeltype. */
 enum fk_action {
@@ -174,6 +233,7 @@ struct constraint_desc {
     size_t         on_delete_set_count;
     int16_t        on_delete_set[INDEX_KEY_PARTS_MAX]; /* SET NULL (a, b); none: all */
     bool           match_full;
+    bool           is_disabled; /* DISABLE TRIGGER ALL: changes of this table do not check it */
     const char    *comment;
     const struct unknown_fields *unknown;
 };
@@ -182,6 +242,7 @@ struct constraint_desc {
 struct inbound_fk {
     uint32_t table_oid;
     uint32_t constraint_oid;
+    bool     is_disabled; /* as constraint_desc.is_disabled, for this side */
 };
 
 struct sequence_desc {

@@ -44,6 +44,9 @@ struct unknown_fields {
     N(type)                                                                                        \
     N(descending)                                                                                  \
     N(nulls_first)                                                                                 \
+    S(class_options)                                                                               \
+    N(terms)                                                                                       \
+    N(exclusion_operator)                                                                          \
     S(name)                                                                                        \
     N(collation)                                                                                   \
     S(operator_class)
@@ -55,6 +58,9 @@ struct unknown_fields {
     N(primary)                                                                                     \
     N(nulls_not_distinct)                                                                          \
     N(state)                                                                                       \
+    N(method)                                                                                      \
+    N(enforces)                                                                                    \
+    S(options_text)                                                                                \
     S(predicate_text)                                                                              \
     S(comment)
 #define CONSTRAINT_FIELDS(N, S)                                                                    \
@@ -72,6 +78,7 @@ struct unknown_fields {
     N(on_delete)                                                                                   \
     N(on_update)                                                                                   \
     N(match_full)                                                                                  \
+    N(is_disabled)                                                                                 \
     S(comment)
 #define SEQUENCE_FIELDS(N, S)                                                                      \
     N(type)                                                                                        \
@@ -248,6 +255,7 @@ static void encode_inbound(struct arena *a, const struct inbound_fk *d,
     (void)a;
     m->table_oid = d->table_oid;
     m->constraint_oid = d->constraint_oid;
+    m->is_disabled = d->is_disabled;
 }
 
 static void encode_sequence(const struct sequence_desc *d, Linera__Catalog__Sequence *m)
@@ -463,6 +471,7 @@ static void decode_inbound(struct arena *a, const Linera__Catalog__Table *m, str
     for (size_t i = 0; i < m->n_inbound; i++) {
         d->inbound[i].table_oid = m->inbound[i]->table_oid;
         d->inbound[i].constraint_oid = m->inbound[i]->constraint_oid;
+        d->inbound[i].is_disabled = m->inbound[i]->is_disabled;
     }
 }
 

@@ -328,6 +328,7 @@ static status put_constraint(struct fn_call *call, struct buf *out, const struct
     switch (c->kind) {
     case CONSTRAINT_PRIMARY:
     case CONSTRAINT_UNIQUE:
+    case CONSTRAINT_EXCLUSION:
         put_key(out, t, c);
         break;
     case CONSTRAINT_FOREIGN:
