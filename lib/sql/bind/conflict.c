@@ -190,7 +190,7 @@ static status index_fits(struct scope *s, const struct inference *inf, const str
     struct expr   *e;
 
     *fits = false;
-    if (!d->unique || d->state != INDEX_PUBLIC || d->part_count == 0 ||
+    if (!index_is_unique_key(d) || d->state != INDEX_PUBLIC || d->part_count == 0 ||
         !all_columns_in_index(inf, d))
         return STATUS_OK;
     for (size_t i = 0; i < d->part_count; i++) {
@@ -250,12 +250,12 @@ static status arbiter_by_name(struct scope *s, const PgQuery__InferClause *n,
 
         if (strcmp(c->name, n->conname) != 0)
             continue;
-        if (c->kind != CONSTRAINT_PRIMARY && c->kind != CONSTRAINT_UNIQUE)
+        if (!constraint_owns_index(c->kind))
             return status_new(ST_WRONG_OBJECT_TYPE,
                               "constraint in ON CONFLICT clause has no associated index");
-        if (c->deferrable)
-            return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
-                                              "constraints/exclusion constraints as arbiters");
+        if (c->kind == CONSTRAINT_EXCLUSION && oc->action == CONFLICT_UPDATE)
+            return status_new(ST_WRONG_OBJECT_TYPE,
+                              "ON CONFLICT DO UPDATE not supported with exclusion constraints");
         for (size_t k = 0; k < c->column_count; k++)
             need_select(s, c->columns[k]);
         oc->arbiters[oc->arbiter_count++] = c->index_oid;

@@ -499,7 +499,8 @@ static status each_constraint(struct rows *r, constraint_fn *fn)
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < list[i]->constraint_count; j++)
-            if (!list[i]->constraints[j].is_unfinished)
+            if (!list[i]->constraints[j].is_unfinished &&
+                list[i]->constraints[j].kind != CONSTRAINT_EXCLUSION)
                 TRY_RETURN(fn(r, list[i], &list[i]->constraints[j]));
     return STATUS_OK;
 }
@@ -538,8 +539,10 @@ static status table_constraint(struct rows *r, const struct table_desc *t,
     row_text(r, COLUMN_AT(table_constraints, is_deferrable), yes_no(c->deferrable));
     row_text(r, COLUMN_AT(table_constraints, initially_deferred), yes_no(c->initially_deferred));
     row_text(r, COLUMN_AT(table_constraints, enforced), "YES");
-    if (c->kind == CONSTRAINT_UNIQUE)
-        row_text(r, COLUMN_AT(table_constraints, nulls_distinct), "YES");
+    for (size_t i = 0; c->kind == CONSTRAINT_UNIQUE && i < t->index_count; i++)
+        if (t->indexes[i].oid == c->index_oid)
+            row_text(r, COLUMN_AT(table_constraints, nulls_distinct),
+                     yes_no(!t->indexes[i].nulls_not_distinct));
     return row_end(r);
 }
 
