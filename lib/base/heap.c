@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/checked.h"
+#include "base/heap_local.h"
 
 /* Every block carries its size, so that a heap knows what is in use without walking itself, and its
  * heap, so that heap_free() needs no argument. In sanitizer builds blocks are malloc's and linked,
@@ -28,6 +29,7 @@ _Static_assert(sizeof(struct block) % 16 == 0, "blocks keep malloc's alignment")
 #ifdef HEAP_ON_MALLOC
 struct heap {
     struct list   foreign; /* struct heap_foreign */
+    void         *local;
     struct list   blocks;
     atomic_flag   lock;
     atomic_size_t used;
@@ -37,6 +39,7 @@ struct heap {
 
 struct heap {
     struct list   foreign; /* struct heap_foreign */
+    void         *local;
     mi_heap_t    *mi;
     atomic_size_t used; /* relaxed: a gauge, orders nothing */
 };
@@ -52,6 +55,16 @@ NOINLINE void heap_set_current(struct heap *h)
 NOINLINE struct heap *heap_current(void)
 {
     return current_heap;
+}
+
+void *heap_local(const struct heap *h)
+{
+    return h != NULL ? h->local : NULL;
+}
+
+void heap_set_local(struct heap *h, void *local)
+{
+    h->local = local;
 }
 
 static void close_foreign(struct list *foreign)

@@ -1,4 +1,4 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
 
 /* What the grammar calls A_Expr: operators, IN, BETWEEN, LIKE, ANY and ALL over arrays, IS DISTINCT
  * FROM, NULLIF, and comparisons of rows. */
@@ -202,12 +202,12 @@ static status bind_operator_chain(struct scope *s, const PgQuery__AExpr *n, stru
 
 /* ---- op ANY / ALL (array) ---- */
 
-static status array_operator(struct scope *s, const char *name, struct expr *left,
+static status array_operator(struct scope *s, const PgQuery__AExpr *n, struct expr *left,
                              struct expr *right, bool all, int location, struct expr **out)
 {
     struct binder             *b = s->b;
     const struct operator_def *op;
-    const struct type         *rt = type_by_oid(right->type), *at;
+    const struct type         *rt = type_base(type_by_oid(right->type)), *at;
     uint32_t                   element = OID_UNKNOWN, actual[2], declared[2], result = OID_BOOL;
     struct expr               *e;
 
@@ -218,7 +218,7 @@ static status array_operator(struct scope *s, const char *name, struct expr *lef
                              status_new(ST_WRONG_OBJECT_TYPE,
                                         "op ANY/ALL (array) requires array on right side"));
     }
-    TRY_RETURN(operator_choose(b, name, left->type, element, false, location, &op));
+    TRY_RETURN(operator_choose_in(b, op_schema(n), op_name(n), left->type, element, location, &op));
     if (op->result_type != OID_BOOL)
         return binder_at(b, location,
                          status_new(ST_WRONG_OBJECT_TYPE,
@@ -252,7 +252,7 @@ static status bind_array_operator(struct scope *s, const PgQuery__AExpr *n, bool
 
     TRY_RETURN(bind_expr(s, n->lexpr, &left));
     TRY_RETURN(bind_expr(s, n->rexpr, &right));
-    return array_operator(s, op_name(n), left, right, all, n->location, out);
+    return array_operator(s, n, left, right, all, n->location, out);
 }
 
 /* ---- IN (list) ---- */
@@ -300,7 +300,7 @@ static status in_array(struct scope *s, const PgQuery__AExpr *n, struct expr *le
     array->list.written_in = true;
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(coerce_to_common(b, items[i], type, "IN", &array->list.args[i]));
-    return array_operator(s, op_name(n), left, array, negated, n->location, out);
+    return array_operator(s, n, left, array, negated, n->location, out);
 }
 
 static status in_item(struct scope *s, const PgQuery__AExpr *n, struct expr *item,

@@ -1,7 +1,10 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
+#include "sql/catalog/types.h"
 
-/* Expressions, except calls (func.c), operators with a syntax of their own (a_expr.c) and
- * subqueries (sublink.c). */
+/* Expressions, except calls (func.c), operators with a syntax of their own (a_expr.c),
+ * subqueries (sublink.c), subscripts and fields (parts.c). */
+
+enum { OID_BIT = 1560 };
 
 static status bind_number(struct binder *b, const char *text, int location, struct expr **out)
 {
@@ -50,6 +53,8 @@ static status bind_float(struct binder *b, const char *text, int location, struc
 
 static status bind_const(struct binder *b, const PgQuery__AConst *c, struct expr **out)
 {
+    const struct type *bits;
+
     if (c->isnull) {
         *out = expr_null(b->a, OID_UNKNOWN, c->location);
         return STATUS_OK;
@@ -68,7 +73,12 @@ static status bind_const(struct binder *b, const PgQuery__AConst *c, struct expr
                           (datum){.s = arena_copy(b->a, slice_cstr(c->sval->sval))}, c->location);
         return STATUS_OK;
     default:
-        return binder_unsupported(b, c->location, "bit strings are not supported");
+        bits = type_by_oid(OID_BIT);
+        *out = expr_const(b->a, OID_BIT, (datum){0}, c->location);
+        return binder_at(b, c->location,
+                         bits->input(b->c, b->a, bits,
+                                     arena_copy(b->a, slice_cstr(c->bsval->bsval)), -1,
+                                     &(*out)->constant.value));
     }
 }
 
@@ -227,23 +237,23 @@ static status bind_collate(struct scope *s, const PgQuery__CollateClause *n, str
     return STATUS_OK;
 }
 
-/* t.*::t, a whole row and its own type, is how views are printed. *out NULL: it is something else. */
-static status cast_to_row_type(struct scope *s, const PgQuery__TypeCast *n, struct expr **out)
+/* In a stored text ROW(...)::type has a place for each column that the type had ever had. Since then
+ * ALTER TYPE may have added and dropped some. */
+static status fit_stored_row(struct binder *b, struct expr *row, uint32_t type)
 {
-    const PgQuery__TypeName *type = n->type_name;
-    const struct scope      *at = s;
-    const struct table_ref  *t;
+    const struct record_shape *shape;
+    struct expr              **fields;
 
-    *out = NULL;
-    if (n->arg->node_case != NODE(COLUMN_REF) || type->n_names == 0 || type->n_array_bounds > 0)
+    TRY_RETURN(record_shape_of(b->c, b->a, type, &shape));
+    if (shape == NULL)
         return STATUS_OK;
-    TRY_RETURN(bind_expr(s, n->arg, out));
-    for (int i = 0; (*out)->kind == EXPR_COLUMN && i < (*out)->column.levels_up; i++)
-        at = at->parent;
-    t = (*out)->kind == EXPR_COLUMN ? at->q->tables[(*out)->column.table] : NULL;
-    if (t == NULL || t->table == NULL || (*out)->column.column != 0 ||
-        strcmp(t->table->name, node_string(type->names[type->n_names - 1])) != 0)
-        *out = NULL;
+    fields = ARENA_ARRAY(b->a, struct expr *, shape->count + 1);
+    for (size_t i = 0; i < shape->count; i++)
+        fields[i] = (size_t)shape->numbers[i] <= row->list.count
+                        ? row->list.args[shape->numbers[i] - 1]
+                        : expr_null(b->a, shape->types[i], -1);
+    row->list.args = fields;
+    row->list.count = shape->count;
     return STATUS_OK;
 }
 
@@ -254,23 +264,19 @@ status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr *
     uint32_t       type;
     int32_t        typmod;
     int            location = n->location >= 0 ? n->location : n->type_name->location;
-    status         st = bind_type(b, n->type_name, &type, &typmod);
 
-    if (status_code(st) == ST_UNDEFINED_OBJECT) {
-        status other = cast_to_row_type(s, n, out);
-
-        if (st_ok(other) && *out != NULL) {
-            st_clear(st);
-            return STATUS_OK;
-        }
-        st_clear(other);
-    }
-    TRY_RETURN(st);
+    TRY_RETURN(bind_type(b, n->type_name, &type, &typmod));
     if (n->arg->node_case == NODE(A_ARRAY_EXPR)) {
-        TRY_RETURN(bind_array(s, n->arg->a_array_expr, type, typmod, &arg));
+        const struct type *t = type_by_oid(type);
+
+        TRY_RETURN(bind_array(s, n->arg->a_array_expr, type_base(t)->oid,
+                              t->kind == TYPE_DOMAIN ? t->base_typmod : typmod, &arg));
     } else {
         TRY_RETURN(bind_expr(s, n->arg, &arg));
     }
+    if (n->arg->node_case == NODE(ROW_EXPR) && type_base_oid(type) == type &&
+        stored_object_oid(node_string(n->type_name->names[0])) != 0)
+        TRY_RETURN(fit_stored_row(b, arg, type));
     TRY_RETURN(coerce_to_target(b, arg, type, typmod, CAST_EXPLICIT, false, location, out));
     if (*out == NULL)
         return binder_at(b, location,
@@ -428,6 +434,14 @@ static bool is_cast_whole(const struct expr *const *elements, size_t count, uint
     return array_type == OID_TEXT_ARRAY && count > 0;
 }
 
+/* Whether an entry of ARRAY[...] is a row of a further dimension. An element may be an array itself,
+ * if its type is a domain. */
+static bool is_row_of(const struct expr *entry, uint32_t element)
+{
+    return element_of(entry->type) != 0 && array_of(entry->type) == 0 &&
+           (element_of(type_base_oid(element)) == 0 || element_of(entry->type) == element);
+}
+
 status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_type,
                   int32_t typmod, struct expr **out)
 {
@@ -444,11 +458,12 @@ status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_
             TRY_RETURN(bind_expr(s, n->elements[i], &args[i]));
         }
     }
-    if (is_cast_whole((const struct expr *const *)args, n->n_elements, array_type))
+    if (element_of(array_type) == 0 ||
+        is_cast_whole((const struct expr *const *)args, n->n_elements, array_type))
         array_type = 0;
     TRY_RETURN(array_types(s, n, args, array_type, &element, &array));
     for (size_t i = 0; i < n->n_elements; i++) {
-        uint32_t     to = args[i]->kind == EXPR_ARRAY ? array : element;
+        uint32_t     to = is_row_of(args[i], element) ? array : element;
         struct expr *in = args[i];
 
         if (array_type != 0) {
@@ -465,119 +480,6 @@ status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_
     e = expr_new(b->a, EXPR_ARRAY, array, array_type != 0 ? typmod : -1, n->location);
     e->list.args = args;
     e->list.count = n->n_elements;
-    *out = e;
-    return STATUS_OK;
-}
-
-static status bind_index(struct scope *s, const PgQuery__Node *n, struct expr **out)
-{
-    struct expr *e;
-
-    *out = NULL;
-    if (n == NULL)
-        return STATUS_OK;
-    TRY_RETURN(bind_expr(s, n, &e));
-    TRY_RETURN(coerce_to_target(s->b, e, OID_INT4, -1, CAST_ASSIGNMENT, true, e->location, out));
-    if (*out == NULL)
-        return binder_at(
-            s->b, e->location,
-            status_new(ST_DATATYPE_MISMATCH, "array subscript must have type integer"));
-    return STATUS_OK;
-}
-
-static status bind_subscript(struct scope *s, struct expr *array, const PgQuery__AIndices *n,
-                             struct expr **out)
-{
-    bool         is_name = array->type == OID_NAME; /* an array of "char" to PostgreSQL */
-    uint32_t     element = is_name ? OID_CHAR : element_of(array->type);
-    struct expr *e;
-
-    if (is_name && n->is_slice)
-        return binder_unsupported(s->b, array->location,
-                                  "slices of fixed-length arrays not implemented");
-    if (element == 0)
-        return binder_at(
-            s->b, array->location,
-            status_new(ST_DATATYPE_MISMATCH,
-                       "cannot subscript type %s because it does not support subscripting",
-                       type_text(s->b, array->type)));
-    e = expr_new(s->b->a, EXPR_SUBSCRIPT, n->is_slice ? array->type : element,
-                 is_name ? -1 : array->typmod, array->location);
-    e->subscript.array = array;
-    e->subscript.is_slice = n->is_slice;
-    if (n->is_slice) {
-        TRY_RETURN(bind_index(s, n->lidx, &e->subscript.index));
-        TRY_RETURN(bind_index(s, n->uidx, &e->subscript.upper));
-    } else {
-        TRY_RETURN(bind_index(s, n->uidx, &e->subscript.index));
-    }
-    *out = e;
-    return STATUS_OK;
-}
-
-/* The call that makes a record, followed through the target lists of subqueries; NULL: its fields
- * are not known. */
-static const struct expr *record_source(const struct query *q, const struct expr *e)
-{
-    while (e->kind == EXPR_COLUMN && e->column.levels_up == 0 && e->column.column > 0) {
-        size_t at = 0;
-
-        q = q->tables[e->column.table]->query;
-        for (int left = e->column.column; q != NULL; at++) {
-            if (at == q->target_count)
-                return NULL;
-            if (!q->targets[at].hidden && --left == 0)
-                break;
-        }
-        if (q == NULL)
-            return NULL;
-        e = q->targets[at].expr;
-    }
-    return e->kind == EXPR_SET_CALL && e->call.fn->column_count > 1 ? e : NULL;
-}
-
-static status bind_field(struct scope *s, struct expr *record, const char *name, struct expr **out)
-{
-    const struct expr     *source = record->type == OID_RECORD ? record_source(s->q, record) : NULL;
-    const struct function *f = source != NULL ? source->call.fn : NULL;
-
-    if (f == NULL)
-        return binder_unsupported(s->b, record->location,
-                                  "selecting a field of this composite value is not supported");
-    for (size_t i = 0; i < f->column_count; i++) {
-        if (strcmp(f->column_names[i], name) != 0)
-            continue;
-        *out = expr_new(s->b->a, EXPR_FIELD, set_call_column_type(source, i), -1, record->location);
-        (*out)->field.record = record;
-        (*out)->field.position = (int)i;
-        (*out)->field.name = f->column_names[i];
-        return STATUS_OK;
-    }
-    return binder_at(s->b, record->location,
-                     status_new(ST_UNDEFINED_COLUMN,
-                                "could not identify column \"%s\" in record data type", name));
-}
-
-status bind_indirection(struct scope *s, const PgQuery__AIndirection *n, struct expr **out)
-{
-    struct expr *e;
-
-    TRY_RETURN(bind_expr(s, n->arg, &e));
-    for (size_t i = 0; i < n->n_indirection; i++) {
-        const PgQuery__Node *step = n->indirection[i];
-
-        if (step->node_case == NODE(STRING)) {
-            TRY_RETURN(bind_field(s, e, node_string(step), &e));
-            continue;
-        }
-        if (step->node_case != NODE(A_INDICES))
-            return binder_unsupported(s->b, e->location,
-                                      "row expansion via \"*\" is not supported here");
-        if (i > 0 && n->indirection[i - 1]->node_case == NODE(A_INDICES))
-            return binder_unsupported(s->b, e->location,
-                                      "subscripts of several dimensions are not supported");
-        TRY_RETURN(bind_subscript(s, e, step->a_indices, &e));
-    }
     *out = e;
     return STATUS_OK;
 }
@@ -650,7 +552,7 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
     case NODE(A_EXPR):
         return bind_a_expr(s, n->a_expr, out);
     case NODE(FUNC_CALL):
-        return bind_func_call(s, n->func_call, out);
+        return bind_any_call(s, n->func_call, out);
     case NODE(TYPE_CAST):
         return bind_type_cast(s, n->type_cast, out);
     case NODE(BOOL_EXPR):

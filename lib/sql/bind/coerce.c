@@ -1,6 +1,9 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
+#include "sql/catalog/types.h"
 
 /* From one type to another, by the rules of PostgreSQL 15 chapters 10.1 to 10.5. */
+
+enum { FUNCTION_MULTIRANGE = 4298 }; /* multirange(anyrange) */
 
 char type_category(uint32_t type)
 {
@@ -21,7 +24,7 @@ const char *type_text(struct binder *b, uint32_t type)
     /* A char without a length is "bpchar" where types are declared, and "character" in messages. */
     if (type == OID_BPCHAR)
         return "character";
-    return type_format(b->a, type, -1);
+    return catalog_type_format(b->c->catalog, b->a, type, -1);
 }
 
 static uint32_t element_of(uint32_t type)
@@ -44,7 +47,24 @@ static enum coercion array_coercion(uint32_t target, uint32_t source, enum cast_
     found = coercion_find(to, from, context, def);
     if (found == COERCION_NONE || found == COERCION_IO)
         return found;
+    /* Elements that are arrays themselves, or become a multirange, have no entry to cast them by. */
+    if (found == COERCION_ARRAY || (found == COERCION_FUNCTION && *def == NULL))
+        return COERCION_IO;
     return COERCION_ARRAY;
+}
+
+/* A composite value serves as it is where a record is wanted, and an array of them likewise. */
+static bool passes_as_record(uint32_t target, uint32_t source)
+{
+    return target == OID_RECORD
+               ? type_is_record(source)
+               : target == OID_RECORD_ARRAY && type_is_record(element_of(type_base_oid(source)));
+}
+
+static bool is_multirange_of(uint32_t target, uint32_t source)
+{
+    return type_oid_is_user(source) && type_by_oid(source) != NULL &&
+           type_by_oid(source)->multirange_oid == target;
 }
 
 static bool context_allows(const struct cast_def *d, enum cast_context context)
@@ -61,6 +81,8 @@ enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context 
     enum coercion          found;
 
     *def = NULL;
+    target = type_base_oid(target);
+    source = type_base_oid(source);
     if (target == source)
         return COERCION_RELABEL;
     d = cast_find(source, target);
@@ -74,9 +96,12 @@ enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context 
         case CAST_BY_IO:
             return COERCION_IO;
         case CAST_RELABEL:
+        case CAST_CHECKED:
             return COERCION_RELABEL;
         }
     }
+    if (context == CAST_EXPLICIT && is_multirange_of(target, source))
+        return COERCION_FUNCTION;
     found = array_coercion(target, source, context, def);
     if (found != COERCION_NONE)
         return found;
@@ -100,7 +125,8 @@ bool can_coerce(size_t count, const uint32_t *from, const uint32_t *to, enum cas
             polymorphic = true;
             continue;
         }
-        if (from[i] == OID_UNKNOWN)
+        if (from[i] == OID_UNKNOWN || passes_as_record(to[i], from[i]) ||
+            (from[i] == OID_RECORD && type_is_record(to[i])))
             continue;
         if (coercion_find(to[i], from[i], context, &def) == COERCION_NONE)
             return false;
@@ -242,9 +268,14 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
                            struct expr *e, uint32_t type, int32_t typmod, enum cast_context context,
                            bool implicit, int location, struct expr **out)
 {
+    static const struct cast_def same_base = {.method = CAST_RELABEL};
+
+    if (found == COERCION_ARRAY && def == NULL && element_of(e->type) != element_of(type))
+        def = &same_base; /* from or to elements of a domain */
     switch (found) {
     case COERCION_FUNCTION:
-        *out = cast_call(b, def->fn, e, type, typmod, context, implicit, location);
+        *out = cast_call(b, def != NULL ? def->fn : function_by_oid(FUNCTION_MULTIRANGE), e, type,
+                         typmod, context, implicit, location);
         return STATUS_OK;
     case COERCION_IO:
         *out = cast_expr(b, e, CAST_BY_IO, NULL, type, -1, implicit, location);
@@ -268,6 +299,82 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
                       type_text(b, e->type), type_text(b, type));
 }
 
+/* ---- domains and composite types ---- */
+
+struct expr *coerce_to_base(struct binder *b, struct expr *e)
+{
+    const struct type *t = type_oid_is_user(e->type) ? type_by_oid(e->type) : NULL;
+
+    if (t == NULL || t->kind != TYPE_DOMAIN)
+        return e;
+    return cast_expr(b, e, CAST_RELABEL, NULL, t->base_oid, t->base_typmod, true, -1);
+}
+
+/* Only the step to the domain is printed. The casts of arrays keep their mark, which also tells
+ * them whether to cut what is too long. */
+static status coerce_to_domain(struct binder *b, struct expr *e, const struct type *domain,
+                               enum cast_context context, bool implicit, int location,
+                               struct expr **out)
+{
+    TRY_RETURN(coerce_to_target(b, e, domain->base_oid, domain->base_typmod, context,
+                                implicit || element_of(domain->base_oid) == 0, location, &e));
+    ASSERT(e != NULL);
+    if (b->c->catalog != NULL)
+        TRY_RETURN(catalog_view_prove(b->c->catalog));
+    bool checks = b->c->catalog == NULL || domain_has_constraints(b->c->catalog, domain->oid);
+
+    *out = cast_expr(b, e, checks ? CAST_CHECKED : CAST_RELABEL, NULL, domain->oid, -1, implicit,
+                     location);
+    (*out)->collation = domain->collation;
+    return STATUS_OK;
+}
+
+static status cannot_cast_record(struct binder *b, uint32_t type, int location)
+{
+    return binder_at(
+        b, location,
+        status_new(ST_CANNOT_COERCE, "cannot cast type record to %s", type_text(b, type)));
+}
+
+/* ROW(...) field by field. The fields of a whole row are not known here: it goes by its text. */
+static status coerce_record(struct binder *b, struct expr *e, uint32_t type,
+                            enum cast_context context, bool implicit, int location,
+                            struct expr **out)
+{
+    const struct record_shape *shape;
+    struct expr               *row = expr_new(b->a, EXPR_ROW, type, -1, leftmost(location, e));
+
+    if (e->kind == EXPR_COLUMN && e->column.column == 0) {
+        *out = cast_expr(b, e, CAST_BY_IO, NULL, type, -1, implicit, location);
+        return STATUS_OK;
+    }
+    if (e->kind != EXPR_ROW)
+        return cannot_cast_record(b, type, location >= 0 ? location : e->location);
+    location = location >= 0 ? location : e->location;
+    TRY_RETURN(record_shape_of(b->c, b->a, type, &shape));
+    row->list.args = ARENA_ARRAY(b->a, struct expr *, shape->count + 1);
+    row->list.count = shape->count;
+    for (size_t i = 0; i < MIN(shape->count, e->list.count); i++) {
+        struct expr *field = e->list.args[i];
+
+        LEVEL_DOWN(b);
+        TRY_RETURN(coerce_to_target(b, field, shape->types[i], shape->typmods[i], context, true, -1,
+                                    &row->list.args[i]));
+        LEVEL_UP(b);
+        if (row->list.args[i] == NULL)
+            return status_detail(cannot_cast_record(b, type, location),
+                                 "Cannot cast type %s to %s in column %zu.",
+                                 type_text(b, field->type), type_text(b, shape->types[i]), i + 1);
+    }
+    if (shape->count != e->list.count)
+        return status_detail(cannot_cast_record(b, type, location), "Input has too %s columns.",
+                             e->list.count < shape->count ? "few" : "many");
+    *out = row;
+    return STATUS_OK;
+}
+
+/* ---- any conversion ---- */
+
 status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                    enum cast_context context, bool implicit, int location, struct expr **out)
 {
@@ -277,8 +384,18 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     *out = e;
     if (e->type == type || type == OID_ANY)
         return STATUS_OK;
-    if (type_is_polymorphic(type) && e->type != OID_UNKNOWN)
+    if ((type_is_polymorphic(type) && e->type != OID_UNKNOWN) || passes_as_record(type, e->type))
         return STATUS_OK;
+    if (type_base_oid(type) != type)
+        return coerce_to_domain(b, e, type_by_oid(type), context, implicit, location, out);
+    if (e->type == OID_RECORD && type_is_record(type))
+        return coerce_record(b, e, type, context, implicit, location, out);
+    if (type_base_oid(e->type) != e->type) {
+        *out = e = coerce_to_base(b, e);
+        e->cast.is_implicit = implicit || e->type != type;
+        if (e->type == type)
+            return STATUS_OK;
+    }
     if (e->type == OID_UNKNOWN && e->kind == EXPR_CONST)
         return coerce_literal(b, e, type, typmod, out);
     if (e->type == OID_UNKNOWN && e->kind == EXPR_PARAM)
@@ -308,7 +425,6 @@ static void apply_typmod(struct binder *b, struct expr **e, uint32_t type, int32
         *e = cast_call(b, def->fn, *e, type, typmod, context, implicit, location);
 }
 
-/* ROW(...) meets no composite types here: only record itself. */
 static bool can_coerce_one(uint32_t from, uint32_t to, enum cast_context context)
 {
     return can_coerce(1, &from, &to, context);
@@ -399,8 +515,9 @@ status select_common_type(struct binder *b, struct expr *const *exprs, size_t co
     if (all_same_type(exprs, count)) {
         *out = type;
     } else {
+        type = type_base_oid(type);
         for (size_t i = 1; i < count; i++) {
-            uint32_t next = exprs[i]->type;
+            uint32_t next = type_base_oid(exprs[i]->type);
 
             if (next == OID_UNKNOWN || next == type)
                 continue;

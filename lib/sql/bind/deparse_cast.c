@@ -1,4 +1,5 @@
 #include "sql/bind/deparse.h"
+#include "sql/catalog/types.h"
 
 /* Constants, and values brought to a type. */
 
@@ -9,7 +10,8 @@ static void put(struct deparse *d, const char *text)
 
 void deparse_put_type(struct deparse *d, uint32_t type, int32_t typmod)
 {
-    put(d, type_format(d->a, type, typmod));
+    put(d, d->qualify ? catalog_type_format_stored(d->c->catalog, d->a, type, typmod)
+                      : catalog_type_format(d->c->catalog, d->a, type, typmod));
 }
 
 /* ---- constants ---- */
@@ -26,13 +28,16 @@ static void put_literal(struct deparse *d, slice text)
     put(d, "'");
 }
 
-/* For storage, relations and schemas are numbers: their names may change. */
-static bool is_stored_by_number(struct deparse *d, uint32_t type)
+/* For storage, relations, schemas and users' types are numbers: their names may change. */
+static bool is_stored_by_number(struct deparse *d, const struct expr *e)
 {
+    uint32_t type = e->type;
+
     if (d->qualify && type == OID_REGROLE)
         d->st = status_new(ST_FEATURE_NOT_SUPPORTED,
                            "constant of the type regrole cannot be used here");
-    return d->qualify && (type == OID_REGCLASS || type == OID_REGNAMESPACE);
+    return d->qualify && (type == OID_REGCLASS || type == OID_REGNAMESPACE ||
+                          (type == OID_REGTYPE && type_oid_is_user((uint32_t)e->constant.value.i)));
 }
 
 static void const_text(struct deparse *d, const struct expr *e, struct buf *out)
@@ -44,6 +49,7 @@ static void const_text(struct deparse *d, const struct expr *e, struct buf *out)
         plain.settings.date_style = DATE_STYLE_ISO;
         plain.settings.interval_style = INTERVAL_POSTGRES;
         plain.settings.extra_float_digits = 3;
+        plain.settings.is_for_storage = true;
     }
     buf_init(out, NULL);
     if (e->type == OID_UNKNOWN)
@@ -85,7 +91,7 @@ static bool put_value(struct deparse *d, const struct expr *e)
         buf_append_slice(d->out, buf_slice(&text));
         return e->type == OID_INT4 || e->typmod < 0;
     }
-    if (is_stored_by_number(d, e->type))
+    if (is_stored_by_number(d, e))
         buf_printf(d->out, "'%lld'", (long long)e->constant.value.i);
     else
         put_literal(d, buf_slice(&text));

@@ -1,5 +1,6 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
+#include "sql/catalog/types.h"
 #include "sql/types/regtypes.h"
 
 /* Expressions as PostgreSQL's ruleutils.c prints them: parentheses around every operator, casts as
@@ -197,7 +198,9 @@ static void put_column(struct deparse *d, const struct printed_column *c)
         deparse_put_name(d, table);
         put(d, ".");
     }
-    if (c->name != NULL)
+    if (table_is_domain(d->table))
+        put(d, "VALUE");
+    else if (c->name != NULL)
         deparse_put_name(d, c->name);
     else
         put(d, "*");
@@ -205,8 +208,7 @@ static void put_column(struct deparse *d, const struct printed_column *c)
 
 void deparse_put_entry(struct deparse *d, const struct expr *e, bool implicit)
 {
-    struct printed_column    c;
-    const struct table_desc *t;
+    struct printed_column c;
 
     if (!find_column(d, e, &c) || c.name != NULL || c.ref == NULL) {
         deparse_put_shown(d, e, implicit);
@@ -214,11 +216,7 @@ void deparse_put_entry(struct deparse *d, const struct expr *e, bool implicit)
     }
     put_column(d, &c);
     put(d, "::");
-    t = c.ref->table;
-    if (t != NULL && !d->qualify) /* whose name may change */
-        deparse_put_relation(d, t);
-    else
-        put(d, "record");
+    deparse_put_type(d, d->qualify ? OID_RECORD : e->type, -1);
 }
 
 /* ---- calls ---- */
@@ -289,6 +287,47 @@ static void put_sql_form(struct deparse *d, const struct expr *e, const char *fo
     }
 }
 
+/* The schema of a member of an extension, where its bare name may not find it; else NULL. */
+static const char *schema_to_print(const struct deparse *d, uint32_t oid)
+{
+    const struct named_desc  *extension = catalog_builtin_extension(d->c->catalog, oid);
+    const struct schema_desc *schema;
+
+    if (extension != NULL && d->qualify)
+        return stored_object_name(d->a, extension->oid);
+    if (extension == NULL || catalog_builtin_is_in(d->c->catalog, oid, NULL))
+        return NULL;
+    schema = catalog_peek_schema(d->c->catalog, catalog_builtin_schema(d->c->catalog, oid));
+    return schema != NULL ? schema->name : NULL;
+}
+
+static void put_operator_name(struct deparse *d, const struct operator_def *op)
+{
+    const char *schema = schema_to_print(d, op->oid);
+
+    if (schema == NULL) {
+        put(d, op->name);
+        return;
+    }
+    put(d, "OPERATOR(");
+    deparse_put_name(d, schema);
+    buf_printf(d->out, ".%s)", op->name);
+}
+
+static void put_function_name(struct deparse *d, const struct expr *e)
+{
+    const char *schema = schema_to_print(d, e->call.fn->oid);
+
+    if (schema != NULL) {
+        deparse_put_name(d, schema);
+        put(d, ".");
+    }
+    if (e->call.is_constructor)
+        deparse_put_type(d, e->type, -1);
+    else
+        deparse_put_name(d, e->call.fn->name);
+}
+
 static void put_operator(struct deparse *d, const struct expr *e)
 {
     put_open(d);
@@ -296,7 +335,7 @@ static void put_operator(struct deparse *d, const struct expr *e)
         deparse_put_operand(d, e, e->call.args[0], true, true);
         put(d, " ");
     }
-    put(d, e->call.op->name);
+    put_operator_name(d, e->call.op);
     put(d, " ");
     deparse_put_operand(d, e, e->call.args[e->call.arg_count - 1], e->call.arg_count == 1, true);
     put_close(d);
@@ -350,7 +389,7 @@ static void put_call(struct deparse *d, const struct expr *e)
     } else if ((form = sql_form(e)) != NULL) {
         put_sql_form(d, e, form);
     } else {
-        deparse_put_name(d, e->call.fn->name);
+        put_function_name(d, e);
         put(d, "(");
         put_arguments(d, e);
         put(d, ")");
@@ -502,7 +541,9 @@ static void put_array_op(struct deparse *d, const struct expr *e)
 
     put_open(d);
     deparse_put_operand(d, e, e->binary.left, true, true);
-    buf_printf(d->out, " %s %s (", e->binary.op->name, e->binary.all ? "ALL" : "ANY");
+    put(d, " ");
+    put_operator_name(d, e->binary.op);
+    put(d, e->binary.all ? " ALL (" : " ANY (");
     deparse_put_operand(d, e, right, false, true);
     /* Without a cast it would be read as ANY over the rows of the subquery. */
     if (right->kind == EXPR_SUBQUERY && right->subquery.kind == SUBQUERY_SCALAR) {
@@ -563,33 +604,70 @@ static void put_array(struct deparse *d, const struct expr *e)
     }
 }
 
+static void put_assigned(struct deparse *d, const struct expr *value)
+{
+    if (value == NULL)
+        return;
+    put(d, " := ");
+    deparse_put(d, value);
+}
+
 static void put_subscript(struct deparse *d, const struct expr *e)
 {
     const struct expr    *array = e->subscript.array;
     struct printed_column c;
+
+    if (below_implicit(array) != NULL) /* of a domain */
+        array = below_implicit(array);
     bool bare = array->kind == EXPR_PARAM || array->kind == EXPR_FIELD || find_column(d, array, &c);
 
     put(d, bare ? "" : "(");
     deparse_put(d, array);
-    put(d, bare ? "[" : ")[");
-    if (e->subscript.index != NULL)
-        deparse_put(d, e->subscript.index);
-    if (e->subscript.is_slice)
-        put(d, ":");
-    if (e->subscript.upper != NULL)
-        deparse_put(d, e->subscript.upper);
-    put(d, "]");
+    put(d, bare ? "" : ")");
+    for (size_t i = 0; i < e->subscript.count; i++) {
+        put(d, "[");
+        if (e->subscript.lower[i] != NULL)
+            deparse_put_shown(d, e->subscript.lower[i], false);
+        put(d, e->subscript.is_slice ? ":" : "");
+        if (e->subscript.upper[i] != NULL)
+            deparse_put_shown(d, e->subscript.upper[i], false);
+        put(d, "]");
+    }
+    put_assigned(d, e->subscript.value);
 }
 
 static void put_field(struct deparse *d, const struct expr *e)
 {
-    const struct expr *record = e->field.record;
-    bool               bare = record->kind == EXPR_SUBSCRIPT || record->kind == EXPR_FIELD;
+    const struct expr         *record = e->field.record;
+    const struct record_shape *shape = e->field.shape;
+    bool                       bare = record->kind == EXPR_SUBSCRIPT || record->kind == EXPR_FIELD;
 
     put(d, bare ? "" : "(");
     deparse_put(d, record);
     put(d, bare ? "." : ").");
-    deparse_put_name(d, e->field.name);
+    deparse_put_name(d,
+                     d->qualify && shape != NULL && shape->numbers != NULL
+                         ? stored_field_name(d->a, shape->type, shape->numbers[e->field.position])
+                         : e->field.name);
+    put_assigned(d, e->field.value);
+}
+
+/* For storage the places of dropped columns are filled: see fit_stored_row(). */
+static void put_composite(struct deparse *d, const struct expr *e)
+{
+    const struct record_shape *shape = NULL;
+
+    if (d->qualify)
+        d->st = record_shape_of(d->c, d->a, e->type, &shape);
+    put(d, "ROW(");
+    for (size_t i = 0, place = 1; i < e->list.count; i++, place++) {
+        put(d, i > 0 ? ", " : "");
+        for (; shape != NULL && i < shape->count && place < (size_t)shape->numbers[i]; place++)
+            put(d, "NULL, ");
+        deparse_put_entry(d, e->list.args[i], true);
+    }
+    put(d, ")::");
+    deparse_put_type(d, e->type, -1);
 }
 
 static void put_row(struct deparse *d, struct expr *const *args, size_t count)
@@ -739,7 +817,10 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
         put_field(d, e);
         return;
     case EXPR_ROW:
-        put_row(d, e->list.args, e->list.count);
+        if (e->type == OID_RECORD)
+            put_row(d, e->list.args, e->list.count);
+        else
+            put_composite(d, e);
         return;
     case EXPR_ROW_COMPARE:
         put_row_compare(d, e);

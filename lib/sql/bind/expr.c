@@ -13,7 +13,9 @@ struct expr *expr_new(struct arena *a, enum expr_kind kind, uint32_t type, int32
     e->type = type;
     e->typmod = typmod;
     e->location = location;
-    e->collation = t != NULL && t->collatable ? OID_COLLATION_DEFAULT : 0;
+    e->collation = t == NULL || !t->collatable ? 0
+                   : t->oid >= OID_FIRST_USER  ? t->collation
+                                               : OID_COLLATION_DEFAULT;
     return e;
 }
 
@@ -56,8 +58,9 @@ static bool walk_case(struct expr *e, expr_visit visit, void *ctx)
 static bool walk_subscript(struct expr *e, expr_visit visit, void *ctx)
 {
     return visit(&e->subscript.array, ctx) &&
-           (e->subscript.index == NULL || visit(&e->subscript.index, ctx)) &&
-           (e->subscript.upper == NULL || visit(&e->subscript.upper, ctx));
+           walk_array(e->subscript.lower, e->subscript.count, visit, ctx) &&
+           walk_array(e->subscript.upper, e->subscript.count, visit, ctx) &&
+           walk_array(&e->subscript.value, 1, visit, ctx);
 }
 
 bool expr_walk_children(struct expr *e, expr_visit visit, void *ctx)
@@ -99,7 +102,7 @@ bool expr_walk_children(struct expr *e, expr_visit visit, void *ctx)
     case EXPR_SUBSCRIPT:
         return walk_subscript(e, visit, ctx);
     case EXPR_FIELD:
-        return visit(&e->field.record, ctx);
+        return visit(&e->field.record, ctx) && walk_array(&e->field.value, 1, visit, ctx);
     case EXPR_WINDOW:
         return walk_array(e->window.args, e->window.arg_count, visit, ctx) &&
                walk_array(&e->window.filter, 1, visit, ctx) &&
@@ -150,6 +153,10 @@ static void own_arrays(struct arena *a, struct expr *e)
     case EXPR_CASE:
         e->case_when.conditions = copy_array(a, e->case_when.conditions, e->case_when.count);
         e->case_when.results = copy_array(a, e->case_when.results, e->case_when.count);
+        break;
+    case EXPR_SUBSCRIPT:
+        e->subscript.lower = copy_array(a, e->subscript.lower, e->subscript.count);
+        e->subscript.upper = copy_array(a, e->subscript.upper, e->subscript.count);
         break;
     case EXPR_ROW_COMPARE:
         e->row_compare.left = copy_array(a, e->row_compare.left, e->row_compare.count);
@@ -227,6 +234,8 @@ static bool text_varies(uint32_t type, bool reading)
 {
     const struct type *t = type_by_oid(type);
 
+    if (t != NULL && t->kind == TYPE_DOMAIN)
+        return reading || text_varies(t->base_oid, false);
     switch (type) {
     case OID_DATE:
     case OID_TIMESTAMP:
@@ -251,7 +260,8 @@ static bool text_varies(uint32_t type, bool reading)
     case OID_OIDVECTOR:
         return false;
     default:
-        return t != NULL && t->element_oid != 0;
+        return t != NULL &&
+               (t->element_oid != 0 || (t->kind != TYPE_BASE && t->kind != TYPE_PSEUDO));
     }
 }
 
@@ -346,9 +356,14 @@ bool expr_equal_parts(const struct expr *a, const struct expr *b)
 {
     if (a->kind == EXPR_FIELD)
         return a->field.position == b->field.position &&
-               expr_equal(a->field.record, b->field.record);
-    return a->subscript.is_slice == b->subscript.is_slice &&
-           expr_equal(a->subscript.array, b->subscript.array) &&
-           equal_or_absent(a->subscript.index, b->subscript.index) &&
-           equal_or_absent(a->subscript.upper, b->subscript.upper);
+               expr_equal(a->field.record, b->field.record) &&
+               equal_or_absent(a->field.value, b->field.value);
+    if (a->subscript.is_slice != b->subscript.is_slice || a->subscript.count != b->subscript.count)
+        return false;
+    for (size_t i = 0; i < a->subscript.count; i++)
+        if (!equal_or_absent(a->subscript.lower[i], b->subscript.lower[i]) ||
+            !equal_or_absent(a->subscript.upper[i], b->subscript.upper[i]))
+            return false;
+    return expr_equal(a->subscript.array, b->subscript.array) &&
+           equal_or_absent(a->subscript.value, b->subscript.value);
 }

@@ -24,17 +24,17 @@ enum expr_kind {
     EXPR_OR,
     EXPR_NOT,
     EXPR_CASE,
-    EXPR_CASE_OPERAND, /* in a condition of CASE x WHEN ...: the value of x, computed once */
+    EXPR_CASE_OPERAND, /* in a condition of CASE x WHEN ...: the value of x, computed once; in the value of an assignment that `reads_part`: that part */
     EXPR_COALESCE,
     EXPR_MINMAX, /* GREATEST, LEAST */
     EXPR_NULLIF,
-    EXPR_NULL_TEST,   /* IS [NOT] NULL, also of rows */
-    EXPR_BOOL_TEST,   /* IS [NOT] TRUE | FALSE | UNKNOWN */
-    EXPR_DISTINCT,    /* IS [NOT] DISTINCT FROM */
-    EXPR_ARRAY_OP,    /* x op ANY | ALL (array); IN (constants) becomes this */
-    EXPR_ARRAY,       /* ARRAY[...] */
-    EXPR_SUBSCRIPT,   /* a[i], a[i:j] */
-    EXPR_FIELD,       /* (f(x)).name */
+    EXPR_NULL_TEST, /* IS [NOT] NULL, also of rows */
+    EXPR_BOOL_TEST, /* IS [NOT] TRUE | FALSE | UNKNOWN */
+    EXPR_DISTINCT,  /* IS [NOT] DISTINCT FROM */
+    EXPR_ARRAY_OP,  /* x op ANY | ALL (array); IN (constants) becomes this */
+    EXPR_ARRAY,     /* ARRAY[...] */
+    EXPR_SUBSCRIPT, /* a[i], a[i:j][k]; with a value: the whole of `a` after an assignment to that part */
+    EXPR_FIELD,       /* (f(x)).name; with a value likewise */
     EXPR_WINDOW,      /* rank() OVER (...) */
     EXPR_ROW,         /* ROW(...), (a, b) */
     EXPR_ROW_COMPARE, /* (a, b) < (c, d) */
@@ -84,9 +84,10 @@ struct expr {
             int number; /* from 1 */
         } param;
         struct {
-            int     table;     /* position in query->tables */
-            int16_t column;    /* from 1 in the entry's columns; 0: the whole row */
-            int     levels_up; /* 0: this query */
+            int          table;     /* position in query->tables */
+            int16_t      column;    /* from 1 in the entry's columns; 0: the whole row */
+            int          levels_up; /* 0: this query */
+            const char **names;     /* of the fields of a whole row; NULL: f1, f2 ... */
         } column;
         struct {
             int position; /* from 0 in the operator's input row */
@@ -103,6 +104,7 @@ struct expr {
             size_t        arg_count;
             bool          is_cast; /* for printing: x::type */
             bool          is_implicit;
+            bool          is_constructor; /* of a user's range: printed by the name of the type */
             bool          variadic_array; /* VARIADIC arr was written. Without it, arguments that
                                              match a variadic parameter are one EXPR_ARRAY */
             bool          sql_syntax;     /* EXTRACT(x FROM y), AT TIME ZONE ...: for printing */
@@ -111,7 +113,8 @@ struct expr {
             const int    *written;
             size_t        written_count, named;
             const char *keyword; /* CURRENT_DATE and its kin, as PostgreSQL prints it, else NULL */
-        } call;                  /* also EXPR_SET_CALL */
+            const struct record_shape *shape; /* for fn_call.result_shape */
+        } call;                               /* also EXPR_SET_CALL */
         struct {
             struct expr     *arg;
             enum cast_method method; /* CAST_BY_IO, CAST_RELABEL; CAST_BY_FUNCTION: an array cast
@@ -126,6 +129,7 @@ struct expr {
             size_t        count;
             bool          greatest;   /* EXPR_MINMAX */
             bool          written_in; /* EXPR_ARRAY from IN (...): for printing */
+            const char  **names;      /* EXPR_ROW: of its fields; NULL: f1, f2 ... */
         } list;                       /* AND, OR, COALESCE, MINMAX, ARRAY, ROW */
         struct {
             struct expr   *arg;
@@ -155,14 +159,20 @@ struct expr {
             char   order; /* '<' 'l' 'g' '>' (= and <> become AND / OR) */
         } row_compare;
         struct {
-            struct expr *array;
-            struct expr *index, *upper; /* upper: slices a[index:upper] */
-            bool         is_slice;
+            struct expr  *array; /* or whatever else takes subscripts */
+            /* `count` of each. In a slice NULL is a bound left out; else `lower` is all NULL. */
+            struct expr **lower, **upper;
+            size_t        count;
+            struct expr  *value;
+            bool          is_slice, reads_part;
         } subscript;
         struct {
-            struct expr *record;
-            int          position; /* from 0 */
-            const char  *name;
+            struct expr               *record;
+            int                        position; /* from 0 */
+            const char                *name;
+            struct expr               *value;
+            bool                       reads_part;
+            const struct record_shape *shape; /* with a value */
         } field;
         struct {
             const struct function   *fn;

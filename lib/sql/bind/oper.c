@@ -1,4 +1,5 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
+#include "sql/catalog/named.h"
 
 /* Choosing among operators and functions of one name: PostgreSQL 15 sections 10.2 and 10.3. */
 
@@ -132,12 +133,15 @@ static const struct candidate *guess_same_type(struct candidate *candidates, siz
 }
 
 const struct candidate *candidate_select(struct candidate *candidates, size_t count,
-                                         const uint32_t *types, size_t arg_count)
+                                         const uint32_t *actual, size_t arg_count)
 {
-    size_t unknowns = 0;
+    uint32_t types[FUNCTION_ARGS_MAX] = {0};
+    size_t   unknowns = 0;
 
-    for (size_t j = 0; j < arg_count; j++)
+    for (size_t j = 0; j < arg_count; j++) {
+        types[j] = type_base_oid(actual[j]);
         unknowns += types[j] == OID_UNKNOWN;
+    }
     count = keep_best(candidates, count, types, arg_count, false);
     if (count == 1)
         return &candidates[0];
@@ -170,9 +174,9 @@ static const struct operator_def *exact_binary(const struct operator_def *const 
                                                uint32_t left, uint32_t right)
 {
     if (left == OID_UNKNOWN && right != OID_UNKNOWN)
-        left = right;
+        left = right = type_base_oid(right);
     else if (right == OID_UNKNOWN && left != OID_UNKNOWN)
-        right = left;
+        right = left = type_base_oid(left);
     return exact_match(ops, count, left, right);
 }
 
@@ -230,19 +234,80 @@ _Static_assert(offsetof(struct operator_def, right_type) ==
                    offsetof(struct operator_def, left_type) + sizeof(uint32_t),
                "the two types of an operator are read as an array");
 
-status operator_choose(struct binder *b, const char *name, uint32_t left, uint32_t right,
-                       bool missing_ok, int location, const struct operator_def **out)
+/* Whether a name with that schema (NULL: none) can mean the built-in object. What is decided by an
+ * extension rests on the catalog; in most statements nothing is, and no proof is paid for. */
+static bool is_in_scope(struct binder *b, uint32_t oid, const char *schema)
+{
+    if (schema != NULL && oid < OID_FIRST_EXTENSION && strcmp(schema, "information_schema") == 0)
+        return true;
+    return catalog_builtin_is_in(b->c->catalog, oid, schema);
+}
+
+status functions_in_scope(struct binder *b, const char *schema, const char *name,
+                          const struct function *const **out, size_t *count)
+{
+    const struct function *const *all = functions_by_name(slice_cstr(name), count);
+    const struct function       **kept = ARENA_ARRAY(b->a, const struct function *, *count + 1);
+    size_t                        total = *count;
+
+    if (total > 0 && (schema != NULL || all[0]->oid >= OID_FIRST_EXTENSION) &&
+        all[total - 1]->oid >= OID_FIRST_EXTENSION && b->c->catalog != NULL)
+        TRY_RETURN(catalog_view_prove(b->c->catalog));
+    *count = 0;
+    for (size_t i = 0; i < total; i++)
+        if (is_in_scope(b, all[i]->oid, schema))
+            kept[(*count)++] = all[i];
+    *out = kept;
+    return STATUS_OK;
+}
+
+static status operators_in_scope(struct binder *b, const char *schema, const char *name,
+                                 const struct operator_def *const **out, size_t *count)
+{
+    const struct operator_def *const *all = operators_by_name(slice_cstr(name), count);
+    const struct operator_def       **kept;
+    size_t                            total = *count;
+
+    *out = all;
+    if (total == 0 || (schema == NULL && all[total - 1]->oid < OID_FIRST_EXTENSION))
+        return STATUS_OK;
+    if ((schema != NULL || all[0]->oid >= OID_FIRST_EXTENSION) && b->c->catalog != NULL)
+        TRY_RETURN(catalog_view_prove(b->c->catalog));
+    *out = kept = ARENA_ARRAY(b->a, const struct operator_def *, total);
+    *count = 0;
+    for (size_t i = 0; i < total; i++)
+        if (catalog_builtin_is_in(b->c->catalog, all[i]->oid, schema))
+            kept[(*count)++] = all[i];
+    return STATUS_OK;
+}
+
+status operator_choose_in(struct binder *b, const char *schema, const char *name, uint32_t left,
+                          uint32_t right, int location, const struct operator_def **out)
 {
     size_t                            count;
-    const struct operator_def *const *ops = operators_by_name(slice_cstr(name), &count);
+    const struct operator_def *const *ops;
     bool                              ambiguous = false;
 
+    TRY_RETURN(operators_in_scope(b, schema, name, &ops, &count));
     *out = left == 0 ? exact_match(ops, count, 0, right) : exact_binary(ops, count, left, right);
     if (*out == NULL)
         *out = select_operator(b, ops, count, left, right, &ambiguous);
-    if (*out != NULL || missing_ok)
+    if (*out != NULL)
         return STATUS_OK;
-    return not_found(b, name, left, right, ambiguous, location);
+    return not_found(b, schema != NULL ? arena_printf(b->a, "%s.%s", schema, name) : name, left,
+                     right, ambiguous, location);
+}
+
+status operator_choose(struct binder *b, const char *name, uint32_t left, uint32_t right,
+                       bool missing_ok, int location, const struct operator_def **out)
+{
+    status st = operator_choose_in(b, NULL, name, left, right, location, out);
+
+    if (!missing_ok ||
+        (status_code(st) != ST_UNDEFINED_FUNCTION && status_code(st) != ST_AMBIGUOUS_FUNCTION))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
 }
 
 status operator_equality(struct binder *b, uint32_t type, int location,
@@ -303,10 +368,7 @@ status bind_operator(struct scope *s, const char *schema, const char *name, stru
 {
     const struct operator_def *op;
 
-    if (schema != NULL && strcmp(schema, "pg_catalog") != 0)
-        return not_found(s->b, arena_printf(s->b->a, "%s.%s", schema, name),
-                         left == NULL ? 0 : left->type, right->type, false, location);
-    TRY_RETURN(operator_choose(s->b, name, left == NULL ? 0 : left->type, right->type, false,
-                               location, &op));
+    TRY_RETURN(operator_choose_in(s->b, schema, name, left == NULL ? 0 : left->type, right->type,
+                                  location, &op));
     return operator_apply(s, op, left, right, location, out);
 }

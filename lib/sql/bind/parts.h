@@ -4,8 +4,64 @@
 #define LINERA_SQL_BIND_PARTS_H
 
 #include "sql/bind/bind_internal.h"
+#include "sql/types/record.h"
 
-/* expr_equal() of two EXPR_SUBSCRIPT or two EXPR_FIELD. */
-bool expr_equal_parts(const struct expr *a, const struct expr *b);
+/* ---- parts.c: reading ---- */
+
+/* The fields of a value that is a record, as far as the query tells them; *out is NULL when it does
+ * not, or the value is of another type. */
+status expr_fields(struct scope *s, const struct expr *e, const struct record_shape **out)
+    MUST_CHECK;
+/* (record).name */
+status bind_field(struct scope *s, struct expr *record, const char *name, struct expr **out)
+    MUST_CHECK;
+/* Whether the node is (x).*, and its fields as expressions and names, in the binder's arena. */
+bool   is_field_star(const PgQuery__Node *n);
+status bind_field_star(struct scope *s, const PgQuery__Node *n, struct expr ***exprs,
+                       const char ***names, size_t *count) MUST_CHECK;
+/* Give a reference to the whole row of `t` its type and the names of its fields. */
+void   describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e);
+
+/* How many of the steps, from the first, are subscripts. */
+size_t count_subscripts(PgQuery__Node *const *steps, size_t count);
+/* container[...][...], with all these steps. */
+status bind_subscripts(struct scope *s, struct expr *container, PgQuery__Node *const *steps,
+                       size_t count, struct expr **out) MUST_CHECK;
+
+/* ---- assign_part.c: SET a[1].f = value, INSERT INTO t (a[1].f); `target` has indirection ---- */
+
+/* The value, coerced to the type of the part. */
+status bind_part_value(struct scope *s, const struct column_desc *column,
+                       const PgQuery__ResTarget *target, struct expr *value, struct expr **out)
+    MUST_CHECK;
+/* The whole new value of the column. `before` is the result of the statement's earlier assignment to
+ * a part of that column; else the column itself, or NULL in a new row. `value` is NULL for DEFAULT,
+ * which is refused. */
+status bind_assigned_part(struct scope *s, const struct column_desc *column,
+                          const PgQuery__ResTarget *target, struct expr *before, struct expr *value,
+                          struct expr **out) MUST_CHECK;
+/* What a column without a default gets: the default of its domain, else a null, which a domain
+ * checks. */
+status bind_type_default(struct binder *b, uint32_t type, int32_t typmod, struct expr **out)
+    MUST_CHECK;
+
+/* ---- type_call.c ---- */
+
+/* As bind_func_call(). A name that no function has may be a user's type, as a cast or as the
+ * constructor of a range, or a field of the argument. */
+status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out) MUST_CHECK;
+
+/* ---- elsewhere ---- */
+
+/* coerce.c: a value of a domain as one of its base; any other as it is. */
+struct expr *coerce_to_base(struct binder *b, struct expr *e);
+/* oper.c: functions_by_name() and operator_choose() for a name with that schema (NULL: none). Members
+ * of an extension exist only where it was created. */
+status       functions_in_scope(struct binder *b, const char *schema, const char *name,
+                                const struct function *const **out, size_t *count) MUST_CHECK;
+status operator_choose_in(struct binder *b, const char *schema, const char *name, uint32_t left,
+                          uint32_t right, int location, const struct operator_def **out) MUST_CHECK;
+/* expr.c: expr_equal() of two EXPR_SUBSCRIPT or two EXPR_FIELD. */
+bool   expr_equal_parts(const struct expr *a, const struct expr *b);
 
 #endif

@@ -1,57 +1,76 @@
 #include "sql/bind/bind_internal.h"
 
-/* anyelement, anyarray, anynonarray: all their arguments agree exactly. anycompatible and its
- * array: a common type is found as for UNION (PostgreSQL 15 section 38.2.5). Enum, range and
- * multirange families do not exist here. */
+/* Two families of parameters that take many types (PostgreSQL 15 section 38.2.5). In each, all
+ * parameters are about one element type: as itself, as the element of an array, as the subtype of a
+ * range or multirange. With anyelement and its kin the arguments must agree on it exactly. With
+ * anycompatible and its kin a common type is found, as for UNION. */
+
+enum form { AS_ELEMENT, AS_ARRAY, AS_RANGE, AS_MULTIRANGE, FORMS };
+enum limit { ANY_ELEMENT, NO_ARRAY = 1, AN_ENUM = 2 };
+
+struct parameter {
+    uint32_t   oid;
+    bool       is_compatible;
+    enum form  form;
+    enum limit limit;
+};
+
+static const struct parameter parameters[] = {
+    {OID_ANYELEMENT, false, AS_ELEMENT, ANY_ELEMENT},
+    {OID_ANYNONARRAY, false, AS_ELEMENT, NO_ARRAY},
+    {OID_ANYENUM, false, AS_ELEMENT, AN_ENUM},
+    {OID_ANYARRAY, false, AS_ARRAY, ANY_ELEMENT},
+    {OID_ANYRANGE, false, AS_RANGE, ANY_ELEMENT},
+    {OID_ANYMULTIRANGE, false, AS_MULTIRANGE, ANY_ELEMENT},
+    {OID_ANYCOMPATIBLE, true, AS_ELEMENT, ANY_ELEMENT},
+    {OID_ANYCOMPATIBLENONARRAY, true, AS_ELEMENT, NO_ARRAY},
+    {OID_ANYCOMPATIBLEARRAY, true, AS_ARRAY, ANY_ELEMENT},
+    {OID_ANYCOMPATIBLERANGE, true, AS_RANGE, ANY_ELEMENT},
+    {OID_ANYCOMPATIBLEMULTIRANGE, true, AS_MULTIRANGE, ANY_ELEMENT},
+};
+
+/* What the arguments say of one family: 0 where they say nothing. */
+struct family {
+    uint32_t types[FORMS];
+    unsigned limits;
+    bool     is_used;
+};
+
+struct polymorphic {
+    struct family exact, compatible;
+    bool          has_conflict;
+};
+
+static const struct parameter *parameter_of(uint32_t type)
+{
+    for (size_t i = 0; type >= OID_ANYARRAY && i < ARRAY_LEN(parameters); i++)
+        if (parameters[i].oid == type)
+            return &parameters[i];
+    return NULL;
+}
 
 bool type_is_polymorphic(uint32_t type)
 {
-    return type == OID_ANYELEMENT || type == OID_ANYARRAY || type == OID_ANYNONARRAY ||
-           type == OID_ANYENUM || type == OID_ANYCOMPATIBLE || type == OID_ANYCOMPATIBLEARRAY ||
-           type == OID_ANYCOMPATIBLENONARRAY;
+    return parameter_of(type) != NULL;
 }
 
-static uint32_t array_of(uint32_t type)
+/* The element or subtype of a type of that form; 0: it has another form. */
+static uint32_t element_in(uint32_t type, enum form form)
 {
     const struct type *t = type_by_oid(type);
 
-    return t == NULL ? 0 : t->array_oid;
-}
-
-static uint32_t array_element(uint32_t type)
-{
-    const struct type *t = type_by_oid(type);
-
-    return t == NULL ? 0 : t->element_oid;
-}
-
-/* What the actual types say: 0 where they say nothing. */
-struct polymorphic {
-    uint32_t element, array;
-    uint32_t compatible; /* element of the common type */
-    bool     has_compatible, nonarray, compatible_nonarray, conflict;
-    uint32_t conflict_a, conflict_b;
-    bool     conflict_is_array, not_array;
-    uint32_t not_array_type, not_array_declared;
-};
-
-static void note_conflict(struct polymorphic *p, uint32_t a, uint32_t b, bool is_array)
-{
-    if (p->conflict || p->not_array)
-        return;
-    p->conflict = true;
-    p->conflict_a = a;
-    p->conflict_b = b;
-    p->conflict_is_array = is_array;
-}
-
-static void note_not_array(struct polymorphic *p, uint32_t actual, uint32_t declared)
-{
-    if (p->conflict || p->not_array)
-        return;
-    p->not_array = true;
-    p->not_array_type = actual;
-    p->not_array_declared = declared;
+    if (t == NULL)
+        return 0;
+    switch (form) {
+    case AS_ARRAY:
+        return t->element_oid;
+    case AS_RANGE:
+        return t->kind == TYPE_RANGE ? t->subtype_oid : 0;
+    case AS_MULTIRANGE:
+        return t->kind == TYPE_MULTIRANGE ? t->subtype_oid : 0;
+    default:
+        return type;
+    }
 }
 
 /* The better of two types that are to become one, 0 when there is none. */
@@ -59,6 +78,8 @@ static uint32_t common_of(uint32_t a, uint32_t b)
 {
     if (a == 0 || a == b)
         return b;
+    a = type_base_oid(a);
+    b = type_base_oid(b);
     if (type_category(a) != type_category(b))
         return 0;
     if (!type_is_preferred(type_category(a), a) && can_coerce(1, &a, &b, CAST_IMPLICIT) &&
@@ -67,72 +88,56 @@ static uint32_t common_of(uint32_t a, uint32_t b)
     return can_coerce(1, &b, &a, CAST_IMPLICIT) ? a : 0;
 }
 
-static void note_compatible(struct polymorphic *p, uint32_t element, uint32_t actual)
+static void agree(struct polymorphic *p, uint32_t *known, uint32_t type)
 {
-    uint32_t common = common_of(p->compatible, element);
-
-    if (common == 0)
-        note_conflict(p, p->compatible, actual, false);
-    else
-        p->compatible = common;
+    p->has_conflict |= type == 0 || (*known != 0 && *known != type);
+    *known = type;
 }
 
-static void note_argument(struct polymorphic *p, uint32_t actual, uint32_t declared)
+static void note_argument(struct polymorphic *p, uint32_t actual, const struct parameter *declared)
 {
-    bool unknown = actual == OID_UNKNOWN;
+    struct family *f = declared->is_compatible ? &p->compatible : &p->exact;
+    enum form      form = declared->form;
+    uint32_t       element;
 
-    switch (declared) {
-    case OID_ANYELEMENT:
-    case OID_ANYNONARRAY:
-    case OID_ANYENUM:
-        p->nonarray |= declared == OID_ANYNONARRAY;
-        if (unknown)
-            return;
-        if (p->element != 0 && p->element != actual)
-            note_conflict(p, p->element, actual, false);
-        p->element = actual;
+    f->is_used = true;
+    f->limits |= declared->limit;
+    /* The columns of pg_statistic are arrays of no known element. */
+    if (actual == OID_UNKNOWN || (actual == OID_ANYARRAY && declared->oid == OID_ANYARRAY))
         return;
-    case OID_ANYARRAY:
-        if (unknown || actual == OID_ANYARRAY)
-            return;
-        if (array_element(actual) == 0)
-            note_not_array(p, actual, declared);
-        else if (p->array != 0 && p->array != actual)
-            note_conflict(p, p->array, actual, true);
-        p->array = actual;
-        return;
-    case OID_ANYCOMPATIBLE:
-    case OID_ANYCOMPATIBLENONARRAY:
-        p->has_compatible = true;
-        p->compatible_nonarray |= declared == OID_ANYCOMPATIBLENONARRAY;
-        if (!unknown)
-            note_compatible(p, actual, actual);
-        return;
-    case OID_ANYCOMPATIBLEARRAY:
-        p->has_compatible = true;
-        if (unknown)
-            return;
-        if (array_element(actual) == 0)
-            note_not_array(p, actual, declared);
-        else
-            note_compatible(p, array_element(actual), actual);
-        return;
-    default:
-        return;
+    if (form != AS_ELEMENT)
+        actual = type_base_oid(actual);
+    element = element_in(actual, form);
+    if (form != AS_ELEMENT && !(declared->is_compatible && form == AS_ARRAY))
+        agree(p, &f->types[form], actual);
+    if (!declared->is_compatible || element == 0) {
+        agree(p, &f->types[AS_ELEMENT], element);
+    } else {
+        f->types[AS_ELEMENT] = common_of(f->types[AS_ELEMENT], element);
+        p->has_conflict |= f->types[AS_ELEMENT] == 0;
     }
 }
 
-/* Element from array and the other way round. */
-static void reconcile(struct polymorphic *p)
+/* Each form from the others, as far as they tell it: many ranges may have one subtype. */
+static void complete(struct polymorphic *p, struct family *f)
 {
-    uint32_t of_array = p->array == 0 ? 0 : array_element(p->array);
+    uint32_t          *types = f->types;
+    const struct type *element = type_by_oid(types[AS_ELEMENT]);
 
-    if (of_array != 0 && p->element != 0 && of_array != p->element)
-        note_conflict(p, p->array, p->element, true);
-    if (p->element == 0)
-        p->element = of_array;
-    if (p->array == 0 && p->element != 0)
-        p->array = array_of(p->element);
+    if (p->has_conflict || !f->is_used)
+        return;
+    if (types[AS_MULTIRANGE] != 0)
+        agree(p, &types[AS_RANGE], type_by_oid(types[AS_MULTIRANGE])->range_oid);
+    if (types[AS_RANGE] != 0) {
+        types[AS_MULTIRANGE] = type_by_oid(types[AS_RANGE])->multirange_oid;
+        p->has_conflict |= element_in(types[AS_RANGE], AS_RANGE) != types[AS_ELEMENT];
+    }
+    if (types[AS_ARRAY] == 0 && element != NULL)
+        types[AS_ARRAY] = element->array_oid;
+    if ((f->limits & NO_ARRAY) != 0 && element != NULL)
+        p->has_conflict |= type_base(element)->element_oid != 0;
+    if ((f->limits & AN_ENUM) != 0)
+        p->has_conflict |= element == NULL || element->kind != TYPE_ENUM;
 }
 
 static struct polymorphic gather(const uint32_t *actual, const uint32_t *declared, size_t count)
@@ -140,83 +145,53 @@ static struct polymorphic gather(const uint32_t *actual, const uint32_t *declare
     struct polymorphic p = {0};
 
     for (size_t i = 0; i < count; i++)
-        note_argument(&p, actual[i], declared[i]);
-    reconcile(&p);
+        if (type_is_polymorphic(declared[i]))
+            note_argument(&p, actual[i], parameter_of(declared[i]));
+    if (p.compatible.is_used && p.compatible.types[AS_ELEMENT] == 0)
+        p.compatible.types[AS_ELEMENT] = OID_TEXT;
+    complete(&p, &p.exact);
+    complete(&p, &p.compatible);
     return p;
 }
 
 bool polymorphic_consistent(const uint32_t *actual, const uint32_t *declared, size_t count)
 {
-    struct polymorphic p = gather(actual, declared, count);
-
-    if (p.conflict || p.not_array)
-        return false;
-    if (p.nonarray && p.element != 0 && array_element(p.element) != 0)
-        return false;
-    return !(p.compatible_nonarray && p.compatible != 0 && array_element(p.compatible) != 0);
+    return !gather(actual, declared, count).has_conflict;
 }
 
-static status conflict_error(struct binder *b, const struct polymorphic *p)
+/* Replace one declared type by what it stands for. */
+static status resolve(struct binder *b, const struct polymorphic *p, uint32_t *type)
 {
-    if (p->not_array)
-        return status_new(ST_DATATYPE_MISMATCH, "argument declared %s is not an array but type %s",
-                          type_text(b, p->not_array_declared), type_text(b, p->not_array_type));
-    return status_detail(status_new(ST_DATATYPE_MISMATCH,
-                                    "arguments declared \"%s\" are not all alike",
-                                    p->conflict_is_array ? "anyarray" : "anyelement"),
-                         "%s versus %s", type_text(b, p->conflict_a), type_text(b, p->conflict_b));
-}
+    const struct parameter *declared = parameter_of(*type);
+    const struct family    *f;
 
-/* What one declared type stands for; 0 when the call does not say. */
-static uint32_t resolved(const struct polymorphic *p, uint32_t declared)
-{
-    switch (declared) {
-    case OID_ANYELEMENT:
-    case OID_ANYNONARRAY:
-    case OID_ANYENUM:
-        return p->element;
-    case OID_ANYARRAY:
-        return p->array;
-    case OID_ANYCOMPATIBLE:
-    case OID_ANYCOMPATIBLENONARRAY:
-        return p->compatible != 0 ? p->compatible : OID_TEXT;
-    case OID_ANYCOMPATIBLEARRAY:
-        return array_of(p->compatible != 0 ? p->compatible : OID_TEXT);
-    default:
-        return declared;
+    if (declared == NULL)
+        return STATUS_OK;
+    f = declared->is_compatible ? &p->compatible : &p->exact;
+    if (f->types[declared->form] != 0) {
+        *type = f->types[declared->form];
+        return STATUS_OK;
     }
+    if (f->types[AS_ELEMENT] == 0)
+        return status_new(ST_DATATYPE_MISMATCH,
+                          "could not determine polymorphic type because input has type unknown");
+    if (declared->form == AS_ARRAY)
+        return status_new(ST_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                          type_text(b, f->types[AS_ELEMENT]));
+    return status_new(ST_DATATYPE_MISMATCH,
+                      "could not determine polymorphic type %s because input has type unknown",
+                      type_text(b, *type));
 }
 
 status polymorphic_resolve(struct binder *b, const uint32_t *actual, uint32_t *declared,
                            size_t count, uint32_t *result)
 {
     struct polymorphic p = gather(actual, declared, count);
-    bool               any = type_is_polymorphic(*result);
 
+    if (p.has_conflict)
+        return status_new(ST_DATATYPE_MISMATCH, "the polymorphic arguments are not all alike");
     for (size_t i = 0; i < count; i++)
-        any |= type_is_polymorphic(declared[i]);
-    if (!any)
-        return STATUS_OK;
-    if (p.conflict || p.not_array)
-        return conflict_error(b, &p);
-    for (size_t i = 0; i < count; i++) {
-        uint32_t to = resolved(&p, declared[i]);
-
-        /* pg_statistic's columns are arrays of no known element; they stay what they are. */
-        if (declared[i] == OID_ANYARRAY && actual[i] == OID_ANYARRAY)
-            to = OID_ANYARRAY;
-        if (to == 0)
-            return status_new(ST_DATATYPE_MISMATCH,
-                              "could not determine polymorphic type because input has type %s",
-                              "unknown");
-        declared[i] = to;
-    }
-    if (type_is_polymorphic(*result)) {
-        *result = resolved(&p, *result);
-        if (*result == 0)
-            return status_new(ST_DATATYPE_MISMATCH,
-                              "could not determine polymorphic type because input has type %s",
-                              "unknown");
-    }
-    return STATUS_OK;
+        if (declared[i] != OID_ANYARRAY || actual[i] != OID_ANYARRAY)
+            TRY_RETURN(resolve(b, &p, &declared[i]));
+    return resolve(b, &p, result);
 }

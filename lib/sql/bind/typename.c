@@ -1,17 +1,42 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/catalog/types.h"
 
 /* Names as the grammar hands them over: it has turned "integer" into pg_catalog.int4 already. */
 
 static status type_missing(struct binder *b, const PgQuery__TypeName *n)
 {
     return binder_at(b, n->location,
-                     status_new(ST_UNDEFINED_OBJECT, "type \"%s\" does not exist",
-                                names_join(b->a, n->names, n->n_names)));
+                     status_new(ST_UNDEFINED_OBJECT, "type \"%s%s\" does not exist",
+                                names_join(b->a, n->names, n->n_names),
+                                n->n_array_bounds > 0 ? "[]" : ""));
+}
+
+static status find_by_name(struct binder *b, const PgQuery__TypeName *n, uint32_t *oid)
+{
+    const char *schema = n->n_names > 1 ? node_string(n->names[n->n_names - 2]) : NULL;
+    const struct schema_desc *found;
+
+    if (n->n_names > 3)
+        return status_new(ST_SYNTAX_ERROR, "improper qualified name (too many dotted names): %s",
+                          names_join(b->a, n->names, n->n_names));
+    if (n->n_names == 3 && b->c->database != NULL &&
+        strcmp(node_string(n->names[0]), b->c->database) != 0)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "cross-database references are not implemented: %s",
+                          names_join(b->a, n->names, n->n_names));
+    TRY_RETURN(
+        catalog_find_type(b->c->catalog, schema, node_string(n->names[n->n_names - 1]), oid));
+    if (*oid != 0 || schema == NULL || b->c->catalog == NULL)
+        return STATUS_OK;
+    TRY_RETURN(catalog_schema_by_name(b->c->catalog, schema, &found));
+    return found != NULL ? STATUS_OK
+                         : status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", schema);
 }
 
 static status find_type(struct binder *b, const PgQuery__TypeName *n, const struct type **out)
 {
     const char *name = n->n_names > 0 ? node_string(n->names[n->n_names - 1]) : "";
+    uint32_t    oid = n->type_oid;
 
     *out = NULL;
     if (n->setof)
@@ -20,12 +45,9 @@ static status find_type(struct binder *b, const PgQuery__TypeName *n, const stru
             status_new(ST_UNDEFINED_OBJECT, "type \"%s\" may not be SETOF here", name));
     if (n->pct_type)
         return binder_unsupported(b, n->location, "%TYPE is not supported");
-    if (n->n_names == 0) {
-        *out = type_by_oid(n->type_oid);
-    } else if (n->n_names == 1 ||
-               strcmp(node_string(n->names[n->n_names - 2]), "pg_catalog") == 0) {
-        *out = type_by_name(slice_cstr(name));
-    }
+    if (n->n_names > 0)
+        TRY_RETURN(binder_at(b, n->location, find_by_name(b, n, &oid)));
+    *out = type_by_oid(oid);
     return *out == NULL ? type_missing(b, n) : STATUS_OK;
 }
 

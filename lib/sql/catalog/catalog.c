@@ -2,6 +2,8 @@
 
 #include "kv/keys.h"
 #include "sql/catalog/temporary.h"
+#include "sql/catalog/named.h"
+#include "sql/types/user.h"
 
 /* Subspaces of /system that belong to the catalog. Formats: docs/formats.md. */
 enum {
@@ -120,6 +122,12 @@ static void names_remove(struct catalog *c, enum object_kind kind, uint32_t pare
 static void forget_names(struct catalog *c, const struct object *o)
 {
     names_remove(c, o->kind, object_parent(o), object_name(o), o->oid);
+    if (o->kind == OBJECT_EXTENSION) {
+        uint64_t key = extension_key(o->named->database_oid, o->named->number);
+
+        if (umap_get(&c->extensions, key) == oid_as_value(o->oid))
+            umap_remove(&c->extensions, key);
+    }
     if (o->kind != OBJECT_TABLE)
         return;
     for (size_t i = 0; i < o->table->index_count; i++) {
@@ -135,6 +143,9 @@ static void forget_names(struct catalog *c, const struct object *o)
 static void learn_names(struct catalog *c, const struct object *o)
 {
     names_put(c, o->kind, object_parent(o), object_name(o), o->oid);
+    if (o->kind == OBJECT_EXTENSION)
+        umap_put(&c->extensions, extension_key(o->named->database_oid, o->named->number),
+                 oid_as_value(o->oid));
     if (o->kind != OBJECT_TABLE)
         return;
     for (size_t i = 0; i < o->table->index_count; i++) {
@@ -257,6 +268,8 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     hmap_init(&c->names, c->heap);
     umap_init(&c->indexes, c->heap);
     umap_init(&c->changes, c->heap);
+    umap_init(&c->extensions, c->heap);
+    user_types_open(c->heap);
     umap_init(&c->temp_spaces, c->heap);
     sequences_open(c);
     env_mutex_init(&c->oid_mutex);
@@ -301,6 +314,8 @@ void catalog_close(struct catalog *c)
     umap_deinit(&c->objects);
     hmap_deinit(&c->names);
     umap_deinit(&c->indexes);
+    umap_deinit(&c->extensions);
+    user_types_close(c->heap);
     umap_deinit(&c->temp_spaces);
     env_mutex_deinit(&c->oid_mutex);
     env_mutex_deinit(&c->refresh_mutex);
@@ -317,7 +332,7 @@ static status reserve_oids(struct catalog *c)
     buf_init(&key, c->heap);
     catalog_key_oids(&key);
     TRY_RETURN(txn_system_increment(c->txns, buf_slice(&key), OIDS_PER_RESERVATION, &last));
-    if (last > (int64_t)UINT32_MAX - OID_FIRST_USER)
+    if (last > (int64_t)OID_ARRAY_OFFSET - OID_FIRST_USER)
         return status_new(ST_LIMIT_EXCEEDED, "all object identifiers have been used");
     c->oid_end = OID_FIRST_USER + (uint32_t)last;
     c->oid_next = c->oid_end - OIDS_PER_RESERVATION;

@@ -6,6 +6,7 @@
 #include "sql/catalog/head.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/types.h"
 
 /* ---- the transaction's events ---- */
 
@@ -184,13 +185,31 @@ static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, c
     return note_change(v, kind, oid, o);
 }
 
+/* A new type claims its name among the relations too, so the relation's claim has waited for it. */
+static status refuse_name_of_type(const struct catalog_view *v, const struct table_desc *t)
+{
+    if (relation_row_type(t) == 0 || view_find_name(v, OBJECT_TYPE, t->schema_oid, t->name) == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_DUPLICATE_OBJECT, "type \"%s\" already exists", t->name),
+                       "A relation has an associated type of the same name, so you must use a name "
+                       "that doesn't conflict with any existing type.");
+}
+
 status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
 {
     ASSERT(t->name != NULL);
     for (size_t i = 0; i < t->index_count; i++)
         if (t->job == 0 && t->indexes[i].state != INDEX_PUBLIC) /* without_young_indexes() */
             return catalog_concurrent_change(t);
+    TRY_RETURN(refuse_name_of_type(v, t));
+    TRY_RETURN(view_hold_used_by_table(v, t));
     return put(v, OBJECT_TABLE, t->oid, t);
+}
+
+status catalog_put_named(struct catalog_view *v, const struct named_desc *n)
+{
+    TRY_RETURN(view_hold_used_by_named(v, n));
+    return put(v, n->kind, n->oid, n);
 }
 
 status catalog_put_schema(struct catalog_view *v, const struct schema_desc *s)
@@ -289,6 +308,8 @@ const char *relation_kind_name(enum relation_kind kind)
         return "sequence";
     case RELATION_VIEW:
         return "view";
+    case RELATION_COMPOSITE:
+        return "composite type";
     default:
         return "table";
     }

@@ -38,6 +38,7 @@ struct catalog {
     uint64_t           version;         /* of what is committed */
     uint64_t           version_last;    /* the newest number any view or commit has taken */
     uint64_t           version_lasting; /* of the last change to what is not temporary */
+    struct umap        extensions;      /* extension_key() -> its OID */
     struct umap        temp_spaces;     /* OID of a schema -> struct temp_space * of this node */
     uint32_t           oid_next, oid_end; /* reserved and not given out yet */
     struct env_mutex   oid_mutex;
@@ -104,6 +105,11 @@ static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
     return (uint64_t)kind << 32 | oid;
 }
 
+static inline uint64_t extension_key(uint32_t database_oid, uint32_t number)
+{
+    return (uint64_t)database_oid << 32 | number;
+}
+
 /* The OID that `o` gives the name to: its own or that of one of its indexes; 0: none. */
 uint32_t        object_find_name(const struct object *o, uint32_t parent, const char *name);
 /* The OID behind a name in the view, 0 when there is none. For relations it may be an index's. */
@@ -121,6 +127,20 @@ void            view_pin_once(struct catalog_view *v, struct object *o);
  * Pinned. */
 struct object **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
                           uint32_t database_oid, size_t *count);
+
+/* named.c: as view_peek(), of any kind of named object in the view's database. */
+struct object   *view_peek_named(const struct catalog_view *v, uint32_t oid);
+/* As view_pin_once(), in constant time while the object has no newer version. */
+void             view_pin_newest(struct catalog_view *v, struct object *o);
+/* Where a name with that schema (NULL: none) is looked for, in order; an array in `a`. */
+status MAY_YIELD view_schemas_to_search(struct catalog_view *v, struct arena *a, const char *schema,
+                                        uint32_t **out, size_t *count) MUST_CHECK;
+
+/* uses.c: before the descriptor is put, keep what it uses from being dropped. */
+status MAY_YIELD view_hold_used_by_table(struct catalog_view *v, const struct table_desc *t)
+    MUST_CHECK;
+status MAY_YIELD view_hold_used_by_named(struct catalog_view *v, const struct named_desc *n)
+    MUST_CHECK;
 
 /* Give the view a version that no cached plan has. */
 static inline void view_new_version(struct catalog_view *v)

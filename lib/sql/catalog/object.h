@@ -13,8 +13,21 @@ enum object_kind {
     OBJECT_SCHEMA,
     OBJECT_DATABASE,
     OBJECT_ROLE,
-    OBJECT_STATISTICS
+    OBJECT_STATISTICS,
+    /* Each of these is a struct named_desc (named.h). */
+    OBJECT_TYPE,
+    OBJECT_EXTENSION,
+    OBJECT_COLLATION,
+    OBJECT_SEARCH_CONFIG,
+    OBJECT_SEARCH_DICTIONARY,
+    OBJECT_EXTENDED_STATISTICS,
+    OBJECT_KIND_END
 };
+
+static inline bool object_kind_is_named(enum object_kind kind)
+{
+    return kind >= OBJECT_TYPE && kind < OBJECT_KIND_END;
+}
 
 /* Counted: the cache, each view that looked it up, each overlay hold one reference. Immutable but
  * for the count and the times. */
@@ -34,6 +47,7 @@ struct object {
         const struct database_desc    *database;
         const struct role_desc        *role;
         const struct table_statistics *statistics; /* statistics.h; the OID is the table's */
+        const struct named_desc       *named;
         const void                    *any;
     };
 };

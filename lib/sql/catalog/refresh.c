@@ -15,19 +15,14 @@ struct reading {
     bool        is_all;  /* what is not in `objects` has been dropped, too */
 };
 
-static status read_all(struct catalog *c, struct txn *t, struct arena *a, struct reading *r)
+static status read_span(struct catalog *c, struct txn *t, slice start, slice end, struct reading *r)
 {
-    SCOPED(buf) struct buf start = {0};
-    struct txn_cursor     *cursor;
-    struct object         *o;
-    slice                  key, value;
-    status                 st;
+    struct txn_cursor *cursor;
+    struct object     *o;
+    slice              key, value;
+    status             st;
 
-    buf_init(&start, c->heap);
-    catalog_key_all_descriptors(&start);
-    key = buf_slice(&start);
-    TRY_RETURN(
-        txn_scan_open(t, &(struct txn_scan){.start = key, .end = key_prefix_end(a, key)}, &cursor));
+    TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = start, .end = end}, &cursor));
     for (;;) {
         TRY(st, txn_cursor_next(cursor, &key, &value), done);
         TRY(st, object_decode(c->heap, value, &o), done);
@@ -38,6 +33,19 @@ static status read_all(struct catalog *c, struct txn *t, struct arena *a, struct
 done:
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Types first: statistics hold values, which cannot be read without them. */
+static status read_all(struct catalog *c, struct txn *t, struct arena *a, struct reading *r)
+{
+    SCOPED(buf) struct buf all = {0}, types = {0};
+
+    buf_init(&all, c->heap);
+    buf_init(&types, c->heap);
+    catalog_key_all_descriptors(&all);
+    catalog_key_descriptor(&types, OBJECT_TYPE, 0);
+    TRY_RETURN(read_span(c, t, buf_slice(&types), key_prefix_end(a, buf_slice(&all)), r));
+    return read_span(c, t, buf_slice(&all), buf_slice(&types), r);
 }
 
 static status read_one(struct catalog *c, struct txn *t, struct arena *a, uint64_t which,

@@ -343,6 +343,7 @@ static status compile_call(struct eval *e)
                           x->call.fn->name);
     prepare_call(e, x->call.fn, x->call.args, x->call.arg_count);
     e->call.variadic_array = x->call.variadic_array;
+    e->call.result_shape = x->call.shape;
     e->one = call_one;
     note_effect(e->context, x->call.fn);
     return compile_args(e, x->call.args, x->call.arg_count);
@@ -412,7 +413,7 @@ static status compile_null_test(struct eval *e)
     e->one = null_test_one;
     if (arg->kind == EXPR_ROW)
         return compile_args(e, arg->list.args, arg->list.count);
-    if (arg->type == OID_RECORD)
+    if (type_is_record(arg->type))
         e->one = record_null_test_one;
     return compile_args(e, &arg, 1);
 }
@@ -427,20 +428,6 @@ static status compile_row_compare(struct eval *e)
     memcpy(args + n, x->row_compare.right, n * sizeof *args);
     e->one = eval_row_compare_one;
     return compile_args(e, args, 2 * n);
-}
-
-static status compile_subscript(struct eval *e)
-{
-    const struct expr *x = e->expr;
-    struct expr       *args[3] = {x->subscript.array};
-    size_t             count = 1;
-
-    if (x->subscript.index != NULL)
-        args[count++] = x->subscript.index;
-    if (x->subscript.upper != NULL)
-        args[count++] = x->subscript.upper;
-    e->one = args[0]->type == OID_NAME ? eval_subscript_name : eval_subscript_one;
-    return compile_args(e, args, count);
 }
 
 static status param_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
@@ -533,10 +520,8 @@ static status compile_kind(struct eval *e)
     case EXPR_ARRAY:
         return compile_list(e, eval_array_one);
     case EXPR_SUBSCRIPT:
-        return compile_subscript(e);
     case EXPR_FIELD:
-        e->one = eval_field_one;
-        return compile_args(e, &x->field.record, 1);
+        return eval_compile_part(e);
     case EXPR_ROW:
         return compile_list(e, eval_row_value_one);
     case EXPR_ROW_COMPARE:

@@ -6,7 +6,6 @@
 #include "sql/func/datetime.h"
 #include "sql/types/array.h"
 #include "sql/types/record.h"
-#include "sql/types/string.h"
 
 static status eval_args(struct eval *e, const struct eval_row *row, struct arena *a)
 {
@@ -130,89 +129,21 @@ status eval_array_op_one(struct eval *e, const struct eval_row *row, struct aren
     return array_op_packed(e, row, a, x, x_null, out, null);
 }
 
-/* ---- subscripts ---- */
-
-static bool subscript_of(const struct eval *e, size_t arg, int32_t missing, int32_t *out)
-{
-    if (arg >= e->arg_count || e->arg_nulls[arg]) {
-        *out = missing;
-        return arg >= e->arg_count;
-    }
-    *out = (int32_t)e->arg_values[arg].i;
-    return true;
-}
-
-/* a[1][2] is one subscript on another: all of them name one element of the innermost array. */
-status eval_subscript_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
-                          bool *null)
-{
-    int32_t      subscripts[ARRAY_DIMENSIONS_MAX], lower, upper;
-    size_t       n = 0;
-    struct eval *at = e;
-    datum        packed;
-
-    *null = true;
-    if (e->expr->subscript.is_slice) {
-        size_t next = 1;
-
-        TRY_RETURN(eval_args(e, row, a));
-        if (e->arg_nulls[0])
-            return STATUS_OK;
-        lower = INT32_MIN;
-        upper = INT32_MAX;
-        if (e->expr->subscript.index != NULL && !subscript_of(e, next++, INT32_MIN, &lower))
-            return STATUS_OK;
-        if (e->expr->subscript.upper != NULL && !subscript_of(e, next, INT32_MAX, &upper))
-            return STATUS_OK;
-        *null = false;
-        return array_slice(a, e->arg_values[0].s, lower, upper, &out->s);
-    }
-    for (;; at = at->args[0]) {
-        datum v;
-        bool  is_null;
-
-        if (n == ARRAY_DIMENSIONS_MAX)
-            return STATUS_OK;
-        TRY_RETURN(at->args[1]->one(at->args[1], row, a, &v, &is_null));
-        if (is_null)
-            return STATUS_OK;
-        memmove(subscripts + 1, subscripts, n++ * sizeof *subscripts);
-        subscripts[0] = (int32_t)v.i;
-        if (at->args[0]->expr->kind != EXPR_SUBSCRIPT || at->args[0]->expr->subscript.is_slice)
-            break;
-    }
-    TRY_RETURN(at->args[0]->one(at->args[0], row, a, &packed, null));
-    if (*null)
-        return STATUS_OK;
-    return array_element(packed.s, subscripts, n, out, null);
-}
-
-/* name[i]: its byte at i, counted from 0; a name is filled up with zero bytes. */
-status eval_subscript_name(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
-                           bool *null)
-{
-    TRY_RETURN(eval_args(e, row, a));
-    *null = e->arg_nulls[0] || e->arg_nulls[1] || e->arg_values[1].i < 0 ||
-            e->arg_values[1].i > NAME_BYTES_MAX;
-    if (!*null)
-        out->i = (size_t)e->arg_values[1].i < e->arg_values[0].s.size
-                     ? (unsigned char)e->arg_values[0].s.data[e->arg_values[1].i]
-                     : 0;
-    return STATUS_OK;
-}
-
 /* ---- rows ---- */
 
 status eval_row_value_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
                           bool *null)
 {
-    uint32_t *types = ARENA_ARRAY(a, uint32_t, e->arg_count);
+    struct record_shape shape = {.type = e->expr->type,
+                                 .count = e->arg_count,
+                                 .names = e->expr->list.names,
+                                 .types = ARENA_ARRAY(a, uint32_t, e->arg_count)};
 
     *null = false;
     for (size_t i = 0; i < e->arg_count; i++)
-        types[i] = e->args[i]->expr->type;
+        shape.types[i] = e->args[i]->expr->type;
     TRY_RETURN(eval_args(e, row, a));
-    return record_build(a, types, e->arg_values, e->arg_nulls, e->arg_count, &out->s);
+    return record_build_shaped(a, &shape, e->arg_values, e->arg_nulls, &out->s);
 }
 
 /* A date or timestamp on the scale on which it compares with one of type `other`. */
@@ -257,23 +188,4 @@ status eval_row_compare_one(struct eval *e, const struct eval_row *row, struct a
     }
     out->b = order == '<' ? c < 0 : order == 'l' ? c <= 0 : order == 'g' ? c >= 0 : c > 0;
     return STATUS_OK;
-}
-
-status eval_field_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
-                      bool *null)
-{
-    struct record_view v;
-    const struct type *type;
-    int                left = e->expr->field.position;
-
-    TRY_RETURN(eval_args(e, row, a));
-    *null = e->arg_nulls[0];
-    if (*null)
-        return STATUS_OK;
-    TRY_RETURN(record_open(e->arg_values[0].s, &v));
-    while (record_next(&v, &type, out, null)) {
-        if (left-- == 0)
-            return STATUS_OK;
-    }
-    return status_new(ST_CORRUPT, "a record lacks its field %d", e->expr->field.position + 1);
 }

@@ -252,7 +252,7 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
             return batch_is_true(e, columns, selected, count, a, out);
         return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_NULL_TEST:
-        if (e->expr->unary.arg->kind != EXPR_ROW && e->expr->unary.arg->type != OID_RECORD)
+        if (e->expr->unary.arg->kind != EXPR_ROW && !type_is_record(e->expr->unary.arg->type))
             return batch_null_test(e, columns, selected, count, a, out);
         return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_CAST:

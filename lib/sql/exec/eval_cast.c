@@ -1,7 +1,8 @@
-/* Casts that are no function: relabelling, by text, of arrays element by element. */
+/* Casts that are no function: relabelling, by text, to a domain, of arrays element by element. */
 #include "base/assert.h"
 #include "sql/exec/eval_internal.h"
 #include "sql/types/array.h"
+#include "sql/types/user.h"
 
 static bool is_text_like(const struct type *t)
 {
@@ -31,28 +32,38 @@ static status cast_by_text(struct eval *e, const struct type *from, const struct
     return st;
 }
 
-static status cast_element(struct eval *e, const struct type *from, const struct type *to, datum v,
-                           struct arena *a, datum *out, bool *null)
+static status call_cast(struct eval *e, const struct function *fn, uint32_t from, uint32_t to,
+                        int32_t typmod, struct arena *a, datum *v, bool *null)
+{
+    datum          args[3] = {*v, {.i = typmod}, {.b = !e->expr->cast.is_implicit}};
+    bool           nulls[3] = {false};
+    uint32_t       types[3] = {from, OID_INT4, OID_BOOL};
+    struct fn_call call = {.context = e->context->c,
+                           .fn = fn,
+                           .arena = a,
+                           .call_arena = a,
+                           .arg_count = fn->arg_count,
+                           .arg_types = types,
+                           .result_type = to};
+
+    return fn->scalar(&call, args, nulls, v, null);
+}
+
+/* In place. To a domain it goes by way of its base, with the base's modifier. */
+static status cast_element(struct eval *e, const struct type *from, const struct type *to,
+                           struct arena *a, datum *v, bool *null)
 {
     const struct cast_def *c = e->expr->cast.element_cast;
-    datum                  args[3] = {v, {.i = e->expr->typmod}, {.b = !e->expr->cast.is_implicit}};
-    bool                   nulls[3] = {false};
-    uint32_t               types[3] = {from->oid, OID_INT4, OID_BOOL};
-    struct fn_call         call = {.context = e->context->c,
-                                   .arena = a,
-                                   .call_arena = a,
-                                   .arg_types = types,
-                                   .result_type = to->oid};
+    const struct type     *base = type_base(to);
+    int32_t                typmod = base != to ? to->base_typmod : e->expr->typmod;
 
+    from = type_base(from);
     if (c == NULL || c->method == CAST_BY_IO)
-        return cast_by_text(e, from, to, e->expr->typmod, v, a, out);
-    if (c->method == CAST_RELABEL) {
-        *out = v;
-        return STATUS_OK;
-    }
-    call.fn = c->fn;
-    call.arg_count = c->fn->arg_count;
-    return c->fn->scalar(&call, args, nulls, out, null);
+        return cast_by_text(e, from, base, typmod, *v, a, v);
+    if (c->method == CAST_BY_FUNCTION)
+        TRY_RETURN(call_cast(e, c->fn, from->oid, base->oid, typmod, a, v, null));
+    c = base != to && typmod >= 0 && !*null ? cast_find(base->oid, base->oid) : NULL;
+    return c != NULL ? call_cast(e, c->fn, base->oid, base->oid, typmod, a, v, null) : STATUS_OK;
 }
 
 static status cast_array(struct eval *e, datum v, struct arena *a, datum *out)
@@ -65,7 +76,8 @@ static status cast_array(struct eval *e, datum v, struct arena *a, datum *out)
     TRY_RETURN(array_unpack(a, v.s, &view, &values, &nulls));
     for (size_t i = 0; i < view.count; i++) {
         if (!nulls[i])
-            TRY_RETURN(cast_element(e, view.element, to, values[i], a, &values[i], &nulls[i]));
+            TRY_RETURN(cast_element(e, view.element, to, a, &values[i], &nulls[i]));
+        TRY_RETURN(domain_check(e->context->c, to, values[i], nulls[i]));
         TRY_RETURN(sql_turn(e->context->c));
     }
     return array_build_shaped(a, to, view.dimensions, view.lengths, view.lower, values, nulls,
@@ -75,9 +87,13 @@ static status cast_array(struct eval *e, datum v, struct arena *a, datum *out)
 status eval_cast_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
                      bool *null)
 {
-    datum v;
+    datum v = {0};
 
     TRY_RETURN(e->args[0]->one(e->args[0], row, a, &v, null));
+    if (e->expr->cast.method == CAST_CHECKED) {
+        *out = v;
+        return domain_check(e->context->c, e->type, v, *null);
+    }
     if (*null)
         return STATUS_OK;
     if (e->expr->cast.element_cast != NULL || e->expr->cast.method == CAST_BY_FUNCTION)

@@ -33,14 +33,16 @@ struct eval {
     uint16_t             *narrowed; /* AND, OR: rows still undecided */
     struct eval         **fields;   /* NULL_TEST of a row: its fields */
     struct eval          *operand;  /* CASE: the shared one, whose value is kept in `constant` */
-    struct eval          *owner;    /* CASE_OPERAND: its CASE */
+    struct eval          *owner;    /* CASE_OPERAND: its CASE or assignment */
+    struct eval *assigned; /* SUBSCRIPT, FIELD: the new value of the part; NULL: it is read */
 };
 
 /* eval_cast.c */
 eval_row_fn eval_cast_one;
 /* eval_array.c */
-eval_row_fn eval_array_one, eval_array_op_one, eval_subscript_one, eval_subscript_name,
-    eval_row_value_one, eval_field_one, eval_row_compare_one;
+eval_row_fn eval_array_one, eval_array_op_one, eval_row_value_one, eval_row_compare_one;
+/* eval_parts.c: compile an EXPR_SUBSCRIPT or EXPR_FIELD. */
+status      eval_compile_part(struct eval *e) MUST_CHECK;
 
 /* eval_in.c: whether an ARRAY_OP looks its left side up in a table, by eval_in_one(). */
 bool        eval_in_is_hashed(const struct eval_context *ec, const struct expr *x);

@@ -101,6 +101,7 @@ const struct operator_def *const *operators_by_name(slice name, size_t *count)
 /* Types that have no operators of their own and use those of a type with the same datum. */
 static uint32_t order_type(uint32_t type)
 {
+    enum { OID_CIDR = 650, OID_INET = 869 };
     const struct type *t;
 
     switch (type) {
@@ -118,11 +119,20 @@ static uint32_t order_type(uint32_t type)
     case OID_REGNAMESPACE:
     case OID_REGCOLLATION:
         return OID_OID;
+    case OID_CIDR:
+        return OID_INET;
     case OID_OIDVECTOR:
         return type;
     default:
         t = type_by_oid(type);
-        return t != NULL && t->element_oid != 0 ? OID_ANYARRAY : type;
+        if (t == NULL || t->element_oid != 0)
+            return t != NULL ? OID_ANYARRAY : type;
+        return t->kind == TYPE_DOMAIN       ? order_type(t->base_oid)
+               : t->kind == TYPE_ENUM       ? OID_ANYENUM
+               : t->kind == TYPE_COMPOSITE  ? OID_RECORD
+               : t->kind == TYPE_RANGE      ? OID_ANYRANGE
+               : t->kind == TYPE_MULTIRANGE ? OID_ANYMULTIRANGE
+                                            : type;
     }
 }
 

@@ -14,31 +14,27 @@ enum { FUNCTION_ARGS_MAX = 100 };
 enum function_kind { FUNCTION_SCALAR = 'f', FUNCTION_AGGREGATE = 'a', FUNCTION_WINDOW = 'w' };
 enum volatility { VOLATILITY_IMMUTABLE = 'i', VOLATILITY_STABLE = 's', VOLATILITY_VOLATILE = 'v' };
 
-/* The columns that FROM expects of a function that returns record: AS t(a int, b text). */
-struct column_list {
-    size_t       count;
-    const char **names;
-    uint32_t    *types;
-    int32_t     *typmods;
-};
+struct record_shape; /* types/record.h */
 
 /* One place in a statement that calls a function. The executor makes one per call site and keeps it
  * for the statement, so `state` can cache what depends on constant arguments (a compiled pattern).
  */
 struct fn_call {
-    struct sql_context       *context;
-    const struct function    *fn;
-    struct arena             *arena;      /* results that need memory; lives as long as the batch */
-    struct arena             *call_arena; /* lives as long as the call site */
-    size_t                    arg_count;
-    const uint32_t           *arg_types; /* the actual ones, where fn has pseudo-types */
-    uint32_t                  result_type;
-    uint32_t                  collation;
-    bool                      variadic_array; /* VARIADIC arr was written: of a function that takes
+    struct sql_context        *context;
+    const struct function     *fn;
+    struct arena              *arena; /* results that need memory; lives as long as the batch */
+    struct arena              *call_arena; /* lives as long as the call site */
+    size_t                     arg_count;
+    const uint32_t            *arg_types; /* the actual ones, where fn has pseudo-types */
+    uint32_t                   result_type;
+    uint32_t                   collation;
+    bool                       variadic_array; /* VARIADIC arr was written: of a function that takes
                                               VARIADIC "any", the last argument is the array */
-    void                     *state;          /* NULL at first */
-    size_t                    work;           /* since fn_work() last asked for a turn */
-    const struct column_list *expected;       /* NULL: no column definition list was written */
+    void                      *state;          /* NULL at first */
+    size_t                     work;           /* since fn_work() last asked for a turn */
+    /* What FROM expects of a function that returns record: AS t(a int, b text). NULL: no such list
+     * was written. Without OUT columns, such a function returns each row as one packed record. */
+    const struct record_shape *result_shape;
 };
 
 /* One row. A strict function is never called with a null; others read nulls[]. *null is false at
@@ -115,7 +111,12 @@ struct operator_def {
 };
 
 enum cast_context { CAST_EXPLICIT = 'e', CAST_ASSIGNMENT = 'a', CAST_IMPLICIT = 'i' };
-enum cast_method { CAST_BY_FUNCTION = 'f', CAST_BY_IO = 'i', CAST_RELABEL = 'b' };
+enum cast_method {
+    CAST_BY_FUNCTION = 'f',
+    CAST_BY_IO = 'i',
+    CAST_RELABEL = 'b',
+    CAST_CHECKED = 'd', /* in expressions only: from its base to a domain that has constraints */
+};
 
 struct cast_def {
     uint32_t               oid;

@@ -2,6 +2,7 @@
  * tables. */
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
+#include "sql/types/user.h"
 
 /* ---- text in ---- */
 
@@ -26,6 +27,11 @@ static status malformed(const struct array_parser *p, const char *detail)
     return status_detail(
         status_new(ST_INVALID_TEXT, "malformed array literal: \"%.*s\"", SLICE_FMT(p->text)), "%s",
         detail);
+}
+
+static char delimiter_of(const struct type *element)
+{
+    return element->delimiter != 0 ? element->delimiter : ',';
 }
 
 static void skip_space(slice *s)
@@ -104,7 +110,9 @@ static status add_element(struct array_parser *p, slice text, bool null)
     }
     mem_account_step(arena_account(p->arena), p->count);
     p->nulls[p->count] = null;
-    if (!null)
+    if (null)
+        TRY_RETURN(domain_check(p->context, p->element, (datum){0}, true));
+    else
         TRY_RETURN(p->element->input(p->context, p->arena, p->element, text, p->typmod,
                                      &p->values[p->count]));
     p->count++;
@@ -128,7 +136,7 @@ static status parse_element(struct array_parser *p)
             return malformed(p, "Unexpected end of input.");
         if (quoted && c == '"')
             break;
-        if (!quoted && (c == ',' || c == '}'))
+        if (!quoted && (c == delimiter_of(p->element) || c == '}'))
             break;
         if (!quoted && (c == '{' || c == '"'))
             return malformed(p, c == '"' ? "Unexpected array element."
@@ -151,8 +159,8 @@ static status parse_element(struct array_parser *p)
         return add_element(p, slice_make(text, n), false);
     }
     if (n_trimmed == 0)
-        return malformed(p, p->rest.data[0] == ',' ? "Unexpected \",\" character."
-                                                   : "Unexpected \"}\" character.");
+        return malformed(p,
+                         arena_printf(p->arena, "Unexpected \"%c\" character.", p->rest.data[0]));
     return add_element(p, slice_make(text, n_trimmed),
                        !escaped && n_trimmed == 4 && strncasecmp(text, "NULL", 4) == 0);
 }
@@ -186,7 +194,7 @@ static status parse_level(struct array_parser *p, unsigned depth)
             TRY_RETURN(parse_element(p));
         }
         n++;
-    } while (take_char(&p->rest, ','));
+    } while (take_char(&p->rest, delimiter_of(p->element)));
     if (!take_char(&p->rest, '}'))
         return malformed(p, p->rest.size == 0 ? "Unexpected end of input."
                                               : "Unexpected array element.");
@@ -223,22 +231,22 @@ status array_input(struct sql_context *c, struct arena *a, const struct type *t,
 
 /* ---- text out ---- */
 
-static bool needs_quotes(slice s)
+static bool needs_quotes(slice s, char delimiter)
 {
     if (s.size == 0 || (s.size == 4 && strncasecmp(s.data, "NULL", 4) == 0))
         return true;
     for (size_t i = 0; i < s.size; i++) {
         char c = s.data[i];
 
-        if (strchr("\"\\{}, \t\n\r\v\f", c) != NULL && c != '\0')
+        if (c == delimiter || (strchr("\"\\{} \t\n\r\v\f", c) != NULL && c != '\0'))
             return true;
     }
     return false;
 }
 
-static void append_element(slice s, struct buf *out)
+static void append_element(slice s, char delimiter, struct buf *out)
 {
-    if (!needs_quotes(s)) {
+    if (!needs_quotes(s, delimiter)) {
         buf_append_slice(out, s);
         return;
     }
@@ -265,7 +273,7 @@ static status output_element(struct sql_context *c, struct array_view *v, struct
     }
     buf_reset(text);
     TRY_RETURN(v->element->output(c, v->element, value, text));
-    append_element(buf_slice(text), out);
+    append_element(buf_slice(text), delimiter_of(v->element), out);
     mem_account_step(out->account, v->left);
     return STATUS_OK;
 }
@@ -276,7 +284,7 @@ static status output_level(struct sql_context *c, struct array_view *v, unsigned
     buf_put_u8(out, '{');
     for (size_t i = 0; i < v->lengths[depth]; i++) {
         if (i > 0)
-            buf_put_u8(out, ',');
+            buf_put_u8(out, (uint8_t)delimiter_of(v->element));
         if (depth + 1 < v->dimensions)
             TRY_RETURN(output_level(c, v, depth + 1, text, out));
         else
@@ -335,7 +343,7 @@ static status receive_element(struct array_parser *p)
         return short_message();
     if (size == -1) {
         p->nulls[p->count++] = true;
-        return STATUS_OK;
+        return domain_check(p->context, p->element, (datum){0}, true);
     }
     if (size < 0 || !take_bytes(&p->rest, (size_t)size, &bytes))
         return short_message();

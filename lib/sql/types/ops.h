@@ -51,7 +51,8 @@ TYPE_IO_DECLARE(numeric);
 TYPE_IO_DECLARE(array);
 TYPE_IO_DECLARE(vector); /* int2vector, oidvector */
 TYPE_IO_DECLARE(record);
-TYPE_IO_DECLARE(reg); /* regclass and its kin */
+TYPE_IO_DECLARE(enum); /* in sql/catalog, which has the labels */
+TYPE_IO_DECLARE(reg);  /* regclass and its kin */
 TYPE_IO_DECLARE(void);
 TYPE_IO_DECLARE(pseudo); /* types that no value has */
 TYPE_IO_DECLARE(none);   /* types known by name only */

@@ -4,16 +4,29 @@
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/user.h"
 
-status record_build(struct arena *a, const uint32_t *types, const datum *values, const bool *nulls,
-                    size_t count, slice *out)
+static void put_header(const struct record_shape *shape, struct buf *out)
+{
+    size_t named = shape->type == OID_RECORD && shape->names != NULL ? shape->count : 0, size = 0;
+
+    buf_put_varint(out, shape->count);
+    buf_put_u32le(out, shape->type);
+    for (size_t i = 0; i < named; i++)
+        size += strlen(shape->names[i]) + 1;
+    buf_put_varint(out, size);
+    for (size_t i = 0; i < named; i++)
+        buf_append(out, shape->names[i], strlen(shape->names[i]) + 1);
+}
+
+static status pack(struct arena *a, const struct record_shape *shape, const uint32_t *types,
+                   const datum *values, const bool *nulls, slice *out)
 {
     struct buf b SCOPED(buf);
-    void        *copy;
 
     buf_init_in(&b, a);
-    buf_put_varint(&b, count);
-    for (size_t i = 0; i < count; i++) {
+    put_header(shape, &b);
+    for (size_t i = 0; i < shape->count; i++) {
         const struct type *t = type_by_oid(types[i]);
 
         ASSERT(t != NULL);
@@ -22,20 +35,54 @@ status record_build(struct arena *a, const uint32_t *types, const datum *values,
         if (!nulls[i])
             type_value_encode(t, values[i], &b);
     }
-    TRY_RETURN(arena_try_alloc(a, b.size, &copy));
-    memcpy(copy, b.data, b.size);
-    *out = slice_make(copy, b.size);
-    return STATUS_OK;
+    return arena_try_copy(a, buf_slice(&b), out);
+}
+
+status record_build_shaped(struct arena *a, const struct record_shape *shape, const datum *values,
+                           const bool *nulls, slice *out)
+{
+    return pack(a, shape, shape->types, values, nulls, out);
+}
+
+status record_build(struct arena *a, const uint32_t *types, const datum *values, const bool *nulls,
+                    size_t count, slice *out)
+{
+    return pack(a, &(struct record_shape){.type = OID_RECORD, .count = count}, types, values, nulls,
+                out);
 }
 
 status record_open(slice packed, struct record_view *out)
 {
     uint64_t count;
+    slice    type, names;
 
     /* A field takes five bytes at least, so a damaged count is found here. */
-    if (!take_varint(&packed, &count) || count > packed.size / 5)
+    if (!take_varint(&packed, &count) || !take_bytes(&packed, 4, &type) ||
+        !take_sized(&packed, &names) || count > packed.size / 5 ||
+        (names.size > 0 && names.data[names.size - 1] != '\0'))
         return status_new(ST_CORRUPT, "a stored record is damaged");
-    *out = (struct record_view){.count = (size_t)count, .rest = packed};
+    *out = (struct record_view){
+        .count = (size_t)count, .rest = packed, .type = get_u32le(type.data), .names = names};
+    return STATUS_OK;
+}
+
+status record_names(struct sql_context *c, struct arena *a, const struct record_view *v,
+                    const char ***out)
+{
+    const struct record_shape *shape;
+    slice                      rest = v->names;
+
+    TRY_RETURN(record_shape_of(c, a, v->type, &shape));
+    if (shape != NULL && shape->count == v->count) {
+        *out = shape->names;
+        return STATUS_OK;
+    }
+    *out = ARENA_ARRAY(a, const char *, v->count + 1);
+    for (size_t i = 0; i < v->count; i++) {
+        (*out)[i] = rest.size > 0 ? rest.data : arena_printf(a, "f%zu", i + 1);
+        if (rest.size > 0)
+            rest = slice_from(rest, strlen(rest.data) + 1);
+    }
     return STATUS_OK;
 }
 
@@ -63,18 +110,168 @@ bool record_next(struct record_view *v, const struct type **type, datum *out, bo
 
 /* ---- text and binary ---- */
 
+/* For storage the text begins with this, and has a place for each column that the type ever had.
+ * It stays readable when ALTER TYPE adds or drops one. */
+#define BY_NUMBER "........"
+
+struct record_reader {
+    struct sql_context        *c;
+    struct arena              *a;
+    const struct record_shape *shape;
+    slice                      text, rest;
+    datum                     *values;
+    bool                      *nulls;
+};
+
+static status reader_open(struct record_reader *r, const struct type *t)
+{
+    TRY_RETURN(sql_check_stack(r->c));
+    TRY_RETURN(record_shape_of(r->c, r->a, t->oid, &r->shape));
+    if (r->shape == NULL)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "input of anonymous composite types is not implemented");
+    r->values = ARENA_ARRAY(r->a, datum, r->shape->count + 1);
+    r->nulls = arena_alloc(r->a, r->shape->count + 1);
+    memset(r->nulls, true, r->shape->count);
+    return STATUS_OK;
+}
+
+static status malformed(const struct record_reader *r, const char *detail)
+{
+    return status_detail(
+        status_new(ST_INVALID_TEXT, "malformed record literal: \"%.*s\"", SLICE_FMT(r->text)), "%s",
+        detail);
+}
+
+static bool take_char(slice *s, char c)
+{
+    if (s->size == 0 || s->data[0] != c)
+        return false;
+    *s = slice_from(*s, 1);
+    return true;
+}
+
+/* Up to a comma or the closing parenthesis, without quotes and escapes, into `plain`. */
+static status take_field(struct record_reader *r, char *plain, slice *out, bool *null)
+{
+    const char *start = r->rest.data;
+    bool        quoted = false;
+    size_t      size = 0;
+
+    while (r->rest.size > 0 && (quoted || (r->rest.data[0] != ',' && r->rest.data[0] != ')'))) {
+        if (take_char(&r->rest, '"')) {
+            if (quoted && take_char(&r->rest, '"'))
+                plain[size++] = '"';
+            else
+                quoted = !quoted;
+        } else if (!take_char(&r->rest, '\\') || r->rest.size > 0) {
+            plain[size++] = r->rest.data[0];
+            r->rest = slice_from(r->rest, 1);
+        }
+    }
+    if (r->rest.size == 0)
+        return malformed(r, "Unexpected end of input.");
+    *null = r->rest.data == start;
+    *out = slice_make(plain, size);
+    return STATUS_OK;
+}
+
+static status read_field(struct record_reader *r, size_t at, slice text, bool null)
+{
+    const struct type *t = type_by_oid(r->shape->types[at]);
+
+    r->nulls[at] = null;
+    if (null)
+        return domain_check(r->c, t, (datum){0}, true);
+    return t->input(r->c, r->a, t, text, r->shape->typmods[at], &r->values[at]);
+}
+
+static status read_fields(struct record_reader *r, bool by_number)
+{
+    char *plain;
+
+    TRY_RETURN(arena_try_alloc(r->a, r->rest.size + 1, (void **)&plain));
+    for (size_t at = 0, place = 1; at < r->shape->count || by_number; place++) {
+        slice field = SLICE_EMPTY;
+        bool  null = true;
+
+        if (place > 1 && !take_char(&r->rest, ','))
+            return by_number ? STATUS_OK : malformed(r, "Too few columns.");
+        TRY_RETURN(take_field(r, plain, &field, &null));
+        plain += field.size;
+        if (!by_number || (at < r->shape->count && (size_t)r->shape->numbers[at] == place))
+            TRY_RETURN(read_field(r, at++, field, null));
+    }
+    return STATUS_OK;
+}
+
 status record_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                     int32_t typmod, datum *out)
 {
-    (void)c, (void)a, (void)t, (void)text, (void)typmod, (void)out;
-    return status_new(ST_FEATURE_NOT_SUPPORTED,
-                      "input of anonymous composite types is not implemented");
+    struct record_reader r = {.c = c, .a = a, .text = text, .rest = type_trim(text)};
+    bool                 by_number = slice_starts_with(r.rest, SLICE_LIT(BY_NUMBER));
+
+    (void)typmod;
+    TRY_RETURN(reader_open(&r, t));
+    r.rest = slice_from(r.rest, by_number ? strlen(BY_NUMBER) : 0);
+    if (!take_char(&r.rest, '('))
+        return malformed(&r, "Missing left parenthesis.");
+    TRY_RETURN(read_fields(&r, by_number));
+    if (!take_char(&r.rest, ')'))
+        return malformed(&r, "Too many columns.");
+    if (r.rest.size > 0)
+        return malformed(&r, "Junk after right parenthesis.");
+    return record_build_shaped(a, r.shape, r.values, r.nulls, &out->s);
+}
+
+static status take_u32be(slice *in, uint32_t *out)
+{
+    slice bytes;
+
+    if (!take_bytes(in, 4, &bytes))
+        return status_new(ST_PROTOCOL_VIOLATION, "insufficient data left in message");
+    *out = get_u32be(bytes.data);
+    return STATUS_OK;
+}
+
+/* The OID of a user's type differs from server to server, so only a built-in one must match. */
+static status receive_field(struct record_reader *r, size_t at)
+{
+    const struct type *t = type_by_oid(r->shape->types[at]);
+    uint32_t           type = 0, size = 0;
+    slice              bytes;
+
+    TRY_RETURN(take_u32be(&r->rest, &type));
+    if (type != t->oid && type < OID_FIRST_USER_TYPE && t->oid < OID_FIRST_USER_TYPE)
+        return status_new(ST_DATATYPE_MISMATCH,
+                          "binary data has type %u (%s) instead of expected %u (%s) in record "
+                          "column %zu",
+                          type, type_format(r->a, type, -1), t->oid, t->sql_name, at + 1);
+    TRY_RETURN(take_u32be(&r->rest, &size));
+    if (size == UINT32_MAX)
+        return domain_check(r->c, t, (datum){0}, true);
+    if (!take_bytes(&r->rest, size, &bytes))
+        return status_new(ST_INVALID_BINARY, "insufficient data left in message");
+    r->nulls[at] = false;
+    return t->receive(r->c, r->a, t, bytes, r->shape->typmods[at], &r->values[at]);
 }
 
 status record_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
                       int32_t typmod, datum *out)
 {
-    return record_input(c, a, t, bytes, typmod, out);
+    struct record_reader r = {.c = c, .a = a, .rest = bytes};
+    uint32_t             count = 0;
+
+    (void)typmod;
+    TRY_RETURN(reader_open(&r, t));
+    TRY_RETURN(take_u32be(&r.rest, &count));
+    if (count != r.shape->count)
+        return status_new(ST_DATATYPE_MISMATCH, "wrong number of columns: %d, expected %zu",
+                          (int32_t)count, r.shape->count);
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(receive_field(&r, i));
+    TRY_RETURN(type_receive_size(r.rest, 0));
+    return record_build_shaped(a, r.shape, r.values, r.nulls, &out->s);
 }
 
 static void append_field(slice s, struct buf *out)
@@ -96,20 +293,19 @@ static void append_field(slice s, struct buf *out)
     buf_put_u8(out, '"');
 }
 
-status record_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+/* `numbered` is NULL, or says in which place each field stands. */
+static status put_fields(struct sql_context *c, struct record_view *view,
+                         const struct record_shape *numbered, struct buf *out)
 {
     struct buf text    SCOPED(buf);
-    struct record_view view;
     const struct type *field;
     datum              x;
-    bool               null, first = true;
+    bool               null;
 
-    (void)t;
     buf_init_like(&text, out);
-    TRY_RETURN(record_open(v.s, &view));
     buf_put_u8(out, '(');
-    for (; record_next(&view, &field, &x, &null); first = false) {
-        if (!first)
+    for (size_t i = 0, place = 1; record_next(view, &field, &x, &null); i++) {
+        for (; place < (numbered != NULL ? (size_t)numbered->numbers[i] : i + 1); place++)
             buf_put_u8(out, ',');
         if (null)
             continue;
@@ -118,7 +314,26 @@ status record_output(struct sql_context *c, const struct type *t, datum v, struc
         append_field(buf_slice(&text), out);
     }
     buf_put_u8(out, ')');
-    return STATUS_OK;
+    return view->count == 0 ? STATUS_OK : status_new(ST_CORRUPT, "a stored record is damaged");
+}
+
+status record_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    SCOPED(arena) struct arena *a = NULL;
+    const struct record_shape  *shape = NULL;
+    struct record_view          view;
+
+    (void)t;
+    TRY_RETURN(sql_check_stack(c));
+    TRY_RETURN(record_open(v.s, &view));
+    if (c->settings.is_for_storage) {
+        a = arena_new(heap_current(), NULL);
+        TRY_RETURN(record_shape_of(c, a, view.type, &shape));
+    }
+    if (shape == NULL || shape->count != view.count)
+        return put_fields(c, &view, NULL, out);
+    buf_append_cstr(out, BY_NUMBER);
+    return put_fields(c, &view, shape, out);
 }
 
 status record_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
@@ -129,6 +344,7 @@ status record_send(struct sql_context *c, const struct type *t, datum v, struct 
     bool               null;
 
     (void)t;
+    TRY_RETURN(sql_check_stack(c));
     TRY_RETURN(record_open(v.s, &view));
     buf_put_u32be(out, (uint32_t)view.count);
     while (record_next(&view, &field, &x, &null)) {
@@ -161,8 +377,9 @@ static bool open_quietly(slice packed, struct record_view *out)
 /* Where two records have nothing to compare: from the field `column` (from 1) on they are of
  * different types, or one of them has ended. */
 struct dissimilar {
-    size_t             column; /* 0: they are alike */
-    const struct type *a, *b;  /* NULL: no more fields */
+    size_t             column;    /* 0: they are alike */
+    const struct type *a, *b;     /* NULL: no more fields */
+    const struct type *unordered; /* a field was passed over: this type has no order */
 };
 
 /* Field by field; nulls are equal to each other and greater than all else. */
@@ -179,9 +396,11 @@ static int compare_fields(struct record_view *va, struct record_view *vb, struct
         ta = more_a ? ta : NULL;
         tb = more_b ? tb : NULL;
         if (ta != tb)
-            *out = (struct dissimilar){column, ta, tb};
+            *out = (struct dissimilar){column, ta, tb, out->unordered};
         if (ta != tb || ta == NULL)
             return 0;
+        if (ta->compare == NULL && out->unordered == NULL)
+            out->unordered = ta;
         if (x_null || y_null)
             c = (int)x_null - (int)y_null;
         else
@@ -217,6 +436,10 @@ status record_compare_alike(datum a, datum b, int *out)
     TRY_RETURN(record_open(a.s, &va));
     TRY_RETURN(record_open(b.s, &vb));
     *out = compare_fields(&va, &vb, &d);
+    if (d.unordered != NULL)
+        return status_new(ST_UNDEFINED_FUNCTION,
+                          "could not identify a comparison function for type %s",
+                          d.unordered->sql_name);
     if (d.column == 0)
         return STATUS_OK;
     if (d.a == NULL || d.b == NULL)

@@ -7,11 +7,16 @@
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/user.h"
+
+enum { OID_BIT = 1560 };
 
 const struct type *type_by_oid(uint32_t oid)
 {
     size_t low = 0, high = type_table_count;
 
+    if (UNLIKELY(type_oid_is_user(oid)))
+        return user_type_find(oid);
     while (low < high) {
         size_t middle = (low + high) / 2;
 
@@ -47,6 +52,19 @@ const struct type *type_at(size_t position)
     return position < type_table_count ? &type_table[position] : NULL;
 }
 
+uint32_t type_base_oid(uint32_t oid)
+{
+    const struct type *t = type_oid_is_user(oid) ? user_type_find(oid) : NULL;
+
+    return t != NULL && t->base_oid != 0 ? t->base_oid : oid;
+}
+
+bool type_is_record(uint32_t oid)
+{
+    oid = type_base_oid(oid);
+    return oid == OID_RECORD || (row_type_relation(oid) != 0 && user_type_element(oid) == oid);
+}
+
 const char *type_format(struct arena *a, uint32_t oid, int32_t typmod)
 {
     const struct type *t = type_by_oid(oid);
@@ -59,6 +77,8 @@ const char *type_format(struct arena *a, uint32_t oid, int32_t typmod)
     if (t == NULL)
         return "???";
     element = t->element_oid != 0 && t->name[0] == '_' ? type_by_oid(t->element_oid) : t;
+    if (typmod < 0 && element->oid == OID_BIT) /* bit would mean bit(1) */
+        return element == t ? "\"bit\"" : "\"bit\"[]";
     if (typmod < 0 && element->oid != OID_BPCHAR)
         return t->sql_name;
     /* Without a length, char would mean char(1): bpchar says that there is none. PostgreSQL prints
@@ -183,10 +203,13 @@ static bool integer_is_sound(const struct type *t, int64_t v)
 
 bool type_value_is_sound(const struct type *t, datum v)
 {
+    t = type_base(t);
     if (t->datum_kind == DATUM_INT)
         return integer_is_sound(t, v.i);
     if (t->datum_kind != DATUM_SLICE)
         return true;
+    if (t->is_sound != NULL)
+        return t->is_sound(v.s);
     if (t->oid == OID_NUMERIC)
         return numeric_is_sound(v.s);
     return t->oid != OID_TIMETZ || timetz_is_sound(v.s);
@@ -356,7 +379,7 @@ void nested_key_encode(const struct type *t, datum v, struct buf *out, bool *exa
     struct buf key SCOPED(buf);
 
     buf_init_like(&key, out);
-    if (t->element_oid == 0 && t->oid != OID_RECORD) {
+    if (type_base(t)->element_oid == 0 && !type_is_record(t->oid)) {
         t->key_encode(v, out, exact);
         return;
     }

@@ -1,6 +1,6 @@
 /* lib/sql/types/type.h: what the server knows of each data type, under PostgreSQL's OIDs: names,
- * text and binary forms, order, hash and key encoding. One table, read-only, the same on every
- * node. */
+ * text and binary forms, order, hash and key encoding. Built-in types are one table, read-only, the
+ * same on every node; user.h has the others. */
 #ifndef LINERA_SQL_TYPES_TYPE_H
 #define LINERA_SQL_TYPES_TYPE_H
 
@@ -81,6 +81,19 @@ enum {
     OID_TEXT_ARRAY = 1009,
     OID_INT8_ARRAY = 1016,
     OID_OID_ARRAY = 1028,
+    /* What extensions bring is built in, too, and has OIDs from here on. */
+    OID_FIRST_EXTENSION = 2000000000,
+};
+
+/* pg_type.typtype */
+enum {
+    TYPE_BASE = 'b',
+    TYPE_COMPOSITE = 'c',
+    TYPE_DOMAIN = 'd',
+    TYPE_ENUM = 'e',
+    TYPE_MULTIRANGE = 'm',
+    TYPE_PSEUDO = 'p',
+    TYPE_RANGE = 'r',
 };
 
 /* Which member of the datum a type uses. */
@@ -96,12 +109,21 @@ struct type {
     char            storage;     /* pg_type.typstorage */
     char            category;    /* pg_type.typcategory: 'N' numeric, 'S' string ... */
     bool            preferred;   /* pg_type.typispreferred */
-    char            kind;        /* pg_type.typtype: 'b' base, 'p' pseudo */
+    char            kind;        /* TYPE_BASE ... */
     uint32_t        array_oid;   /* the array of this type, 0 when there is none */
     uint32_t        element_oid; /* the element when this is an array, else 0 */
     enum datum_kind datum_kind;
     uint32_t        collation; /* pg_type.typcollation: 0, or the collation of its values */
     bool            collatable;
+    char            delimiter;      /* between such elements in the text of an array; 0: a comma */
+    uint32_t        subtype_oid;    /* ranges and multiranges: the type of the bounds */
+    uint32_t        range_oid;      /* of a multirange */
+    uint32_t        multirange_oid; /* of a range */
+    uint32_t        base_oid;       /* domains: the type below all domains, else 0 */
+    int32_t         base_typmod;
+
+    /* See type_value_is_sound(); for DATUM_SLICE. NULL: any bytes are. */
+    bool (*is_sound)(slice v);
 
     /* Text to value. `typmod` is applied (length, precision); -1 for none. Results live in `a`. */
     status (*input)(struct sql_context *c, struct arena *a, const struct type *t, slice text,
@@ -128,13 +150,24 @@ struct type {
     status (*key_decode)(struct arena *a, slice *key, datum *out);
 };
 
-/* NULL when there is no such type. Arrays of known types included. */
+/* NULL when there is no such type. Arrays of known types included. A user's type is found even when
+ * the transaction does not see it, or it has been dropped; the pointer stays valid. */
 const struct type *type_by_oid(uint32_t oid);
+/* Built-in types only. */
 const struct type *type_by_name(slice name); /* typname; "_int4" for arrays */
-/* Every type, in order of OID, for pg_type. */
+/* Every built-in type, in order of OID, for pg_type. */
 const struct type *type_at(size_t position); /* NULL behind the last */
 
-/* "character varying(20)": the text of format_type(oid, typmod), in `a`. */
+/* What the values of a domain are; any other type itself. */
+static inline const struct type *type_base(const struct type *t)
+{
+    return t != NULL && t->base_oid != 0 ? type_by_oid(t->base_oid) : t;
+}
+uint32_t type_base_oid(uint32_t oid);
+/* Whether its values are records (record.h): record, a composite type, or a domain over one. */
+bool     type_is_record(uint32_t oid);
+
+/* "character varying(20)", in `a`. Never with a schema: see catalog_type_format(). */
 const char *type_format(struct arena *a, uint32_t oid, int32_t typmod);
 
 /* Row values: compact, not ordered. A value that is not null, appended to a row or taken off its

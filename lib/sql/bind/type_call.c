@@ -1,0 +1,132 @@
+/* Calls of what is no function: mood('ok'), floatrange(1, 2), name(person). */
+#include "sql/bind/parts.h"
+#include "sql/catalog/types.h"
+
+/* The constructors of numrange and nummultirange, which go by the result type of the call. */
+enum {
+    FUNCTION_RANGE = 3844,
+    FUNCTION_RANGE_WITH_BOUNDS = 3845,
+    FUNCTION_NO_RANGES = 4283,
+    FUNCTION_ONE_RANGE = 4284,
+    FUNCTION_SOME_RANGES = 4285,
+};
+
+static bool is_plain(const PgQuery__FuncCall *n)
+{
+    for (size_t i = 0; i < n->n_args; i++)
+        if (n->args[i]->node_case == NODE(NAMED_ARG_EXPR))
+            return false;
+    return !n->agg_star && !n->agg_distinct && n->n_agg_order == 0 && n->agg_filter == NULL &&
+           n->over == NULL;
+}
+
+static status coerce_all(struct binder *b, struct expr **args, size_t count, uint32_t type)
+{
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(coerce_type(b, args[i], type, -1, CAST_IMPLICIT, true, -1, &args[i]));
+    return STATUS_OK;
+}
+
+static struct expr *constructor(struct binder *b, const PgQuery__FuncCall *n, const struct type *t,
+                                uint32_t function, struct expr **args, size_t count)
+{
+    struct expr *e = expr_new(b->a, EXPR_CALL, t->oid, -1, n->location);
+
+    e->call.fn = function_by_oid(function);
+    e->call.args = args;
+    e->call.arg_count = count;
+    e->call.variadic_array = n->func_variadic;
+    e->call.is_constructor = true;
+    return e;
+}
+
+static status construct_range(struct binder *b, const PgQuery__FuncCall *n, const struct type *t,
+                              struct expr **args, struct expr **out)
+{
+    size_t count = n->n_args;
+
+    if (n->func_variadic || (count != 2 && count != 3) ||
+        !verify_common_type(t->subtype_oid, args, 2) ||
+        !verify_common_type(OID_TEXT, args + 2, count - 2))
+        return STATUS_OK;
+    TRY_RETURN(coerce_all(b, args, 2, t->subtype_oid));
+    TRY_RETURN(coerce_all(b, args + 2, count - 2, OID_TEXT));
+    *out =
+        constructor(b, n, t, count == 2 ? FUNCTION_RANGE : FUNCTION_RANGE_WITH_BOUNDS, args, count);
+    return STATUS_OK;
+}
+
+static status construct_multirange(struct binder *b, const PgQuery__FuncCall *n,
+                                   const struct type *t, struct expr **args, struct expr **out)
+{
+    uint32_t      array = type_by_oid(t->range_oid)->array_oid;
+    uint32_t      wanted = n->func_variadic ? array : t->range_oid;
+    size_t        count = n->n_args;
+    struct expr **list = ARENA_ARRAY(b->a, struct expr *, 1);
+
+    if (!verify_common_type(wanted, args, count) || (n->func_variadic && count != 1))
+        return STATUS_OK;
+    TRY_RETURN(coerce_all(b, args, count, wanted));
+    list[0] = args[0];
+    if (count > 1) {
+        list[0] = expr_new(b->a, EXPR_ARRAY, array, -1, n->location);
+        list[0]->list.args = args;
+        list[0]->list.count = count;
+    }
+    *out = constructor(b, n, t,
+                       count > 1 || n->func_variadic ? FUNCTION_SOME_RANGES
+                       : count == 1                  ? FUNCTION_ONE_RANGE
+                                                     : FUNCTION_NO_RANGES,
+                       list, MIN(count, 1));
+    return STATUS_OK;
+}
+
+/* type(x) is a cast when that takes no function. */
+static status call_type(struct binder *b, const PgQuery__FuncCall *n, const struct type *t,
+                        struct expr **args, struct expr **out)
+{
+    const struct cast_def *def;
+    enum coercion          found = COERCION_RELABEL;
+
+    if (t->kind == TYPE_RANGE)
+        TRY_RETURN(construct_range(b, n, t, args, out));
+    if (t->kind == TYPE_MULTIRANGE && (n->n_args != 1 || args[0]->type != OID_UNKNOWN))
+        TRY_RETURN(construct_multirange(b, n, t, args, out));
+    if (*out != NULL || n->n_args != 1 || t->kind == TYPE_COMPOSITE)
+        return STATUS_OK;
+    if (args[0]->type != OID_UNKNOWN)
+        found = coercion_find(t->oid, args[0]->type, CAST_EXPLICIT, &def);
+    if (found != COERCION_RELABEL && found != COERCION_IO)
+        return STATUS_OK;
+    return coerce_to_target(b, args[0], t->oid, -1, CAST_EXPLICIT, false, n->location, out);
+}
+
+/* *out stays NULL when the call has no such meaning either. */
+static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
+{
+    const char   *name = node_string(n->funcname[n->n_funcname - 1]);
+    const char   *schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
+    struct expr **args;
+    uint32_t      type;
+
+    TRY_RETURN(catalog_find_type(s->b->c->catalog, schema, name, &type));
+    if (!type_oid_is_user(type) && (n->n_args != 1 || schema != NULL))
+        return STATUS_OK;
+    TRY_RETURN(bind_exprs(s, n->args, n->n_args, &args));
+    if (type_oid_is_user(type))
+        TRY_RETURN(call_type(s->b, n, type_by_oid(type), args, out));
+    if (*out == NULL && n->n_args == 1 && schema == NULL && type_is_record(args[0]->type))
+        st_clear(bind_field(s, args[0], name, out));
+    return STATUS_OK;
+}
+
+status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
+{
+    size_t functions;
+
+    *out = NULL;
+    (void)functions_by_name(slice_cstr(node_string(n->funcname[n->n_funcname - 1])), &functions);
+    if (functions == 0 && is_plain(n))
+        TRY_RETURN(bind_otherwise(s, n, out));
+    return *out != NULL ? STATUS_OK : bind_func_call(s, n, out);
+}

@@ -1,0 +1,166 @@
+/* The values of enums: labels to keys and back, and the functions of SQL. */
+#include "sql/catalog/internal.h"
+#include "sql/catalog/types.h"
+#include "sql/func/implement.h"
+#include "sql/types/array.h"
+#include "sql/types/ops.h"
+#include "sql/types/string.h"
+
+/* For storage a label is its OID, in more digits than a label can have. */
+enum { STORED_DIGITS = NAME_BYTES_MAX + 1 };
+
+static const struct enum_label *label_of_key(const struct named_desc *n, slice key)
+{
+    size_t low = 0, high = n != NULL ? n->type.label_count : 0;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        int    order = slice_cmp(n->type.labels[middle].key, key);
+
+        if (order == 0)
+            return &n->type.labels[middle];
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
+}
+
+/* Valid until the next yield. A row may be younger than the statement's proof of the catalog. Its
+ * label was committed before it, so another proof brings the label. */
+static status find_label(struct sql_context *c, const struct type *t, slice key,
+                         const struct enum_label **out)
+{
+    *out = c->catalog != NULL ? label_of_key(catalog_peek_named(c->catalog, t->oid), key) : NULL;
+    if (*out == NULL && c->catalog != NULL) {
+        TRY_RETURN(catalog_prove(c->catalog->catalog));
+        *out = label_of_key(catalog_peek_named(c->catalog, t->oid), key);
+    }
+    return *out != NULL
+               ? STATUS_OK
+               : status_new(ST_INVALID_BINARY, "invalid internal value for enum %s", t->sql_name);
+}
+
+status enum_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
+                  int32_t typmod, datum *out)
+{
+    const struct named_desc *n;
+    int64_t                  oid = 0;
+    bool                     overflow;
+
+    (void)typmod;
+    TRY_RETURN(catalog_type_desc(c, t->oid, &n));
+    if (text.size == STORED_DIGITS)
+        (void)type_parse_int64(text, &oid, &overflow);
+    for (size_t i = 0; i < n->type.label_count; i++) {
+        const struct enum_label *label = &n->type.labels[i];
+
+        if (label->oid == oid || slice_eq_cstr(text, label->name)) {
+            out->s = arena_copy(a, label->key);
+            return STATUS_OK;
+        }
+    }
+    return status_new(ST_INVALID_TEXT, "invalid input value for enum %s: \"%.*s\"",
+                      catalog_type_format(c->catalog, a, t->oid, -1), SLICE_FMT(text));
+}
+
+status enum_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    const struct enum_label *label;
+
+    TRY_RETURN(find_label(c, t, v.s, &label));
+    if (c->settings.is_for_storage)
+        buf_printf(out, "%0*u", STORED_DIGITS, label->oid);
+    else
+        buf_append_cstr(out, label->name);
+    return STATUS_OK;
+}
+
+status enum_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
+                    int32_t typmod, datum *out)
+{
+    TRY_RETURN(string_check(bytes));
+    return enum_input(c, a, t, bytes, typmod, out);
+}
+
+status enum_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    return enum_output(c, t, v, out);
+}
+
+/* ---- functions ---- */
+
+#define COMPARE_ENUMS(name, op)                                                                    \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        out->b = slice_cmp(args[0].s, args[1].s) op 0;                                             \
+        return STATUS_OK;                                                                          \
+    }
+
+COMPARE_ENUMS(enum_eq, ==)
+COMPARE_ENUMS(enum_ne, !=)
+COMPARE_ENUMS(enum_lt, <)
+COMPARE_ENUMS(enum_le, <=)
+COMPARE_ENUMS(enum_gt, >)
+COMPARE_ENUMS(enum_ge, >=)
+
+FN(enum_cmp)
+{
+    int order = slice_cmp(args[0].s, args[1].s);
+
+    out->i = (order > 0) - (order < 0);
+    return STATUS_OK;
+}
+
+FN(enum_smaller)
+{
+    *out = args[slice_cmp(args[0].s, args[1].s) > 0];
+    return STATUS_OK;
+}
+
+FN(enum_larger)
+{
+    *out = args[slice_cmp(args[0].s, args[1].s) < 0];
+    return STATUS_OK;
+}
+
+static status end_of_enum(struct fn_call *call, bool is_last, datum *out)
+{
+    const struct named_desc *n;
+
+    TRY_RETURN(catalog_type_desc(call->context, call->arg_types[0], &n));
+    if (n->type.label_count == 0)
+        return status_new(ST_WRONG_STATE, "enum %s contains no values", n->name);
+    return fn_return_text(call, n->type.labels[is_last ? n->type.label_count - 1 : 0].key, out);
+}
+
+FN(enum_first)
+{
+    return end_of_enum(call, false, out);
+}
+
+FN(enum_last)
+{
+    return end_of_enum(call, true, out);
+}
+
+/* Of one argument, which only gives the type: all labels. A null bound is no bound. */
+FN(enum_range)
+{
+    bool                     has_bounds = call->arg_count == 2;
+    const struct named_desc *n;
+    datum                   *keys;
+    size_t                   count = 0;
+
+    TRY_RETURN(catalog_type_desc(call->context, call->arg_types[0], &n));
+    keys = ARENA_ARRAY(call->arena, datum, n->type.label_count + 1);
+    for (size_t i = 0; i < n->type.label_count; i++) {
+        slice key = n->type.labels[i].key;
+
+        if (!has_bounds || ((nulls[0] || slice_cmp(key, args[0].s) >= 0) &&
+                            (nulls[1] || slice_cmp(key, args[1].s) <= 0)))
+            keys[count++].s = key;
+    }
+    return array_build(call->arena, type_by_oid(n->oid), keys, NULL, count, &out->s);
+}

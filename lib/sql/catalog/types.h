@@ -1,0 +1,59 @@
+/* lib/sql/catalog/types.h: types by name, and names of types, as one transaction sees them: built-in
+ * ones, those of extensions, those of users, and the row types of relations. Where a view may be NULL,
+ * only built-in types exist. */
+#ifndef LINERA_SQL_CATALOG_TYPES_H
+#define LINERA_SQL_CATALOG_TYPES_H
+
+#include "sql/catalog/named.h"
+#include "sql/types/record.h"
+#include "sql/types/user.h"
+
+/* 0: it has none. */
+static inline uint32_t relation_row_type(const struct table_desc *t)
+{
+    return t->kind == RELATION_SEQUENCE || t->oid == 0 || t->oid >= OID_ARRAY_OFFSET
+               ? 0
+               : t->oid + OID_ROW_TYPE_OFFSET;
+}
+
+/* *oid is 0 when there is none. `schema` NULL: along the search path. `v` may be NULL. */
+status MAY_YIELD catalog_find_type(struct catalog_view *v, const char *schema, const char *name,
+                                   uint32_t *oid) MUST_CHECK;
+
+/* An array has the schema and the owner of its element, and its name too. Valid until the next yield. */
+struct type_place {
+    const char *name;
+    uint32_t    schema_oid, owner_oid;
+};
+/* False: the view has no such type. `v` may be NULL. */
+bool        catalog_type_place(const struct catalog_view *v, uint32_t oid, struct type_place *out);
+/* pg_type.typname, in `a`: an array takes as many underscores as it needs. NULL: there is none. */
+const char *catalog_type_name(const struct catalog_view *v, struct arena *a, uint32_t oid);
+/* Whether its bare name finds it. */
+bool MAY_YIELD        catalog_type_is_visible(struct catalog_view *v, uint32_t oid);
+/* The text of format_type(), in `a`: with the schema where the search path needs it. `v` may be NULL. */
+const char *MAY_YIELD catalog_type_format(struct catalog_view *v, struct arena *a, uint32_t oid,
+                                          int32_t typmod);
+/* The same for a stored text. */
+const char *catalog_type_format_stored(const struct catalog_view *v, struct arena *a, uint32_t oid,
+                                       int32_t typmod);
+
+/* The descriptor of an enum, domain or range, valid until the view closes. UNDEFINED_OBJECT: it has
+ * been dropped. */
+status MAY_YIELD catalog_type_desc(struct sql_context *c, uint32_t oid,
+                                   const struct named_desc **out) MUST_CHECK;
+
+/* The relation that the checks of a domain are bound to: one column, VALUE. In `a`. */
+const struct table_desc *domain_as_table(struct arena *a, const struct named_desc *domain);
+static inline bool       table_is_domain(const struct table_desc *t)
+{
+    return t != NULL && t->kind == RELATION_COMPOSITE && t->oid == 0;
+}
+/* Whether the domain, or one below it, has a constraint. */
+bool domain_has_constraints(const struct catalog_view *v, uint32_t oid);
+
+/* A place for what a transaction has compiled of a domain, NULL at first, and an arena for that. Both
+ * last until the view closes. */
+void **catalog_domain_memo(struct catalog_view *v, uint32_t oid, struct arena **arena);
+
+#endif

@@ -1,0 +1,159 @@
+#include "sql/catalog/uses.h"
+
+#include "sql/catalog/internal.h"
+#include "sql/catalog/policy.h"
+#include "sql/catalog/types.h"
+
+struct search {
+    const struct catalog_view *v;
+    struct arena              *a;
+    struct uses                found;
+};
+
+/* `oid` is of a type, a collation or another object; most are built in, and do not count. */
+static void note(struct search *s, enum use_part part, uint32_t sub, uint32_t oid)
+{
+    const struct named_desc *extension = catalog_builtin_extension(s->v, oid);
+
+    if (extension != NULL)
+        oid = extension->oid;
+    if (!type_oid_is_user(oid))
+        return;
+    ARENA_GROW(s->a, s->found.items, s->found.count, s->found.capacity);
+    s->found.items[s->found.count++] = (struct use){part, sub, user_type_element(oid)};
+}
+
+static void note_text(struct search *s, enum use_part part, uint32_t sub, const char *text)
+{
+    for (uint32_t oid; (oid = stored_text_next_object(&text)) != 0;)
+        note(s, part, sub, oid);
+}
+
+static void note_column(struct search *s, const struct column_desc *c)
+{
+    uint32_t number = (uint32_t)c->number;
+
+    note(s, USE_COLUMN, number, c->type);
+    note(s, USE_COLUMN, number, c->collation);
+    note_text(s, c->generated_stored ? USE_COLUMN : USE_DEFAULT, number, c->default_text);
+}
+
+static void note_index(struct search *s, const struct index_desc *x)
+{
+    for (size_t i = 0; i < x->part_count; i++) {
+        note(s, USE_INDEX, x->oid, x->parts[i].collation);
+        note_text(s, USE_INDEX, x->oid, x->parts[i].expression_text);
+    }
+    note_text(s, USE_INDEX, x->oid, x->predicate_text);
+}
+
+struct uses table_uses(const struct catalog_view *v, struct arena *a, const struct table_desc *t)
+{
+    struct search s = {.v = v, .a = a};
+
+    note_text(&s, USE_WHOLE, 0, t->view_text);
+    if (t->of_type != 0)
+        note(&s, USE_WHOLE, 0, t->of_type + OID_ROW_TYPE_OFFSET);
+    for (size_t i = 0; i < t->column_count; i++)
+        if (!t->columns[i].dropped)
+            note_column(&s, &t->columns[i]);
+    for (size_t i = 0; i < t->constraint_count; i++)
+        note_text(&s, USE_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_text);
+    for (size_t i = 0; i < t->index_count; i++)
+        note_index(&s, &t->indexes[i]);
+    for (size_t i = 0; i < t->policy_count; i++)
+        for (int k = 0; k < POLICY_CLAUSES; k++)
+            note_text(&s, USE_POLICY, t->policies[i].oid, t->policies[i].clauses[k].text);
+    return s.found;
+}
+
+struct uses named_uses(const struct catalog_view *v, struct arena *a, const struct named_desc *n)
+{
+    struct search s = {.v = v, .a = a};
+
+    for (size_t i = 0; i < n->need_count; i++)
+        if (!n->needs[i].is_part && n->needs[i].kind != OBJECT_TABLE)
+            note(&s, USE_WHOLE, 0, n->needs[i].oid);
+    if (n->type.kind != TYPE_MULTIRANGE) { /* which is a part of its range */
+        note(&s, USE_WHOLE, 0, n->type.over);
+        note(&s, USE_WHOLE, 0, n->type.collation);
+    }
+    note_text(&s, USE_WHOLE, 0, n->type.default_text);
+    for (size_t i = 0; i < n->type.check_count; i++)
+        note_text(&s, USE_CONSTRAINT, n->type.checks[i].oid, n->type.checks[i].text);
+    return s.found;
+}
+
+/* ---- holding ---- */
+
+/* What is not there is left alone: a string in a text may look like a stored name. */
+static status hold_one(struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = row_type_relation(oid) != 0
+                                 ? view_peek(v, OBJECT_TABLE, row_type_relation(oid))
+                                 : view_peek_named(v, oid);
+    enum object_kind     kind;
+
+    if (o == NULL || object_is_builtin(o))
+        return STATUS_OK;
+    kind = o->kind;
+    oid = o->oid;
+    TRY_RETURN(catalog_hold(v, kind, oid, false));
+    return view_peek(v, kind, oid) != NULL
+               ? STATUS_OK
+               : status_new(ST_SERIALIZATION,
+                            "could not serialize access due to a concurrent drop of object %u",
+                            oid);
+}
+
+static bool is_among(const struct uses *list, size_t count, uint32_t used)
+{
+    for (size_t i = 0; i < count; i++)
+        if (list->items[i].used == used)
+            return true;
+    return false;
+}
+
+/* The version before protects its own uses: DROP finds it, and waits for its hold. */
+static status hold_new(struct catalog_view *v, struct uses now, struct uses before)
+{
+    for (size_t i = 0; i < now.count; i++)
+        if (!is_among(&before, before.count, now.items[i].used) &&
+            !is_among(&now, i, now.items[i].used))
+            TRY_RETURN(hold_one(v, now.items[i].used));
+    return STATUS_OK;
+}
+
+/* An earlier wait of the statement may have let a DROP of a column's type through. */
+static status confirm_type(const struct catalog_view *v, uint32_t type)
+{
+    struct type_place place;
+
+    if (type < OID_FIRST_USER || catalog_type_place(v, type, &place))
+        return STATUS_OK;
+    return status_new(ST_SERIALIZATION,
+                      "could not serialize access due to a concurrent drop of type %u", type);
+}
+
+status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct table_desc    *before = catalog_peek_table(v, t->oid);
+
+    for (size_t i = 0; i < t->column_count; i++)
+        if (before == NULL || i >= before->column_count ||
+            before->columns[i].type != t->columns[i].type)
+            TRY_RETURN(confirm_type(v, t->columns[i].type));
+    return hold_new(v, table_uses(v, a, t),
+                    before != NULL ? table_uses(v, a, before) : (struct uses){0});
+}
+
+status view_hold_used_by_named(struct catalog_view *v, const struct named_desc *n)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct named_desc    *before = catalog_peek_named(v, n->oid);
+
+    TRY_RETURN(confirm_type(v, n->type.over));
+    return hold_new(v, named_uses(v, a, n),
+                    before != NULL ? named_uses(v, a, before) : (struct uses){0});
+}

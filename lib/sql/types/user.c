@@ -1,0 +1,250 @@
+#include "sql/types/user.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/heap_local.h"
+#include "base/hmap.h"
+#include "sql/types/ops.h"
+#include "sql/types/regtypes.h"
+#include "sql/types/string.h"
+
+enum {
+    NAME_ROOM = NAME_BYTES_MAX + 1,
+    SQL_NAME_ROOM = 2 * NAME_BYTES_MAX + sizeof "\"\"[]",
+    /* Built-in types without a canonical form, whose functions serve any subtype. */
+    OID_MODEL_RANGE = 3906,
+    OID_MODEL_MULTIRANGE = 4532,
+};
+
+struct named_type {
+    struct type type;
+    char        name[NAME_ROOM], sql_name[SQL_NAME_ROOM];
+};
+
+struct entry {
+    struct type_origin origin;
+    size_t             versions;
+    bool               is_made; /* and so, handed out */
+    struct named_type  own, array;
+};
+
+struct user_types {
+    size_t      users;
+    struct umap entries; /* OID -> struct entry * */
+};
+
+/* ---- domains: the base's forms, and the constraints ---- */
+
+static status domain_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
+                           int32_t typmod, datum *out)
+{
+    const struct type *base = type_base(t);
+
+    (void)typmod;
+    TRY_RETURN(sql_check_stack(c));
+    TRY_RETURN(base->input(c, a, base, text, t->base_typmod, out));
+    return domain_check(c, t, *out, false);
+}
+
+static status domain_receive(struct sql_context *c, struct arena *a, const struct type *t,
+                             slice bytes, int32_t typmod, datum *out)
+{
+    const struct type *base = type_base(t);
+
+    (void)typmod;
+    TRY_RETURN(sql_check_stack(c));
+    TRY_RETURN(base->receive(c, a, base, bytes, t->base_typmod, out));
+    return domain_check(c, t, *out, false);
+}
+
+static status domain_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    TRY_RETURN(sql_check_stack(c));
+    return type_base(t)->output(c, type_base(t), v, out);
+}
+
+static status domain_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    TRY_RETURN(sql_check_stack(c));
+    return type_base(t)->send(c, type_base(t), v, out);
+}
+
+/* ---- making a struct type ---- */
+
+static struct type domain_over(const struct type *over, const struct type_origin *o)
+{
+    struct type t = *over;
+
+    t.base_oid = over->base_oid != 0 ? over->base_oid : over->oid;
+    t.base_typmod = over->base_oid != 0 ? over->base_typmod : o->typmod;
+    t.element_oid = t.subtype_oid = t.range_oid = t.multirange_oid = 0;
+    t.typmod_input = NULL;
+    t.typmod_output = NULL;
+    t.input = domain_input;
+    t.output = domain_output;
+    t.receive = domain_receive;
+    t.send = domain_send;
+    return t;
+}
+
+static struct type range_over(const struct type *over, const struct type_origin *o)
+{
+    struct type t = *type_by_oid(o->kind == TYPE_RANGE ? OID_MODEL_RANGE : OID_MODEL_MULTIRANGE);
+
+    t.subtype_oid = over->oid;
+    t.multirange_oid = o->kind == TYPE_RANGE ? o->partner : 0;
+    t.range_oid = o->kind == TYPE_RANGE ? 0 : o->partner;
+    t.align = over->align == 'd' ? 'd' : 'i';
+    return t;
+}
+
+/* False: the descriptor of the type below has not been read. */
+static bool make(struct entry *e)
+{
+    /* PostgreSQL's sizes. The datum of an enum is the key of its label (catalog/named.h). */
+    static const struct type  enumeration = {.size = 4,
+                                             .by_value = true,
+                                             .align = 'i',
+                                             .storage = 'p',
+                                             .category = 'E',
+                                             .datum_kind = DATUM_SLICE,
+                                             TYPE_IO(enum),
+                                             TYPE_ORDER(text)};
+    const struct type_origin *o = &e->origin;
+    const struct type        *over = type_by_oid(o->over);
+    struct type              *t = &e->own.type, *array = &e->array.type;
+
+    if (o->kind == TYPE_ENUM) {
+        *t = enumeration;
+    } else if (o->kind == TYPE_COMPOSITE) {
+        *t = *type_by_oid(OID_RECORD);
+        t->category = 'C';
+    } else if (over == NULL) {
+        return false;
+    } else {
+        *t = o->kind == TYPE_DOMAIN ? domain_over(over, o) : range_over(over, o);
+    }
+    t->oid = o->oid;
+    t->name = e->own.name;
+    t->sql_name = e->own.sql_name;
+    t->kind = o->kind;
+    t->preferred = false;
+    t->array_oid = o->oid + OID_ARRAY_OFFSET;
+    t->collation = o->kind == TYPE_DOMAIN ? o->collation : 0;
+
+    *array = *type_by_oid(OID_TEXT_ARRAY);
+    array->oid = t->array_oid;
+    array->name = e->array.name;
+    array->sql_name = e->array.sql_name;
+    array->element_oid = t->oid;
+    array->align = t->align == 'd' ? 'd' : 'i';
+    array->collation = t->collation;
+    array->collatable = t->collatable;
+    e->is_made = true;
+    return true;
+}
+
+static struct entry *entry_of(const struct user_types *r, uint32_t oid)
+{
+    return type_oid_is_user(oid) ? umap_get(&r->entries, user_type_element(oid)) : NULL;
+}
+
+/* From the bottom of a chain of domains, which may be longer than the stack allows to recurse. */
+static bool make_with_lower(const struct user_types *r, struct entry *e)
+{
+    while (!e->is_made) {
+        struct entry *lowest = e, *below;
+        size_t        steps = 0;
+
+        while ((below = entry_of(r, lowest->origin.over)) != NULL && !below->is_made) {
+            if (++steps > umap_count(&r->entries)) /* damaged descriptors form a circle */
+                return false;
+            lowest = below;
+        }
+        if (!make(lowest))
+            return false;
+    }
+    return true;
+}
+
+const struct type *user_type_find(uint32_t oid)
+{
+    const struct user_types *r = heap_local(heap_current());
+    struct entry            *e = r != NULL ? entry_of(r, oid) : NULL;
+
+    if (e == NULL || !make_with_lower(r, e))
+        return NULL;
+    return oid == e->origin.oid ? &e->own.type : &e->array.type;
+}
+
+/* ---- the register ---- */
+
+static void set_names(struct heap *heap, struct entry *e, slice name)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_init(&text, heap);
+    snprintf(e->own.name, NAME_ROOM, "%.*s", SLICE_FMT(name));
+    reg_quote_identifier(name, &text);
+    snprintf(e->own.sql_name, SQL_NAME_ROOM, "%.*s", SLICE_FMT(buf_slice(&text)));
+    snprintf(e->array.sql_name, SQL_NAME_ROOM, "%.*s[]", SLICE_FMT(buf_slice(&text)));
+    buf_reset(&text);
+    buf_printf(&text, "_%.*s", SLICE_FMT(name));
+    snprintf(e->array.name, NAME_ROOM, "%.*s", SLICE_FMT(name_cut(buf_slice(&text))));
+}
+
+void user_type_announce(struct heap *heap, const struct type_origin *origin)
+{
+    struct user_types *r = heap_local(heap);
+    struct entry      *e;
+
+    if (r == NULL)
+        return;
+    e = umap_get(&r->entries, origin->oid);
+    if (e == NULL) {
+        e = heap_must_alloc(heap, 1, sizeof *e);
+        e->origin = *origin;
+        e->origin.name = e->own.name;
+        umap_put(&r->entries, origin->oid, e);
+    }
+    e->versions++;
+    set_names(heap, e, name_cut(slice_cstr(origin->name)));
+}
+
+void user_type_retract(struct heap *heap, uint32_t oid)
+{
+    struct user_types *r = heap_local(heap);
+    struct entry      *e = r != NULL ? umap_get(&r->entries, oid) : NULL;
+
+    if (e != NULL && --e->versions == 0 && !e->is_made)
+        heap_free(umap_remove(&r->entries, oid));
+}
+
+void user_types_open(struct heap *heap)
+{
+    struct user_types *r = heap_local(heap);
+
+    if (r == NULL) {
+        r = heap_must_alloc(heap, 1, sizeof *r);
+        umap_init(&r->entries, heap);
+        heap_set_local(heap, r);
+    }
+    r->users++;
+}
+
+void user_types_close(struct heap *heap)
+{
+    struct user_types *r = heap_local(heap);
+    uint64_t           oid;
+    void              *e;
+
+    ASSERT(r != NULL);
+    if (--r->users > 0)
+        return;
+    for (size_t pos = 0; umap_next(&r->entries, &pos, &oid, &e);)
+        heap_free(e);
+    umap_deinit(&r->entries);
+    heap_free(r);
+    heap_set_local(heap, NULL);
+}
