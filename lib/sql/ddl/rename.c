@@ -134,6 +134,8 @@ static unsigned wanted(PgQuery__ObjectType type)
     switch (type) {
     case PG_QUERY__OBJECT_TYPE__OBJECT_VIEW:
         return WANT_VIEW;
+    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
+        return WANT_MATERIALIZED;
     case PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE:
         return WANT_SEQUENCE;
     default:
@@ -172,7 +174,8 @@ static status rename_column(const struct ddl *d, const PgQuery__RenameStmt *s)
     struct table_desc       *t;
     struct column_desc      *c;
 
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW, s->missing_ok, &before));
+    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED,
+                            s->missing_ok, &before));
     if (before == NULL)
         return STATUS_OK;
     TRY_RETURN(settle_texts(d));
@@ -241,6 +244,9 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
     case PG_QUERY__OBJECT_TYPE__OBJECT_VIEW:
         d->result->tag = "ALTER VIEW";
         return rename_relation(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
+        d->result->tag = "ALTER MATERIALIZED VIEW";
+        return rename_relation(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE:
         d->result->tag = "ALTER SEQUENCE";
         return rename_relation(d, s);
@@ -250,6 +256,8 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
     case PG_QUERY__OBJECT_TYPE__OBJECT_COLUMN:
         if (s->relation_type == PG_QUERY__OBJECT_TYPE__OBJECT_VIEW)
             d->result->tag = "ALTER VIEW";
+        if (s->relation_type == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW)
+            d->result->tag = "ALTER MATERIALIZED VIEW";
         return rename_column(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABCONSTRAINT:
         return rename_constraint(d, s);
@@ -303,12 +311,17 @@ status ddl_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt 
         return ddl_missing_object("SET SCHEMA", s->object_type);
     if (s->object_type == PG_QUERY__OBJECT_TYPE__OBJECT_VIEW)
         d->result->tag = "ALTER VIEW";
+    if (s->object_type == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW)
+        d->result->tag = "ALTER MATERIALIZED VIEW";
     if (s->object_type == PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE)
         d->result->tag = "ALTER SEQUENCE";
     TRY_RETURN(ddl_relation(d, s->relation, wanted(s->object_type), s->missing_ok, &t));
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(catalog_schema_by_name(d->v, s->newschema, &schema));
+    if (t->is_temporary || ddl_equal(s->newschema, "pg_temp") ||
+        (schema != NULL && schema->is_temporary))
+        return ddl_unsupported("cannot move objects into or out of temporary schemas");
     if (schema == NULL)
         return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", s->newschema);
     if (schema->database_oid == 0)
