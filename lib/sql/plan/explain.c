@@ -133,6 +133,8 @@ const char *explain_scan_name(const struct plan_node *n)
 
     if (n->child_count > 0)
         return "Key Union Scan";
+    if (index_is_inverted(n->scan.index->desc))
+        return "Inverted Index Scan";
     if (primary && n->scan.bound_count == 0 && !n->scan.reverse)
         return "Seq Scan";
     return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";
