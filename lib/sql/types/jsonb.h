@@ -1,0 +1,189 @@
+/* lib/sql/types/jsonb.h: jsonb values: reading, walking and making them (docs/design/34-json.md).
+ *
+ * A datum of the type is a slice. Its first byte says what it is:
+ *
+ *     n  f  t    null, false, true
+ *     s          a string: its UTF-8 bytes follow
+ *     d          a number: a packed NUMERIC follows (numeric.h)
+ *     [          an array:  count | count ends     | elements
+ *     {          an object: count | 2 * count ends | keys | values
+ *
+ * An empty array or object is its first byte alone. The count and each end are little-endian and of
+ * one width: 1 byte if the whole container has less than 2^8 bytes, 2 below 2^16, else 4. An end
+ * says where a key, value or element stops, counted from the first one. Keys are bare UTF-8, unique,
+ * and ordered by size, then by bytes.
+ *
+ * Each element and value is itself a jsonb value, so reading copies nothing: all slices that come
+ * back point into the argument. Reading checks bounds; a damaged part reads as null. */
+#ifndef LINERA_SQL_TYPES_JSONB_H
+#define LINERA_SQL_TYPES_JSONB_H
+
+#include "sql/types/type.h"
+
+/* In the order of their values. */
+enum jsonb_kind { JSONB_NULL, JSONB_STRING, JSONB_NUMBER, JSONB_BOOL, JSONB_ARRAY, JSONB_OBJECT };
+
+enum { JSONB_SIZE_MAX = (1 << 28) - 1 };
+
+#define JSONB_NULL_VALUE   SLICE_LIT("n")
+#define JSONB_EMPTY_ARRAY  SLICE_LIT("[")
+#define JSONB_EMPTY_OBJECT SLICE_LIT("{")
+
+/* ---- reading (jsonb.c) ---- */
+
+static inline enum jsonb_kind jsonb_kind(slice v)
+{
+    switch (v.size > 0 ? v.data[0] : 'n') {
+    case 's':
+        return JSONB_STRING;
+    case 'd':
+        return JSONB_NUMBER;
+    case 'f':
+    case 't':
+        return JSONB_BOOL;
+    case '[':
+        return JSONB_ARRAY;
+    case '{':
+        return JSONB_OBJECT;
+    default:
+        return JSONB_NULL;
+    }
+}
+
+static inline bool jsonb_is_scalar(slice v)
+{
+    return jsonb_kind(v) < JSONB_ARRAY;
+}
+
+/* As jsonb_typeof() says it: "number", "boolean" ... */
+const char *jsonb_kind_name(enum jsonb_kind kind);
+
+/* The content of a scalar of that kind. A number is a datum of NUMERIC. */
+static inline slice jsonb_string(slice v)
+{
+    return slice_from(v, 1);
+}
+
+static inline bool jsonb_is_true(slice v)
+{
+    return v.size > 0 && v.data[0] == 't';
+}
+
+slice jsonb_number(slice v);
+
+/* An array or an object, opened for reading. Borrows the value. */
+struct jsonb_view {
+    size_t      count; /* of elements or members */
+    bool        is_object;
+    uint8_t     width;
+    const char *ends;
+    slice       body;
+};
+
+/* A scalar opens as an array without elements. */
+struct jsonb_view jsonb_open(slice v);
+/* The element, or the value of the member, at a position below `count`. Constant time. */
+slice             jsonb_at(const struct jsonb_view *v, size_t position);
+slice             jsonb_key_at(const struct jsonb_view *v, size_t position);
+/* The position of a key in an object, by binary search. False: the key is missing, and *position is
+ * where it would be. */
+bool              jsonb_find(const struct jsonb_view *v, slice key, size_t *position);
+/* The value of a key. False when `v` is not an object or does not have the key. */
+bool              jsonb_get(slice v, slice key, slice *out);
+
+/* The order of the keys of an object. */
+static inline int jsonb_key_order(slice a, slice b)
+{
+    return a.size != b.size ? (a.size < b.size ? -1 : 1) : slice_cmp(a, b);
+}
+
+/* ---- walking (jsonb.c) ---- */
+
+struct jsonb_level {
+    slice             container;
+    struct jsonb_view view;
+    size_t            next;
+};
+
+/* Visits a value and all that is in it, in the order of its text, without recursion. A scalar is one
+ * step. A container is one step before its content, and one with `closes` after it.
+ *
+ *     struct jsonb_walk w SCOPED(jsonb_walk);
+ *     for (jsonb_walk_init(&w, document); jsonb_walk_next(&w);)
+ *         if (!w.closes && w.is_member) ... w.key, w.value ...
+ */
+struct jsonb_walk {
+    slice  value;
+    size_t depth;     /* containers around the value */
+    bool   closes;    /* the next three fields are void then */
+    bool   is_member; /* of an object */
+    slice  key;       /* of a member */
+    size_t position;  /* in the container around */
+
+    /* The walk's own. */
+    bool               started, enters;
+    struct jsonb_level near[12];
+    struct buf         far; /* the levels beyond those of `near` */
+};
+
+void jsonb_walk_init(struct jsonb_walk *w, slice v);
+void jsonb_walk_deinit(struct jsonb_walk *w);
+/* False behind the last step. */
+bool jsonb_walk_next(struct jsonb_walk *w);
+
+/* Pass over the container of this step: neither its content nor its closing step will come. */
+static inline void jsonb_walk_skip(struct jsonb_walk *w)
+{
+    w->enters = false;
+}
+
+static inline void jsonb_walk_scoped_end(struct jsonb_walk *w)
+{
+    jsonb_walk_deinit(w);
+}
+
+/* ---- making (jsonb_make.c) ----
+ * Results live in `a`. 54000 beyond JSONB_SIZE_MAX, 54001 beyond JSON_DEPTH_MAX. MAY_YIELD. */
+
+static inline slice jsonb_make_bool(bool v)
+{
+    return v ? SLICE_LIT("t") : SLICE_LIT("f");
+}
+
+status jsonb_make_string(struct arena *a, slice text, slice *out) MUST_CHECK;
+/* `numeric` is finite. */
+slice  jsonb_make_number(struct arena *a, slice numeric);
+
+/* The content of a container to be made: elements, or bare keys and values in turn. Zeroed, it is
+ * empty. It borrows the items. */
+struct jsonb_list {
+    slice *items;
+    size_t count, capacity;
+};
+
+status jsonb_list_add(struct arena *a, struct jsonb_list *l, slice item) MUST_CHECK;
+/* Add the elements or members of `v` from position `from` to before `to`. */
+status jsonb_list_add_range(struct arena *a, struct jsonb_list *l, const struct jsonb_view *v,
+                            size_t from, size_t to) MUST_CHECK;
+status jsonb_make_array(struct arena *a, const struct jsonb_list *elements, slice *out) MUST_CHECK;
+/* Sorts the list, and drops all but the last member of each key. */
+status jsonb_make_object(struct arena *a, struct jsonb_list *members, slice *out) MUST_CHECK;
+/* From JSON text: 22P02, 22P05 for \u0000, 22003 for a number beyond NUMERIC. */
+status jsonb_parse(struct sql_context *c, struct arena *a, slice text, slice *out) MUST_CHECK;
+
+/* ---- text (jsonb_io.c) ---- MAY_YIELD. */
+
+/* Append the value's JSON text; with `pretty` on several lines. */
+status jsonb_print(struct sql_context *c, slice v, bool pretty, struct buf *out) MUST_CHECK;
+/* What ->> gives: a string's content, else the JSON text. *out may point into `v`. */
+status jsonb_to_text(struct sql_context *c, struct arena *a, slice v, slice *out) MUST_CHECK;
+
+/* ---- order (jsonb_order.c) ---- */
+
+/* Order of two values by kind, and of two scalars of one kind by content. Two arrays or two objects
+ * give 0. */
+int      jsonb_scalar_compare(slice a, slice b);
+/* Equal scalars hash alike. */
+uint64_t jsonb_scalar_hash(slice v);
+
+#endif
