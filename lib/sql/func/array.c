@@ -4,8 +4,33 @@
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/func/text.h"
+#include "sql/types/array_edit.h"
 #include "sql/types/ops.h"
 #include "sql/types/record.h"
+
+/* Elements of some types (point, json) cannot be compared. */
+static status require_order(const struct type *element, const char *what)
+{
+    if (element->compare == NULL)
+        return status_new(ST_UNDEFINED_FUNCTION, "could not identify %s for type %s", what,
+                          element->sql_name);
+    return STATUS_OK;
+}
+
+static status open_comparable(slice packed, struct array_view *out)
+{
+    TRY_RETURN(array_open(packed, out));
+    return require_order(out->element, "an equality operator");
+}
+
+#define COMPARE_ARRAYS(name, op)                                                                   \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        struct array_view v;                                                                       \
+                                                                                                   \
+        out->b = array_compare(args[0], args[1]) op 0;                                             \
+        return open_comparable(args[0].s, &v);                                                     \
+    }
 
 #define COMPARE(name, compare, op)                                                                 \
     FN(name)                                                                                       \
@@ -14,12 +39,12 @@
         return STATUS_OK;                                                                          \
     }
 
-COMPARE(array_eq, array_compare, ==)
-COMPARE(array_ne, array_compare, !=)
-COMPARE(array_lt, array_compare, <)
-COMPARE(array_le, array_compare, <=)
-COMPARE(array_gt, array_compare, >)
-COMPARE(array_ge, array_compare, >=)
+COMPARE_ARRAYS(array_eq, ==)
+COMPARE_ARRAYS(array_ne, !=)
+COMPARE_ARRAYS(array_lt, <)
+COMPARE_ARRAYS(array_le, <=)
+COMPARE_ARRAYS(array_gt, >)
+COMPARE_ARRAYS(array_ge, >=)
 COMPARE(oidvectoreq, array_compare, ==)
 COMPARE(oidvectorne, array_compare, !=)
 COMPARE(uuid_eq, uuid_compare, ==)
@@ -244,7 +269,8 @@ FN(array_cat)
 
 FN(trim_array)
 {
-    struct array_view v;
+    struct array_bounds kept = {.count = 1, .has_upper = {true}};
+    struct array_view   v;
 
     TRY_RETURN(array_open(args[0].s, &v));
     if (args[1].i < 0 || args[1].i > (int64_t)(v.dimensions > 0 ? v.lengths[0] : 0))
@@ -255,8 +281,8 @@ FN(trim_array)
         *out = args[0];
         return STATUS_OK;
     }
-    return array_slice(call->arena, args[0].s, v.lower[0],
-                       (int32_t)(v.lower[0] + (int64_t)v.lengths[0] - 1 - args[1].i), &out->s);
+    kept.upper[0] = (int32_t)(v.lower[0] + (int64_t)v.lengths[0] - 1 - args[1].i);
+    return array_get_slice(call->arena, args[0].s, &kept, &out->s);
 }
 
 /* ---- searching ---- */
@@ -265,7 +291,7 @@ static bool same(const struct type *t, datum a, bool a_null, datum b, bool b_nul
 {
     if (a_null || b_null)
         return a_null && b_null;
-    return t->compare != NULL && t->compare(a, b) == 0;
+    return t->compare(a, b) == 0;
 }
 
 static status position_from(struct fn_call *call, const datum *args, const bool *nulls,
@@ -278,7 +304,7 @@ static status position_from(struct fn_call *call, const datum *args, const bool 
     *null = true;
     if (nulls[0])
         return STATUS_OK;
-    TRY_RETURN(array_open(args[0].s, &v));
+    TRY_RETURN(open_comparable(args[0].s, &v));
     if (v.dimensions > 1)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "searching for elements in multidimensional arrays is not supported");
@@ -315,7 +341,7 @@ FN(array_positions)
     *null = nulls[0];
     if (*null)
         return STATUS_OK;
-    TRY_RETURN(array_open(args[0].s, &v));
+    TRY_RETURN(open_comparable(args[0].s, &v));
     if (v.dimensions > 1)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "searching for elements in multidimensional arrays is not supported");
@@ -338,6 +364,7 @@ static status replace_elements(struct fn_call *call, const datum *args, const bo
     size_t            n = 0;
 
     TRY_RETURN(array_unpack(call->arena, args[0].s, &v, &values, &value_nulls));
+    TRY_RETURN(require_order(v.element, "an equality operator"));
     if (drop && v.dimensions > 1)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "removing elements from multidimensional arrays is not supported");
@@ -390,7 +417,7 @@ static status contains(struct fn_call *call, slice whole, slice part, bool *out)
     datum             x;
     bool              x_null;
 
-    TRY_RETURN(array_open(part, &v));
+    TRY_RETURN(open_comparable(part, &v));
     *out = true;
     while (*out && array_next(&v, &x, &x_null)) {
         *out = !x_null && array_has(whole, v.element, x);
@@ -415,12 +442,38 @@ FN(arrayoverlap)
     datum             x;
     bool              x_null;
 
-    TRY_RETURN(array_open(args[0].s, &v));
+    TRY_RETURN(open_comparable(args[0].s, &v));
     out->b = false;
     while (!out->b && array_next(&v, &x, &x_null)) {
         out->b = !x_null && array_has(args[1].s, v.element, x);
         TRY_RETURN(fn_work(call, args[1].s.size));
     }
+    return STATUS_OK;
+}
+
+/* How many of the thresholds, which ascend, are at most the value. */
+FN(width_bucket_array)
+{
+    struct array_view v;
+    datum            *values;
+    bool             *value_nulls;
+    size_t            low = 0;
+
+    TRY_RETURN(array_unpack(call->arena, args[1].s, &v, &values, &value_nulls));
+    if (v.dimensions > 1)
+        return status_new(ST_ARRAY_SUBSCRIPT, "thresholds must be one-dimensional array");
+    if (memchr(value_nulls, true, v.count) != NULL)
+        return status_new(ST_NULL_NOT_ALLOWED, "thresholds array must not contain NULLs");
+    TRY_RETURN(require_order(v.element, "a comparison function"));
+    for (size_t high = v.count; low < high;) {
+        size_t middle = (low + high) / 2;
+
+        if (v.element->compare(args[0], values[middle]) < 0)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    out->i = (int64_t)low;
     return STATUS_OK;
 }
 
