@@ -1,0 +1,31 @@
+/* lib/sql/func/comparisons.h: the six comparison operators of a type, from its order. */
+#ifndef LINERA_SQL_FUNC_COMPARISONS_H
+#define LINERA_SQL_FUNC_COMPARISONS_H
+
+#include "sql/func/implement.h"
+
+/* A function whose result is the truth of an expression over `args`. */
+#define FN_TEST(name, expression)                                                                  \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        out->b = (expression);                                                                     \
+        return STATUS_OK;                                                                          \
+    }
+
+/* fn_PREFIXeq, ...ne, ...lt, ...le, ...gt, ...ge */
+#define FN_COMPARISONS(prefix, compare)                                                            \
+    FN_TEST(prefix##eq, compare(args[0], args[1]) == 0)                                            \
+    FN_TEST(prefix##ne, compare(args[0], args[1]) != 0)                                            \
+    FN_TEST(prefix##lt, compare(args[0], args[1]) < 0)                                             \
+    FN_TEST(prefix##le, compare(args[0], args[1]) <= 0)                                            \
+    FN_TEST(prefix##gt, compare(args[0], args[1]) > 0)                                             \
+    FN_TEST(prefix##ge, compare(args[0], args[1]) >= 0)
+
+/* A function of two arguments that is another one with its arguments swapped. */
+#define FN_COMMUTED(name, other)                                                                   \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        return fn_##other(call, (datum[]){args[1], args[0]}, nulls, out, null);                    \
+    }
+
+#endif

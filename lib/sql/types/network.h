@@ -1,0 +1,51 @@
+/* lib/sql/types/network.h: inet, cidr, macaddr, macaddr8. The bytes of a value are in the order of
+ * its type, so they are compared, hashed and put into keys as strings are.
+ *
+ *     inet, cidr   size of the address u8: 4 or 16 | network: the address without its host bits |
+ *                  length of the mask u8 | address
+ *     macaddr      6 bytes; macaddr8: 8 bytes
+ */
+#ifndef LINERA_SQL_TYPES_NETWORK_H
+#define LINERA_SQL_TYPES_NETWORK_H
+
+#include "sql/types/ops.h"
+
+enum { OID_CIDR = 650, OID_MACADDR8 = 774, OID_MACADDR = 829, OID_INET = 869 };
+enum { INET_V4_SIZE = 4, INET_V6_SIZE = 16, MACADDR_SIZE = 6, MACADDR8_SIZE = 8 };
+
+struct inet {
+    unsigned size; /* of the address */
+    unsigned bits; /* of the mask */
+    uint8_t  address[INET_V6_SIZE];
+};
+
+struct inet inet_unpack(datum v);
+datum       inet_pack(struct arena *a, const struct inet *n);
+
+/* Byte `position` of a mask of `bits` ones. */
+static inline uint8_t inet_mask_byte(unsigned bits, unsigned position)
+{
+    return bits <= 8 * position ? 0 : (uint8_t)(0xff00u >> MIN(bits - 8 * position, 8));
+}
+
+/* With all host bits 0. */
+struct inet inet_network(struct inet n);
+/* The address, without the length of the mask. */
+void        inet_format_address(const struct inet *n, struct buf *out);
+/* "10.1/16": only as much of the address as the mask covers. */
+void        inet_format_short(const struct inet *n, struct buf *out);
+/* ff:fe in the middle make a macaddr8 of a macaddr. */
+datum       macaddr_widen(struct arena *a, slice six);
+
+TYPE_IO_DECLARE(inet);    /* cidr too */
+TYPE_IO_DECLARE(macaddr); /* macaddr8 too */
+bool inet_is_sound(slice v);
+bool macaddr_is_sound(slice v);
+bool macaddr8_is_sound(slice v);
+
+#define OPS_inet     TYPE_IO(inet), TYPE_ORDER(text), .is_sound = inet_is_sound
+#define OPS_cidr     OPS_inet
+#define OPS_macaddr  TYPE_IO(macaddr), TYPE_ORDER(text), .is_sound = macaddr_is_sound
+#define OPS_macaddr8 TYPE_IO(macaddr), TYPE_ORDER(text), .is_sound = macaddr8_is_sound
+
+#endif

@@ -1,0 +1,23 @@
+-- bit and bit varying
+select b'101', x'1f', b'', '101'::bit, '101'::bit(5), '10111'::varbit(3), 'x3'::varbit, pg_typeof(b'1' || b'0');
+select b'12';
+select x'g';
+select '1'::bit(0);
+create table flags (v varbit(20) primary key, f bit(3) default b'101');
+insert into flags (v) select distinct substring((n * 40503)::bit(20) for n % 21) from generate_series(0, 45) n;
+insert into flags values (b'1', b'1');
+insert into flags values (x'ffffff');
+select v, f, length(v), octet_length(v), bit_length(v), bit_count(v), ~v, v::bit(9), v::bit(20)::int, varbit_send(v) from flags order by v;
+select v from flags where v >= b'01' and v < b'1100' order by v desc;
+select v << n, v >> n, substring(v from n), substring(v from n for 9) from flags, unnest(array[-9, -1, 0, 3, 8, 11, 2147483647]) n;
+select x.v || y.v, x.v < y.v, position(y.v in x.v), overlay(x.v placing y.v from 4) from flags x, flags y where length(y.v) < 11;
+select x.v & y.v, x.v | y.v, x.v # y.v from flags x join flags y on length(x.v) = length(y.v);
+select length(v), bit_and(v), bit_or(v), bit_xor(v) from flags group by 1;
+select bit_or(v) from flags;
+select (-2)::bit(70), 5::int8::bit(2), x'ffffffff'::int, x'ffffffff'::int8, get_bit(b'0010', 2), set_bit(b'0010', 3, 1);
+select x'1ffffffff'::int;
+select get_bit(b'1', 1);
+select set_bit(b'1', 0, 2);
+select substring(b'1' from 1 for -1);
+select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 'flags'::regclass and attnum > 0;
+select pg_get_expr(adbin, adrelid) from pg_attrdef where adrelid = 'flags'::regclass;

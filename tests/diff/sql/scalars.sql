@@ -1,0 +1,21 @@
+-- money, pg_lsn, xid8, hashes, and what many types have alike
+select t::money, t::money::numeric, cash_words(t::money), cash_send(t::money) from unnest(array['0', '1', '$1,234.565', '(12.3)', '-$.01', '115 -', '1000020',
+  '92233720368547758.07', '-92233720368547758.08']) t order by 1;
+select '92233720368547758.075'::money;
+select '1x'::money;
+select m + m, m - '1', m * 3, 0.5::float8 * m, m / 7, m / 7::float4, m / '2'::money, 5::money, 1.005::money from (select '10.01'::money) x(m);
+select sum(n::money), max(n::money) from generate_series(1, 9) n;
+select '92233720368547758.07'::money + '0.01';
+select '1'::money / 0;
+create table positions (p pg_lsn primary key, x xid8);
+insert into positions values ('0/10', '1'), ('ffffffff/FFFFFFEF', '18446744073709551615'), ('80000000/0', '9223372036854775808');
+select p, x, p + 16, p - 1.5, p - '1/0', x::xid, pg_lsn_send(p) from positions order by p desc;
+select min(p), max(x) from positions;
+select '0/1'::pg_lsn - 2;
+select '1/'::pg_lsn;
+select hashtext(t), hashtextextended(t, n), hashbpchar(t || ' '), hashint4(-n), hashint8(n * -3000000000), hashint8extended(n, -n), hashfloat8(n / 3.0),
+  interval_hash(n * interval '1 mon 1 s') from generate_series(0, 30) n, left('the quick brown fox jumps over it', n) t;
+select hashinet('::1/9'), hashmacaddr('1:2:3:4:5:6'), uuid_hash('00112233-4455-6677-8899-aabbccddeeff'), timetz_hash('1:00+03'), hashoid(4000000000);
+select int4send(1), numeric_send(1.5), array_send(array[1, null]), btint4cmp(1, 2), date_cmp('2020-01-02', '2020-01-01'), float8larger(1, 'nan');
+select width_bucket(n, array[1, 3, 3, 5]) from generate_series(0, 6) n;
+select width_bucket(1, array[1, null]);
