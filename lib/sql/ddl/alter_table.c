@@ -178,6 +178,8 @@ static unsigned wanted(const PgQuery__AlterTableStmt *s)
     switch (s->objtype) {
     case PG_QUERY__OBJECT_TYPE__OBJECT_VIEW:
         return WANT_VIEW;
+    case PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW:
+        return WANT_MATERIALIZED;
     case PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE:
         return WANT_SEQUENCE;
     default:
@@ -220,15 +222,42 @@ static const char *action_name(PgQuery__AlterTableType type)
     return "";
 }
 
+static bool suits_materialized(PgQuery__AlterTableType type)
+{
+    switch (type) {
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetOptions:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetOptions:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetCompression:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ClusterOn:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DropCluster:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetAccessMethod:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetTableSpace:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ReplicaIdentity:
+        return true;
+    default:
+        return false;
+    }
+}
+
 static status refuse_kind(const struct table_desc *t, const PgQuery__AlterTableCmd *cmd)
 {
-    if (t->kind == RELATION_VIEW && cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault)
-        return ddl_unsupported("defaults of view columns are not supported");
+    if (t->is_temporary && (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged ||
+                            cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetUnLogged))
+        return status_new(ST_INVALID_TABLE_DEFINITION,
+                          "cannot change logged status of table \"%s\" because it is temporary",
+                          t->name);
     if (t->kind == RELATION_VIEW &&
-        (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions ||
+        (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault ||
+         cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions ||
          cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions))
         return STATUS_OK;
-    if (t->kind == RELATION_TABLE || cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner)
+    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner ||
+        (relation_is_materialized(t) ? suits_materialized(cmd->subtype)
+                                     : t->kind == RELATION_TABLE))
         return STATUS_OK;
     if (t->kind == RELATION_SEQUENCE &&
         (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged ||
@@ -237,7 +266,7 @@ static status refuse_kind(const struct table_desc *t, const PgQuery__AlterTableC
     return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
                                     "ALTER action%s cannot be performed on relation \"%s\"",
                                     action_name(cmd->subtype), t->name),
-                         "This operation is not supported for %ss.", relation_kind_name(t->kind));
+                         "This operation is not supported for %ss.", relation_noun(t));
 }
 
 /* ---- passes ---- */
@@ -354,8 +383,10 @@ status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
 
     d->result->tag = s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_VIEW       ? "ALTER VIEW"
                      : s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_SEQUENCE ? "ALTER SEQUENCE"
-                     : s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_INDEX    ? "ALTER INDEX"
-                                                                            : "ALTER TABLE";
+                     : s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW
+                         ? "ALTER MATERIALIZED VIEW"
+                     : s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_INDEX ? "ALTER INDEX"
+                                                                         : "ALTER TABLE";
     if (s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_INDEX) {
         TRY_RETURN(alter_index(d, s, &done));
         if (done)
