@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "sql/catalog/descriptor.pb-c.h"
+#include "sql/catalog/encode_named.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/virtual.h"
 #include "sql/catalog/encode_access.h"
@@ -400,7 +401,8 @@ void object_encode(enum object_kind kind, uint32_t oid, uint64_t version, const 
         m.statistics = encode_statistics(a, desc);
         break;
     default:
-        UNREACHABLE();
+        m.of_case = LINERA__CATALOG__DESCRIPTOR__OF_NAMED;
+        m.named = encode_named(a, desc);
     }
     size = linera__catalog__descriptor__get_packed_size(&m);
     buf_advance(out, linera__catalog__descriptor__pack(&m, buf_reserve(out, size)));
@@ -607,6 +609,8 @@ static status decode_kind(struct arena *a, const Linera__Catalog__Descriptor *fr
         o->statistics = d;
         return STATUS_OK;
     }
+    case LINERA__CATALOG__DESCRIPTOR__OF_NAMED:
+        return decode_named(a, from->named, o);
     default:
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "descriptor %u is of a kind this version does not know", from->oid);
@@ -644,6 +648,7 @@ static status decode_into(struct arena *a, slice bytes, struct object **out)
         TRY_RETURN(table_desc_check(o->table));
     if (text_or_null(object_name(o)) == NULL)
         return status_new(ST_CORRUPT, "descriptor %u has no name", o->oid);
+    object_announce_type(o);
     *out = o;
     return STATUS_OK;
 }
@@ -688,6 +693,7 @@ struct object *object_wrap(struct arena *arena, enum object_kind kind, uint32_t 
     o->version = 1;
     o->arena = arena;
     o->any = desc;
+    object_announce_type(o);
     return o;
 }
 
@@ -702,8 +708,10 @@ void object_unref(struct object *o)
     if (o == NULL)
         return;
     ASSERT(o->refs > 0);
-    if (--o->refs == 0)
-        arena_free(o->arena);
+    if (--o->refs > 0)
+        return;
+    object_retract_type(o);
+    arena_free(o->arena);
 }
 
 const char *object_name(const struct object *o)
@@ -720,7 +728,7 @@ const char *object_name(const struct object *o)
     case OBJECT_STATISTICS:
         return "statistics";
     default:
-        return NULL;
+        return o->named->name;
     }
 }
 
@@ -734,6 +742,6 @@ uint32_t object_parent(const struct object *o)
     case OBJECT_STATISTICS:
         return o->oid;
     default:
-        return 0;
+        return object_kind_is_named(o->kind) ? named_parent(o->named) : 0;
     }
 }
