@@ -324,6 +324,21 @@ struct kept_row row_keep(struct arena *a, const struct row_shape *s, const struc
     return r;
 }
 
+struct kept_row row_copy(struct arena *a, const struct row_shape *s, const struct kept_row *from)
+{
+    struct kept_row r;
+
+    r.values = arena_alloc(a, s->count * (sizeof(datum) + sizeof(bool)) + 1);
+    r.nulls = (bool *)(r.values + s->count);
+    for (size_t i = 0; i < s->count; i++) {
+        r.nulls[i] = from->nulls[i];
+        r.values[i] = from->values[i];
+        if (s->is_slice[i] && !r.nulls[i])
+            r.values[i].s = arena_copy(a, from->values[i].s);
+    }
+    return r;
+}
+
 void row_put(const struct kept_row *r, size_t count, struct column *columns, size_t at)
 {
     for (size_t i = 0; i < count; i++) {

@@ -112,6 +112,7 @@ void row_shape_from_types(struct execution *x, const uint32_t *types, size_t cou
 /* A copy of row `at` of a batch in `a`. */
 struct kept_row row_keep(struct arena *a, const struct row_shape *s, const struct column *columns,
                          size_t at);
+struct kept_row row_copy(struct arena *a, const struct row_shape *s, const struct kept_row *from);
 void            row_put(const struct kept_row *r, size_t count, struct column *columns, size_t at);
 /* -1, 0, 1 by the keys; nulls as each key says. */
 int             row_compare(const struct plan_key *keys, size_t count, const struct kept_row *x,

@@ -64,20 +64,8 @@ static status cut_top(struct sort_op *o)
     TRY_RETURN(sort_rows(o));
     a = arena_new(arena_heap(o->op.arena), &o->op.x->account);
     o->count = MIN(o->count, o->top);
-    for (size_t i = 0; i < o->count; i++) {
-        struct kept_row from = o->rows[i], to;
-        size_t          n = o->shape.count;
-
-        to.values = arena_alloc(a, n * (sizeof(datum) + sizeof(bool)) + 1);
-        to.nulls = (bool *)(to.values + n);
-        memcpy(to.values, from.values, n * sizeof(datum));
-        memcpy(to.nulls, from.nulls, n);
-        for (size_t k = 0; k < n; k++) {
-            if (o->shape.is_slice[k] && !to.nulls[k])
-                to.values[k].s = arena_copy(a, from.values[k].s);
-        }
-        o->rows[i] = to;
-    }
+    for (size_t i = 0; i < o->count; i++)
+        o->rows[i] = row_copy(a, &o->shape, &o->rows[i]);
     struct kept_row *rows = arena_alloc(a, o->capacity * sizeof *rows);
 
     memcpy(rows, o->rows, o->count * sizeof *rows);

@@ -2,18 +2,18 @@
  * that the whole stays a stable sort. */
 #include "sql/exec/sort_runs.h"
 
-#include <string.h>
-
 #include "base/assert.h"
-#include "base/sort.h"
+#include "sql/exec/sort_prefix.h"
 
 /* Runs merged at a time: each has a block in memory. */
 enum { FAN_IN = 32 };
+enum { PREFIX_KEYS_MAX = 2 };
 
 struct source { /* of a merge */
     struct spill_reader *reader;
     struct arena        *arena; /* of `row` */
     struct kept_row      row;
+    struct sort_prefix   prefixes[PREFIX_KEYS_MAX];
     size_t               number;
 };
 
@@ -22,14 +22,16 @@ struct sort_runs {
     const struct row_shape *shape;
     const struct plan_key  *keys;
     size_t                  key_count;
-    struct spill_file      *file;
-    struct arena           *arena;
-    struct spill_tape     **runs;
-    size_t                  count, capacity;
-    struct source           sources[FAN_IN];
-    size_t                  source_count; /* opened */
-    struct source          *heap[FAN_IN]; /* the least row first */
-    size_t                  heap_count;
+    enum prefix_kind        kinds[PREFIX_KEYS_MAX];
+    size_t prefix_count, exact_count; /* leading keys with prefixes; all but the last are exact */
+    struct spill_file  *file;
+    struct arena       *arena;
+    struct spill_tape **runs;
+    size_t              count, capacity;
+    struct source       sources[FAN_IN];
+    size_t              source_count; /* opened */
+    struct source      *heap[FAN_IN]; /* the least row first */
+    size_t              heap_count;
 };
 
 status sort_runs_new(struct op *op, const struct row_shape *shape, const struct plan_key *keys,
@@ -43,6 +45,11 @@ status sort_runs_new(struct op *op, const struct row_shape *shape, const struct 
     r->keys = keys;
     r->key_count = key_count;
     r->arena = a;
+    while (r->prefix_count == r->exact_count &&
+           r->prefix_count < MIN(key_count, ARRAY_LEN(r->kinds))) {
+        r->kinds[r->prefix_count] = prefix_kind_of(&keys[r->prefix_count]);
+        r->exact_count += prefix_is_exact(r->kinds[r->prefix_count++]);
+    }
     *out = r;
     return spill_open(op, &r->file);
 }
@@ -85,8 +92,12 @@ status sort_runs_add(struct sort_runs *r, const struct kept_row *rows, size_t co
 
 static bool comes_before(const struct sort_runs *r, const struct source *x, const struct source *y)
 {
-    int c = row_compare(r->keys, r->key_count, &x->row, &y->row);
+    int c = 0;
 
+    for (size_t i = 0; i < r->prefix_count && c == 0; i++)
+        c = prefix_compare(x->prefixes[i], y->prefixes[i]);
+    if (c == 0)
+        c = row_compare(r->keys + r->exact_count, r->key_count - r->exact_count, &x->row, &y->row);
     return c != 0 ? c < 0 : x->number < y->number;
 }
 
@@ -109,6 +120,14 @@ static void sift_down(struct sort_runs *r, size_t at)
     }
 }
 
+static status source_read(const struct sort_runs *r, struct source *s)
+{
+    TRY_RETURN(spill_read(s->reader, s->arena, &s->row, NULL));
+    for (size_t i = 0; i < r->prefix_count; i++)
+        s->prefixes[i] = prefix_of(&r->keys[i], r->kinds[i], &s->row);
+    return STATUS_OK;
+}
+
 static status source_open(struct sort_runs *r, struct spill_tape *run)
 {
     struct source *s = &r->sources[r->source_count];
@@ -118,7 +137,7 @@ static status source_open(struct sort_runs *r, struct spill_tape *run)
     TRY_RETURN(spill_read_open(run, true, &s->reader));
     s->arena = arena_new(arena_heap(r->arena), &r->op->x->account);
     r->source_count++;
-    st = spill_read(s->reader, s->arena, &s->row, NULL);
+    st = source_read(r, s);
     if (st == STATUS_NO_DATA)
         return STATUS_OK;
     TRY_RETURN(st);
@@ -144,7 +163,7 @@ static status advance(struct sort_runs *r)
     status         st;
 
     arena_reset(s->arena);
-    st = spill_read(s->reader, s->arena, &s->row, NULL);
+    st = source_read(r, s);
     if (st == STATUS_NO_DATA)
         r->heap[0] = r->heap[--r->heap_count];
     else
@@ -200,49 +219,8 @@ status sort_runs_start(struct sort_runs *r)
 
 status sort_runs_next(struct sort_runs *r, struct arena *a, struct kept_row *out)
 {
-    const struct kept_row *row;
-    size_t                 n = r->shape->count;
-
     if (r->heap_count == 0)
         return STATUS_NO_DATA;
-    row = &r->heap[0]->row;
-    out->values = arena_alloc(a, n * (sizeof(datum) + sizeof(bool)) + 1);
-    out->nulls = (bool *)(out->values + n);
-    memcpy(out->values, row->values, n * sizeof(datum));
-    memcpy(out->nulls, row->nulls, n);
-    for (size_t i = 0; i < n; i++) {
-        if (r->shape->is_slice[i] && !out->nulls[i])
-            out->values[i].s = arena_copy(a, row->values[i].s);
-    }
+    *out = row_copy(a, r->shape, &r->heap[0]->row);
     return advance(r);
-}
-
-/* ---- sorting one run ---- */
-
-enum { COMPARISONS_PER_CHECK = 1 << 14 };
-
-struct comparing {
-    struct sql_context    *c;
-    const struct plan_key *keys;
-    size_t                 key_count;
-    unsigned               count;
-    status                 st; /* not OK: the sort runs out with all rows equal */
-};
-
-static int compare_in_turns(const void *x, const void *y, void *ctx)
-{
-    struct comparing *c = ctx;
-
-    if (++c->count % COMPARISONS_PER_CHECK == 0 && st_ok(c->st))
-        c->st = sql_check_interrupts(c->c);
-    return st_ok(c->st) ? row_compare(c->keys, c->key_count, x, y) : 0;
-}
-
-status rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
-                 struct kept_row *rows, size_t count)
-{
-    struct comparing c = {.c = op->x->c, .keys = keys, .key_count = key_count};
-
-    sort_stable(arena_heap(op->arena), rows, count, sizeof *rows, compare_in_turns, &c);
-    return c.st;
 }

@@ -601,11 +601,30 @@ status numeric_from_double(struct arena *a, double v, int digits, slice *out)
     return numeric_parse(a, slice_cstr(text), out);
 }
 
+/* Where a double holds both the coefficient and the power of ten exactly, one division rounds right. */
+static bool divides_exactly(slice v, double *out)
+{
+    const int128_t limit = (int128_t)1 << 53;
+    int128_t       coefficient;
+    unsigned       scale;
+    double         power = 1;
+
+    if (numeric_class(v) > NUMERIC_NEGATIVE || !numeric_is_small(v, &coefficient, &scale) ||
+        scale > 22 || coefficient > limit || coefficient < -limit)
+        return false;
+    while (scale-- > 0)
+        power *= 10;
+    *out = (double)(int64_t)coefficient / power;
+    return true;
+}
+
 status numeric_to_double(slice v, double *out)
 {
     struct buf text SCOPED(buf);
 
     buf_init(&text, NULL);
+    if (divides_exactly(v, out))
+        return STATUS_OK;
     switch (numeric_class(v)) {
     case NUMERIC_NAN:
         *out = NAN;
