@@ -151,6 +151,11 @@ status bind_view_query(struct binder *b, struct query **out) MUST_CHECK;
 /* The same for a view that `s` reads. */
 status expand_view(struct scope *s, const struct table_desc *d, struct query **out) MUST_CHECK;
 status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r) MUST_CHECK;
+/* The columns have no names and types yet. */
+struct table_ref *table_ref_new(struct binder *b, enum table_ref_kind kind, const char *alias,
+                                size_t columns);
+/* Give an entry its place in the query and its name in the scope. */
+status add_to_from(struct scope *s, struct table_ref *t, struct from_node **out) MUST_CHECK;
 struct table_ref *table_ref_of_relation(struct binder *b, const struct table_desc *t,
                                         const char *alias, bool alias_written);
 struct table_ref *table_ref_of_query(struct binder *b, struct query *q, const char *alias);
@@ -165,6 +170,19 @@ void table_ref_read(struct arena *a, struct table_ref *t, int column);
 
 /* ---- with.c ---- */
 status bind_with(struct scope *s, const PgQuery__WithClause *w) MUST_CHECK;
+
+/* ---- search_cycle.c: these do nothing for a WITH query without SEARCH and CYCLE ---- */
+/* The first term is bound and named: add the clauses' columns to it. */
+status search_cycle_begin(struct scope *s, const PgQuery__CommonTableExpr *c, struct cte *cte)
+    MUST_CHECK;
+/* The same for the recursive term. */
+status search_cycle_end(struct scope *s, struct cte *cte) MUST_CHECK;
+
+/* ---- from_function.c, sample.c ---- */
+status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, struct from_node **out)
+    MUST_CHECK;
+status bind_table_sample(struct scope *s, const PgQuery__RangeTableSample *n,
+                         struct from_node **out) MUST_CHECK;
 
 /* ---- recursion.c ---- */
 /* In which order to bind the queries of a WITH RECURSIVE, and which of them (by position as written)
@@ -182,6 +200,9 @@ status bind_select(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
 /* The recursive term of a CTE, its columns brought to the types of the CTE's query. */
 status bind_recursive_term(struct scope *s, const PgQuery__SelectStmt *n, struct cte *cte)
     MUST_CHECK;
+/* A query in the place of `q`, one level below `s`, that reads `q` and has no targets yet. It is not
+ * printed. */
+status enclose_query(struct scope *s, struct query *q, struct scope **out) MUST_CHECK;
 status bind_set_operation(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
 status bind_values(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
 status bind_target_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
@@ -190,7 +211,8 @@ bool   is_star(const PgQuery__Node *n); /* * or t.* */
 void   resolve_unknown_targets(struct scope *s, struct target *targets, size_t count);
 int    query_add_target(struct scope *s, struct expr *e, const char *name, bool hidden);
 status bind_sort_clause(struct scope *s, PgQuery__Node *const *nodes, size_t count) MUST_CHECK;
-status bind_group_clause(struct scope *s, PgQuery__Node *const *nodes, size_t count) MUST_CHECK;
+/* One key of GROUP BY, as a position in the targets. */
+status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out) MUST_CHECK;
 status bind_distinct(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
 status bind_limit(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
 status bind_locking(struct scope *s, PgQuery__Node *const *nodes, size_t count) MUST_CHECK;
@@ -208,7 +230,10 @@ status check_sort_collations(struct scope *s) MUST_CHECK;
 status common_collation(struct binder *b, struct expr *const *list, size_t count, bool may_lack,
                         uint32_t *out) MUST_CHECK;
 
-/* ---- group.c ---- */
+/* ---- grouping_sets.c, group.c ---- */
+status bind_group_clause(struct scope *s, const PgQuery__SelectStmt *n) MUST_CHECK;
+status bind_grouping_call(struct scope *s, const PgQuery__GroupingFunc *n, struct expr **out)
+    MUST_CHECK;
 status check_grouping(struct scope *s) MUST_CHECK;
 
 /* ---- modify.c, insert.c, conflict.c ---- */
@@ -278,9 +303,9 @@ status bind_case(struct scope *s, const PgQuery__CaseExpr *n, struct expr **out)
 status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_type,
                   int32_t typmod, struct expr **out) MUST_CHECK;
 status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr **out) MUST_CHECK;
-/* f() OVER (...): window.c */
-status bind_window_call(struct scope *s, const PgQuery__FuncCall *n, const struct function *f,
-                        struct expr **out);
+/* window.c: `w` has its function and arguments; add what FILTER and OVER say. */
+status bind_window_call(struct scope *s, const PgQuery__FuncCall *n, struct expr *w) MUST_CHECK;
+status bind_window_clause(struct scope *s) MUST_CHECK;
 status bind_indirection(struct scope *s, const PgQuery__AIndirection *n, struct expr **out)
     MUST_CHECK;
 
@@ -299,6 +324,9 @@ status operator_apply(struct scope *s, const struct operator_def *op, struct exp
 /* A call of a known function with arguments that are coerced to it. */
 status bind_call(struct scope *s, const char *name, struct expr **args, size_t count, int location,
                  struct expr **out) MUST_CHECK;
+
+/* Find the query that computes an EXPR_AGGREGATE. 42803: none may. */
+status place_aggregate(struct scope *s, struct expr *e) MUST_CHECK;
 
 /* One function or operator in the running: its argument types as they meet the call's. */
 struct candidate {

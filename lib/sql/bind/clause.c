@@ -160,14 +160,6 @@ status bind_sort_clause(struct scope *s, PgQuery__Node *const *nodes, size_t cou
 
 /* ---- GROUP BY ---- */
 
-static bool is_grouped(const struct query *q, int target)
-{
-    for (size_t i = 0; i < q->group_count; i++)
-        if (q->group[i] == target)
-            return true;
-    return false;
-}
-
 struct aggregate_search {
     int           levels;
     struct expr **found;
@@ -197,62 +189,23 @@ static bool lacks_aggregate(struct expr **e, int levels, void *found)
     return expr_walk_children(*e, child_lacks_aggregate, &w);
 }
 
-/* (a, b) in GROUP BY is a and b. */
-static size_t count_items(PgQuery__Node *const *nodes, size_t count)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < count; i++)
-        n += nodes[i]->node_case == NODE(ROW_EXPR) ? nodes[i]->row_expr->n_args : 1;
-    return n;
-}
-
-static status bind_group_item(struct scope *s, const PgQuery__Node *n)
+status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out)
 {
     const struct operator_def *eq;
-    struct query              *q = s->q;
-    int                        target;
+    struct expr               *key, *aggregate = NULL;
 
-    if (n->node_case == NODE(GROUPING_SET)) {
-        if (n->grouping_set->kind == PG_QUERY__GROUPING_SET_KIND__GROUPING_SET_EMPTY)
-            return STATUS_OK;
-        return binder_unsupported(s->b, n->grouping_set->location,
-                                  "GROUPING SETS, ROLLUP and CUBE are not supported");
-    }
-    TRY_RETURN(find_target(s, n, CLAUSE_GROUP_BY, &target));
-    unknown_to_text(s, target);
-    if (is_grouped(q, target))
-        return STATUS_OK;
-    TRY_RETURN(operator_equality(s->b, q->targets[target].expr->type, node_location(n), &eq));
-    struct expr *aggregate = NULL;
-    if (!lacks_aggregate(&q->targets[target].expr, 0, &aggregate))
+    TRY_RETURN(find_target(s, n, CLAUSE_GROUP_BY, out));
+    unknown_to_text(s, *out);
+    key = s->q->targets[*out].expr;
+    TRY_RETURN(operator_equality(s->b, key->type, node_location(n), &eq));
+    if (!lacks_aggregate(&key, 0, &aggregate))
         return binder_at(
             s->b, aggregate->location,
             status_new(ST_GROUPING_ERROR, "aggregate functions are not allowed in GROUP BY"));
-    if (expr_contains(q->targets[target].expr, EXPR_WINDOW))
+    if (expr_contains(key, EXPR_WINDOW))
         return binder_at(
-            s->b, q->targets[target].expr->location,
+            s->b, key->location,
             status_new(ST_WINDOWING_ERROR, "window functions are not allowed in GROUP BY"));
-    q->group[q->group_count++] = target;
-    return STATUS_OK;
-}
-
-status bind_group_clause(struct scope *s, PgQuery__Node *const *nodes, size_t count)
-{
-    s->q->has_group = count > 0;
-    s->q->group = ARENA_ARRAY(s->b->a, int, count_items(nodes, count) + 1);
-    for (size_t i = 0; i < count; i++) {
-        const PgQuery__RowExpr *row =
-            nodes[i]->node_case == NODE(ROW_EXPR) ? nodes[i]->row_expr : NULL;
-
-        /* ROW(a, b) is one value; only the bare (a, b) is a list. */
-        if (row == NULL || row->row_format == PG_QUERY__COERCION_FORM__COERCE_EXPLICIT_CALL) {
-            TRY_RETURN(bind_group_item(s, nodes[i]));
-            continue;
-        }
-        for (size_t j = 0; j < row->n_args; j++)
-            TRY_RETURN(bind_group_item(s, row->args[j]));
-    }
     return STATUS_OK;
 }
 

@@ -91,8 +91,19 @@ void deparse_put_query(struct deparse *d, const struct query *q);
 /* A word that begins a line, `further` columns in. Lines are `before` further in from here on, and
  * `after` more from the next one. */
 void deparse_put_keyword(struct deparse *d, const char *word, int before, int after, int further);
+void deparse_put_clause(struct deparse *d, const char *word, int further);
+/* A key of ORDER BY, GROUP BY or DISTINCT ON. */
+void deparse_put_by_target(struct deparse *d, int target);
 void deparse_put_relation(struct deparse *d, const struct table_desc *t);
 void deparse_put_name(struct deparse *d, const char *name);
+
+/* ---- deparse_window.c ---- */
+
+void deparse_put_aggregate(struct deparse *d, const struct expr *e);
+void deparse_put_window(struct deparse *d, const struct expr *e);
+/* Of the query at hand; nothing if it has no such clause. */
+void deparse_put_group_clause(struct deparse *d);
+void deparse_put_window_clause(struct deparse *d);
 
 /* ---- deparse_names.c ---- */
 

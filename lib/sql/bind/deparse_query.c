@@ -1,4 +1,6 @@
 #include "sql/bind/deparse.h"
+#include "sql/bind/search_cycle.h"
+#include "sql/types/record.h"
 
 /* Queries as pg_get_viewdef() lays them out: a clause per line, keywords flush right of column 8.
  */
@@ -45,7 +47,7 @@ void deparse_put_keyword(struct deparse *d, const char *word, int before, int af
     d->indent = MAX(d->indent + after, 0);
 }
 
-static void put_clause(struct deparse *d, const char *word, int further)
+void deparse_put_clause(struct deparse *d, const char *word, int further)
 {
     deparse_put_keyword(d, word, -INDENT_CLAUSE, INDENT_CLAUSE, further);
 }
@@ -118,7 +120,7 @@ static void put_targets(struct deparse *d, const struct target *targets, size_t 
     for (size_t i = 0; i < count; i++) {
         struct entry e;
 
-        if (targets[i].hidden)
+        if (targets[i].hidden || targets[i].is_carried)
             continue;
         put(d, visible == 0 ? " " : ", ");
         begin_entry(d, &e);
@@ -143,7 +145,7 @@ static size_t target_number(const struct query *q, int target)
 
 /* For storage a returned column goes by its number: its text might be read as another thing, such
  * as the constant 7, or be another one than before, such as a subquery. */
-static void put_by_target(struct deparse *d, int target)
+void deparse_put_by_target(struct deparse *d, int target)
 {
     const struct query *q = this_query(d);
 
@@ -164,7 +166,7 @@ static void put_distinct(struct deparse *d)
     put(d, " DISTINCT ON (");
     for (size_t i = 0; i < q->distinct_on_count; i++) {
         put(d, i > 0 ? ", " : "");
-        put_by_target(d, q->distinct_on[i]);
+        deparse_put_by_target(d, q->distinct_on[i]);
     }
     put(d, ")");
 }
@@ -220,31 +222,62 @@ static void put_function(struct deparse *d, struct expr *e)
     put(d, ")");
 }
 
-/* As PostgreSQL writes them: UNNEST(a, b) when all are unnest(). */
-static void put_functions(struct deparse *d, const struct expr *row)
+static void put_definitions(struct deparse *d, const struct record_shape *shape,
+                            const char *const *names)
 {
-    bool unnest = true;
-
-    for (size_t i = 0; i < row->list.count; i++) {
-        const struct expr *e = row->list.args[i];
-
-        unnest = unnest && e->kind == EXPR_SET_CALL && strcmp(e->call.fn->name, "unnest") == 0;
+    for (size_t i = 0; i < shape->count; i++) {
+        put(d, i > 0 ? ", " : "(");
+        deparse_put_name(d, names[i]);
+        put(d, " ");
+        deparse_put_type(d, shape->types[i], shape->typmods[i]);
+        if (shape->collations[i] != 0) {
+            put(d, " COLLATE ");
+            deparse_put_name(d, collation_name(shape->collations[i]));
+        }
     }
+    put(d, ")");
+}
+
+/* Does its column definition list stand behind the alias? The stored form needs that place. */
+static bool defines_behind_alias(const struct deparse *d, const struct table_ref *t)
+{
+    return t->kind == TABLE_REF_FUNCTION && !t->several_functions && !t->with_ordinality &&
+           t->function_items[0].defined != NULL && !d->qualify;
+}
+
+/* As PostgreSQL writes them: UNNEST(a, b) when all are unnest(). */
+static void put_functions(struct deparse *d, const struct table_ref *t)
+{
+    struct expr *const *calls = t->several_functions ? t->function->list.args : &t->function;
+    size_t              count = t->several_functions ? t->function->list.count : 1;
+    bool                unnest = true;
+
+    for (size_t i = 0; i < count; i++)
+        unnest = unnest && calls[i]->kind == EXPR_SET_CALL &&
+                 strcmp(calls[i]->call.fn->name, "unnest") == 0 &&
+                 t->function_items[i].defined == NULL;
     put(d, unnest ? "UNNEST(" : "ROWS FROM(");
-    for (size_t i = 0; i < row->list.count; i++) {
+    for (size_t i = 0; i < count; i++) {
+        const struct record_shape *defined = t->function_items[i].defined;
+
         put(d, i > 0 ? ", " : "");
         if (unnest)
-            deparse_put(d, row->list.args[i]->call.args[0]);
+            deparse_put(d, calls[i]->call.args[0]);
         else
-            put_function(d, row->list.args[i]);
+            put_function(d, calls[i]);
+        if (defined != NULL) {
+            put(d, " AS ");
+            put_definitions(d, defined, defined->names);
+        }
     }
     put(d, ")");
 }
 
 static void put_functions_of(struct deparse *d, const struct table_ref *t)
 {
-    if (t->several_functions)
-        put_functions(d, t->function);
+    if (t->several_functions ||
+        (t->function_items[0].defined != NULL && !defines_behind_alias(d, t)))
+        put_functions(d, t);
     else
         put_function(d, t->function);
     put(d, t->with_ordinality ? " WITH ORDINALITY" : "");
@@ -315,6 +348,16 @@ static bool needs_alias(const struct deparse *d, const struct table_ref *t,
     return t->kind != TABLE_REF_CTE || strcmp(p->alias, cte_name(d, t)) != 0;
 }
 
+static void put_sample(struct deparse *d, const struct expr *call)
+{
+    buf_printf(d->out, " TABLESAMPLE %s (", call->call.fn->name);
+    for (size_t i = 0; i < call->call.arg_count; i++) {
+        put(d, i > 0 ? " REPEATABLE (" : "");
+        deparse_put_shown(d, call->call.args[i], false);
+        put(d, ")");
+    }
+}
+
 static void put_table(struct deparse *d, int table)
 {
     const struct table_ref     *t = this_query(d)->tables[table];
@@ -325,7 +368,12 @@ static void put_table(struct deparse *d, int table)
         put(d, " ");
         deparse_put_name(d, p->alias);
     }
-    put_column_list(d, t, p);
+    if (defines_behind_alias(d, t))
+        put_definitions(d, t->function_items[0].defined, p->listed);
+    else
+        put_column_list(d, t, p);
+    if (t->kind == TABLE_REF_RELATION && t->function != NULL)
+        put_sample(d, t->function);
 }
 
 static const char *join_words(const struct deparse *d, const struct from_node *f)
@@ -442,30 +490,16 @@ static void put_from_list(struct deparse *d, const struct from_node *f)
 
 /* ---- the other clauses ---- */
 
-static void put_group(struct deparse *d)
-{
-    const struct query *q = this_query(d);
-
-    if (!q->has_group)
-        return;
-    put_clause(d, " GROUP BY ", 1);
-    put(d, q->group_written_count == 0 ? "()" : "");
-    for (size_t i = 0; i < q->group_written_count; i++) {
-        put(d, i > 0 ? ", " : "");
-        put_by_target(d, q->group[i]);
-    }
-}
-
 static void put_sort(struct deparse *d)
 {
     const struct query *q = this_query(d);
 
     if (q->sort_count == 0)
         return;
-    put_clause(d, " ORDER BY ", 1);
+    deparse_put_clause(d, " ORDER BY ", 1);
     for (size_t i = 0; i < q->sort_count; i++) {
         put(d, i > 0 ? ", " : "");
-        put_by_target(d, q->sort[i].target);
+        deparse_put_by_target(d, q->sort[i].target);
         deparse_put_order(d, q->sort[i].descending, q->sort[i].nulls_first);
     }
 }
@@ -475,12 +509,12 @@ static void put_limit(struct deparse *d)
     const struct query *q = this_query(d);
 
     if (q->offset != NULL) {
-        put_clause(d, " OFFSET ", 0);
+        deparse_put_clause(d, " OFFSET ", 0);
         deparse_put_shown(d, q->offset, false);
     }
     if (q->limit == NULL)
         return;
-    put_clause(d, q->limit_with_ties ? " FETCH FIRST (" : " LIMIT ", 0);
+    deparse_put_clause(d, q->limit_with_ties ? " FETCH FIRST (" : " LIMIT ", 0);
     if (!q->limit_with_ties && q->limit->kind == EXPR_CONST && q->limit->constant.is_null)
         put(d, "ALL");
     else
@@ -497,7 +531,7 @@ static void put_locks(struct deparse *d)
     const struct query      *q = this_query(d);
 
     for (size_t i = 0; i < q->lock_count; i++) {
-        put_clause(d, names[q->locks[i].strength], 0);
+        deparse_put_clause(d, names[q->locks[i].strength], 0);
         put(d, " OF ");
         deparse_put_name(d, d->level->tables[q->locks[i].table].alias);
         put(d, q->locks[i].wait == LOCK_WAIT_SKIP    ? " SKIP LOCKED"
@@ -523,6 +557,60 @@ static void put_cte_query(struct deparse *d, const struct cte *c)
         put_set_op(d, &op, (struct deparse_names){0});
 }
 
+static void put_choice(struct deparse *d, const struct column_choice *c, const char *set)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        put(d, i > 0 ? ", " : "");
+        deparse_put_name(d, c->names[i]);
+    }
+    put(d, " SET ");
+    deparse_put_name(d, set);
+}
+
+static bool is_truth(const struct expr *e, bool value)
+{
+    return e->kind == EXPR_CONST && e->type == OID_BOOL && !e->constant.is_null &&
+           e->constant.value.b == value;
+}
+
+/* The grammar takes a literal here, with its type in front. */
+static void put_mark(struct deparse *d, const char *word, const struct expr *e)
+{
+    SCOPED(buf) struct buf text = {0};
+    struct buf            *line = d->out;
+    const char            *quoted;
+
+    put(d, word);
+    buf_init_like(&text, line);
+    d->out = &text;
+    deparse_put_shown(d, e, false);
+    d->out = line;
+    quoted = strrchr(buf_cstr(&text), '\'');
+    if (!d->qualify || quoted == NULL || quoted[1] != ':') {
+        put(d, buf_cstr(&text));
+        return;
+    }
+    buf_printf(line, "%s %.*s", quoted + 3, (int)(quoted + 1 - text.data), text.data);
+}
+
+static void put_search_cycle(struct deparse *d, const struct search_cycle *sc)
+{
+    if (sc->search.count > 0) {
+        put(d, sc->is_breadth_first ? " SEARCH BREADTH FIRST BY " : " SEARCH DEPTH FIRST BY ");
+        put_choice(d, &sc->search, sc->sequence_name);
+    }
+    if (sc->cycle.count == 0)
+        return;
+    put(d, " CYCLE ");
+    put_choice(d, &sc->cycle, sc->mark_name);
+    if (!is_truth(sc->mark, true) || !is_truth(sc->no_mark, false)) {
+        put_mark(d, " TO ", sc->mark);
+        put_mark(d, " DEFAULT ", sc->no_mark);
+    }
+    put(d, " USING ");
+    deparse_put_name(d, sc->path_name);
+}
+
 static void put_cte(struct deparse *d, const struct cte *c)
 {
     deparse_put_name(d, c->name);
@@ -538,6 +626,8 @@ static void put_cte(struct deparse *d, const struct cte *c)
     put_cte_query(d, c);
     deparse_put_keyword(d, "", 0, 0, 0);
     put(d, ")");
+    if (c->search_cycle != NULL)
+        put_search_cycle(d, c->search_cycle);
 }
 
 static void put_ctes(struct deparse *d)
@@ -597,18 +687,19 @@ static void put_select(struct deparse *d, struct deparse_names names)
     put_distinct(d);
     put_targets(d, q->targets, q->target_count, names);
     if (q->from != NULL) {
-        put_clause(d, " FROM ", 2);
+        deparse_put_clause(d, " FROM ", 2);
         put_from_list(d, q->from);
     }
     if (q->where != NULL) {
-        put_clause(d, " WHERE ", 1);
+        deparse_put_clause(d, " WHERE ", 1);
         deparse_put_shown(d, q->where, false);
     }
-    put_group(d);
+    deparse_put_group_clause(d);
     if (q->having != NULL) {
-        put_clause(d, " HAVING ", 0);
+        deparse_put_clause(d, " HAVING ", 0);
         deparse_put_shown(d, q->having, false);
     }
+    deparse_put_window_clause(d);
 }
 
 /* ---- set operations ---- */

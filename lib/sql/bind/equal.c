@@ -4,6 +4,7 @@
 
 #include "sql/bind/parts.h"
 #include "sql/types/type.h"
+#include "sql/bind/window.h"
 
 static bool equal_queries(const struct query *a, const struct query *b);
 
@@ -149,6 +150,16 @@ static bool equal_ctes(const struct query *a, const struct query *b)
     return same;
 }
 
+static bool equal_grouping(const struct query *a, const struct query *b)
+{
+    return equal_positions(a->group, a->group_count, b->group, b->group_count) &&
+           a->group_written_count == b->group_written_count &&
+           a->grouping_set_count == b->grouping_set_count &&
+           (a->grouping_set_count == 0 ||
+            memcmp(a->grouping_sets, b->grouping_sets,
+                   a->grouping_set_count * a->group_written_count) == 0);
+}
+
 /* Two SELECTs that say the same give the same rows. Those that lock rows are told apart by identity
  * alone. */
 static bool equal_queries(const struct query *a, const struct query *b)
@@ -159,8 +170,7 @@ static bool equal_queries(const struct query *a, const struct query *b)
         (a->kind != QUERY_SELECT && a->kind != QUERY_VALUES) || a->lock_count + b->lock_count > 0 ||
         a->table_count != b->table_count || a->target_count != b->target_count ||
         a->has_group != b->has_group || a->distinct != b->distinct ||
-        a->limit_with_ties != b->limit_with_ties ||
-        !equal_positions(a->group, a->group_count, b->group, b->group_count) ||
+        a->limit_with_ties != b->limit_with_ties || !equal_grouping(a, b) ||
         !equal_positions(a->distinct_on, a->distinct_on_count, b->distinct_on,
                          b->distinct_on_count) ||
         !equal_order(a->sort, a->sort_count, b->sort, b->sort_count))
@@ -244,7 +254,10 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
     case EXPR_FIELD:
         return expr_equal_parts(a, b);
     case EXPR_WINDOW:
-        return a->window.fn == b->window.fn && expr_same_window(a, b);
+        return a->window.fn == b->window.fn && expr_same_window(a, b) && expr_same_frame(a, b) &&
+               equal_or_null(a->window.filter, b->window.filter) &&
+               equal_arrays(a->window.args, b->window.args, a->window.arg_count,
+                            b->window.arg_count);
     case EXPR_AGGREGATE:
         return equal_aggregate(a, b);
     case EXPR_SUBQUERY:
@@ -274,4 +287,14 @@ bool expr_same_window(const struct expr *a, const struct expr *b)
                a->window.nulls_first[i] == b->window.nulls_first[i] &&
                expr_equal(a->window.keys[i], b->window.keys[i]);
     return same;
+}
+
+bool expr_same_frame(const struct expr *a, const struct expr *b)
+{
+    const struct window_def *x = a->window.def, *y = b->window.def;
+
+    return x->unit == y->unit && x->exclusion == y->exclusion &&
+           x->edges[FRAME_START] == y->edges[FRAME_START] &&
+           x->edges[FRAME_END] == y->edges[FRAME_END] &&
+           equal_arrays(a->window.offsets, b->window.offsets, 2, 2);
 }

@@ -1,11 +1,12 @@
 #include <stdlib.h>
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/search_cycle.h"
 
-/* What FROM names: relations, views, common table expressions, subqueries, functions. */
+/* What FROM names: relations, views, common table expressions, subqueries. */
 
-static struct table_ref *table_ref_new(struct binder *b, enum table_ref_kind kind,
-                                       const char *alias, size_t columns)
+struct table_ref *table_ref_new(struct binder *b, enum table_ref_kind kind, const char *alias,
+                                size_t columns)
 {
     struct table_ref *t = ARENA_NEW(b->a, struct table_ref);
 
@@ -123,7 +124,7 @@ static struct from_node *from_table(struct binder *b, int table)
     return f;
 }
 
-static status add_to_from(struct scope *s, struct table_ref *t, struct from_node **out)
+status add_to_from(struct scope *s, struct table_ref *t, struct from_node **out)
 {
     int table = scope_add_table(s, t);
 
@@ -357,6 +358,8 @@ static struct table_ref *cte_ref(struct scope *s, const char *name, int index, i
     t->cte = index;
     t->cte_levels_up = levels;
     t->reads_itself = at->recursing_cte == index + 1;
+    if (levels > 0 && at->q->ctes[index].search_cycle != NULL)
+        t->unlisted_count = at->q->ctes[index].search_cycle->added_count;
     return t;
 }
 
@@ -422,7 +425,7 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
     return STATUS_OK;
 }
 
-/* ---- subqueries and functions ---- */
+/* ---- subqueries ---- */
 
 static status bind_range_subselect(struct scope *s, const PgQuery__RangeSubselect *r,
                                    struct from_node **out)
@@ -452,178 +455,6 @@ static status bind_range_subselect(struct scope *s, const PgQuery__RangeSubselec
     return add_to_from(s, t, out);
 }
 
-static const char *function_name(const PgQuery__Node *n)
-{
-    if (n->node_case == NODE(FUNC_CALL))
-        return node_string(n->func_call->funcname[n->func_call->n_funcname - 1]);
-    return target_name(n);
-}
-
-/* One of the functions that a FROM item runs side by side. */
-struct from_function {
-    const PgQuery__Node *written;
-    const char          *name;
-    struct expr         *call;
-    size_t               column_count;
-};
-
-static void name_function_columns(struct table_ref *t, size_t at, const struct from_function *f,
-                                  const char *own_name)
-{
-    const struct function *fn =
-        f->call->kind == EXPR_CALL || f->call->kind == EXPR_SET_CALL ? f->call->call.fn : NULL;
-
-    for (size_t i = 0; i < f->column_count; i++, at++) {
-        bool named = fn != NULL && fn->column_count > 0 && fn->column_names != NULL;
-
-        t->column_names[at] = named ? fn->column_names[i] : own_name;
-        t->column_types[at] =
-            f->column_count > 1 ? set_call_column_type(f->call, i) : f->call->type;
-        t->column_typmods[at] = -1;
-    }
-}
-
-/* The columns of all functions in turn, then the ordinality. */
-static struct table_ref *functions_table(struct scope *s, const struct from_function *f,
-                                         size_t count, const PgQuery__RangeFunction *r)
-{
-    size_t            columns = 0, at = 0;
-    struct table_ref *t;
-
-    for (size_t i = 0; i < count; i++)
-        columns += f[i].column_count;
-    t = table_ref_new(s->b, TABLE_REF_FUNCTION, f[0].name, columns + r->ordinality);
-    for (size_t i = 0; i < count; i++) {
-        /* A function of one unnamed column: the column is called as the table is. */
-        name_function_columns(t, at, &f[i],
-                              count == 1 && r->alias != NULL ? r->alias->aliasname : f[i].name);
-        at += f[i].column_count;
-    }
-    for (size_t i = 0; i < columns; i++)
-        t->column_collations[i] =
-            expr_new(s->b->a, EXPR_CONST, t->column_types[i], -1, -1)->collation;
-    if (r->ordinality) {
-        t->column_names[columns] = "ordinality";
-        t->column_types[columns] = OID_INT8;
-        t->column_typmods[columns] = -1;
-    }
-    return t;
-}
-
-static bool find_set_call(struct expr **child, void *found)
-{
-    *(struct expr **)found = expr_find(*child, EXPR_SET_CALL);
-    return *(struct expr **)found == NULL;
-}
-
-static status bind_from_function(struct scope *s, struct from_function *f)
-{
-    struct expr           *inner = NULL;
-    const struct function *fn;
-
-    f->name = function_name(f->written);
-    TRY_RETURN(bind_expr(s, f->written, &f->call));
-    (void)expr_walk_children(f->call, find_set_call, &inner);
-    if (inner != NULL)
-        return binder_at(s->b, inner->location,
-                         status_new(ST_FEATURE_NOT_SUPPORTED,
-                                    "set-returning functions must appear at top level of FROM"));
-    if (f->call->type == OID_UNKNOWN)
-        TRY_RETURN(coerce_type(s->b, f->call, OID_TEXT, -1, CAST_IMPLICIT, true, -1, &f->call));
-    fn = f->call->kind == EXPR_CALL || f->call->kind == EXPR_SET_CALL ? f->call->call.fn : NULL;
-    if (f->call->type == OID_RECORD && (fn == NULL || fn->column_count == 0))
-        return binder_at(
-            s->b, f->call->location,
-            status_new(ST_SYNTAX_ERROR,
-                       "a column definition list is required for functions returning \"record\""));
-    f->column_count = fn != NULL && fn->column_count > 1 ? fn->column_count : 1;
-    return STATUS_OK;
-}
-
-/* unnest(a, b) in FROM is unnest(a) beside unnest(b). */
-static bool is_unnest_of_several(const PgQuery__Node *n)
-{
-    return n->node_case == NODE(FUNC_CALL) && n->func_call->n_args > 1 &&
-           n->func_call->n_funcname == 1 && !n->func_call->func_variadic &&
-           strcmp(function_name(n), "unnest") == 0;
-}
-
-static const PgQuery__Node *unnest_of_one(struct arena *a, const PgQuery__Node *several, size_t arg)
-{
-    PgQuery__FuncCall *call = ARENA_NEW(a, PgQuery__FuncCall);
-    PgQuery__Node     *n = ARENA_NEW(a, PgQuery__Node);
-
-    *call = *several->func_call;
-    call->args = &several->func_call->args[arg];
-    call->n_args = 1;
-    *n = *several;
-    n->func_call = call;
-    return n;
-}
-
-static status written_functions(struct scope *s, const PgQuery__RangeFunction *r,
-                                struct from_function **out, size_t *count)
-{
-    struct from_function *f;
-    size_t                n = 0;
-
-    for (size_t i = 0; i < r->n_functions; i++) {
-        const PgQuery__List *item = r->functions[i]->list;
-
-        if (r->n_coldeflist > 0 || (item->n_items > 1 && item->items[1]->node_case == NODE(LIST)))
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "column definition lists for functions are not supported");
-        n += is_unnest_of_several(item->items[0]) ? item->items[0]->func_call->n_args : 1;
-    }
-    *out = f = ARENA_ARRAY(s->b->a, struct from_function, n);
-    *count = n;
-    for (size_t i = 0; i < r->n_functions; i++) {
-        const PgQuery__Node *written = r->functions[i]->list->items[0];
-
-        if (!is_unnest_of_several(written)) {
-            f++->written = written;
-            continue;
-        }
-        for (size_t k = 0; k < written->func_call->n_args; k++)
-            f++->written = unnest_of_one(s->b->a, written, k);
-    }
-    return STATUS_OK;
-}
-
-static status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r,
-                                  struct from_node **out)
-{
-    bool                  saved = s->lateral_active;
-    enum clause           saved_clause = s->clause;
-    struct from_function *f = NULL;
-    size_t                count = 0;
-    struct table_ref     *t;
-    status                st = STATUS_OK;
-
-    TRY_RETURN(written_functions(s, r, &f, &count));
-    s->lateral_active = true; /* functions in FROM see their left neighbours with or without it */
-    s->clause = CLAUSE_FROM_FUNCTION;
-    for (size_t i = 0; i < count && st_ok(st); i++)
-        st = bind_from_function(s, &f[i]);
-    s->lateral_active = saved;
-    s->clause = saved_clause;
-    TRY_RETURN(st);
-    t = functions_table(s, f, count, r);
-    t->function = f[0].call;
-    if (count > 1) {
-        t->several_functions = true;
-        t->function = expr_new(s->b->a, EXPR_ROW, OID_RECORD, -1, -1);
-        t->function->list.count = count;
-        t->function->list.args = ARENA_ARRAY(s->b->a, struct expr *, count);
-        for (size_t i = 0; i < count; i++)
-            t->function->list.args[i] = f[i].call;
-    }
-    t->with_ordinality = r->ordinality;
-    t->lateral = expr_has_columns(t->function, 0);
-    TRY_RETURN(apply_alias(s->b, t, r->alias));
-    return add_to_from(s, t, out);
-}
-
 status bind_from_item(struct scope *s, const PgQuery__Node *n, struct from_node **out)
 {
     status st;
@@ -643,8 +474,7 @@ status bind_from_item(struct scope *s, const PgQuery__Node *n, struct from_node 
         st = bind_join(s, n->join_expr, out);
         break;
     case NODE(RANGE_TABLE_SAMPLE):
-        st = binder_unsupported(s->b, n->range_table_sample->location,
-                                "TABLESAMPLE is not supported");
+        st = bind_table_sample(s, n->range_table_sample, out);
         break;
     case NODE(RANGE_TABLE_FUNC):
         st = binder_unsupported(s->b, n->range_table_func->location, "XMLTABLE is not supported");

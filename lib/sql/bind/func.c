@@ -1,4 +1,6 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/grouping_sets.h"
+#include "sql/func/aggregate_hypothetical.h"
 
 /* Function calls: PostgreSQL 15 section 10.3 and the rules of section 4.2.7 for aggregates. */
 
@@ -241,6 +243,10 @@ static status lay_out_arguments(struct binder *b, const struct call *c, const st
     for (size_t i = 0; i < c->count; i++) {
         size_t at = m->expanded ? i : (size_t)m->places[i];
 
+        if (function_is_hypothetical(f)) { /* its pairs of arguments decide their types */
+            args[at] = c->args[i];
+            continue;
+        }
         /* A bare literal given to "any" is text, as PostgreSQL's functions take it for. */
         TRY_RETURN(coerce_type(b, c->args[i], declared[i], -1, CAST_IMPLICIT, true,
                                c->args[i]->location, &args[at]));
@@ -374,7 +380,7 @@ static bool lowest_level_child(struct expr **child, void *ctx)
 
 /* An aggregate belongs to the innermost query that one of its columns is from, which may be around
  * the one it is written in. */
-static status place_aggregate(struct scope *s, struct expr *e)
+status place_aggregate(struct scope *s, struct expr *e)
 {
     struct lowest_level l = {.column = -1, .aggregate = -1};
     struct scope       *owner = s;
@@ -389,13 +395,13 @@ static status place_aggregate(struct scope *s, struct expr *e)
     for (int i = 0; i < level; i++)
         owner = owner->parent;
     if (!clause_allows_aggregates(owner->clause))
-        return binder_at(s->b, e->location,
-                         status_new(ST_GROUPING_ERROR,
-                                    owner->clause == CLAUSE_FROM_SUBSELECT
-                                        ? "aggregate functions are not allowed in FROM clause of "
-                                          "their own query level"
-                                        : "aggregate functions are not allowed in %s",
-                                    clause_aggregate_name(owner->clause)));
+        return binder_at(
+            s->b, e->location,
+            status_new(ST_GROUPING_ERROR, "%s are not allowed in %s",
+                       expr_is_grouping(e) ? "grouping operations" : "aggregate functions",
+                       owner->clause == CLAUSE_FROM_SUBSELECT
+                           ? "FROM clause of their own query level"
+                           : clause_aggregate_name(owner->clause)));
     e->aggregate.levels_up = level;
     if (owner->q != NULL)
         owner->q->has_aggregates = true;
@@ -462,6 +468,14 @@ static status check_distinct_arguments(struct scope *s, struct expr *e)
 
 static status check_within_group(struct binder *b, const struct call *c, const struct function *f)
 {
+    if (f->ordered_set && c->n->agg_within_group && c->n->over != NULL)
+        return binder_at(b, c->n->location,
+                         status_new(ST_FEATURE_NOT_SUPPORTED,
+                                    "OVER is not supported for ordered-set aggregate %s",
+                                    c->shown));
+    if (f->ordered_set && c->n->agg_within_group &&
+        c->n->n_agg_order != (function_is_hypothetical(f) ? c->count - c->n->n_agg_order : 1))
+        return no_such_function(b, c, false);
     if (f->ordered_set && !c->n->agg_within_group)
         return binder_at(b, c->n->location,
                          status_new(ST_WRONG_OBJECT_TYPE,
@@ -480,11 +494,13 @@ static status check_within_group(struct binder *b, const struct call *c, const s
 static status order_within_group(struct scope *s, const PgQuery__FuncCall *n, struct expr *e)
 {
     e->aggregate.order = ARENA_ARRAY(s->b->a, struct sort_key, n->n_agg_order);
-    for (size_t i = 0; i < n->n_args; i++) {
-        if (expr_has_columns(e->aggregate.args[i], 0))
-            return binder_unsupported(s->b, e->aggregate.args[i]->location,
-                                      "columns in the direct arguments of an ordered-set aggregate "
-                                      "are not supported");
+    for (size_t i = 0; function_is_hypothetical(e->aggregate.fn) && i < n->n_args; i++) {
+        struct expr *pair[] = {e->aggregate.args[n->n_args + i], e->aggregate.args[i]};
+        uint32_t     type;
+
+        TRY_RETURN(coerce_list_to_common(s->b, pair, ARRAY_LEN(pair), "WITHIN GROUP", &type));
+        e->aggregate.args[n->n_args + i] = pair[0];
+        e->aggregate.args[i] = pair[1];
     }
     for (size_t i = 0; i < n->n_agg_order; i++) {
         size_t at = n->n_args + i;
@@ -496,6 +512,19 @@ static status order_within_group(struct scope *s, const PgQuery__FuncCall *n, st
     return STATUS_OK;
 }
 
+static status make_window_call(struct scope *s, const struct call *c, const struct function *f,
+                               struct expr **args, size_t count, uint32_t result, struct expr **out)
+{
+    struct expr *w = *out = expr_new(s->b->a, EXPR_WINDOW, result, -1, c->n->location);
+
+    w->window.fn = f;
+    w->window.args = args;
+    w->window.arg_count = count;
+    if (w->collation != 0 && collation_of(args, count) != 0)
+        w->collation = collation_of(args, count);
+    return bind_window_call(s, c->n, w);
+}
+
 static status make_aggregate(struct scope *s, const struct call *c, const struct function *f,
                              struct expr **args, size_t count, uint32_t result, struct expr **out)
 {
@@ -503,8 +532,6 @@ static status make_aggregate(struct scope *s, const struct call *c, const struct
     struct binder           *b = s->b;
     struct expr             *e;
 
-    if (n->over != NULL)
-        return binder_unsupported(b, n->location, "window functions are not supported");
     TRY_RETURN(check_within_group(b, c, f));
     if (c->count == 0 && !n->agg_star)
         return binder_at(b, n->location,
@@ -513,6 +540,8 @@ static status make_aggregate(struct scope *s, const struct call *c, const struct
                                     c->shown));
     if (f->returns_set)
         return binder_unsupported(b, n->location, "aggregates may not return sets");
+    if (n->over != NULL)
+        return make_window_call(s, c, f, args, count, result, out);
     e = expr_new(b->a, EXPR_AGGREGATE, result, -1, n->location);
     e->aggregate.fn = f;
     e->aggregate.args = args;
@@ -631,11 +660,13 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     if (f->kind == FUNCTION_AGGREGATE)
         return make_aggregate(s, c, f, args, count, result, out);
     if (f->kind == FUNCTION_WINDOW) {
+        if (c->n->over != NULL && c->n->agg_within_group)
+            return wrong_kind(s->b, c, "WITHIN GROUP");
         if (c->n->over != NULL)
-            return bind_window_call(s, c->n, f, out);
-        return binder_at(
-            s->b, c->n->location,
-            status_new(ST_WINDOWING_ERROR, "window function %s requires an OVER clause", c->shown));
+            return make_window_call(s, c, f, args, count, result, out);
+        return binder_at(s->b, c->n->location,
+                         status_new(ST_WRONG_OBJECT_TYPE,
+                                    "window function %s requires an OVER clause", c->shown));
     }
     TRY_RETURN(check_plain_call(s->b, c));
     if (may_read_catalog(f) && s->b->c->catalog != NULL)
@@ -693,7 +724,8 @@ status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr *
     if (n->n_funcname == 1 || schema_has_functions(node_string(n->funcname[n->n_funcname - 2]))) {
         const struct function *const *fns = functions_by_name(slice_cstr(c.name), &fn_count);
 
-        is_aggregate = fn_count > 0 && fns[0]->kind == FUNCTION_AGGREGATE;
+        is_aggregate = n->over == NULL && fn_count > 0 &&
+                       (n->agg_within_group || fns[0]->kind == FUNCTION_AGGREGATE);
     }
     s->in_aggregate = was_in_aggregate || is_aggregate;
     st = bind_arguments(s, &c);

@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/grouping_sets.h"
 
 /* After GROUP BY or an aggregate, an expression may use of each row only what is the same for the
  * whole group: grouped expressions, columns that the grouped ones determine, aggregates. */
@@ -23,11 +24,11 @@ static bool check_in_query(struct expr **e, int levels, void *ctx)
 }
 
 /* At deeper levels only plain columns can match: the expression's own levels have moved. */
-static bool is_grouped_expr(const struct grouping *g, const struct expr *e)
+static bool is_among_keys(const struct grouping *g, const struct expr *e, size_t key_count)
 {
     const struct query *q = g->s->q;
 
-    for (size_t i = 0; i < q->group_count; i++) {
+    for (size_t i = 0; i < key_count; i++) {
         const struct expr *key = q->targets[q->group[i]].expr;
 
         if (g->levels == 0 && expr_equal(key, e))
@@ -46,7 +47,8 @@ static bool groups_by_column(const struct query *q, int table, int16_t column)
         const struct expr *key = q->targets[q->group[i]].expr;
 
         if (key->kind == EXPR_COLUMN && key->column.table == table &&
-            key->column.column == column && key->column.levels_up == 0)
+            key->column.column == column && key->column.levels_up == 0 &&
+            grouping_key_is_common(q, i))
             return true;
     }
     return false;
@@ -107,6 +109,25 @@ static bool report_column(struct grouping *g, const struct expr *e)
     return false;
 }
 
+/* The arguments of an aggregate are of single rows, but those in front of WITHIN GROUP are of the
+ * group. */
+static bool check_aggregate(struct grouping *g, struct expr *e)
+{
+    for (size_t i = 0; i < aggregate_direct_count(e); i++)
+        if (!check_child(&e->aggregate.args[i], g))
+            return false;
+    for (size_t i = 0; expr_is_grouping(e) && i < e->aggregate.arg_count; i++) {
+        if (is_among_keys(g, e->aggregate.args[i], g->s->q->group_written_count))
+            continue;
+        g->st =
+            binder_at(g->s->b, e->aggregate.args[i]->location,
+                      status_new(ST_GROUPING_ERROR, "arguments to GROUPING must be grouping "
+                                                    "expressions of the associated query level"));
+        return false;
+    }
+    return true;
+}
+
 static bool check_child(struct expr **child, void *ctx)
 {
     struct grouping *g = ctx;
@@ -115,8 +136,8 @@ static bool check_child(struct expr **child, void *ctx)
     if (e->kind == EXPR_CONST || e->kind == EXPR_PARAM)
         return true;
     if (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up >= g->levels)
-        return true; /* its arguments are of the rows; an outer one is constant here */
-    if (is_grouped_expr(g, e))
+        return e->aggregate.levels_up > g->levels || check_aggregate(g, e);
+    if (is_among_keys(g, e, g->s->q->group_count))
         return true;
     if (e->kind == EXPR_COLUMN) {
         if (e->column.levels_up != g->levels)
@@ -138,7 +159,6 @@ status check_grouping(struct scope *s)
     size_t          capacity = q->group_count;
     struct grouping g = {.s = s, .capacity = &capacity};
 
-    q->group_written_count = q->group_count;
     /* The list may grow, and move, while it is walked: a hidden column is a grouped one. */
     for (size_t i = 0; i < q->target_count; i++) {
         struct expr *e = q->targets[i].expr;

@@ -27,15 +27,15 @@ enum table_ref_kind {
 };
 
 struct join_column;
-struct column_list;   /* function.h */
+struct record_shape;  /* types/record.h */
 struct grouping_item; /* grouping_sets.h */
 struct search_cycle;  /* search_cycle.h */
 
 /* One of the functions of a FROM item. */
 struct function_item {
-    size_t                    column_count;
-    bool                      unpacks; /* it returns records: their fields are the columns */
-    const struct column_list *defined; /* AS (a int, b text); NULL: not written */
+    size_t                     column_count;
+    bool                       unpacks; /* it returns records: their fields are the columns */
+    const struct record_shape *defined; /* AS (a int, b text); NULL: not written */
 };
 
 struct table_ref {

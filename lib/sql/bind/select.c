@@ -196,7 +196,7 @@ static void add_column(struct scope *s, const struct scope_item *item, size_t co
 {
     struct target *target;
 
-    if (t->column_names[column] == NULL)
+    if (t->column_names[column] == NULL || column + t->unlisted_count >= t->column_count)
         return;
     target = append_target(s->b->a, l);
     *target = (struct target){.name = t->column_names[column]};
@@ -375,11 +375,6 @@ static status check_supported(struct scope *s, const PgQuery__SelectStmt *n)
     if (n->into_clause != NULL) /* as a statement of its own it creates a table */
         return binder_at(s->b, n->into_clause->rel->location,
                          status_new(ST_SYNTAX_ERROR, "SELECT ... INTO is not allowed here"));
-    if (n->n_window_clause > 0)
-        return binder_unsupported(s->b, n->window_clause[0]->window_def->location,
-                                  "window functions are not supported");
-    if (n->group_distinct)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "GROUP BY DISTINCT is not supported");
     return STATUS_OK;
 }
 
@@ -387,6 +382,7 @@ static status bind_plain_select(struct scope *s, const PgQuery__SelectStmt *n)
 {
     struct query *q = s->q;
 
+    s->select = n;
     TRY_RETURN(bind_with(s, n->with_clause));
     TRY_RETURN(bind_from(s, n->from_clause, n->n_from_clause));
     TRY_RETURN(bind_target_list(s, n->target_list, n->n_target_list, CLAUSE_TARGET, &q->targets,
@@ -394,9 +390,10 @@ static status bind_plain_select(struct scope *s, const PgQuery__SelectStmt *n)
     TRY_RETURN(bind_where(s, n->where_clause, CLAUSE_WHERE, &q->where));
     TRY_RETURN(bind_where(s, n->having_clause, CLAUSE_HAVING, &q->having));
     TRY_RETURN(bind_sort_clause(s, n->sort_clause, n->n_sort_clause));
-    TRY_RETURN(bind_group_clause(s, n->group_clause, n->n_group_clause));
+    TRY_RETURN(bind_group_clause(s, n));
     TRY_RETURN(bind_distinct(s, n));
     TRY_RETURN(bind_limit(s, n));
+    TRY_RETURN(bind_window_clause(s));
     if (!s->keep_unknown)
         resolve_unknown_targets(s, q->targets, q->target_count);
     if (q->has_aggregates)

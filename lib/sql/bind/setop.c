@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/search_cycle.h"
 
 /* UNION, INTERSECT, EXCEPT and VALUES: rows from several sources under one set of columns. */
 
@@ -194,47 +195,50 @@ static void shift_leaves(const struct set_op *op, int by)
         query_shift_outer(op->right_query, by);
 }
 
-/* The operation becomes a query below `s`; its operands come to stand `deeper` levels further in. */
-static status operation_as_query(struct scope *s, struct operand *o, int deeper)
+/* The operation becomes a query below `s`; its operands come to stand a level further in. */
+static status operation_as_query(struct scope *s, struct operand *o)
 {
     struct scope *inner = scope_new(s->b, s, QUERY_SELECT);
 
     TRY_RETURN(become_operation(inner, o));
-    shift_leaves(o->op, deeper);
+    shift_leaves(o->op, 1);
     o->query = inner->q;
     o->op = NULL;
     return STATUS_OK;
+}
+
+status enclose_query(struct scope *s, struct query *q, struct scope **out)
+{
+    struct scope     *w = *out = scope_new(s->b, s, QUERY_SELECT);
+    struct from_node *f = ARENA_NEW(s->b->a, struct from_node);
+
+    query_shift_outer(q, 1);
+    f->kind = FROM_TABLE;
+    f->table = scope_add_table(w, table_ref_of_query(s->b, q, "subquery"));
+    w->q->from = f;
+    w->q->is_conversion = true;
+    return scope_add_item(w, f->table);
 }
 
 /* SELECT cast(column) FROM (operand): what brings an operand to the common types. */
 static status convert_operand(struct scope *s, struct operand *o, const struct set_op *op,
                               const char *context)
 {
-    struct scope     *w = scope_new(s->b, s, QUERY_SELECT);
-    struct from_node *f = ARENA_NEW(s->b->a, struct from_node);
-    struct table_ref *t;
+    struct scope *w;
 
     if (!types_differ(o, op))
         return STATUS_OK;
-    if (o->query != NULL)
-        query_shift_outer(o->query, 1);
-    else
-        TRY_RETURN(operation_as_query(w, o, 2));
-    t = table_ref_of_query(s->b, o->query, "subquery");
-    f->kind = FROM_TABLE;
-    f->table = scope_add_table(w, t);
-    w->q->from = f;
-    TRY_RETURN(scope_add_item(w, f->table));
+    if (o->query == NULL)
+        TRY_RETURN(operation_as_query(s, o));
+    TRY_RETURN(enclose_query(s, o->query, &w));
     for (size_t i = 0; i < o->count; i++) {
         struct expr *e = scope_item_column(w, &w->items[0], (int)i + 1, 0, -1);
 
         TRY_RETURN(coerce_to_common(s->b, e, op->types[i], context, &e));
-        query_add_target(w, e, t->column_names[i], false);
+        query_add_target(w, e, w->q->tables[0]->column_names[i], false);
         o->columns[i] = e;
     }
-    w->q->is_conversion = true;
     o->query = w->q;
-    o->op = NULL;
     return STATUS_OK;
 }
 
@@ -320,8 +324,9 @@ status bind_recursive_term(struct scope *s, const PgQuery__SelectStmt *n, struct
 
     TRY_RETURN(bind_operand(s, n->rarg, &r));
     if (r.query == NULL)
-        TRY_RETURN(operation_as_query(s, &r, 1));
+        TRY_RETURN(operation_as_query(s, &r));
     visible_columns(s, &l);
+    l.count -= cte->search_cycle != NULL ? cte->search_cycle->added_count : 0;
     if (l.count != r.count)
         return binder_at(
             s->b, r.count > 0 ? r.columns[0]->location : -1,
@@ -334,7 +339,7 @@ status bind_recursive_term(struct scope *s, const PgQuery__SelectStmt *n, struct
     TRY_RETURN(convert_operand(s, &r, op, "UNION"));
     cte->recursive = r.query;
     cte->recursive_all = n->all;
-    return STATUS_OK;
+    return search_cycle_end(s, cte);
 }
 
 static status bind_set_sort(struct scope *s, const PgQuery__SelectStmt *n)

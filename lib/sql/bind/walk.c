@@ -49,7 +49,7 @@ static bool walk_table(struct table_ref *t, struct walk *w)
     for (size_t i = 0; i < t->barrier_count; i++)
         if (!walk_one(&t->barriers[i], w))
             return false;
-    if (t->kind == TABLE_REF_FUNCTION && !walk_one(&t->function, w))
+    if (!walk_one(&t->function, w))
         return false;
     for (size_t i = 0; t->kind == TABLE_REF_VALUES && i < t->value_row_count; i++)
         for (size_t j = 0; j < t->column_count; j++)

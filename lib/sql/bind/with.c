@@ -28,8 +28,6 @@ static status check_cte(struct scope *s, const PgQuery__CommonTableExpr *c)
     if (writes && s->b->views_closed)
         return binder_unsupported(s->b, -1,
                                   "views must not contain data-modifying statements in WITH");
-    if (c->search_clause != NULL || c->cycle_clause != NULL)
-        return binder_unsupported(s->b, c->location, "SEARCH and CYCLE of WITH are not supported");
     return STATUS_OK;
 }
 
@@ -58,6 +56,9 @@ static status name_cte(struct scope *s, const PgQuery__CommonTableExpr *c, struc
 
 static status bind_cte(struct scope *s, const PgQuery__CommonTableExpr *c, struct cte *out)
 {
+    if (c->search_clause != NULL || c->cycle_clause != NULL)
+        return binder_at(s->b, c->location,
+                         status_new(ST_SYNTAX_ERROR, "WITH query is not recursive"));
     TRY_RETURN(bind_query_node(s->b, s, c->ctequery, false, CLAUSE_OTHER, &out->query));
     return name_cte(s, c, out);
 }
@@ -95,6 +96,7 @@ static status bind_recursive_cte(struct scope *s, const PgQuery__CommonTableExpr
     TRY_RETURN(bind_select(first, n.larg));
     out->query = first->q;
     TRY_RETURN(name_cte(s, c, out));
+    TRY_RETURN(search_cycle_begin(s, c, out));
     s->q->cte_count++;
     s->recursing_cte = ++s->visible_ctes;
     st = bind_recursive_term(s, &n, out);

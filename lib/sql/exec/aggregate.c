@@ -1,10 +1,15 @@
 /* Grouping: all rows in one group, groups that come sorted, groups in a hash table. Also DISTINCT,
- * which is grouping without aggregates. */
+ * which is grouping without aggregates.
+ *
+ * Grouping sets share one hash table. Each input row is added once for each set, with nulls for the
+ * keys that the set lacks, and the number of the set as one more key. */
 #include <string.h>
 
 #include "base/assert.h"
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/sort_runs.h"
+#include "sql/bind/grouping_sets.h"
+#include "sql/func/aggregate_hypothetical.h"
 
 /* Rows of one group for an aggregate with DISTINCT or ORDER BY: kept until the group is finished.
  */
@@ -15,9 +20,11 @@ struct held_rows {
 };
 
 struct agg_call {
+    struct hypothetical_order    hypothetical; /* first: its function finds the call by it */
     const struct plan_aggregate *plan;
     struct fn_call               call;
     size_t                       arg_count, all_count; /* all: with those only sorted by */
+    size_t                       direct_count; /* the first ones, computed on the group's keys */
     struct eval                **args;
     struct eval                 *filter;
     const struct column        **columns;
@@ -39,6 +46,7 @@ struct agg_op {
     struct op             op;
     struct batch          raw;
     size_t                group_count, call_count;
+    size_t                set_count; /* 0: no grouping sets */
     struct eval         **groups;
     const struct column **group_columns;
     struct row_shape      key_shape;
@@ -68,6 +76,17 @@ struct agg_op {
 
 /* ---- opening ---- */
 
+static int compare_within_group(const struct hypothetical_order *order, const datum *x,
+                                const bool *x_nulls, const datum *y, const bool *y_nulls)
+{
+    const struct agg_call *g = (const struct agg_call *)order;
+    int                    c = 0;
+
+    for (size_t i = 0; i < g->order_count && c == 0; i++)
+        c = key_compare(&g->order[i], x[i], x_nulls[i], y[i], y_nulls[i]);
+    return c;
+}
+
 static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_aggregate *plan)
 {
     struct execution  *x = o->op.x;
@@ -75,6 +94,9 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     uint32_t          *types;
 
     g->plan = plan;
+    if (plan->grouping != NULL)
+        return STATUS_OK;
+    g->direct_count = aggregate_direct_count(e);
     g->arg_count = e->aggregate.arg_count;
     g->all_count = e->aggregate.arg_count + e->aggregate.sort_arg_count;
     g->args = ARENA_ARRAY(x->arena, struct eval *, g->all_count);
@@ -97,6 +119,16 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
                                .arg_types = types,
                                .result_type = e->type,
                                .collation = e->collation};
+    g->hypothetical.compare = compare_within_group;
+    if (function_is_hypothetical(e->aggregate.fn))
+        g->call.state = &g->hypothetical;
+    for (size_t i = 0; i < g->direct_count; i++) { /* held rows have nulls in their place */
+        struct column *c = ARENA_NEW(x->arena, struct column);
+
+        column_init(c, x->arena, types[i], x->eval.batch_rows);
+        memset(c->nulls, true, x->eval.batch_rows);
+        g->columns[i] = c;
+    }
     return STATUS_OK;
 }
 
@@ -114,19 +146,36 @@ static void plan_held_order(struct agg_op *o, struct agg_call *g)
     g->order_count = n;
 }
 
-/* What it takes to write input rows out and to read them again. */
+/* What it takes to write input rows out and to read them again. With grouping sets, a row goes out
+ * for one set, whose number is its last column. */
 static void open_parts(struct agg_op *o)
 {
     struct execution       *x = o->op.x;
     const struct plan_node *left = o->op.node->left;
-    uint32_t               *types = ARENA_ARRAY(x->arena, uint32_t, left->output_count);
+    size_t                  count = left->output_count + (o->set_count > 0);
+    uint32_t               *types = ARENA_ARRAY(x->arena, uint32_t, count);
 
-    for (size_t i = 0; i < left->output_count; i++)
-        types[i] = left->outputs[i]->type;
-    row_shape_from_types(x, types, left->output_count, &o->input_shape);
-    batch_init(x, &o->part_batch, types, left->output_count);
-    o->row_values = ARENA_ARRAY(x->arena, datum, left->output_count);
-    o->row_nulls = ARENA_ARRAY(x->arena, bool, left->output_count);
+    for (size_t i = 0; i < count; i++)
+        types[i] = i < left->output_count ? left->outputs[i]->type : OID_INT4;
+    row_shape_from_types(x, types, count, &o->input_shape);
+    batch_init(x, &o->part_batch, types, count);
+    o->row_values = ARENA_ARRAY(x->arena, datum, count);
+    o->row_nulls = ARENA_ARRAY(x->arena, bool, count);
+}
+
+static void open_keys(struct agg_op *o)
+{
+    struct execution *x = o->op.x;
+    size_t            count = o->group_count + (o->set_count > 0);
+    uint32_t         *types = ARENA_ARRAY(x->arena, uint32_t, count);
+
+    for (size_t i = 0; i < count; i++)
+        types[i] = i < o->group_count ? o->op.node->raw_types[i] : OID_INT4;
+    o->key_values = ARENA_ARRAY(x->arena, datum, count);
+    o->key_nulls = ARENA_ARRAY(x->arena, bool, count);
+    row_shape_from_types(x, types, count, &o->key_shape);
+    memcpy(o->key_shape.types, o->op.node->aggregate.group_types,
+           o->group_count * sizeof *o->key_shape.types);
 }
 
 static status agg_open(struct op *op)
@@ -139,9 +188,8 @@ static status agg_open(struct op *op)
     o->call_count = op->node->aggregate.aggregate_count;
     o->groups = ARENA_ARRAY(x->arena, struct eval *, o->group_count);
     o->group_columns = ARENA_ARRAY(x->arena, const struct column *, o->group_count);
-    o->key_values = ARENA_ARRAY(x->arena, datum, o->group_count);
-    o->key_nulls = ARENA_ARRAY(x->arena, bool, o->group_count);
-    row_shape_from_types(x, op->node->raw_types, o->group_count, &o->key_shape);
+    o->set_count = op->node->aggregate.set_count;
+    open_keys(o);
     for (size_t i = 0; i < o->group_count; i++)
         TRY_RETURN(eval_compile(&x->eval, op->node->aggregate.groups[i], &o->groups[i]));
     o->calls = ARENA_ARRAY(x->arena, struct agg_call, o->call_count);
@@ -213,19 +261,14 @@ static struct group *group_new(struct agg_op *o, struct arena *a)
     g->states = ARENA_ARRAY(a, void *, o->call_count);
     g->held = ARENA_ARRAY(a, struct held_rows, o->call_count);
     for (size_t i = 0; i < o->call_count; i++)
-        g->states[i] = arena_zalloc(a, 1, MAX(1, o->calls[i].call.fn->aggregate->state_size));
+        if (o->calls[i].plan->grouping == NULL)
+            g->states[i] = arena_zalloc(a, 1, MAX(1, o->calls[i].call.fn->aggregate->state_size));
     return g;
 }
 
 static struct kept_row keep_key(struct agg_op *o, struct arena *a)
 {
-    struct column *columns = ARENA_ARRAY(a, struct column, o->group_count);
-
-    for (size_t i = 0; i < o->group_count; i++) {
-        columns[i].values = &o->key_values[i];
-        columns[i].nulls = &o->key_nulls[i];
-    }
-    return row_keep(a, &o->key_shape, columns, 0);
+    return row_copy(a, &o->key_shape, &(struct kept_row){o->key_values, o->key_nulls});
 }
 
 static void held_add(struct arena *a, struct held_rows *h, struct kept_row r)
@@ -246,6 +289,14 @@ static bool any_null(const bool *nulls, size_t count)
 static status update(struct agg_call *g, struct arena *a, void *state, const datum *values,
                      const bool *nulls)
 {
+    if (g->direct_count > 0) {
+        size_t count = g->arg_count - g->direct_count;
+
+        memcpy(g->values + g->direct_count, values + g->direct_count, count * sizeof *values);
+        memcpy(g->nulls + g->direct_count, nulls + g->direct_count, count);
+        values = g->values;
+        nulls = g->nulls;
+    }
     if (g->call.fn->strict && any_null(nulls, g->arg_count))
         return STATUS_OK;
     g->call.arena = a;
@@ -262,7 +313,7 @@ static status add_row(struct agg_op *o, struct arena *state_arena, struct group 
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
 
-        if (g->filter != NULL && filtered[i])
+        if (g->plan->grouping != NULL || (g->filter != NULL && filtered[i]))
             continue;
         if (g->holds) {
             struct column columns[FUNCTION_ARGS_MAX + 1];
@@ -382,10 +433,19 @@ static status finish_group(struct agg_op *o, struct arena *a, struct group *grou
         struct agg_call *g = &o->calls[i];
         struct column   *c = &o->raw.columns[o->group_count + i];
 
+        c->nulls[at] = false;
+        if (g->plan->grouping != NULL) {
+            c->values[at].i =
+                g->plan->grouping[o->set_count > 0 ? group->key.values[o->group_count].i : 0];
+            continue;
+        }
+        for (size_t k = 0; k < g->direct_count; k++)
+            TRY_RETURN(eval_one(g->args[k],
+                                &(struct eval_row){.columns = o->raw.columns, .row = at}, a,
+                                &g->values[k], &g->nulls[k]));
         if (g->holds)
             TRY_RETURN(feed_held(o, g, a, group->states[i], &group->held[i]));
         g->call.arena = a;
-        c->nulls[at] = false;
         TRY_RETURN(g->call.fn->aggregate->finish(&g->call, group->states[i], &c->values[at],
                                                  &c->nulls[at]));
     }
@@ -398,7 +458,7 @@ static status finish_group(struct agg_op *o, struct arena *a, struct group *grou
 
 static status compute_args(struct agg_op *o, struct agg_call *g, const struct batch *b)
 {
-    for (size_t k = 0; k < g->all_count; k++)
+    for (size_t k = g->direct_count; k < g->all_count; k++)
         TRY_RETURN(eval_batch(g->args[k], b->columns, b->selected, batch_live_count(b), o->keys,
                               &g->columns[k]));
     return STATUS_OK;
@@ -412,7 +472,7 @@ static status compute_filtered(struct agg_op *o, struct agg_call *g, const struc
     uint16_t    *rows = arena_alloc(o->keys, o->op.x->eval.batch_rows * sizeof *rows);
 
     TRY_RETURN(eval_filter(g->filter, &narrowed, rows, o->keys));
-    for (size_t k = 0; k < g->all_count; k++)
+    for (size_t k = g->direct_count; k < g->all_count; k++)
         TRY_RETURN(eval_batch(g->args[k], b->columns, narrowed.selected, narrowed.selected_count,
                               o->keys, &g->columns[k]));
     return STATUS_OK;
@@ -457,34 +517,68 @@ static void load_key(struct agg_op *o, size_t row)
 
 /* ---- hashed and plain ---- */
 
+/* Make the key at hand that of a grouping set. Does the set have any keys? */
+static bool narrow_key(struct agg_op *o, size_t set)
+{
+    const bool *has = &o->op.node->aggregate.sets[set * o->group_count];
+    bool        any = false;
+
+    for (size_t i = 0; i < o->group_count; i++) {
+        o->key_nulls[i] |= !has[i];
+        any |= has[i];
+    }
+    o->key_values[o->group_count].i = (int64_t)set;
+    return any;
+}
+
+static struct group *add_group(struct agg_op *o, uint64_t hash)
+{
+    struct group *g = group_new(o, o->op.arena);
+
+    g->key = keep_key(o, o->op.arena);
+    row_table_add(o->table, hash, g->key)->extra = g;
+    return g;
+}
+
+/* A set without keys has its group even if there are no rows. */
+static void add_empty_sets(struct agg_op *o)
+{
+    for (size_t set = 0; set < o->set_count; set++)
+        if (!narrow_key(o, set))
+            add_group(o, row_table_hash(o->table, o->key_values, o->key_nulls));
+}
+
 static status row_to_part(struct agg_op *o, const struct batch *b, size_t row, uint64_t hash)
 {
-    for (size_t i = 0; i < o->input_shape.count; i++) {
+    size_t count = o->op.node->left->output_count;
+
+    for (size_t i = 0; i < count; i++) {
         o->row_values[i] = b->columns[i].values[row];
         o->row_nulls[i] = b->columns[i].nulls[row];
     }
+    if (o->set_count > 0)
+        o->row_values[count] = o->key_values[o->group_count];
     return hash_parts_put(o->parts, 0, hash, o->row_values, o->row_nulls);
 }
 
 /* The row's group; NULL: it is not in the table, which is full, and the row went to its part. */
-static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, struct group **out)
+static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, size_t set,
+                           struct group **out)
 {
     struct row_entry *e;
     uint64_t          hash;
 
     load_key(o, row);
+    if (o->set_count > 0)
+        narrow_key(o, b == &o->part_batch ? (size_t)b->columns[b->column_count - 1].values[row].i
+                                          : set);
     hash = row_table_hash(o->table, o->key_values, o->key_nulls);
     e = row_table_find(o->table, hash, o->key_values, o->key_nulls);
     *out = e != NULL ? e->extra : NULL;
     if (e == NULL && o->full)
         return row_to_part(o, b, row, hash);
-    if (e == NULL) {
-        struct group *g = group_new(o, o->op.arena);
-
-        g->key = keep_key(o, o->op.arena);
-        e = row_table_add(o->table, hash, g->key);
-        e->extra = *out = g;
-    }
+    if (e == NULL)
+        *out = add_group(o, hash);
     return STATUS_OK;
 }
 
@@ -511,15 +605,14 @@ static status stop_growing(struct agg_op *o)
     return STATUS_OK;
 }
 
-static status take_batch(struct agg_op *o, const struct batch *b)
+static status take_rows(struct agg_op *o, const struct batch *b, size_t set)
 {
-    TRY_RETURN(compute_batch(o, b));
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t        row = batch_live_row(b, i);
         struct group *g = o->current;
 
         if (g == NULL)
-            TRY_RETURN(hashed_group(o, b, row, &g));
+            TRY_RETURN(hashed_group(o, b, row, set, &g));
         if (g == NULL)
             continue;
         TRY_RETURN(filters_of_row(o, b, row, o->filtered));
@@ -531,6 +624,16 @@ static status take_batch(struct agg_op *o, const struct batch *b)
     return sql_check_interrupts(o->op.x->c);
 }
 
+static status take_batch(struct agg_op *o, const struct batch *b)
+{
+    size_t passes = o->set_count > 0 && b != &o->part_batch ? o->set_count : 1;
+
+    TRY_RETURN(compute_batch(o, b));
+    for (size_t set = 0; set < passes; set++)
+        TRY_RETURN(take_rows(o, b, set));
+    return STATUS_OK;
+}
+
 static status build_groups(struct agg_op *o)
 {
     const struct batch *b;
@@ -540,7 +643,8 @@ static status build_groups(struct agg_op *o)
     if (o->op.node->aggregate.strategy == AGG_PLAIN)
         o->current = group_new(o, o->op.arena);
     else
-        o->table = row_table_new(o->op.arena, o->op.node->aggregate.group_types, o->group_count);
+        o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
+    add_empty_sets(o);
     while (st_ok(st = op_next(o->op.left, &b)))
         TRY_RETURN(take_batch(o, b));
     if (st != STATUS_NO_DATA)
@@ -578,7 +682,7 @@ static status next_part(struct agg_op *o, bool *more)
     if (!*more)
         return STATUS_OK;
     arena_reset(o->op.arena);
-    o->table = row_table_new(o->op.arena, o->op.node->aggregate.group_types, o->group_count);
+    o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
     o->emit_at = 0;
     o->full = false;
     return group_part(o);

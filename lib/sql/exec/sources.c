@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/catalog/virtual.h"
 #include "sql/exec/spill.h"
+#include "sql/types/record.h"
 
 /* ---- result ---- */
 
@@ -135,6 +136,9 @@ struct function_source {
     bool          *nulls;
     void          *cursor;
     size_t         first_column, column_count;
+    bool           unpacks; /* its one value is a record of the columns */
+    datum         *row;     /* what the function returns */
+    bool          *row_nulls;
     bool           started, done;
 };
 
@@ -153,14 +157,13 @@ static status function_source_open(struct op *op, const struct expr *e, struct f
     struct arena *a = op->x->arena;
     uint32_t     *types;
 
-    f->column_count = 1;
+    f->row = ARENA_ARRAY(a, datum, f->column_count + 1);
+    f->row_nulls = ARENA_ARRAY(a, bool, f->column_count + 1);
     if (e->kind != EXPR_SET_CALL)
         return eval_compile(&op->x->eval, e, &f->scalar);
     if (e->call.fn->set == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called in FROM",
                           e->call.fn->name);
-    if (e->call.fn->column_count > 1)
-        f->column_count = e->call.fn->column_count;
     f->args = ARENA_ARRAY(a, struct eval *, e->call.arg_count);
     f->values = ARENA_ARRAY(a, datum, e->call.arg_count);
     f->nulls = ARENA_ARRAY(a, bool, e->call.arg_count);
@@ -174,7 +177,9 @@ static status function_source_open(struct op *op, const struct expr *e, struct f
                                .arg_count = e->call.arg_count,
                                .arg_types = types,
                                .result_type = e->type,
-                               .collation = e->collation};
+                               .collation = e->collation,
+                               .variadic_array = e->call.variadic_array,
+                               .result_shape = e->call.shape};
     return STATUS_OK;
 }
 
@@ -189,7 +194,12 @@ static status function_open(struct op *op)
     o->count = op->node->function.several ? e->list.count : 1;
     o->sources = ARENA_ARRAY(op->x->arena, struct function_source, o->count);
     for (size_t i = 0; i < o->count; i++) {
+        const struct function_item *item =
+            &op->node->query->tables[op->node->function.table]->function_items[i];
+
         o->sources[i].first_column = column;
+        o->sources[i].column_count = item->column_count;
+        o->sources[i].unpacks = item->unpacks;
         TRY_RETURN(function_source_open(op, calls[i], &o->sources[i]));
         column += o->sources[i].column_count;
     }
@@ -225,40 +235,67 @@ static status function_start(struct function_op *o, struct function_source *f)
     return STATUS_OK;
 }
 
-static status scalar_row(struct function_op *o, struct function_source *f, size_t at)
+static status row_mismatch(void)
 {
-    struct column  *c = &o->raw.columns[f->first_column];
-    struct eval_row none = {0};
+    return status_new(ST_DATATYPE_MISMATCH,
+                      "function return row and query-specified return row do not match");
+}
 
-    f->done = true;
-    return eval_one(f->scalar, &none, o->op.rows, &c->values[at], &c->nulls[at]);
+/* Replace the record in f->row by its fields. A null has null fields. */
+static status unpack_row(struct function_op *o, struct function_source *f)
+{
+    const uint32_t    *types = &o->op.node->raw_types[f->first_column];
+    struct record_view v;
+
+    if (f->row_nulls[0]) {
+        memset(f->row_nulls, true, f->column_count);
+        return STATUS_OK;
+    }
+    TRY_RETURN(record_open(f->row[0].s, &v));
+    if (v.count != f->column_count)
+        return status_detail(row_mismatch(),
+                             "Returned row contains %zu attributes, but query expects %zu.",
+                             v.count, f->column_count);
+    for (size_t i = 0; i < f->column_count; i++) {
+        const struct type *type;
+
+        if (!record_next(&v, &type, &f->row[i], &f->row_nulls[i]))
+            return status_new(ST_CORRUPT, "a record lacks its field %zu", i + 1);
+        if (type->oid != types[i] && type_base_oid(type->oid) != types[i])
+            return status_detail(row_mismatch(),
+                                 "Returned type %s at ordinal position %zu, but query expects %s.",
+                                 type->sql_name, i + 1, type_format(o->op.rows, types[i], -1));
+    }
+    return STATUS_OK;
+}
+
+static status call_function(struct function_op *o, struct function_source *f)
+{
+    status st;
+
+    memset(f->row_nulls, false, f->column_count + 1);
+    if (f->scalar != NULL) {
+        f->done = true;
+        return eval_one(f->scalar, &(struct eval_row){0}, o->op.rows, f->row, f->row_nulls);
+    }
+    f->call.arena = o->op.rows;
+    st = f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, f->row, f->row_nulls);
+    f->done = st == STATUS_NO_DATA;
+    return st;
 }
 
 /* STATUS_NO_DATA when the function has no more rows. */
 static status function_row(struct function_op *o, struct function_source *f, size_t at)
 {
-    datum  row[64];
-    bool   nulls[64] = {false};
-    status st;
-
     if (f->scalar == NULL && !f->started)
         TRY_RETURN(function_start(o, f));
     if (f->done)
         return STATUS_NO_DATA;
-    if (f->scalar != NULL)
-        return scalar_row(o, f, at);
-    if (f->column_count > ARRAY_LEN(row))
-        return status_new(ST_TOO_MANY_COLUMNS, "functions can return at most %zu columns",
-                          ARRAY_LEN(row));
-    f->call.arena = o->op.rows;
-    st = f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, row, nulls);
-    f->done = st == STATUS_NO_DATA;
-    if (!st_ok(st))
-        return st;
-    for (size_t i = 0; i < f->column_count; i++) {
-        o->raw.columns[f->first_column + i].values[at] = row[i];
-        o->raw.columns[f->first_column + i].nulls[at] = nulls[i];
-    }
+    TRY_RETURN(call_function(o, f));
+    if (f->unpacks)
+        TRY_RETURN(unpack_row(o, f));
+    row_put(&(struct kept_row){f->row, f->row_nulls}, f->column_count,
+            &o->raw.columns[f->first_column], at);
     return STATUS_OK;
 }
 

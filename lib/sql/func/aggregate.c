@@ -31,6 +31,7 @@ const struct aggregate        agg_count = {
            .state_size = sizeof(int64_t),
            .update = count_update,
            .combine = int_sum_combine,
+           .is_compact = true,
            .finish = count_finish,
 };
 
@@ -79,6 +80,7 @@ const struct aggregate        agg_sum_int = {
            .state_size = sizeof(struct int_sum),
            .update = sum_int_update,
            .combine = sum_int_combine,
+           .is_compact = true,
            .finish = sum_int_finish,
 };
 
@@ -172,12 +174,14 @@ const struct aggregate        agg_max = {
            .state_size = sizeof(struct extreme),
            .update = max_update,
            .combine = max_combine,
+           .is_compact = true,
            .finish = extreme_finish,
 };
 const struct aggregate agg_min = {
     .state_size = sizeof(struct extreme),
     .update = min_update,
     .combine = min_combine,
+    .is_compact = true,
     .finish = extreme_finish,
 };
 
@@ -215,6 +219,7 @@ struct folded {
                .state_size = sizeof(struct folded),                                                \
                .update = name##_update,                                                            \
                .combine = name##_combine,                                                          \
+               .is_compact = true,                                                                 \
                .finish = folded_finish,                                                            \
     };
 

@@ -232,6 +232,7 @@ VARIANCE(stddev_pop, false, true)
         .state_size = sizeof(struct moments),                                                      \
         .update = update_fn,                                                                       \
         .combine = moments_combine,                                                                \
+        .is_compact = true,                                                                        \
         .finish = finish_fn,                                                                       \
     };
 
@@ -332,10 +333,23 @@ static status float_combine(struct fn_call *call, void *state, const void *other
     m->xx += o->xx + weight * dx * dx;
     m->yy += o->yy + weight * dy * dy;
     m->xy += o->xy + weight * dx * dy;
+    if (isinf(m->x + o->x) && !isinf(m->x) && !isinf(o->x))
+        return float_overflow();
     m->n += o->n;
     m->x += o->x;
     m->y += o->y;
     return STATUS_OK;
+}
+
+static status float4_sum_combine(struct fn_call *call, void *state, const void *other)
+{
+    struct float_moments *m = state;
+    bool                  was_infinite;
+
+    TRY_RETURN(float_combine(call, state, other));
+    was_infinite = isinf(m->x);
+    m->x = (double)(float)m->x;
+    return isinf(m->x) && !was_infinite ? float_overflow() : STATUS_OK;
 }
 
 #define FLOAT_FINISH(name, is_null, expression)                                                    \
@@ -360,6 +374,7 @@ FLOAT_FINISH(float_stddev_samp, m->n <= 1, sqrt(m->xx / (m->n - 1)))
         .state_size = sizeof(struct float_moments),                                                \
         .update = update_fn,                                                                       \
         .combine = float_combine,                                                                  \
+        .is_compact = true,                                                                        \
         .finish = name##_finish,                                                                   \
     };
 
@@ -373,7 +388,8 @@ FLOAT_AGGREGATE(float_stddev_samp, float_update)
 AGGREGATE(float4_sum) = {
     .state_size = sizeof(struct float_moments),
     .update = float4_sum_update,
-    .combine = float_combine,
+    .combine = float4_sum_combine,
+    .is_compact = true,
     .finish = float_sum_finish,
 };
 

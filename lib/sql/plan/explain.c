@@ -136,7 +136,7 @@ const char *explain_scan_name(const struct plan_node *n)
     if (index_is_inverted(n->scan.index->desc))
         return "Inverted Index Scan";
     if (primary && n->scan.bound_count == 0 && !n->scan.reverse)
-        return "Seq Scan";
+        return explain_sample(n) != NULL ? "Sample Scan" : "Seq Scan";
     return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";
 }
 
@@ -146,7 +146,7 @@ static void put_scan(struct explain *x, const struct plan_node *n)
     const char             *name = explain_scan_name(n);
 
     buf_append_cstr(x->out, name);
-    if (strcmp(name, "Seq Scan") != 0) {
+    if (strcmp(name, "Seq Scan") != 0 && strcmp(name, "Sample Scan") != 0) {
         if (s->reverse)
             buf_append_cstr(x->out, " Backward");
         if (s->index->desc->name != NULL && s->index->desc->name[0] != '\0')
@@ -300,16 +300,54 @@ static void put_removed(struct explain *x, const struct plan_node *n, int indent
 
 /* ---- nodes ---- */
 
-static void put_group_key(struct explain *x, const struct plan_node *n, int indent)
+size_t explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys)
 {
-    if (n->aggregate.group_count == 0)
+    size_t width = n->aggregate.group_count, count = 0;
+
+    for (size_t i = 0; i < width; i++)
+        if (n->aggregate.set_count == 0 || n->aggregate.sets[set * width + i])
+            keys[count++] = n->aggregate.shown_groups[i];
+    return count;
+}
+
+const struct expr *explain_sample(const struct plan_node *n)
+{
+    return n->query->tables[n->scan.table]->function;
+}
+
+static void put_group_keys(struct explain *x, const struct plan_node *n, int indent)
+{
+    struct expr **keys = ARENA_ARRAY(x->a, struct expr *, n->aggregate.group_count + 1);
+    size_t        lines =
+        n->aggregate.set_count > 0 ? n->aggregate.set_count : n->aggregate.group_count > 0;
+
+    for (size_t set = 0; set < lines; set++) {
+        size_t count = explain_set_keys(n, set, keys);
+
+        put_indent(x, indent);
+        buf_append_cstr(x->out, count == 0                   ? "Group Key: ()"
+                                : n->aggregate.set_count > 0 ? "Hash Key: "
+                                                             : "Group Key: ");
+        for (size_t i = 0; i < count; i++) {
+            buf_append_cstr(x->out, i > 0 ? ", " : "");
+            explain_expr(x, n, keys[i]);
+        }
+        buf_put_u8(x->out, '\n');
+    }
+}
+
+static void put_sampling(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct expr *call = explain_sample(n);
+
+    if (call == NULL)
         return;
     put_indent(x, indent);
-    buf_append_cstr(x->out, "Group Key: ");
-    for (size_t i = 0; i < n->aggregate.group_count; i++) {
-        if (i > 0)
-            buf_append_cstr(x->out, ", ");
-        explain_expr(x, n, n->aggregate.shown_groups[i]);
+    buf_printf(x->out, "Sampling: %s", call->call.fn->name);
+    for (size_t i = 0; i < call->call.arg_count; i++) {
+        buf_append_cstr(x->out, i > 0 ? " REPEATABLE (" : " (");
+        explain_expr(x, n, call->call.args[i]);
+        buf_put_u8(x->out, ')');
     }
     buf_put_u8(x->out, '\n');
 }
@@ -350,10 +388,22 @@ static void put_grouping_memory(struct explain *x, const struct plan_node *n, in
     buf_put_u8(x->out, '\n');
 }
 
+static void put_window_storage(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || s == NULL || s->disk_bytes == 0)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Memory Usage: %llukB  Disk Usage: %llukB\n", kilobytes(s->memory_bytes),
+               kilobytes(s->disk_bytes));
+}
+
 static void put_details(struct explain *x, const struct plan_node *n, int indent)
 {
     switch (n->kind) {
     case PLAN_SCAN:
+        put_sampling(x, n, indent);
         put_property(x, n, indent, "Index Cond", n->scan.condition);
         break;
     case PLAN_HASH_JOIN:
@@ -366,7 +416,7 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
         put_property(x, n, indent, "Join Filter", n->shown_condition);
         break;
     case PLAN_AGGREGATE:
-        put_group_key(x, n, indent);
+        put_group_keys(x, n, indent);
         put_grouping_memory(x, n, indent);
         break;
     case PLAN_SORT:
@@ -374,6 +424,9 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
         if (n->sort.presorted > 0)
             put_keys(x, n, indent, "Presorted Key", n->sort.keys, n->sort.presorted);
         put_sort_method(x, n, indent);
+        break;
+    case PLAN_WINDOW:
+        put_window_storage(x, n, indent);
         break;
     case PLAN_RESULT:
         put_property(x, n, indent, "One-Time Filter", n->shown_condition);

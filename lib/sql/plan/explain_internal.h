@@ -28,4 +28,9 @@ const char *explain_sort_method(const struct op_stats *s);
 /* The whole document, without a newline at its end. */
 void explain_json(struct explain *x);
 
+/* The keys of a grouping set, or all keys where there are no sets. `keys` has room for all. */
+size_t             explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys);
+/* The TABLESAMPLE of a scan (func/sample.h); NULL: none. */
+const struct expr *explain_sample(const struct plan_node *n);
+
 #endif

@@ -226,7 +226,8 @@ static void put_alias(struct json *j, const char *field, const char *name, const
 
 static void put_scan(struct json *j, const struct plan_node *n)
 {
-    if (strcmp(explain_scan_name(n), "Seq Scan") != 0) {
+    if (strcmp(explain_scan_name(n), "Seq Scan") != 0 &&
+        strcmp(explain_scan_name(n), "Sample Scan") != 0) {
         put_string(j, "Scan Direction", n->scan.reverse ? "Backward" : "Forward");
         if (n->scan.index->desc->name != NULL)
             put_string(j, "Index Name", n->scan.index->desc->name);
@@ -313,12 +314,49 @@ static void put_numbers(struct json *j, const struct plan_node *n, double startu
     put_number(j, "Actual Loops", loops, 0);
 }
 
+static void put_group_keys(struct json *j, const struct plan_node *n)
+{
+    struct expr **keys = ARENA_ARRAY(j->x->a, struct expr *, n->aggregate.group_count + 1);
+
+    if (n->aggregate.set_count == 0) {
+        put_list(j, n, "Group Key", n->aggregate.shown_groups, NULL, n->aggregate.group_count);
+        return;
+    }
+    open_group(j, "Grouping Sets", '[');
+    for (size_t set = 0; set < n->aggregate.set_count; set++) {
+        size_t count = explain_set_keys(n, set, keys);
+
+        open_group(j, NULL, '{');
+        open_group(j, count > 0 ? "Hash Keys" : "Group Keys", '[');
+        put_list(j, n, NULL, keys, NULL, count);
+        if (count == 0) {
+            put_name(j, NULL);
+            buf_append_cstr(j->x->out, "[]");
+        }
+        close_group(j, ']');
+        close_group(j, '}');
+    }
+    close_group(j, ']');
+}
+
+static void put_sampling(struct json *j, const struct plan_node *n)
+{
+    const struct expr *call = explain_sample(n);
+
+    if (call == NULL)
+        return;
+    put_string(j, "Sampling Method", call->call.fn->name);
+    put_list(j, n, "Sampling Parameters", call->call.args, NULL, 1);
+    put_expr(j, n, "Repeatable Seed", call->call.arg_count > 1 ? call->call.args[1] : NULL);
+}
+
 static void put_details(struct json *j, const struct plan_node *n)
 {
     const struct op_stats *s = explain_stats(j->x, n);
 
     switch (n->kind) {
     case PLAN_SCAN:
+        put_sampling(j, n);
         put_expr(j, n, "Index Cond", n->scan.condition);
         break;
     case PLAN_HASH_JOIN:
@@ -331,7 +369,7 @@ static void put_details(struct json *j, const struct plan_node *n)
         put_expr(j, n, "Join Filter", n->shown_condition);
         break;
     case PLAN_AGGREGATE:
-        put_list(j, n, "Group Key", n->aggregate.shown_groups, NULL, n->aggregate.group_count);
+        put_group_keys(j, n);
         if (j->x->o->analyze && s != NULL && s->loops > 0 && n->aggregate.strategy == AGG_HASHED) {
             put_number(j, "HashAgg Batches", (double)s->batches, 0);
             put_kilobytes(j, "Peak Memory Usage", s->memory_bytes);

@@ -160,10 +160,9 @@ struct plan_node {
             const char  *alias;
             struct expr *call;
             bool         several; /* `call` is an EXPR_ROW of functions that run side by side */
-            const struct function_item *items;
-            bool                        ordinality;
-            size_t    column_count; /* of the function's row, ordinality included */
-            uint32_t *column_types;
+            bool         ordinality;
+            size_t       column_count; /* of the function's row, ordinality included */
+            uint32_t    *column_types;
         } function;
         struct {
             int            table;

@@ -219,7 +219,7 @@ static void choose_wanted(struct level *lv)
     struct query *q = lv->q;
 
     if (q->has_aggregates || q->has_group) {
-        lv->wanted.count = q->group_count;
+        lv->wanted.count = q->grouping_set_count == 0 ? q->group_count : 0;
         lv->wanted.keys = ARENA_ARRAY(lv->p->a, struct path_key, q->group_count);
         for (size_t i = 0; i < q->group_count; i++)
             lv->wanted.keys[i].expr = q->targets[q->group[i]].expr;
@@ -254,8 +254,13 @@ static status plan_from(struct level *lv, struct path_set *out)
     }
     TRY_RETURN(build_join_tree(lv, &tree));
     TRY_RETURN(prepare_targets(lv));
-    for (size_t i = 0; i < lv->rel_count; i++)
-        TRY_RETURN(rel_setup(lv, &lv->rels[i]));
+    for (size_t i = 0; i < lv->rel_count; i++) {
+        struct rel *r = &lv->rels[i];
+
+        TRY_RETURN(rel_setup(lv, r));
+        if (r->ref->kind == TABLE_REF_RELATION && r->ref->function != NULL)
+            TRY_RETURN(plan_sample(lv, r));
+    }
     find_needed(lv, tree);
     choose_wanted(lv);
     find_extremes(lv, tree);

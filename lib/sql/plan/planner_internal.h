@@ -309,8 +309,23 @@ void   find_extremes(struct level *lv, const struct join_node *tree); /* sets lv
 status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out) MUST_CHECK;
 status plan_set_operation(struct level *lv, struct plan_node **out) MUST_CHECK;
 status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out) MUST_CHECK;
-struct path_keys first_window_keys(struct level *lv);
+struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys);
+/* Is it one of the keys of GROUP BY? */
+bool             is_group_key(const struct query *q, const struct expr *e);
 struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count);
+
+/* windows.c */
+void              drop_window_definitions(struct level *lv); /* bind/window.h */
+/* The order that the first window wants. */
+struct path_keys  first_window_keys(struct level *lv);
+struct exprs      all_window_keys(const struct level *lv);
+struct plan_node *plan_windows(struct level *lv, struct plan_node *n);
+
+/* sample.c */
+/* TABLESAMPLE becomes a condition of the relation. */
+status       plan_sample(struct level *lv, struct rel *r) MUST_CHECK;
+/* A scan's filter without that condition; NULL: nothing is left. */
+struct expr *filter_without_sample(struct arena *a, const struct plan_node *n);
 
 /* modify.c */
 status plan_modification(struct level *lv, struct plan_node **out) MUST_CHECK;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/bind/grouping_sets.h"
 
 struct inward {
     struct arena       *a;
@@ -11,11 +12,11 @@ struct inward {
     bool                possible;
 };
 
-static bool is_group_key(const struct query *q, const struct expr *e)
+static bool is_key_of_all_sets(const struct query *q, const struct expr *e)
 {
     for (size_t i = 0; i < q->group_count; i++) {
         if (expr_equal(q->targets[q->group[i]].expr, e))
-            return true;
+            return grouping_key_is_common(q, i);
     }
     return false;
 }
@@ -55,13 +56,22 @@ static bool target_may_move(const struct query *q, int16_t column)
     if (!expr_is_stable(e) || expr_has_kind(e, EXPR_SET_CALL) || expr_has_kind(e, EXPR_AGGREGATE) ||
         expr_has_kind(e, EXPR_SUBQUERY) || !keeps_sets_whole(q, e))
         return false;
-    return !(q->has_aggregates || q->has_group) || is_group_key(q, e);
+    return !(q->has_aggregates || q->has_group) || is_key_of_all_sets(q, e);
+}
+
+/* May it have a group without keys? That gives a row whatever the input is. */
+static bool may_have_empty_set(const struct query *q)
+{
+    for (size_t key = 0; key < q->group_count; key++)
+        if (grouping_key_is_common(q, key))
+            return false;
+    return q->has_aggregates || q->has_group || q->having != NULL;
 }
 
 static bool query_takes_conditions(const struct query *q)
 {
     return q->limit == NULL && q->offset == NULL && q->lock_count == 0 && !q->has_set_calls &&
-           q->kind == QUERY_SELECT;
+           q->kind == QUERY_SELECT && !may_have_empty_set(q);
 }
 
 static bool may_move_visit(struct expr **place, void *ctx)

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/bind/grouping_sets.h"
 
 /* ---- slots ---- */
 
@@ -212,7 +213,9 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
     /* A plain read must see whether the row is there; only a locking reader above does without. */
     n->scan.keys_only &= n->scan.locked_above && n->scan.unique_point &&
                          n->scan.index == &n->scan.layout->indexes[0] && n->filter == NULL;
-    return finish(p, n, want, count, w.list.items, w.list.count);
+    TRY_RETURN(finish(p, n, want, count, w.list.items, w.list.count));
+    n->shown_filter = filter_without_sample(p->a, n);
+    return STATUS_OK;
 }
 
 static status resolve_virtual(struct planner *p, struct plan_node *n, struct expr **want,
@@ -352,14 +355,22 @@ static status resolve_join(struct planner *p, struct plan_node *n, struct expr *
 
 /* ---- grouping and the rest ---- */
 
-static status resolve_aggregate_args(struct planner *p, struct plan_aggregate *g,
+/* How many arguments, from the first, are computed on the group's keys and not on the input. */
+static size_t key_argument_count(const struct expr *e)
+{
+    return expr_is_grouping(e) ? e->aggregate.arg_count : aggregate_direct_count(e);
+}
+
+static status resolve_aggregate_args(struct planner *p, struct plan_node *n, struct expr *e,
                                      const struct exprs *input)
 {
-    struct expr *e = g->expr;
+    size_t direct = key_argument_count(e);
 
-    TRY_RETURN(resolve_list(p, e->aggregate.args,
-                            e->aggregate.arg_count + e->aggregate.sort_arg_count, input->items,
-                            input->count));
+    TRY_RETURN(resolve_list(p, e->aggregate.args, aggregate_direct_count(e),
+                            n->aggregate.shown_groups, n->aggregate.group_count));
+    TRY_RETURN(resolve_list(p, e->aggregate.args + direct,
+                            e->aggregate.arg_count + e->aggregate.sort_arg_count - direct,
+                            input->items, input->count));
     return resolve_expr(p, &e->aggregate.filter, input->items, input->count);
 }
 
@@ -376,12 +387,20 @@ static void add_missing(struct planner *p, struct exprs *l, struct expr *e)
         exprs_add_new(p->a, l, e);
 }
 
+/* Even a constant is null in the grouping sets that lack it. */
+static bool is_key_of_sets(const struct query *q, const struct expr *e)
+{
+    for (size_t i = 0; q->grouping_set_count > 0 && i < q->group_count; i++)
+        if (q->targets[q->group[i]].expr == e)
+            return true;
+    return false;
+}
+
 /* What DISTINCT compares may be groups, aggregates or windows, which only its input can compute. */
-static void add_whole(struct leaves *w, struct expr **list, size_t count)
+static void add_whole(struct leaves *w, const struct query *q, struct expr **list, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (list[i]->kind != EXPR_CONST && list[i]->kind != EXPR_PARAM &&
-            list[i]->kind != EXPR_OUTER)
+        if (!is_bare(list[i]) || is_key_of_sets(q, list[i]))
             add_missing(w->p, &w->list, list[i]);
     }
 }
@@ -395,10 +414,10 @@ static status resolve_aggregate(struct planner *p, struct plan_node *n, struct e
     for (size_t i = 0; i < n->aggregate.group_count; i++)
         exprs_add(p->a, &provides, n->aggregate.groups[i]);
     if (n->aggregate.whole)
-        add_whole(&w, n->aggregate.groups, n->aggregate.group_count);
+        add_whole(&w, n->query, n->aggregate.groups, n->aggregate.group_count);
     for (size_t i = 0; !n->aggregate.whole && i < n->aggregate.group_count; i++) {
         if (expr_has_kind(n->aggregate.groups[i], EXPR_SET_CALL))
-            add_whole(&w, &n->aggregate.groups[i], 1);
+            add_whole(&w, n->query, &n->aggregate.groups[i], 1);
         else
             add_leaves(&w, n->aggregate.groups[i]);
     }
@@ -406,7 +425,9 @@ static status resolve_aggregate(struct planner *p, struct plan_node *n, struct e
         struct expr *e = n->aggregate.aggregates[i].expr;
 
         exprs_add(p->a, &provides, plan_copy_expr(p->a, e));
-        add_leaves_of(&w, e->aggregate.args, e->aggregate.arg_count + e->aggregate.sort_arg_count);
+        for (size_t k = key_argument_count(e);
+             k < e->aggregate.arg_count + e->aggregate.sort_arg_count; k++)
+            add_leaves(&w, e->aggregate.args[k]);
         add_leaves(&w, e->aggregate.filter);
     }
     n->aggregate.may_spill = n->aggregate.strategy == AGG_HASHED;
@@ -420,7 +441,7 @@ static status resolve_aggregate(struct planner *p, struct plan_node *n, struct e
     TRY_RETURN(
         resolve_list(p, n->aggregate.groups, n->aggregate.group_count, w.list.items, w.list.count));
     for (size_t i = 0; i < n->aggregate.aggregate_count; i++)
-        TRY_RETURN(resolve_aggregate_args(p, &n->aggregate.aggregates[i], &w.list));
+        TRY_RETURN(resolve_aggregate_args(p, n, n->aggregate.aggregates[i].expr, &w.list));
     return finish(p, n, want, count, provides.items, provides.count);
 }
 
@@ -496,6 +517,8 @@ static bool is_free_of_sets(struct expr **place, void *ctx)
 {
     const struct plan_node *n = ctx;
 
+    if ((*place)->kind == EXPR_WINDOW)
+        return true; /* sets in its keys were computed below it */
     return !is_set_of(n, *place) && plan_walk_children(*place, is_free_of_sets, ctx);
 }
 
@@ -509,8 +532,7 @@ static bool set_free_visit(struct expr **place, void *ctx)
         return true; /* its arguments are asked for separately */
     if (!is_free_of_sets(place, (void *)(uintptr_t)w->n) || !stands_alone(place, NULL))
         return plan_walk_children(*place, set_free_visit, ctx);
-    if ((*place)->kind != EXPR_CONST && (*place)->kind != EXPR_PARAM &&
-        (*place)->kind != EXPR_OUTER)
+    if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
         add_missing(w->leaves.p, &w->leaves.list, *place);
     return true;
 }
@@ -565,14 +587,35 @@ static bool window_free_visit(struct expr **place, void *ctx)
     struct window_leaves *w = ctx;
 
     if (computed_visit(place, (void *)(uintptr_t)w->n) && stands_alone(place, NULL)) {
-        if ((*place)->kind != EXPR_CONST && (*place)->kind != EXPR_PARAM &&
-            (*place)->kind != EXPR_OUTER)
+        if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
             add_missing(w->leaves.p, &w->leaves.list, *place);
         return true;
     }
     if ((*place)->kind == EXPR_WINDOW)
         return true; /* its keys are asked for separately */
     return plan_walk_children(*place, window_free_visit, ctx);
+}
+
+/* Arguments are computed only for the rows that ask for them, so the input gives just their leaves:
+ * columns, keys of groups and aggregates. */
+static bool window_argument_visit(struct expr **place, void *ctx)
+{
+    struct window_leaves *w = ctx;
+    struct expr          *e = *place;
+
+    if (e->kind != EXPR_COLUMN && e->kind != EXPR_AGGREGATE &&
+        (is_bare(e) || !is_group_key(w->n->query, e)))
+        return plan_walk_children(e, window_argument_visit, ctx);
+    add_missing(w->leaves.p, &w->leaves.list, e);
+    return true;
+}
+
+static status resolve_window_call(struct planner *p, struct expr *call, const struct exprs *input)
+{
+    TRY_RETURN(
+        resolve_list(p, call->window.args, call->window.arg_count, input->items, input->count));
+    TRY_RETURN(resolve_list(p, call->window.offsets, ARRAY_LEN(call->window.offsets), NULL, 0));
+    return resolve_expr(p, &call->window.filter, input->items, input->count);
 }
 
 static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
@@ -585,11 +628,21 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
         window_free_visit(&want[i], &w);
     for (size_t i = 0; i < n->window.key_count; i++)
         add_missing(p, input, n->window.keys[i].expr);
+    for (size_t i = 0; i < n->window.count; i++) {
+        struct expr *call = n->window.calls[i];
+
+        for (size_t k = 0; k < call->window.arg_count; k++)
+            window_argument_visit(&call->window.args[k], &w);
+        if (call->window.filter != NULL)
+            window_argument_visit(&call->window.filter, &w);
+    }
     TRY_RETURN(resolve_plan(p, n->left, input->items, input->count));
     TRY_RETURN(resolve_keys(p, n->window.keys, n->window.key_count, input));
     exprs_add_all(p->a, &provides, input);
-    for (size_t i = 0; i < n->window.count; i++)
+    for (size_t i = 0; i < n->window.count; i++) {
         exprs_add(p->a, &provides, plan_copy_expr(p->a, n->window.calls[i]));
+        TRY_RETURN(resolve_window_call(p, n->window.calls[i], input));
+    }
     return finish(p, n, want, count, provides.items, provides.count);
 }
 

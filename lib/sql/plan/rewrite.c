@@ -199,6 +199,9 @@ static bool may_pull_up(struct level *lv, const struct table_ref *ref, bool null
 
     if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || ref->is_barrier || !query_is_simple(sub))
         return false;
+    /* Grouping sets make keys null, so a key must not turn into a constant or into another key. */
+    if (lv->q->grouping_set_count > 0)
+        return false;
     /* Behind an outer join, what is computed must be null where the row is missing: only plain
      * columns are. */
     if (nullable && !targets_are_columns(sub))
@@ -310,7 +313,7 @@ static void having_to_where(struct arena *a, struct query *q)
 {
     struct exprs all = {0}, kept = {0};
 
-    if (q->having == NULL || q->group_count == 0)
+    if (q->having == NULL || q->group_count == 0 || q->grouping_set_count > 0)
         return;
     exprs_add_conjuncts(a, &all, q->having);
     for (size_t i = 0; i < all.count; i++) {
@@ -324,6 +327,7 @@ static void having_to_where(struct arena *a, struct query *q)
 
 status rewrite_query(struct level *lv)
 {
+    drop_window_definitions(lv);
     having_to_where(lv->p->a, lv->q);
     drop_unread_columns(lv);
     pull_up_from(lv, &lv->q->from, false, true);

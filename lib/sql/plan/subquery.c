@@ -122,8 +122,9 @@ static bool limit_lets_one_pass(const struct expr *limit)
 static void simplify_exists(struct query *q)
 {
     if (q->kind != QUERY_SELECT || q->set_op != NULL || q->has_aggregates || q->has_windows ||
-        q->has_set_calls || (q->has_group && q->group_count == 0) || q->having != NULL ||
-        q->offset != NULL || q->lock_count > 0 || !limit_lets_one_pass(q->limit))
+        q->has_set_calls || (q->has_group && q->group_count == 0) || q->grouping_set_count > 0 ||
+        q->having != NULL || q->offset != NULL || q->lock_count > 0 ||
+        !limit_lets_one_pass(q->limit))
         return;
     q->target_count = q->group_count = q->sort_count = q->distinct_on_count = 0;
     q->has_group = q->distinct = q->limit_with_ties = false;

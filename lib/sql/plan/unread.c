@@ -113,7 +113,8 @@ static bool is_plain_aggregate(const struct table_ref *t)
     struct expr whole = {.kind = EXPR_SUBQUERY, .subquery.query = t->query};
 
     return t->kind == TABLE_REF_SUBQUERY && t->query->has_aggregates &&
-           t->query->group_count == 0 && !t->query->has_set_calls && !expr_calls_volatile(&whole);
+           t->query->group_count == 0 && t->query->grouping_set_count == 0 &&
+           !t->query->has_set_calls && !expr_calls_volatile(&whole);
 }
 
 void drop_unread_joins(struct query *q, struct from_node **place)

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/bind/grouping_sets.h"
 
 struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count)
 {
@@ -17,7 +18,7 @@ struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, siz
     return k;
 }
 
-static struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys)
+struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys)
 {
     struct plan_key *out = ARENA_ARRAY(lv->p->a, struct plan_key, keys->count);
 
@@ -94,7 +95,7 @@ static struct plan_node *best_ordered(struct level *lv, const struct path_set *p
 
 /* ---- set-returning functions of the target list ---- */
 
-static bool is_group(const struct query *q, const struct expr *e)
+bool is_group_key(const struct query *q, const struct expr *e)
 {
     for (size_t i = 0; i < q->group_count; i++) {
         if (expr_equal(q->targets[q->group[i]].expr, e))
@@ -106,14 +107,14 @@ static bool is_group(const struct query *q, const struct expr *e)
 struct collect_sets {
     struct level *lv;
     struct exprs  calls;
-    bool          grouped; /* what the groups hold is there already */
+    struct exprs  given; /* keys of groups and windows: the input has them already */
 };
 
 static bool set_call_visit(struct expr **place, void *ctx)
 {
     struct collect_sets *w = ctx;
 
-    if (w->grouped && is_group(w->lv->q, *place))
+    if (exprs_have(&w->given, *place))
         return true;
     if (!plan_walk_children(*place, set_call_visit, ctx))
         return false;
@@ -132,7 +133,7 @@ static bool set_depth_visit(struct expr **place, void *ctx)
 {
     struct set_depth *outer = ctx, inner = {.sets = outer->sets};
 
-    if (outer->sets->grouped && is_group(outer->sets->lv->q, *place))
+    if (exprs_have(&outer->sets->given, *place))
         return true;
     plan_walk_children(*place, set_depth_visit, &inner);
     inner.deepest += (*place)->kind == EXPR_SET_CALL;
@@ -166,13 +167,38 @@ static struct plan_node *project_sets(struct collect_sets *sets, struct plan_nod
     return n;
 }
 
+static struct collect_sets sets_above_groups(struct level *lv)
+{
+    struct collect_sets w = {.lv = lv};
+
+    for (size_t i = 0; i < lv->q->group_count; i++)
+        exprs_add(lv->p->a, &w.given, lv->q->targets[lv->q->group[i]].expr);
+    return w;
+}
+
 static struct plan_node *plan_set_calls(struct level *lv, struct plan_node *n)
 {
-    struct collect_sets w = {.lv = lv, .grouped = true};
+    struct collect_sets w = sets_above_groups(lv);
+    struct exprs        keys = all_window_keys(lv);
 
-    for (size_t i = 0; lv->q->has_set_calls && i < lv->q->target_count; i++)
+    exprs_add_all(lv->p->a, &w.given, &keys);
+    for (size_t i = 0; i < lv->q->target_count; i++)
         set_call_visit(&lv->q->targets[i].expr, &w);
     return project_sets(&w, n);
+}
+
+/* The input of the windows. PARTITION BY unnest(x): the rows are many before they are sorted. */
+static struct plan_node *window_input(struct level *lv, const struct path_set *paths)
+{
+    struct collect_sets w = sets_above_groups(lv);
+    struct exprs        keys = all_window_keys(lv);
+    struct path_keys    first = first_window_keys(lv);
+
+    for (size_t i = 0; lv->q->has_set_calls && i < keys.count; i++)
+        set_call_visit(&keys.items[i], &w);
+    if (w.calls.count > 0)
+        return project_sets(&w, best_ordered(lv, paths, &(struct path_keys){0}, 0));
+    return best_ordered(lv, paths, &first, lv->q->sort_count == 0 ? lv->wanted_rows : 0);
 }
 
 /* GROUP BY unnest(x): the rows are many before they are grouped. */
@@ -277,6 +303,50 @@ static struct plan_aggregate *plan_aggregates(struct level *lv, const struct exp
     return out;
 }
 
+/* GROUPING(a, b) has a bit for each argument that the set lacks; the last is the lowest. */
+static status plan_grouping_call(struct level *lv, struct plan_aggregate *g)
+{
+    const struct query *q = lv->q;
+    size_t              count = MAX(q->grouping_set_count, (size_t)1);
+    int32_t            *values = ARENA_ARRAY(lv->p->a, int32_t, count);
+
+    g->grouping = values;
+    for (size_t i = 0; q->grouping_set_count > 0 && i < g->expr->aggregate.arg_count; i++) {
+        size_t key = 0;
+
+        while (key < q->group_count &&
+               !expr_equal(q->targets[q->group[key]].expr, g->expr->aggregate.args[i]))
+            key++;
+        if (key == q->group_count)
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "GROUPING() of a volatile subquery is not supported");
+        for (size_t set = 0; set < count; set++)
+            values[set] = values[set] << 1 | !grouping_set_has(q, set, key);
+    }
+    return STATUS_OK;
+}
+
+static status plan_grouping_sets(struct level *lv, struct plan_node *n)
+{
+    const struct query *q = lv->q;
+    bool               *sets;
+
+    for (size_t i = 0; i < n->aggregate.aggregate_count; i++)
+        if (expr_is_grouping(n->aggregate.aggregates[i].expr))
+            TRY_RETURN(plan_grouping_call(lv, &n->aggregate.aggregates[i]));
+    if (q->grouping_set_count == 0)
+        return STATUS_OK;
+    sets = ARENA_ARRAY(lv->p->a, bool, q->grouping_set_count * q->group_count + 1);
+    for (size_t i = 0; i < q->grouping_set_count * q->group_count; i++)
+        sets[i] = grouping_set_has(q, i / q->group_count, i % q->group_count);
+    n->aggregate.set_count = q->grouping_set_count;
+    n->aggregate.sets = sets;
+    n->rows += n->rows * (double)(q->grouping_set_count - 1) / 2;
+    n->startup = n->total += n->left->rows * COST_HASH * (double)(q->grouping_set_count - 1);
+    lv->equals = NULL; /* a set may have one of two equal keys, and a null for the other */
+    return STATUS_OK;
+}
+
 static bool order_groups(struct level *lv, const struct plan_node *n)
 {
     struct exprs groups = {0};
@@ -326,6 +396,8 @@ static struct plan_node *choose_group_input(struct level *lv, const struct path_
         if (lv->q->group_count > 0)
             *strategy = sorted ? AGG_SORTED : AGG_HASHED;
     }
+    if (lv->q->grouping_set_count > 0)
+        *strategy = AGG_HASHED;
     return best;
 }
 
@@ -365,81 +437,7 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
         n->startup = n->total;
     }
     *out = n;
-    return STATUS_OK;
-}
-
-/* ---- window functions ---- */
-
-static bool window_visit(struct expr **place, void *ctx)
-{
-    struct collect *w = ctx;
-
-    if (!plan_walk_children(*place, window_visit, ctx))
-        return false;
-    if ((*place)->kind == EXPR_WINDOW)
-        exprs_add_new(w->lv->p->a, &w->aggregates, *place);
-    return true;
-}
-
-static struct path_keys window_keys(struct level *lv, const struct expr *w)
-{
-    struct path_keys k = {.count = w->window.key_count};
-
-    k.keys = ARENA_ARRAY(lv->p->a, struct path_key, k.count);
-    for (size_t i = 0; i < k.count; i++)
-        k.keys[i] = (struct path_key){.expr = plan_copy_expr(lv->p->a, w->window.keys[i]),
-                                      .descending = w->window.descending[i],
-                                      .nulls_first = w->window.nulls_first[i]};
-    return k;
-}
-
-struct path_keys first_window_keys(struct level *lv)
-{
-    struct collect w = {.lv = lv};
-
-    for (size_t i = 0; i < lv->q->target_count; i++)
-        window_visit(&lv->q->targets[i].expr, &w);
-    return w.aggregates.count > 0 ? window_keys(lv, w.aggregates.items[0]) : (struct path_keys){0};
-}
-
-/* One node for each window, over its rows in order. */
-static struct plan_node *window_node(struct level *lv, struct plan_node *input,
-                                     const struct exprs *calls, const struct expr *first)
-{
-    struct path_keys  keys = window_keys(lv, first);
-    struct plan_node *n;
-
-    if (!order_satisfied(lv, &keys, input))
-        input = sort_node(lv, input, &keys);
-    n = node_over(lv->p, PLAN_WINDOW, input);
-    n->window.key_count = keys.count;
-    n->window.partition_count = first->window.partition_count;
-    n->window.keys = plan_keys(lv, &keys);
-    n->window.calls = ARENA_ARRAY(lv->p->a, struct expr *, calls->count);
-    for (size_t i = 0; i < calls->count; i++) {
-        if (expr_same_window(calls->items[i], first))
-            n->window.calls[n->window.count++] = plan_copy_expr(lv->p->a, calls->items[i]);
-    }
-    n->total += n->rows * COST_OPERATOR;
-    n->order_count = 0;
-    return n;
-}
-
-static struct plan_node *plan_windows(struct level *lv, struct plan_node *n)
-{
-    struct collect w = {.lv = lv};
-
-    for (size_t i = 0; i < lv->q->target_count; i++)
-        window_visit(&lv->q->targets[i].expr, &w);
-    for (size_t i = 0; i < w.aggregates.count; i++) {
-        bool seen = false;
-
-        for (size_t k = 0; k < i && !seen; k++)
-            seen = expr_same_window(w.aggregates.items[k], w.aggregates.items[i]);
-        if (!seen)
-            n = window_node(lv, n, &w.aggregates, w.aggregates.items[i]);
-    }
-    return n;
+    return plan_grouping_sets(lv, n);
 }
 
 /* ---- DISTINCT ---- */
@@ -622,10 +620,7 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         lv->wanted_rows = 0;
     }
     if (q->has_windows) {
-        struct path_keys first = first_window_keys(lv);
-
-        n = plan_windows(lv,
-                         best_ordered(lv, paths, &first, q->sort_count == 0 ? lv->wanted_rows : 0));
+        n = plan_windows(lv, window_input(lv, paths));
         one = (struct path_set){0};
         path_add(lv, &one, n);
         paths = &one;

@@ -1,0 +1,296 @@
+/* Functions in FROM: one, or several side by side, and the columns that they give. */
+#include "sql/bind/bind_internal.h"
+#include "sql/types/record.h"
+
+static const char *function_name(const PgQuery__Node *n)
+{
+    if (n->node_case == NODE(FUNC_CALL))
+        return node_string(n->func_call->funcname[n->func_call->n_funcname - 1]);
+    return target_name(n);
+}
+
+/* One of the functions that a FROM item runs side by side. */
+struct from_function {
+    const PgQuery__Node       *written;
+    PgQuery__Node *const      *definitions; /* AS (a int, b text) */
+    size_t                     definition_count;
+    const char                *name;
+    struct expr               *call;
+    const struct record_shape *shape; /* of the records that it returns; NULL: it returns none */
+    struct function_item       item;
+};
+
+/* The function that says the names of the columns; NULL: none does. */
+static const struct function *with_out_columns(const struct expr *call)
+{
+    return (call->kind == EXPR_CALL || call->kind == EXPR_SET_CALL) &&
+                   call->call.fn->column_count > 0
+               ? call->call.fn
+               : NULL;
+}
+
+static status syntax_error(struct scope *s, int location, const char *message)
+{
+    return binder_at(s->b, location, status_new(ST_SYNTAX_ERROR, "%s", message));
+}
+
+/* ---- columns ---- */
+
+static void describe_column(struct binder *b, const struct from_function *f, size_t i,
+                            const char *own_name, struct table_ref *t, size_t at)
+{
+    const struct function *fn = with_out_columns(f->call);
+
+    if (f->shape != NULL) {
+        t->column_names[at] = f->shape->names[i];
+        t->column_types[at] = f->shape->types[i];
+        t->column_typmods[at] = f->shape->typmods[i];
+    } else {
+        bool is_one = f->item.column_count == 1;
+
+        t->column_names[at] = fn != NULL ? fn->column_names[i] : own_name;
+        t->column_types[at] = is_one ? f->call->type : set_call_column_type(f->call, i);
+        t->column_typmods[at] = is_one ? f->call->typmod : -1;
+    }
+    t->column_collations[at] =
+        f->shape != NULL && f->shape->collations != NULL && f->shape->collations[i] != 0
+            ? f->shape->collations[i]
+            : expr_new(b->a, EXPR_CONST, t->column_types[at], -1, -1)->collation;
+}
+
+/* The columns of all functions in turn, then the ordinality. */
+static struct table_ref *functions_table(struct scope *s, const struct from_function *f,
+                                         size_t count, size_t columns,
+                                         const PgQuery__RangeFunction *r)
+{
+    struct table_ref *t =
+        table_ref_new(s->b, TABLE_REF_FUNCTION, f[0].name, columns + r->ordinality);
+    struct function_item *items = ARENA_ARRAY(s->b->a, struct function_item, count);
+
+    for (size_t i = 0, at = 0; i < count; i++) {
+        /* A function of one unnamed column: the column is called as the table is. */
+        const char *name = count == 1 && r->alias != NULL ? r->alias->aliasname : f[i].name;
+
+        items[i] = f[i].item;
+        for (size_t k = 0; k < f[i].item.column_count; k++)
+            describe_column(s->b, &f[i], k, name, t, at++);
+    }
+    if (r->ordinality) {
+        t->column_names[columns] = "ordinality";
+        t->column_types[columns] = OID_INT8;
+        t->column_typmods[columns] = -1;
+    }
+    t->function_items = items;
+    t->with_ordinality = r->ordinality;
+    return t;
+}
+
+/* ---- column definition lists ---- */
+
+static status define_column(struct scope *s, const PgQuery__ColumnDef *def,
+                            struct record_shape *shape)
+{
+    size_t at = shape->count++;
+
+    if (def->type_name->setof)
+        return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" cannot be declared SETOF",
+                          def->colname);
+    for (size_t i = 0; i < at; i++)
+        if (strcmp(shape->names[i], def->colname) == 0)
+            return status_new(ST_DUPLICATE_COLUMN, "column name \"%s\" specified more than once",
+                              def->colname);
+    shape->names[at] = def->colname;
+    TRY_RETURN(bind_type(s->b, def->type_name, &shape->types[at], &shape->typmods[at]));
+    if (type_by_oid(shape->types[at])->kind == 'p' && shape->types[at] != OID_RECORD &&
+        shape->types[at] != OID_RECORD_ARRAY)
+        return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s",
+                          def->colname, type_text(s->b, shape->types[at]));
+    if (def->coll_clause == NULL)
+        return STATUS_OK;
+    return bind_collation(s->b, def->coll_clause->collname, def->coll_clause->n_collname,
+                          def->coll_clause->location, &shape->collations[at]);
+}
+
+static status define_columns(struct scope *s, struct from_function *f)
+{
+    struct arena        *a = s->b->a;
+    struct record_shape *shape = ARENA_NEW(a, struct record_shape);
+    int                  location = f->definitions[0]->column_def->location;
+
+    if (f->shape != NULL)
+        return syntax_error(s, location,
+                            "a column definition list is redundant for a function returning a "
+                            "named composite type");
+    if (f->call->type != OID_RECORD)
+        return syntax_error(
+            s, location,
+            "a column definition list is only allowed for functions returning \"record\"");
+    if (with_out_columns(f->call) != NULL)
+        return syntax_error(
+            s, location,
+            "a column definition list is redundant for a function with OUT parameters");
+    if (f->definition_count > TARGETS_MAX)
+        return status_new(ST_TOO_MANY_COLUMNS,
+                          "column definition lists can have at most %d entries", TARGETS_MAX);
+    shape->type = OID_RECORD;
+    shape->names = ARENA_ARRAY(a, const char *, f->definition_count);
+    shape->types = ARENA_ARRAY(a, uint32_t, f->definition_count);
+    shape->typmods = ARENA_ARRAY(a, int32_t, f->definition_count);
+    shape->collations = ARENA_ARRAY(a, uint32_t, f->definition_count);
+    for (size_t i = 0; i < f->definition_count; i++)
+        TRY_RETURN(define_column(s, f->definitions[i]->column_def, shape));
+    f->shape = f->item.defined = shape;
+    if (f->call->kind == EXPR_CALL || f->call->kind == EXPR_SET_CALL)
+        f->call->call.shape = shape;
+    return STATUS_OK;
+}
+
+/* ---- the functions ---- */
+
+static bool find_set_call(struct expr **child, void *found)
+{
+    *(struct expr **)found = expr_find(*child, EXPR_SET_CALL);
+    return *(struct expr **)found == NULL;
+}
+
+static status bind_from_function(struct scope *s, struct from_function *f)
+{
+    struct expr           *inner = NULL;
+    const struct function *fn;
+
+    f->name = function_name(f->written);
+    TRY_RETURN(bind_expr(s, f->written, &f->call));
+    (void)expr_walk_children(f->call, find_set_call, &inner);
+    if (inner != NULL)
+        return binder_at(s->b, inner->location,
+                         status_new(ST_FEATURE_NOT_SUPPORTED,
+                                    "set-returning functions must appear at top level of FROM"));
+    if (f->call->type == OID_UNKNOWN)
+        TRY_RETURN(coerce_type(s->b, f->call, OID_TEXT, -1, CAST_IMPLICIT, true, -1, &f->call));
+    fn = with_out_columns(f->call);
+    TRY_RETURN(record_shape_of(s->b->c, s->b->a, f->call->type, &f->shape));
+    if (f->definition_count > 0)
+        TRY_RETURN(define_columns(s, f));
+    if (f->call->type == OID_RECORD && fn == NULL && f->shape == NULL)
+        return syntax_error(
+            s, f->call->location,
+            "a column definition list is required for functions returning \"record\"");
+    f->item.column_count = f->shape != NULL ? f->shape->count : fn != NULL ? fn->column_count : 1;
+    f->item.unpacks = f->shape != NULL || (f->item.column_count > 1 && f->call->kind == EXPR_CALL);
+    return STATUS_OK;
+}
+
+/* The column definition list that stands inside of ROWS FROM; NULL: none. */
+static const PgQuery__List *own_definitions(const PgQuery__List *item)
+{
+    return item->n_items > 1 && item->items[1]->node_case == NODE(LIST) ? item->items[1]->list
+                                                                        : NULL;
+}
+
+/* unnest(a, b) in FROM is unnest(a) beside unnest(b). */
+static bool is_unnest_of_several(const PgQuery__List *item)
+{
+    const PgQuery__Node *n = item->items[0];
+
+    return n->node_case == NODE(FUNC_CALL) && n->func_call->n_args > 1 &&
+           n->func_call->n_funcname == 1 && !n->func_call->func_variadic &&
+           strcmp(function_name(n), "unnest") == 0 && own_definitions(item) == NULL;
+}
+
+static const PgQuery__Node *unnest_of_one(struct arena *a, const PgQuery__Node *several, size_t arg)
+{
+    PgQuery__FuncCall *call = ARENA_NEW(a, PgQuery__FuncCall);
+    PgQuery__Node     *n = ARENA_NEW(a, PgQuery__Node);
+
+    *call = *several->func_call;
+    call->args = &several->func_call->args[arg];
+    call->n_args = 1;
+    *n = *several;
+    n->func_call = call;
+    return n;
+}
+
+static struct from_function *written_functions(struct arena *a, const PgQuery__RangeFunction *r,
+                                               size_t *count)
+{
+    struct from_function *all = NULL;
+    size_t                capacity = 0;
+
+    *count = 0;
+    for (size_t i = 0; i < r->n_functions; i++) {
+        const PgQuery__List *item = r->functions[i]->list, *own = own_definitions(item);
+        bool                 splits = is_unnest_of_several(item);
+
+        for (size_t k = 0; k < (splits ? item->items[0]->func_call->n_args : 1); k++) {
+            ARENA_GROW(a, all, *count, capacity);
+            all[(*count)++] = (struct from_function){
+                .written = splits ? unnest_of_one(a, item->items[0], k) : item->items[0],
+                .definitions = own != NULL ? own->items : NULL,
+                .definition_count = own != NULL ? own->n_items : 0};
+        }
+    }
+    return all;
+}
+
+/* A list behind the alias belongs to the only function. */
+static status take_outer_definitions(struct scope *s, const PgQuery__RangeFunction *r,
+                                     struct from_function *f, size_t count)
+{
+    int location = r->coldeflist[0]->column_def->location;
+
+    if (count > 1)
+        return syntax_error(
+            s, location,
+            r->is_rowsfrom
+                ? "ROWS FROM() with multiple functions cannot have a column definition list"
+                : "UNNEST() with multiple arguments cannot have a column definition list");
+    if (f->definition_count > 0)
+        return syntax_error(
+            s, location, "multiple column definition lists are not allowed for the same function");
+    if (r->ordinality)
+        return status_hint(
+            syntax_error(s, location,
+                         "WITH ORDINALITY cannot be used with a column definition list"),
+            "Put the column definition list inside ROWS FROM().");
+    f->definitions = r->coldeflist;
+    f->definition_count = r->n_coldeflist;
+    return STATUS_OK;
+}
+
+status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, struct from_node **out)
+{
+    bool                  saved = s->lateral_active;
+    enum clause           saved_clause = s->clause;
+    size_t                count, columns = 0;
+    struct from_function *f = written_functions(s->b->a, r, &count);
+    struct table_ref     *t;
+    status                st = STATUS_OK;
+
+    if (r->n_coldeflist > 0)
+        TRY_RETURN(take_outer_definitions(s, r, f, count));
+    s->lateral_active = true; /* functions in FROM see their left neighbours with or without it */
+    s->clause = CLAUSE_FROM_FUNCTION;
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        st = bind_from_function(s, &f[i]);
+        columns += f[i].item.column_count;
+    }
+    s->lateral_active = saved;
+    s->clause = saved_clause;
+    TRY_RETURN(st);
+    if (columns > TARGETS_MAX)
+        return status_new(ST_TOO_MANY_COLUMNS, "functions in FROM can return at most %d columns",
+                          TARGETS_MAX);
+    t = functions_table(s, f, count, columns, r);
+    t->function = f[0].call;
+    if (count > 1) {
+        t->several_functions = true;
+        t->function = expr_new(s->b->a, EXPR_ROW, OID_RECORD, -1, -1);
+        t->function->list.count = count;
+        t->function->list.args = ARENA_ARRAY(s->b->a, struct expr *, count);
+        for (size_t i = 0; i < count; i++)
+            t->function->list.args[i] = f[i].call;
+    }
+    t->lateral = expr_has_columns(t->function, 0);
+    TRY_RETURN(apply_alias(s->b, t, r->alias));
+    return add_to_from(s, t, out);
+}
