@@ -21,11 +21,14 @@ const char *ddl_block_name(const PgQuery__Node *node);
 /* The error for a statement that nobody takes: it says what is not supported. */
 status ddl_missing_statement(const PgQuery__Node *node) MUST_CHECK;
 
+struct runner;
+
 struct ddl_hooks {
     /* The statement's text if it is all of its transaction, else empty. It may then leave a job:
      * the caller commits, and waits for result.job. */
-    slice job_text;
-    bool  tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
+    slice                job_text;
+    const struct runner *outer; /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
+    bool tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
 };
 
 struct ddl_result {
