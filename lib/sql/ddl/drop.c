@@ -322,11 +322,9 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
     case DROP_INDEX:
         TRY_RETURN(add_readers(p, item->sub, 0, at));
         return add_references(p, t, item->sub, at);
-    case DROP_POLICY:
-    case DROP_DEFAULT:
-        break;
+    default:
+        return STATUS_OK;
     }
-    return STATUS_OK;
 }
 
 /* Whether the item goes anyway: it is listed, or its relation as a whole is. */

@@ -172,6 +172,7 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
         return policy_remove(d, item->oid, item->sub);
     case DROP_DEFAULT:
         return drop_default(d, item->oid, item->sub);
+    default:
+        return STATUS_OK;
     }
-    return STATUS_OK;
 }
