@@ -584,7 +584,7 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
         return binder_at(s->b, n->set_to_default->location,
                          status_new(ST_SYNTAX_ERROR, "DEFAULT is not allowed in this context"));
     case NODE(GROUPING_FUNC):
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "GROUPING() is not supported");
+        return bind_grouping_call(s, n->grouping_func, out);
     case NODE(XML_EXPR):
     case NODE(XML_SERIALIZE):
         return status_new(ST_FEATURE_NOT_SUPPORTED, "XML is not supported");

@@ -411,7 +411,7 @@ bool expr_is_function(const struct expr *e)
     }
 }
 
-/* ---- keys, aggregates, windows ---- */
+/* ---- keys ---- */
 
 void deparse_put_order(struct deparse *d, bool descending, bool nulls_first)
 {
@@ -436,51 +436,6 @@ void deparse_put_key(struct deparse *d, const struct expr *e)
     put(d, parens ? "(" : "");
     deparse_put(d, e);
     put(d, parens ? ")" : "");
-}
-
-static void put_aggregate(struct deparse *d, const struct expr *e)
-{
-    bool   is_ordered_set = e->aggregate.fn->ordered_set;
-    size_t args = e->aggregate.arg_count - (is_ordered_set ? e->aggregate.order_count : 0);
-
-    deparse_put_name(d, e->aggregate.fn->name);
-    put(d, e->aggregate.distinct ? "(DISTINCT " : "(");
-    if (e->aggregate.star)
-        put(d, "*");
-    else
-        put_list(d, e->aggregate.args, args);
-    if (is_ordered_set)
-        put(d, ") WITHIN GROUP (");
-    for (size_t i = 0; i < e->aggregate.order_count; i++) {
-        const struct sort_key *k = &e->aggregate.order[i];
-
-        put(d, i > 0 ? ", " : is_ordered_set ? "ORDER BY " : " ORDER BY ");
-        deparse_put_key(d, e->aggregate.args[k->target]);
-        deparse_put_order(d, k->descending, k->nulls_first);
-    }
-    if (e->aggregate.filter != NULL) {
-        put(d, ") FILTER (WHERE ");
-        deparse_put_shown(d, e->aggregate.filter, false);
-    }
-    put(d, ")");
-}
-
-static void put_window(struct deparse *d, const struct expr *e)
-{
-    deparse_put_name(d, e->window.fn->name);
-    put(d, "() OVER (");
-    for (size_t i = 0; i < e->window.key_count; i++) {
-        bool ordered = i >= e->window.partition_count;
-
-        put(d, i > 0 && i != e->window.partition_count ? ", "
-               : !ordered                              ? "PARTITION BY "
-               : i > 0                                 ? " ORDER BY "
-                                                       : "ORDER BY ");
-        deparse_put_key(d, e->window.keys[i]);
-        if (ordered)
-            deparse_put_order(d, e->window.descending[i], e->window.nulls_first[i]);
-    }
-    put(d, ")");
 }
 
 /* ---- the other kinds ---- */
@@ -811,7 +766,7 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
         put_subscript(d, e);
         return;
     case EXPR_WINDOW:
-        put_window(d, e);
+        deparse_put_window(d, e);
         return;
     case EXPR_FIELD:
         put_field(d, e);
@@ -826,7 +781,7 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
         put_row_compare(d, e);
         return;
     case EXPR_AGGREGATE:
-        put_aggregate(d, e);
+        deparse_put_aggregate(d, e);
         return;
     case EXPR_SUBQUERY:
         put_subquery(d, e);
