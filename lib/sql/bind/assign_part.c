@@ -2,6 +2,7 @@
  * node replaces a[1]; its value is a node that replaces f in the old a[1], for which
  * EXPR_CASE_OPERAND stands. So the subscripts are computed once. */
 #include "sql/bind/parts.h"
+#include "sql/bind/default.h"
 #include "sql/catalog/types.h"
 
 struct assigning {
@@ -163,4 +164,13 @@ status bind_type_default(struct binder *b, uint32_t type, int32_t typmod, struct
     if (domain->type.default_text != NULL)
         return bind_expression_text(b->c, b->a, domain->type.default_text, NULL, type, -1, out);
     return coerce_type(b, *out, type, -1, CAST_IMPLICIT, true, -1, out);
+}
+
+status bind_default_value(struct sql_context *c, struct arena *a, const struct column_desc *column,
+                          struct expr **out)
+{
+    if (column->default_text != NULL)
+        return bind_expression_text(c, a, column->default_text, NULL, column->type, column->typmod,
+                                    out);
+    return bind_type_default(&(struct binder){.c = c, .a = a}, column->type, column->typmod, out);
 }

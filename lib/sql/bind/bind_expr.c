@@ -1,10 +1,9 @@
 #include "sql/bind/parts.h"
 #include "sql/catalog/types.h"
+#include "sql/types/bits.h"
 
 /* Expressions, except calls (func.c), operators with a syntax of their own (a_expr.c),
  * subqueries (sublink.c), subscripts and fields (parts.c). */
-
-enum { OID_BIT = 1560 };
 
 static status bind_number(struct binder *b, const char *text, int location, struct expr **out)
 {

@@ -3,7 +3,9 @@
 #include "base/assert.h"
 #include "sql/exec/eval_internal.h"
 #include "sql/types/array.h"
+#include "sql/types/array_edit.h"
 #include "sql/types/container.h"
+#include "sql/types/geometry.h"
 #include "sql/types/record.h"
 #include "sql/types/string.h"
 
@@ -32,22 +34,56 @@ static status call_function(const struct eval *e, const struct function *fn, con
 
 /* ---- arrays ---- */
 
+static struct array_bounds bounds_of(const struct eval *e)
+{
+    struct array_bounds b = {.count = e->expr->subscript.count};
+    const datum        *next = e->arg_values + 1;
+
+    for (size_t i = 0; i < b.count; i++) {
+        b.has_lower[i] = e->expr->subscript.lower[i] != NULL;
+        b.lower[i] = b.has_lower[i] ? (int32_t)(next++)->i : 0;
+        b.has_upper[i] = e->expr->subscript.upper[i] != NULL;
+        b.upper[i] = b.has_upper[i] ? (int32_t)(next++)->i : 0;
+    }
+    return b;
+}
+
 static status read_array(const struct eval *e, struct arena *a, datum *out, bool *null)
 {
-    const datum *next = e->arg_values + 1;
-    int32_t      at[ARRAY_DIMENSIONS_MAX] = {0};
+    struct array_bounds b = bounds_of(e);
 
-    if (e->expr->subscript.is_slice) {
-        if (e->expr->subscript.count > 1)
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "slices of several dimensions are not supported");
-        at[0] = e->expr->subscript.lower[0] != NULL ? (int32_t)(next++)->i : INT32_MIN;
-        at[1] = e->expr->subscript.upper[0] != NULL ? (int32_t)next->i : INT32_MAX;
-        return array_slice(a, e->arg_values[0].s, at[0], at[1], &out->s);
-    }
-    for (size_t i = 0; i < e->expr->subscript.count; i++)
-        at[i] = (int32_t)next[i].i;
-    return array_element(e->arg_values[0].s, at, e->expr->subscript.count, out, null);
+    if (e->expr->subscript.is_slice)
+        return array_get_slice(a, e->arg_values[0].s, &b, &out->s);
+    return array_element(e->arg_values[0].s, b.upper, b.count, out, null);
+}
+
+static status write_array(const struct eval *e, datum v, bool v_null, struct arena *a, datum *out,
+                          bool *null)
+{
+    struct array_bounds b = bounds_of(e);
+    slice               array =
+        e->arg_nulls[0] ? array_empty(a, type_by_oid(e->type->element_oid)) : e->arg_values[0].s;
+
+    if (!e->expr->subscript.is_slice)
+        return array_set_element(a, array, b.upper, b.count, v, v_null, &out->s);
+    if (!v_null)
+        return array_set_slice(a, array, &b, v.s, &out->s);
+    *out = e->arg_values[0];
+    *null = e->arg_nulls[0];
+    return STATUS_OK;
+}
+
+/* A figure has all its parts, so a null on either side changes nothing. */
+static status write_figure(const struct eval *e, datum v, bool v_null, struct arena *a, datum *out,
+                           bool *null)
+{
+    *out = e->arg_values[0];
+    *null = e->arg_nulls[0];
+    if (*null || v_null)
+        return STATUS_OK;
+    if (e->arg_count != 2)
+        return status_new(ST_ARRAY_SUBSCRIPT, "wrong number of array subscripts");
+    return geometry_set_part(a, e->type->oid, *out, e->arg_values[1].i, v, out);
 }
 
 /* Its byte at i, counted from 0; a name is filled up with zero bytes. */
@@ -177,6 +213,10 @@ static status read_part(const struct eval *e, struct arena *a, datum *out, bool 
     case CONTAINER_NAME:
         read_name(e, out, null);
         return STATUS_OK;
+    case CONTAINER_FIGURE:
+        *null = e->arg_count != 2 ||
+                !geometry_part(e->args[0]->type->oid, e->arg_values[0], e->arg_values[1].i, out);
+        return STATUS_OK;
     case CONTAINER_JSONB:
         return read_json(e, a, out, null);
     case CONTAINER_HSTORE:
@@ -204,7 +244,9 @@ static status write_part(struct eval *e, const struct eval_row *row, struct aren
     *null = false;
     switch (kind) {
     case CONTAINER_ARRAY:
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "assigning to an element is not supported");
+        return write_array(e, v, v_null, a, out, null);
+    case CONTAINER_FIGURE:
+        return write_figure(e, v, v_null, a, out, null);
     case CONTAINER_JSONB:
         return write_json(e, v, v_null, a, out, null);
     case CONTAINER_HSTORE:

@@ -43,6 +43,8 @@ static uint32_t element_match_type(uint32_t referencing, uint32_t referenced)
 
 uint32_t key_match_type(uint32_t referencing, uint32_t referenced)
 {
+    referencing = type_base_oid(referencing);
+    referenced = type_base_oid(referenced);
     const struct cast_def *cast = cast_find(referencing, referenced);
     uint32_t               type = family_type(referencing, referenced);
 
@@ -93,7 +95,9 @@ static status converter(struct eval_context *ec, uint32_t from, int32_t from_typ
 static status match_column(struct eval_context *ec, const struct column_desc *child,
                            const struct column_desc *parent, struct key_match *m)
 {
-    uint32_t type = key_match_type(child->type, parent->type);
+    /* A value that is only looked for need not pass the checks of a domain. */
+    uint32_t from = type_base_oid(child->type), to = type_base_oid(parent->type);
+    uint32_t type = key_match_type(from, to);
 
     if (type == 0)
         return status_new(ST_DATATYPE_MISMATCH,
@@ -101,11 +105,11 @@ static status match_column(struct eval_context *ec, const struct column_desc *ch
                           "compared",
                           child->name, parent->name);
     m->type = type_by_oid(type);
-    m->one_to_many = merges_values(child->type, type);
-    TRY_RETURN(converter(ec, child->type, -1, type, -1, child->name, &m->child_to_type));
-    TRY_RETURN(converter(ec, parent->type, -1, type, -1, parent->name, &m->parent_to_type));
-    TRY_RETURN(converter(ec, child->type, -1, parent->type, -1, parent->name, &m->child_to_parent));
-    TRY_RETURN(converter(ec, parent->type, -1, child->type, -1, child->name, &m->parent_to_child));
+    m->one_to_many = merges_values(from, type);
+    TRY_RETURN(converter(ec, from, -1, type, -1, child->name, &m->child_to_type));
+    TRY_RETURN(converter(ec, to, -1, type, -1, parent->name, &m->parent_to_type));
+    TRY_RETURN(converter(ec, from, -1, to, -1, parent->name, &m->child_to_parent));
+    TRY_RETURN(converter(ec, to, -1, from, -1, child->name, &m->parent_to_child));
     return converter(ec, parent->type, parent->typmod, child->type, child->typmod, child->name,
                      &m->parent_written);
 }

@@ -1,6 +1,7 @@
 #include "sql/func/function.h"
 
 #include "sql/func/tables.h"
+#include "sql/types/network.h"
 #include "sql/types/type.h"
 
 /* ---- functions ---- */
@@ -101,7 +102,6 @@ const struct operator_def *const *operators_by_name(slice name, size_t *count)
 /* Types that have no operators of their own and use those of a type with the same datum. */
 static uint32_t order_type(uint32_t type)
 {
-    enum { OID_CIDR = 650, OID_INET = 869 };
     const struct type *t;
 
     switch (type) {

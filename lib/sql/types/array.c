@@ -176,32 +176,6 @@ status array_element(slice packed, const int32_t *subscripts, size_t count, datu
     return STATUS_OK;
 }
 
-status array_slice(struct arena *a, slice packed, int32_t lower, int32_t upper, slice *out)
-{
-    struct array_view    v;
-    datum               *values;
-    bool                *nulls;
-    int64_t              first, last;
-    size_t               row;
-    static const int32_t ones[ARRAY_DIMENSIONS_MAX] = {1, 1, 1, 1, 1, 1};
-
-    TRY_RETURN(array_unpack(a, packed, &v, &values, &nulls));
-    if (v.dimensions == 0) {
-        *out = packed;
-        return STATUS_OK;
-    }
-    first = MAX((int64_t)lower - v.lower[0], 0);
-    last = MIN((int64_t)upper - v.lower[0], (int64_t)v.lengths[0] - 1);
-    row = v.count / v.lengths[0];
-    if (first > last) {
-        *out = array_empty(a, v.element);
-        return STATUS_OK;
-    }
-    v.lengths[0] = (size_t)(last - first + 1);
-    return array_build_shaped(a, v.element, v.dimensions, v.lengths, ones,
-                              values + (size_t)first * row, nulls + (size_t)first * row, out);
-}
-
 /* ---- order, hash, keys ---- */
 
 /* Nulls are equal to each other and greater than all else. */

@@ -56,9 +56,5 @@ status array_unpack(struct arena *a, slice packed, struct array_view *view, datu
  * of another number than the dimensions give null, as in PostgreSQL. */
 status array_element(slice packed, const int32_t *subscripts, size_t count, datum *out, bool *null)
     MUST_CHECK;
-/* a[lower:upper] for the first dimension, others whole: what is outside is left out; the result's
- * lower bound is 1. */
-status array_slice(struct arena *a, slice packed, int32_t lower, int32_t upper, slice *out)
-    MUST_CHECK;
 
 #endif

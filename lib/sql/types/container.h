@@ -2,25 +2,27 @@
 #ifndef LINERA_SQL_TYPES_CONTAINER_H
 #define LINERA_SQL_TYPES_CONTAINER_H
 
-#include "sql/types/type.h"
+#include "sql/types/geometry.h"
 
 enum container_kind {
     CONTAINER_NONE,
-    CONTAINER_ARRAY, /* integers, one for each dimension; slices */
-    CONTAINER_NAME,  /* one integer: a byte */
-    CONTAINER_JSONB, /* a path of integers and texts */
-    CONTAINER_HSTORE /* one text */
+    CONTAINER_ARRAY,  /* integers, one for each dimension; slices */
+    CONTAINER_NAME,   /* one integer: a byte */
+    CONTAINER_FIGURE, /* one integer: see geometry_part() */
+    CONTAINER_JSONB,  /* a path of integers and texts */
+    CONTAINER_HSTORE  /* one text */
 };
 
 /* `t` is no domain. *part is the type of what subscripts name. */
 static inline enum container_kind container_kind_of(const struct type *t, uint32_t *part)
 {
-    *part = t->oid == OID_NAME ? OID_CHAR : t->oid == OID_JSONB ? OID_JSONB : t->element_oid;
-    if (*part != 0)
-        return t->oid == OID_NAME    ? CONTAINER_NAME
-               : t->oid == OID_JSONB ? CONTAINER_JSONB
-                                     : CONTAINER_ARRAY;
-    *part = OID_TEXT;
+    if ((*part = geometry_part_type(t->oid)) != 0)
+        return CONTAINER_FIGURE;
+    if ((*part = t->element_oid) != 0)
+        return CONTAINER_ARRAY;
+    *part = t->oid == OID_NAME ? OID_CHAR : t->oid == OID_JSONB ? OID_JSONB : OID_TEXT;
+    if (*part != OID_TEXT)
+        return t->oid == OID_NAME ? CONTAINER_NAME : CONTAINER_JSONB;
     return t->oid >= OID_FIRST_EXTENSION && strcmp(t->name, "hstore") == 0 ? CONTAINER_HSTORE
                                                                            : CONTAINER_NONE;
 }

@@ -3,13 +3,12 @@
 #include "base/ascii.h"
 #include "base/keyenc.h"
 #include "sql/func/tables.h"
+#include "sql/types/bits.h"
 #include "sql/types/calendar.h"
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
 #include "sql/types/user.h"
-
-enum { OID_BIT = 1560 };
 
 const struct type *type_by_oid(uint32_t oid)
 {

@@ -1,0 +1,11 @@
+/* lib/sql/bind/default.h: the default of a column, for those who have no statement to bind. */
+#ifndef LINERA_SQL_BIND_DEFAULT_H
+#define LINERA_SQL_BIND_DEFAULT_H
+
+#include "sql/bind/bind.h"
+
+/* The column's default; else that of its domain; else a null, which a domain checks. In `a`. */
+status bind_default_value(struct sql_context *c, struct arena *a, const struct column_desc *column,
+                          struct expr **out) MUST_CHECK;
+
+#endif
