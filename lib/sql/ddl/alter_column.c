@@ -1,7 +1,9 @@
 /* ALTER TABLE: adding, dropping and changing columns. */
 #include "sql/ddl/alter.h"
 
+#include "sql/bind/default.h"
 #include "sql/exec/eval.h"
+#include "sql/types/user.h"
 
 status alter_find_column(const struct table_desc *t, const char *name, int16_t *number)
 {
@@ -24,23 +26,27 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
 {
     const struct type     *type = type_by_oid(c->type);
     SCOPED(buf) struct buf text = {0};
+    struct sql_context     stored = *d->c;
     struct expr           *e;
     datum                  v;
     bool                   null;
 
-    if (c->default_text == NULL)
+    if (c->default_text == NULL && type->kind != TYPE_DOMAIN)
         return STATUS_OK;
     if (c->generated_stored) /* computed when the rest of the row is there */
         return alter_new_storage(d, t);
-    TRY_RETURN(bind_expression_text(d->c, d->a, c->default_text, NULL, c->type, c->typmod, &e));
+    TRY_RETURN(bind_default_value(d->c, d->a, c, &e));
     d->alteration->computed[c->number - 1] = e;
-    if (expr_volatility(e) == VOLATILITY_VOLATILE)
+    /* ALTER DOMAIN and ALTER TYPE would make the text of such a value unreadable. */
+    if (expr_volatility(e) == VOLATILITY_VOLATILE ||
+        (type_oid_is_user(c->type) && type_by_oid(user_type_element(c->type))->kind != TYPE_ENUM))
         return alter_new_storage(d, t);
     TRY_RETURN(eval_constant(d->c, d->a, e, &v, &null));
     if (null)
         return STATUS_OK;
     buf_init(&text, NULL);
-    TRY_RETURN(type->output(d->c, type, v, &text));
+    stored.settings.is_for_storage = true;
+    TRY_RETURN(type->output(&stored, type, v, &text));
     c->missing_text = arena_strdup(d->a, buf_cstr(&text));
     return STATUS_OK;
 }

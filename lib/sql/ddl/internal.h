@@ -302,11 +302,13 @@ enum drop_kind {
     DROP_COLUMN,
     DROP_INDEX,
     DROP_POLICY,
-    DROP_DEFAULT
+    DROP_DEFAULT,
+    DROP_NAMED, /* a type, an extension ...: catalog/named.h */
+    DROP_DOMAIN_CHECK
 };
 struct drop_item {
     enum drop_kind kind;
-    uint32_t       oid; /* of the relation or schema */
+    uint32_t       oid; /* of the relation, schema or named object */
     uint32_t       sub; /* OID of the constraint, index or policy, number of the column */
 };
 /* Drop the items with all that depends on them, or refuse. */

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/bind/default.h"
 #include "sql/catalog/facts.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
@@ -596,10 +597,7 @@ static status default_of(struct write_session *s, const struct table_desc *t, in
     const struct column_desc *d = &t->columns[column - 1];
     struct expr              *e;
 
-    *null = true;
-    if (d->default_text == NULL)
-        return STATUS_OK;
-    TRY_RETURN(bind_expression_text(s->c, a, d->default_text, NULL, d->type, d->typmod, &e));
+    TRY_RETURN(bind_default_value(s->c, a, d, &e));
     return eval_constant(s->c, a, e, value, null);
 }
 

@@ -5,6 +5,7 @@
 #include "kv/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/types.h"
 #include "sql/exec/table_internal.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
@@ -146,7 +147,7 @@ static struct expr *slot_of_column(struct arena *a, const struct column_desc *c,
 
 static struct expr *whole_row(const struct over_row *o, int location)
 {
-    struct expr *row = expr_new(o->a, EXPR_ROW, OID_RECORD, -1, location);
+    struct expr *row = expr_new(o->a, EXPR_ROW, relation_row_type(o->t), -1, location);
 
     row->list.args = ARENA_ARRAY(o->a, struct expr *, o->t->column_count + 1);
     for (size_t i = 0; i < o->t->column_count; i++)
