@@ -336,6 +336,16 @@ static inline bool relation_is_materialized(const struct table_desc *t)
     return t->kind == RELATION_TABLE && t->view_text != NULL;
 }
 
+/* The position of the index in t->indexes; t->index_count if there is none. */
+static inline size_t table_index_position(const struct table_desc *t, uint32_t oid)
+{
+    size_t i = 0;
+
+    while (i < t->index_count && t->indexes[i].oid != oid)
+        i++;
+    return i;
+}
+
 /* ---- schemas, databases, roles ---- */
 
 struct schema_desc {

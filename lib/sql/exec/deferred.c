@@ -1,4 +1,7 @@
-/* Foreign keys that are checked when the transaction ends. */
+/* Constraints that are checked when the transaction ends.
+ *
+ * One list holds the checks and each SET CONSTRAINTS. It only grows, so that a rollback to a
+ * savepoint undoes both by cutting it. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -10,7 +13,13 @@ enum { SPARE = 64 << 10 }; /* must remain, so that the session can still parse a
 /* Descriptors live until the transaction ends, so they are kept by pointer; values are copied. */
 struct deferred {
     struct fk_event          event;
-    const struct table_desc *changed;
+    const struct table_desc *changed; /* NULL: the item is a setting */
+    size_t                   done_at; /* the count of items when the check was run; 0: it waits */
+    struct {
+        uint32_t oid; /* 0: all constraints */
+        bool     is_deferred;
+        size_t   earlier; /* as last_setting */
+    } setting;
 };
 
 struct deferred_checks {
@@ -18,6 +27,7 @@ struct deferred_checks {
     struct arena    *a; /* holds the items and their values; NULL: there are none */
     struct deferred *items;
     size_t           count, capacity;
+    size_t           last_setting; /* its position + 1; 0: none */
 };
 
 struct deferred_checks *deferred_checks_new(struct heap *heap)
@@ -33,10 +43,27 @@ size_t deferred_checks_count(const struct deferred_checks *d)
     return d->count;
 }
 
+static bool is_waiting(const struct deferred *item)
+{
+    return item->changed != NULL && item->done_at == 0;
+}
+
+bool constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k)
+{
+    const struct deferred_checks *d = c->deferred;
+
+    if (!k->deferrable || d == NULL)
+        return false;
+    for (size_t at = d->last_setting; at > 0; at = d->items[at - 1].setting.earlier)
+        if (d->items[at - 1].setting.oid == 0 || d->items[at - 1].setting.oid == k->oid)
+            return d->items[at - 1].setting.is_deferred;
+    return k->initially_deferred;
+}
+
 bool deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid)
 {
     for (size_t i = 0; i < d->count; i++)
-        if (d->items[i].changed->oid == table_oid)
+        if (is_waiting(&d->items[i]) && d->items[i].changed->oid == table_oid)
             return true;
     return false;
 }
@@ -44,6 +71,11 @@ bool deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid)
 void deferred_checks_cut(struct deferred_checks *d, size_t count)
 {
     d->count = MIN(d->count, count);
+    for (size_t i = 0; d->last_setting > count && i < d->count; i++)
+        if (d->items[i].done_at > count)
+            d->items[i].done_at = 0;
+    while (d->last_setting > count)
+        d->last_setting = d->items[d->last_setting - 1].setting.earlier;
     if (d->count == 0 && d->a != NULL) {
         arena_free(d->a);
         *d = (struct deferred_checks){.heap = d->heap};
@@ -74,18 +106,25 @@ static datum *copy_values(struct arena *a, const struct deferred *to,
     return copies;
 }
 
-status deferred_add(struct deferred_checks *d, const struct fk_event *e)
+static status add_item(struct deferred_checks *d, struct mem_account *account, struct deferred **out)
 {
-    const struct constraint_desc *k = e->constraint;
-    struct mem_account           *account = e->target->session->c->account;
-    size_t           more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
-    struct deferred *to;
+    size_t more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
 
     TRY_RETURN(mem_account_room(account, more + SPARE));
     if (d->a == NULL)
         d->a = arena_new(d->heap, account);
     ARENA_GROW(d->a, d->items, d->count, d->capacity);
-    to = &d->items[d->count++];
+    *out = &d->items[d->count++];
+    **out = (struct deferred){0};
+    return STATUS_OK;
+}
+
+status deferred_add(struct deferred_checks *d, const struct fk_event *e)
+{
+    const struct constraint_desc *k = e->constraint;
+    struct deferred              *to;
+
+    TRY_RETURN(add_item(d, e->target->session->c->account, &to));
     to->event = *e;
     to->event.next = NULL;
     to->changed = e->target->plan->layout->desc;
@@ -97,7 +136,7 @@ status deferred_add(struct deferred_checks *d, const struct fk_event *e)
         memcpy(to->event.new_nulls, e->new_nulls, k->column_count);
         to->event.new_values =
             copy_values(d->a, to, e->child, k->columns, e->new_values, e->new_nulls);
-    } else {
+    } else if (e->kind == FK_PARENT) {
         to->event.old_values =
             copy_values(d->a, to, to->changed, k->ref_columns, e->old_values, NULL);
     }
@@ -128,21 +167,49 @@ static status run_deferred(struct sql_context *c, struct write_session *s, const
     return fk_run(s, &e);
 }
 
+/* Run the checks that wait: all, or those whose constraint is immediate by now. */
+static status run_due(struct sql_context *c, struct deferred_checks *d, bool all)
+{
+    SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
+    struct write_session       *s = write_session_new(c, a);
+    status                      st = STATUS_OK;
+
+    txn_step(c->txn);
+    for (size_t i = 0; st_ok(st) && i < d->count; i++) {
+        struct deferred *item = &d->items[i];
+
+        if (!is_waiting(item) || (!all && constraint_is_deferred(c, item->event.constraint)))
+            continue;
+        item->done_at = d->count;
+        st = run_deferred(c, s, item);
+    }
+    write_session_close(s);
+    return txn_confirm_error(c->txn, st);
+}
+
 status deferred_checks_run(struct sql_context *c, struct deferred_checks *d)
 {
-    struct arena         *a;
-    struct write_session *s;
-    status                st = STATUS_OK;
+    status st;
 
     if (d == NULL || d->count == 0)
         return STATUS_OK;
-    a = arena_new(d->heap, NULL);
-    s = write_session_new(c, a);
-    txn_step(c->txn);
-    for (size_t i = 0; st_ok(st) && i < d->count; i++)
-        st = run_deferred(c, s, &d->items[i]);
-    write_session_close(s);
-    arena_free(a);
+    st = run_due(c, d, true);
     deferred_checks_cut(d, 0);
-    return txn_confirm_error(c->txn, st);
+    return st;
+}
+
+status deferred_checks_set(struct sql_context *c, const uint32_t *oids, size_t count, bool deferred)
+{
+    struct deferred_checks *d = c->deferred;
+
+    for (size_t i = 0; i < (oids != NULL ? count : 1); i++) {
+        struct deferred *item;
+
+        TRY_RETURN(add_item(d, c->account, &item));
+        item->setting.oid = oids != NULL ? oids[i] : 0;
+        item->setting.is_deferred = deferred;
+        item->setting.earlier = d->last_setting;
+        d->last_setting = d->count;
+    }
+    return deferred ? STATUS_OK : run_due(c, d, false);
 }

@@ -22,16 +22,23 @@ bool may_disclose(const struct sql_context *c, const struct table_desc *t, const
     return true;
 }
 
+bool may_disclose_key(const struct sql_context *c, const struct table_layout *l,
+                      const struct index_layout *ix)
+{
+    int16_t columns[INDEX_KEY_PARTS_MAX] = {0};
+
+    for (size_t i = 0; i < ix->part_count; i++)
+        columns[i] = ix->parts[i].column;
+    return may_disclose(c, l->desc, columns, ix->part_count);
+}
+
 status with_index_key(status st, struct sql_context *c, const struct table_layout *l,
                       const struct index_layout *ix, const datum *parts, const bool *nulls,
                       const char *verdict)
 {
     SCOPED(buf) struct buf text = {0};
-    int16_t                columns[INDEX_KEY_PARTS_MAX] = {0};
 
-    for (size_t i = 0; i < ix->part_count; i++)
-        columns[i] = ix->parts[i].column;
-    if (!may_disclose(c, l->desc, columns, ix->part_count))
+    if (!may_disclose_key(c, l, ix))
         return st;
     buf_init(&text, NULL);
     table_describe_key(c, l, ix, parts, nulls, &text);

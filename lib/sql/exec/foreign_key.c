@@ -10,14 +10,10 @@
 #include "sql/catalog/facts.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
+#include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
 
 enum { EVENTS_KEPT = 1000 };
-
-bool fk_is_deferred(const struct constraint_desc *k)
-{
-    return k->deferrable && k->initially_deferred;
-}
 
 /* ---- the two sides ---- */
 
@@ -49,24 +45,7 @@ static status matches_of(struct write_session *s, const struct table_desc *child
 
 /* ---- noting ---- */
 
-/* The same bytes: 1.0 and 1.00 are equal, but ON UPDATE CASCADE hands on the new one. */
-static bool same_image(const struct type *t, datum a, datum b)
-{
-    switch (t->datum_kind) {
-    case DATUM_BOOL:
-        return a.b == b.b;
-    case DATUM_SLICE:
-        return slice_eq(a.s, b.s);
-    case DATUM_INT:
-    case DATUM_FLOAT:
-        return a.i == b.i;
-    case DATUM_INTERVAL:
-    case DATUM_UUID:
-        break;
-    }
-    return memcmp(&a, &b, sizeof a) == 0;
-}
-
+/* By its bytes: ON UPDATE CASCADE hands on 1.00 for 1.0. */
 static bool image_changed(const struct table_layout *l, const struct table_row *old,
                           const struct table_row *row, const int16_t *columns, size_t count)
 {
@@ -75,7 +54,7 @@ static bool image_changed(const struct table_layout *l, const struct table_row *
 
         if (old->nulls[at] != row->nulls[at])
             return true;
-        if (!old->nulls[at] && !same_image(l->types[at], old->values[at], row->values[at]))
+        if (!old->nulls[at] && !table_same_image(l->types[at], old->values[at], row->values[at]))
             return true;
     }
     return false;
@@ -124,7 +103,7 @@ static datum *take_values(struct arena *a, const struct table_layout *l,
     return values;
 }
 
-static struct fk_event *event_new(struct write_target *t, enum fk_event_kind kind)
+struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind)
 {
     struct write_session *s = t->session;
     struct fk_event      *e = ARENA_NEW(s->a, struct fk_event);
@@ -162,7 +141,7 @@ static bool may_escape(const struct write_target *t, const struct constraint_des
 
     if (!k->validated && d->job != 0 && d->log_key_id == 0)
         return true;
-    return fk_is_deferred(k) && waiting != NULL && deferred_checks_count(waiting) > 0 &&
+    return k->deferrable && waiting != NULL && deferred_checks_count(waiting) > 0 &&
            (k->validated || deferred_checks_on(waiting, d->oid));
 }
 
@@ -181,14 +160,14 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
         (slice_eq(old->key, row->key) || !may_escape(t, k)))
         return STATUS_OK;
     /* A large statement looks at once: what it finds is locked, and need not be remembered. */
-    if (t->session->event_count >= EVENTS_KEPT && !fk_is_deferred(k)) {
+    if (t->session->event_count >= EVENTS_KEPT && !constraint_is_deferred(t->session->c, k)) {
         bool found;
 
         TRY_RETURN(has_parent(t, k, row, &found));
         if (found)
             return STATUS_OK;
     }
-    e = event_new(t, FK_CHILD);
+    e = fk_event_new(t, FK_CHILD);
     e->child = l->desc;
     e->constraint = k;
     e->row_key = arena_copy(t->session->a, row->key);
@@ -207,7 +186,7 @@ static status note_parent(struct write_target *t, const struct table_desc *child
         return STATUS_OK; /* nobody can point at a null */
     if (row != NULL && !image_changed(l, old, row, k->ref_columns, k->column_count))
         return STATUS_OK;
-    e = event_new(t, FK_PARENT);
+    e = fk_event_new(t, FK_PARENT);
     e->child = child;
     e->constraint = k;
     e->deletes = row == NULL;
@@ -222,8 +201,10 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
 {
     const struct table_desc *d = t->plan->layout->desc;
 
+    if (t->session->c->settings.skips_foreign_keys)
+        return STATUS_OK;
     for (size_t i = 0; row != NULL && i < d->constraint_count; i++) {
-        if (d->constraints[i].kind == CONSTRAINT_FOREIGN)
+        if (d->constraints[i].kind == CONSTRAINT_FOREIGN && !d->constraints[i].is_disabled)
             TRY_RETURN(note_child(t, &d->constraints[i], old, row));
     }
     for (size_t i = 0; old != NULL && i < d->inbound_count; i++) {
@@ -232,7 +213,7 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
 
         TRY_RETURN(catalog_table_by_oid(t->session->c->catalog, d->inbound[i].table_oid, &child));
         k = child != NULL ? table_constraint_by_oid(child, d->inbound[i].constraint_oid) : NULL;
-        if (k != NULL)
+        if (k != NULL && !d->inbound[i].is_disabled)
             TRY_RETURN(note_parent(t, child, k, old, row));
     }
     return STATUS_OK;
@@ -442,7 +423,7 @@ static const struct index_layout *child_index(const struct table_layout    *l,
         const struct index_layout *ix = &l->indexes[i];
         size_t                     n = 0;
 
-        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL ||
+        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL || index_is_inverted(ix->desc) ||
             ix->part_count < k->column_count)
             continue;
         for (; n < k->column_count; n++) {
@@ -718,6 +699,8 @@ static status run_parent(struct write_session *s, const struct fk_event *e)
 
 status fk_run(struct write_session *s, struct fk_event *e)
 {
+    if (e->kind == FK_RIVAL)
+        return exclusion_decide(e->target->table, table_index_position(e->target->plan->layout->desc, e->constraint->index_oid), e->row_key);
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
 }
 
@@ -725,7 +708,7 @@ static bool may_wait(const struct fk_event *e)
 {
     enum fk_action action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
 
-    return fk_is_deferred(e->constraint) && (e->kind == FK_CHILD || action == FK_NO_ACTION);
+    return constraint_is_deferred(e->target->session->c, e->constraint) && (e->kind != FK_PARENT || action == FK_NO_ACTION);
 }
 
 status write_session_finish(struct write_session *s)
@@ -743,7 +726,7 @@ status write_session_finish(struct write_session *s)
         s->events_tail = &s->events;
         for (; e != NULL; e = e->next) {
             s->depth = e->depth + 1;
-            if (may_wait(e) && s->c->deferred != NULL)
+            if (may_wait(e))
                 TRY_RETURN(deferred_add(s->c->deferred, e));
             else
                 TRY_RETURN(fk_run(s, e));

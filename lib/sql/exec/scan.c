@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "sql/exec/guard.h"
 #include "sql/exec/spill.h"
+#include "sql/exec/term_search.h"
 #include "sql/types/array.h"
 
 enum {
@@ -32,6 +33,8 @@ struct scan_op {
     struct span       *spans;
     size_t             span_count, span_capacity, span_at;
     struct txn_cursor *cursor;
+    struct term_search *search; /* of an inverted index; NULL: the spans are read */
+    const struct index_layout *index; /* that the spans are of */
     size_t             batch_rows; /* grows: a LIMIT above may want few */
     struct buf         key;
     struct scan_guard  guard;
@@ -73,6 +76,7 @@ static void scan_close(struct op *op)
     struct scan_op *o = (struct scan_op *)op;
 
     txn_cursor_close(o->cursor);
+    term_search_close(o->search);
     for (size_t i = 0; o->finders != NULL && i < op->node->child_count; i++)
         op_close(o->finders[i]);
     table_close(o->table);
@@ -274,6 +278,8 @@ static status scan_rewind(struct op *op)
 
     txn_cursor_close(o->cursor);
     o->cursor = NULL;
+    term_search_close(o->search);
+    o->search = NULL;
     o->spans = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
@@ -302,10 +308,56 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* A null matches nothing. */
+static status add_operands(struct scan_op *o, size_t bound, struct term_condition *out)
+{
+    const struct part_bound *b = &o->op.node->scan.bounds[bound];
+    struct term_operand     *operands = NULL, one = {.name = b->operator_name};
+    struct array_view        view = {0};
+    size_t                   capacity = 0;
+
+    for (size_t i = 0; i < b->value_count; i++) {
+        bool null;
+
+        TRY_RETURN(eval_one(o->values[bound][i], &(struct eval_row){0}, o->op.arena, &one.value, &null));
+        if (b->in_array && !null)
+            TRY_RETURN(array_open(one.value.s, &view));
+        one.type = b->in_array ? view.element : type_by_oid(b->values[i]->type);
+        for (bool more = !null && (!b->in_array || array_next(&view, &one.value, &null)); more;
+             more = b->in_array && array_next(&view, &one.value, &null)) {
+            ARENA_GROW(o->op.arena, operands, out->operand_count, capacity);
+            if (!null)
+                operands[out->operand_count++] = one;
+        }
+    }
+    out->part = b->part;
+    out->operands = operands;
+    return STATUS_OK;
+}
+
+/* If the index cannot narrow the search, the filter gives the same rows from the whole table. */
+static status open_search(struct scan_op *o)
+{
+    const struct plan_scan *s = &o->op.node->scan;
+    struct term_condition  *conditions =
+        ARENA_ARRAY(o->op.arena, struct term_condition, s->bound_count);
+    struct term_request request = {
+        .index = s->index, .conditions = conditions, .condition_count = s->bound_count};
+
+    for (size_t i = 0; i < s->bound_count; i++)
+        TRY_RETURN(add_operands(o, i, &conditions[i]));
+    o->index = &s->layout->indexes[0];
+    add_span(o, SLICE_EMPTY, SLICE_EMPTY);
+    return term_search_open(o->table, &request, o->op.arena, &o->search);
+}
+
 /* Not at the rewind: a bound may run a subquery, which must wait until a row is wanted. */
 static status find_spans(struct scan_op *o)
 {
     o->has_spans = true;
+    o->index = o->op.node->scan.index;
+    if (index_is_inverted(o->index->desc))
+        return open_search(o);
     buf_reset(&o->key);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
     for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
@@ -338,21 +390,12 @@ static void put_row(struct scan_op *o, size_t at)
     }
 }
 
-/* An entry to the row it stands for. */
-static status read_entry(struct scan_op *o, slice key, slice value)
+/* The row that an entry names. */
+static status fetch_row(struct scan_op *o, slice row_key)
 {
     const struct plan_scan *s = &o->op.node->scan;
-    slice                   row_key;
     bool                    found;
 
-    if (o->copies) {
-        key = arena_copy(o->op.rows, key);
-        value = arena_copy(o->op.rows, value);
-    }
-    TRY_RETURN(table_decode_entry(s->layout, s->index, o->op.rows, key, value, s->wanted, &o->row));
-    if (!s->reads_row)
-        return STATUS_OK;
-    row_key = o->row.key;
     TRY_RETURN(table_get(o->table, row_key, o->op.rows, s->wanted, &o->row, &found));
     if (!found)
         return status_new(ST_INDEX_CORRUPT,
@@ -360,6 +403,19 @@ static status read_entry(struct scan_op *o, slice key, slice value)
                           "row that is not there",
                           s->index->desc->name, s->layout->desc->name);
     return STATUS_OK;
+}
+
+/* An entry to the row it stands for. */
+static status read_entry(struct scan_op *o, slice key, slice value)
+{
+    const struct plan_scan *s = &o->op.node->scan;
+
+    if (o->copies) {
+        key = arena_copy(o->op.rows, key);
+        value = arena_copy(o->op.rows, value);
+    }
+    TRY_RETURN(table_decode_entry(s->layout, o->index, o->op.rows, key, value, s->wanted, &o->row));
+    return s->reads_row && o->index == s->index ? fetch_row(o, o->row.key) : STATUS_OK;
 }
 
 static status read_point(struct scan_op *o, const struct span *span, bool *found)
@@ -403,7 +459,7 @@ static status next_point(struct scan_op *o, size_t *count)
 static status open_cursor(struct scan_op *o)
 {
     const struct span *span = next_span(o);
-    struct table_scan  s = {.index = o->op.node->scan.index,
+    struct table_scan  s = {.index = o->index,
                             .start = span->start,
                             .end = span->end,
                             .reverse = o->op.node->scan.reverse};
@@ -435,6 +491,23 @@ static status next_scanned(struct scan_op *o, size_t *count)
     return STATUS_OK;
 }
 
+static status next_searched(struct scan_op *o, size_t *count)
+{
+    while (*count < o->batch_rows) {
+        slice  row_key;
+        status st = term_search_next(o->search, &row_key);
+
+        if (!st_ok(st))
+            return st == STATUS_NO_DATA ? STATUS_OK : st;
+        if (o->op.node->scan.reads_row)
+            TRY_RETURN(fetch_row(o, row_key));
+        else
+            o->row.key = arena_copy(o->op.rows, row_key);
+        put_row(o, (*count)++);
+    }
+    return STATUS_OK;
+}
+
 static status scan_next(struct op *op, const struct batch **out)
 {
     struct scan_op *o = (struct scan_op *)op;
@@ -443,7 +516,9 @@ static status scan_next(struct op *op, const struct batch **out)
     if (!o->has_spans)
         TRY_RETURN(find_spans(o));
     o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    if (o->by_points)
+    if (o->search != NULL)
+        TRY_RETURN(next_searched(o, &count));
+    else if (o->by_points)
         TRY_RETURN(next_point(o, &count));
     else
         TRY_RETURN(next_scanned(o, &count));

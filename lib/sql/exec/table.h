@@ -20,7 +20,14 @@
  * slice. Behind them the value is built as a row's: inexact parts, inexact primary key columns and
  * INCLUDE.
  *
- * Invariant: a PUBLIC index has exactly one entry for each row that fulfils its predicate, and no
+ * Inverted indexes have an entry for each term (terms.h) of each part that is not null:
+ *
+ *     part's position u8 | term | primary key's bytes -> varint size of these bytes
+ *
+ * A GiST index of scalars and an interval, such as (room, during), also has the interval's terms
+ * behind the byte fe and the scalars' terms.
+ *
+ * Invariant: a PUBLIC index has exactly the entries of each row that fulfils its predicate, and no
  * other. table_build.h has the rules for indexes in other states. */
 #ifndef LINERA_SQL_EXEC_TABLE_H
 #define LINERA_SQL_EXEC_TABLE_H
@@ -37,6 +44,7 @@ struct layout_part {
     int16_t            column; /* attnum; 0: expression */
     bool               descending, nulls_first;
     const struct type *type;
+    enum term_kind     terms;
     struct expr       *expression; /* bound over the table's columns, as EXPR_COLUMN of entry 0 */
 };
 
@@ -57,7 +65,7 @@ struct table_layout {
     bool                    *missing_null;
     size_t                   index_count;
     struct index_layout     *indexes;
-    bool                     has_expressions; /* any expression part or predicate */
+    bool                     has_expressions; /* any expression part, predicate or exclusion */
 };
 
 /* Describe a stored table in `a`; the descriptor is borrowed. Binds index expressions and
@@ -80,6 +88,9 @@ void table_row_init(const struct table_layout *l, struct arena *a, struct table_
 /* Expressions that stand alone name the table's columns. Make them slots of such a row: *e is
  * changed in place. */
 void expr_over_row(struct arena *a, const struct table_desc *t, struct expr **e);
+
+/* Whether two values have the same bytes: 1.0 and 1.00 are equal, but not the same. */
+bool table_same_image(const struct type *t, datum a, datum b);
 
 /* A table in use by one statement. Lives in the arena it was opened in. */
 struct table;
@@ -142,6 +153,7 @@ struct table_scan {
     slice                      start, end; /* [start, end) */
     bool                       reverse;
     uint64_t                   limit_hint;
+    bool                       is_current; /* as in struct txn_scan */
 };
 status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
     MUST_CHECK;
@@ -163,7 +175,7 @@ status table_catch_up(struct table *t) MUST_CHECK;
  * set. UNIQUE_VIOLATION with PostgreSQL's text when a key exists. */
 status table_insert(struct table *t, struct table_row *row) MUST_CHECK;
 
-/* As table_insert, but a clash with one of `arbiters` (index OIDs; count 0: any unique index)
+/* As table_insert, but a clash with one of `arbiters` (index OIDs; count 0: any)
  * writes nothing and hands back the clashing row's identity in `a`; *conflict tells. own_command:
  * it was the running statement that wrote it. Other clashes are errors. */
 struct table_conflict {

@@ -20,6 +20,7 @@ struct checker {
     struct table_row    row;
     uint64_t           *buckets;
     bool                is_second_pass;
+    slice               unclaimed; /* the key of an entry, until its row is found to have it */
     uint64_t            version; /* of the descriptor that was checked */
 };
 
@@ -95,38 +96,62 @@ static uint64_t hash_entry(slice key, slice value, bool names_row)
     return XXH3_64bits_withSeed(value.data, value.size, hash);
 }
 
-/* The entry that k->row should have; its key is in k->t->key. */
+/* An entry that k->row should have; its key is in k->t->key. */
 struct expected {
-    bool     exists, names_row;
+    bool     names_row;
     uint64_t hash;
 };
 
-static status expect_entry(struct checker *k, size_t index, struct expected *out)
+typedef status expected_fn(struct checker *k, size_t index, const struct expected *e);
+
+static status expect(struct checker *k, size_t index, bool names_row, expected_fn *fn)
+{
+    uint64_t hash = hash_entry(buf_slice(&k->t->key), buf_slice(&k->t->value), names_row);
+
+    return fn(k, index, &(struct expected){names_row, hash});
+}
+
+static status expect_terms(struct checker *k, size_t index, expected_fn *fn)
+{
+    struct term_list terms;
+
+    TRY_RETURN(terms_of_row(k->t, index, &k->row, &terms));
+    for (size_t i = 0; i < terms.count; i++) {
+        term_entry_encode(k->t, index, terms.items[i], k->row.key);
+        TRY_RETURN(expect(k, index, false, fn));
+    }
+    return STATUS_OK;
+}
+
+/* Call `fn` for each entry of k->row. */
+static status expect_entries(struct checker *k, size_t index, expected_fn *fn)
 {
     struct table              *t = k->t;
     const struct index_layout *ix = &t->layout->indexes[index];
     struct entry               e;
 
-    *out = (struct expected){0};
+    if (index_is_inverted(ix->desc))
+        return expect_terms(k, index, fn);
     TRY_RETURN(entry_compute(t, index, &k->row, &e));
     if (!e.exists)
         return STATUS_OK;
     buf_reset(&t->key);
     buf_reset(&t->value);
     entry_encode(t->layout, ix, &e, &k->row, &t->key, &t->value);
-    out->exists = true;
-    out->names_row = entry_key_is_unique(ix, e.has_null);
-    out->hash = hash_entry(buf_slice(&t->key), buf_slice(&t->value), out->names_row);
-    return STATUS_OK;
+    return expect(k, index, entry_key_is_unique(ix, e.has_null), fn);
 }
 
 /* ---- from rows to entries ---- */
 
-static status look_up_entry(struct checker *k, size_t index, const struct expected *e)
+static status visit_expected(struct checker *k, size_t index, const struct expected *e)
 {
     slice key = buf_slice(&k->t->key), value;
     bool  found;
 
+    if (!k->is_second_pass)
+        k->buckets[e->hash % BUCKETS] += e->hash;
+    if (!k->is_second_pass || k->buckets[e->hash % BUCKETS] == 0)
+        return STATUS_OK;
     TRY_RETURN(txn_get(k->t->txn, key, k->t->scratch, &value, &found));
     if (!found || hash_entry(key, value, e->names_row) != e->hash)
         note(k, found ? INDEX_ENTRY_WRONG : INDEX_ENTRY_MISSING, index, key, true);
@@ -143,26 +168,26 @@ static status visit_row(struct checker *k, slice key, slice value)
             note(k, INDEX_ROW_DAMAGED, 0, key, false);
         return STATUS_OK;
     }
-    for (size_t i = 1; i < d->index_count; i++) {
-        struct expected e = {0};
-
+    for (size_t i = 1; i < d->index_count; i++)
         if (is_checked(k, &d->indexes[i]))
-            TRY_RETURN(expect_entry(k, i, &e));
-        if (e.exists && !k->is_second_pass)
-            k->buckets[e.hash % BUCKETS] += e.hash;
-        else if (e.exists && k->buckets[e.hash % BUCKETS] != 0)
-            TRY_RETURN(look_up_entry(k, i, &e));
-    }
+            TRY_RETURN(expect_entries(k, i, visit_expected));
     return STATUS_OK;
 }
 
 /* ---- from entries to rows ---- */
 
+static status claim_entry(struct checker *k, size_t index, const struct expected *e)
+{
+    (void)index, (void)e;
+    if (slice_eq(buf_slice(&k->t->key), k->unclaimed))
+        k->unclaimed = SLICE_EMPTY;
+    return STATUS_OK;
+}
+
 /* k->row is the decoded entry. */
 static status look_up_row(struct checker *k, size_t index, slice key)
 {
     struct table   *t = k->t;
-    struct expected e = {0};
     slice           value;
     bool            found;
 
@@ -172,9 +197,10 @@ static status look_up_row(struct checker *k, size_t index, slice key)
     TRY_RETURN(txn_get(t->txn, buf_slice(&t->key_old), t->scratch, &value, &found));
     if (found && !decode(k, 0, buf_slice(&t->key_old), value))
         return STATUS_OK; /* the first pass has noted the row */
+    k->unclaimed = key;
     if (found)
-        TRY_RETURN(expect_entry(k, index, &e));
-    if (!e.exists || !slice_eq(buf_slice(&t->key), key))
+        TRY_RETURN(expect_entries(k, index, claim_entry));
+    if (k->unclaimed.size > 0)
         note(k, INDEX_ENTRY_SURPLUS, index, key, true);
     return STATUS_OK;
 }

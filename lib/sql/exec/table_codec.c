@@ -159,9 +159,11 @@ status entry_compute(struct table *t, size_t index, const struct table_row *row,
     const struct index_layout *ix = &t->layout->indexes[index];
     struct eval_row            r;
 
-    set_slots(&r, row);
-    out->exists = true;
+    out->exists = row != NULL;
     out->has_null = false;
+    if (row == NULL)
+        return STATUS_OK;
+    set_slots(&r, row);
     if (ix->predicate != NULL)
         TRY_RETURN(eval_condition(t->evals[index].predicate, &r, t->scratch, &out->exists));
     if (!out->exists)
@@ -179,6 +181,33 @@ status entry_compute(struct table *t, size_t index, const struct table_row *row,
         out->has_null |= out->nulls[i];
     }
     return STATUS_OK;
+}
+
+bool table_same_image(const struct type *t, datum a, datum b)
+{
+    switch (t->datum_kind) {
+    case DATUM_BOOL:
+        return a.b == b.b;
+    case DATUM_SLICE:
+        return slice_eq(a.s, b.s);
+    case DATUM_INT:
+    case DATUM_FLOAT:
+        return a.i == b.i;
+    case DATUM_INTERVAL:
+    case DATUM_UUID:
+        break;
+    }
+    return memcmp(&a, &b, sizeof a) == 0;
+}
+
+bool entries_are_same(const struct index_layout *ix, const struct entry *x, const struct entry *y)
+{
+    for (size_t i = 0; x->exists && y->exists && i < ix->part_count; i++) {
+        if (x->nulls[i] != y->nulls[i] ||
+            (!x->nulls[i] && !table_same_image(ix->parts[i].type, x->values[i], y->values[i])))
+            return false;
+    }
+    return x->exists == y->exists;
 }
 
 bool entry_key_is_unique(const struct index_layout *ix, bool has_null)
@@ -361,6 +390,11 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
     if (!slice_starts_with(key, ix->prefix))
         return corrupt(l, "key");
     memset(row->nulls, true, l->column_count);
+    if (UNLIKELY(index_is_inverted(ix->desc))) {
+        TRY_RETURN(term_entry_row_key(ix, key, value, &row->key));
+        key = row->key;
+        return decode_parts(l, primary, a, &key, row, &has_null);
+    }
     key = slice_from(key, ix->prefix.size);
     if (ix->desc->primary || ix == primary) {
         row->key = key;

@@ -3,12 +3,13 @@
 #define LINERA_SQL_EXEC_TABLE_INTERNAL_H
 
 #include "sql/exec/eval.h"
-#include "sql/exec/table.h"
+#include "sql/exec/terms.h"
 
 /* Evaluators of one index's expressions, over a whole row as slots. */
 struct index_evals {
     struct eval **parts; /* NULL where the part is a column */
     struct eval  *predicate;
+    struct eval **exclusions; /* by part; compiled when they are first needed */
 };
 
 struct table {
@@ -31,9 +32,11 @@ struct entry {
     bool  nulls[INDEX_KEY_PARTS_MAX];
 };
 
-/* Values of the index's parts for a row, expressions computed. */
+/* Values of the index's parts for a row, expressions computed. `row` may be NULL. */
 status entry_compute(struct table *t, size_t index, const struct table_row *row, struct entry *out)
     MUST_CHECK;
+/* Whether both have the same bytes in all parts, or neither exists. */
+bool entries_are_same(const struct index_layout *ix, const struct entry *x, const struct entry *y);
 /* Whole key and value of an entry; row->key must be set. */
 void entry_encode(const struct table_layout *l, const struct index_layout *ix,
                   const struct entry *e, const struct table_row *row, struct buf *key,
@@ -58,6 +61,32 @@ status unique_violation(struct table *t, const struct index_layout *ix, const st
 status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;
 
+/* table_exclusion.c */
+bool operator_is_equality(uint32_t oid);
+
+/* ---- table_terms.c: inverted indexes ---- */
+
+/* The terms of all parts with their heads: sorted, each once, in t->scratch. */
+status MAY_YIELD terms_of_row(struct table *t, size_t index, const struct table_row *row,
+                              struct term_list *out) MUST_CHECK;
+/* Into t->key and t->value. */
+void             term_entry_encode(struct table *t, size_t index, slice term, slice row_key);
+/* *out points into the key. CORRUPT. */
+status term_entry_row_key(const struct index_layout *ix, slice key, slice value, slice *out)
+    MUST_CHECK;
+/* Replace the entries of `old` by those of `row`; either may be NULL. A writer leaves alone the
+ * entries that both have. A job cannot rely on them. */
+status MAY_YIELD terms_change(struct table *t, size_t index, const struct table_row *old,
+                              const struct table_row *row, bool by_job) MUST_CHECK;
+
+/* Grouped terms: those of one part behind the values of the grouping parts. */
+enum { GROUPED_PART = 0xfe };
+size_t grouped_part(const struct index_layout *ix); /* SIZE_MAX: the index has no such terms */
+bool   part_is_grouping(const struct index_layout *ix, size_t part);
+/* In `a`. `values` are by part. */
+slice  group_head(const struct index_layout *ix, const datum *values, struct buf *text,
+                  struct arena *a);
+
 /* ---- table_log.c: what writers do for a table that has a job ---- */
 
 /* Note a change in the change log. `old` is NULL for an insert, `row` for a delete. */
@@ -75,7 +104,7 @@ struct stored_entry {
     slice key, value;
     bool  is_unique; /* the key does not tell the row */
 };
-/* For any index, the primary one too. `row` may be NULL. */
+/* For any ordered index, the primary one too. `row` may be NULL. */
 status entry_of_row(struct table *t, size_t index, const struct table_row *row,
                     struct stored_entry *out) MUST_CHECK;
 

@@ -36,6 +36,7 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
     out->column = in->column;
     out->descending = in->descending;
     out->nulls_first = in->nulls_first;
+    out->terms = in->terms;
     out->type = in->column != 0 ? l->types[in->column - 1] : type_by_oid(in->type);
     if (in->column == 0)
         TRY_RETURN(bind_expression_text(c, a, in->expression_text, l->desc, in->type, -1,
@@ -57,6 +58,8 @@ static void layout_covers(struct arena *a, const struct table_layout *l, struct 
         memset(ix->covers, true, l->column_count);
         return;
     }
+    if (index_is_inverted(ix->desc))
+        return;
     for (size_t i = 0; i < ix->part_count; i++) {
         if (ix->parts[i].column != 0)
             ix->covers[ix->parts[i].column - 1] = true;
@@ -97,6 +100,7 @@ static status layout_index(struct sql_context *c, struct arena *a, struct table_
             bind_expression_text(c, a, d->predicate_text, l->desc, OID_BOOL, -1, &ix->predicate));
         l->has_expressions = true;
     }
+    l->has_expressions |= d->enforces == CONSTRAINT_EXCLUSION;
     ix->prefix = index_prefix(a, l->desc->storage_id, d->key_id);
     return STATUS_OK;
 }
@@ -193,6 +197,7 @@ static status open_evals(struct table *t)
         const struct index_layout *ix = &l->indexes[i];
 
         t->evals[i].parts = ARENA_ARRAY(t->arena, struct eval *, ix->part_count);
+        t->evals[i].exclusions = ARENA_ARRAY(t->arena, struct eval *, ix->part_count);
         for (size_t k = 0; k < ix->part_count; k++) {
             if (ix->parts[k].expression != NULL)
                 TRY_RETURN(compile_over_row(t, ix->parts[k].expression, &t->evals[i].parts[k]));

@@ -65,19 +65,39 @@ static status log_row(struct table *t, slice row_key, const struct table_row *ol
     return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
 }
 
+static status keeps_terms(struct table *t, size_t index, const struct table_row *old,
+                          const struct table_row *row, bool *out)
+{
+    struct entry before, after;
+
+    TRY_RETURN(entry_compute(t, index, old, &before));
+    TRY_RETURN(entry_compute(t, index, row, &after));
+    *out = entries_are_same(&t->layout->indexes[index], &before, &after) &&
+           (!after.exists || slice_eq(old->key, row->key));
+    return STATUS_OK;
+}
+
+static status keeps_ordered(struct table *t, size_t index, const struct table_row *old,
+                            const struct table_row *row, bool *out)
+{
+    struct stored_entry before, after;
+
+    TRY_RETURN(entry_of_row(t, index, old, &before));
+    TRY_RETURN(entry_of_row(t, index, row, &after));
+    *out = entries_equal(&before, &after);
+    return STATUS_OK;
+}
+
 /* An expression that fails for a row fails the job, not the writer. */
 static bool keeps_entry(struct table *t, size_t index, const struct table_row *old,
                         const struct table_row *row)
 {
-    struct stored_entry before, after;
-    status              st = entry_of_row(t, index, old, &before);
+    bool keeps = false;
 
-    if (st_ok(st))
-        st = entry_of_row(t, index, row, &after);
-    if (st_ok(st))
-        return entries_equal(&before, &after);
-    st_clear(st);
-    return false;
+    st_clear(index_is_inverted(t->layout->indexes[index].desc)
+                 ? keeps_terms(t, index, old, row, &keeps)
+                 : keeps_ordered(t, index, old, row, &keeps));
+    return keeps;
 }
 
 status log_change(struct table *t, const struct table_row *old, const struct table_row *row)
@@ -192,6 +212,8 @@ static status change_entry(struct table *t, size_t index, const struct table_row
 {
     struct stored_entry before, after;
 
+    if (index_is_inverted(t->layout->indexes[index].desc))
+        return terms_change(t, index, old, row, by_job);
     TRY_RETURN(table_forgive_old_row(entry_of_row(t, index, old, &before)));
     TRY_RETURN(entry_of_row(t, index, row, &after));
     if (!by_job && entries_equal(&before, &after))

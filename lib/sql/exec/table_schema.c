@@ -65,7 +65,9 @@ status table_read_piece(struct table *t, struct table_piece *p, const bool *want
 /* The columns that the entries of an index are made of; NULL: all. */
 static const bool *columns_of(const struct table *t, size_t index)
 {
-    return t->layout->has_expressions ? NULL : t->layout->indexes[index].covers;
+    const struct index_layout *ix = &t->layout->indexes[index];
+
+    return t->layout->has_expressions || index_is_inverted(ix->desc) ? NULL : ix->covers;
 }
 
 /* ---- filling ---- */
@@ -104,22 +106,39 @@ static status convert(const struct table_copy *copy, const struct table_row *row
     return STATUS_OK;
 }
 
+static status gather_entries(struct filling *f, size_t index, const struct table_row *row)
+{
+    struct table       *t = f->to;
+    struct stored_entry e;
+    struct term_list    terms;
+
+    if (!index_is_inverted(t->layout->indexes[index].desc)) {
+        TRY_RETURN(entry_of_row(t, index, row, &e));
+        if (e.key.size > 0)
+            f->size += entry_batch_add(&f->batches[index], e.key, e.value, e.is_unique);
+        return STATUS_OK;
+    }
+    TRY_RETURN(terms_of_row(t, index, row, &terms));
+    for (size_t i = 0; i < terms.count; i++) {
+        term_entry_encode(t, index, terms.items[i], row->key);
+        f->size +=
+            entry_batch_add(&f->batches[index], buf_slice(&t->key), buf_slice(&t->value), false);
+    }
+    return STATUS_OK;
+}
+
 static status gather_row(void *arg, const struct table_row *row, struct arena *a)
 {
     struct filling     *f = arg;
     struct table_row    converted;
-    struct stored_entry e;
 
     if (f->size > f->size_max)
         return STATUS_NO_DATA;
     if (f->copy != NULL)
         TRY_RETURN(convert(f->copy, row, a, &converted));
     arena_reset(f->to->scratch);
-    for (size_t i = f->first; i < f->end; i++) {
-        TRY_RETURN(entry_of_row(f->to, i, f->copy != NULL ? &converted : row, &e));
-        if (e.key.size > 0)
-            f->size += entry_batch_add(&f->batches[i], e.key, e.value, e.is_unique);
-    }
+    for (size_t i = f->first; i < f->end; i++)
+        TRY_RETURN(gather_entries(f, i, f->copy != NULL ? &converted : row));
     return STATUS_OK;
 }
 
@@ -222,6 +241,8 @@ static status remove_from_copy(struct table *t, size_t index, const struct table
     slice               value, owner;
     bool                found;
 
+    if (index_is_inverted(t->layout->indexes[index].desc))
+        return terms_change(t, index, old, NULL, true);
     TRY_RETURN(table_forgive_old_row(entry_of_row(t, index, old, &e)));
     if (e.key.size == 0 || e.key.size > TXN_KEY_SIZE_MAX)
         return STATUS_OK;
@@ -263,6 +284,10 @@ status table_mend_copy(struct table *t, const struct table_copy *copy,
         return STATUS_OK;
     TRY_RETURN(convert(copy, &row, a, &converted));
     for (size_t i = 0; i < copy->to->layout->index_count; i++) {
+        if (index_is_inverted(copy->to->layout->indexes[i].desc)) {
+            TRY_RETURN(terms_change(copy->to, i, NULL, &converted, true));
+            continue;
+        }
         TRY_RETURN(entry_of_row(copy->to, i, &converted, &e));
         if (e.key.size > 0)
             TRY_RETURN(txn_put(t->txn, e.key, e.value));

@@ -6,6 +6,7 @@
 #include "kv/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/disclose.h"
+#include "sql/exec/table_exclusion.h"
 #include "sql/exec/table_internal.h"
 
 /* ---- texts ---- */
@@ -155,15 +156,23 @@ static status primary_violation(struct table *t, const struct table_row *row)
     return unique_violation(t, &t->layout->indexes[0], &e);
 }
 
-/* Serve the change log and the indexes that are not public. */
-static status keep_unfinished(struct table *t, const struct table_row *old,
+static bool is_plain(const struct index_desc *x)
+{
+    return x->state == INDEX_PUBLIC && !index_is_inverted(x);
+}
+
+/* Serve the other indexes and the change log. */
+static status keep_others(struct table *t, const struct table_row *old,
                               const struct table_row *row)
 {
     const struct table_desc *d = t->layout->desc;
 
-    for (size_t i = 1; i < d->index_count; i++)
+    for (size_t i = 1; i < d->index_count; i++) {
         if (d->indexes[i].state == INDEX_WRITE_ONLY)
             TRY_RETURN(write_only_change(t, i, old, row));
+        else if (d->indexes[i].state == INDEX_PUBLIC && index_is_inverted(&d->indexes[i]))
+            TRY_RETURN(terms_change(t, i, old, row, false));
+    }
     return d->log_key_id != 0 ? log_change(t, old, row) : STATUS_OK;
 }
 
@@ -176,7 +185,7 @@ static status insert_entries(struct table *t, const struct table_row *row, struc
         struct txn_existing        existing;
         struct entry               e;
 
-        if (ix->desc->state != INDEX_PUBLIC)
+        if (!is_plain(ix->desc))
             continue;
         TRY_RETURN(entry_compute(t, i, row, &e));
         if (!e.exists)
@@ -205,7 +214,7 @@ status table_insert(struct table *t, struct table_row *row)
         TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
     }
     TRY_RETURN(insert_entries(t, row, t->scratch));
-    return keep_unfinished(t, NULL, row);
+    return keep_others(t, NULL, row);
 }
 
 /* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
@@ -249,10 +258,12 @@ status table_insert_or_find(struct table *t, struct table_row *row, const uint32
     for (size_t i = 0; i < l->index_count && !out->found; i++) {
         const struct index_desc *d = l->indexes[i].desc;
 
-        if (!d->unique || (i == 0 && d->part_count == 0) || d->state == INDEX_LOGGED ||
-            !is_arbiter(d, arbiters, arbiter_count))
+        if (d->part_count == 0 || d->state == INDEX_LOGGED || !is_arbiter(d, arbiters, arbiter_count))
             continue;
-        TRY_RETURN(probe_unique(t, i, row, a, out));
+        if (d->enforces != 0)
+            TRY_RETURN(exclusion_probe(t, i, row, a, out));
+        else if (d->unique)
+            TRY_RETURN(probe_unique(t, i, row, a, out));
     }
     return out->found ? STATUS_OK : table_insert(t, row);
 }
@@ -284,13 +295,13 @@ status table_delete(struct table *t, const struct table_row *old)
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
 
-        if (l->indexes[i].desc->state != INDEX_PUBLIC)
+        if (!is_plain(l->indexes[i].desc))
             continue;
         TRY_RETURN(entry_compute(t, i, old, &e));
         if (e.exists)
             TRY_RETURN(delete_entry(t, &l->indexes[i], &e, old));
     }
-    TRY_RETURN(keep_unfinished(t, old, NULL));
+    TRY_RETURN(keep_others(t, old, NULL));
     return delete_primary(t, old->key);
 }
 
@@ -359,7 +370,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         TRY_RETURN(move_primary(t, old, row));
     }
     for (size_t i = 1; i < l->index_count; i++)
-        if (l->indexes[i].desc->state == INDEX_PUBLIC)
+        if (is_plain(l->indexes[i].desc))
             TRY_RETURN(update_entry(t, i, old, row));
-    return keep_unfinished(t, old, row);
+    return keep_others(t, old, row);
 }

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/bind/bind.h"
 #include "sql/exec/disclose.h"
+#include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
 
 /* ---- plans ---- */
@@ -112,6 +113,8 @@ status write_target_open(struct write_session *s, const struct write_plan *p,
     t->session = s;
     t->plan = p;
     t->has_fks = has_fks(p->layout->desc);
+    for (size_t i = 1; i < p->layout->index_count; i++)
+        t->has_exclusions |= p->layout->indexes[i].desc->enforces != 0;
     t->eval = (struct eval_context){.c = s->c, .arena = s->a, .batch_rows = 1};
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
@@ -212,23 +215,76 @@ status write_generate(struct write_target *t, struct arena *scratch, struct tabl
 
 /* ---- writing ---- */
 
+static status check_exclusions(struct write_target *t, const struct table_row *old,
+                               const struct table_row *row)
+{
+    const struct table_desc *d = t->plan->layout->desc;
+
+    for (size_t i = 0; i < d->constraint_count; i++) {
+        const struct constraint_desc *k = &d->constraints[i];
+        bool                          is_open = false;
+        struct fk_event              *e;
+
+        if (k->kind != CONSTRAINT_EXCLUSION && !(constraint_owns_index(k->kind) && k->deferrable))
+            continue;
+        TRY_RETURN(exclusion_check(t->table, table_index_position(d, k->index_oid), old, row,
+                                   k->deferrable ? &is_open : NULL));
+        if (!is_open)
+            continue;
+        e = fk_event_new(t, FK_RIVAL);
+        e->child = d;
+        e->constraint = k;
+        e->row_key = arena_copy(t->session->a, row->key);
+    }
+    return STATUS_OK;
+}
+
+/* What follows each change of a row. */
+static status note_change(struct write_target *t, const struct table_row *old,
+                          const struct table_row *row)
+{
+    if (t->has_exclusions)
+        TRY_RETURN(check_exclusions(t, old, row));
+    return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
+}
+
+static status refuse_deferrable_arbiter(const struct write_target *t, const uint32_t *arbiters,
+                                        size_t count)
+{
+    const struct table_desc *d = t->plan->layout->desc;
+
+    for (size_t i = 0; i < d->constraint_count; i++) {
+        const struct constraint_desc *k = &d->constraints[i];
+        bool                          is_arbiter = count == 0;
+
+        for (size_t j = 0; j < count; j++)
+            is_arbiter |= arbiters[j] == k->index_oid;
+        if (is_arbiter && k->deferrable && constraint_owns_index(k->kind))
+            return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
+                                              "constraints/exclusion constraints as arbiters");
+    }
+    return STATUS_OK;
+}
+
 status write_insert(struct write_target *t, struct table_row *row)
 {
     TRY_RETURN(table_insert(t->table, row));
-    return t->has_fks ? fk_note(t, NULL, row) : STATUS_OK;
+    return note_change(t, NULL, row);
 }
 
 status write_insert_or_find(struct write_target *t, struct table_row *row, const uint32_t *arbiters,
                             size_t arbiter_count, struct arena *a, struct table_conflict *out)
 {
+    if (t->has_exclusions)
+        TRY_RETURN(refuse_deferrable_arbiter(t, arbiters, arbiter_count));
     TRY_RETURN(table_insert_or_find(t->table, row, arbiters, arbiter_count, a, out));
-    return t->has_fks && !out->found ? fk_note(t, NULL, row) : STATUS_OK;
+    return out->found ? STATUS_OK : note_change(t, NULL, row);
 }
 
 status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
 {
     TRY_RETURN(table_update(t->table, old, row));
-    return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
+    return note_change(t, old, row);
 }
 
 bool write_delete_needs_columns(const struct write_target *t)
@@ -241,5 +297,5 @@ bool write_delete_needs_columns(const struct write_target *t)
 status write_delete(struct write_target *t, const struct table_row *old)
 {
     TRY_RETURN(table_delete(t->table, old));
-    return t->has_fks ? fk_note(t, old, NULL) : STATUS_OK;
+    return note_change(t, old, NULL);
 }

@@ -63,15 +63,19 @@ bool   write_delete_needs_columns(const struct write_target *t);
  * to the end of the transaction. */
 status write_session_finish(struct write_session *s) MUST_CHECK;
 
-/* Before a commit: check what was deferred (c->deferred). Also SET CONSTRAINTS ... IMMEDIATE. */
+/* Before a commit: check what was deferred (c->deferred). */
 struct deferred_checks;
 struct deferred_checks *deferred_checks_new(struct heap *heap);
 void                    deferred_checks_free(struct deferred_checks *d); /* accepts NULL */
 /* Check all and forget them; on an error the transaction must be rolled back. */
 status deferred_checks_run(struct sql_context *c, struct deferred_checks *d) MUST_CHECK;
-/* A rollback, also to a savepoint: forget the checks noted since there were `count`. */
+/* SET CONSTRAINTS, for the constraints with these OIDs, or for all if `oids` is NULL. Checks that
+ * wait for a constraint which becomes immediate are run. */
+status deferred_checks_set(struct sql_context *c, const uint32_t *oids, size_t count, bool deferred)
+    MUST_CHECK;
 /* Whether checks wait for rows of the table that were changed. */
 bool   deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid);
+/* A rollback, also to a savepoint: undo what happened since the count was `count`. */
 size_t deferred_checks_count(const struct deferred_checks *d);
 void   deferred_checks_cut(struct deferred_checks *d, size_t count);
 

@@ -7,10 +7,11 @@
 
 enum { CASCADE_DEPTH_MAX = 256 };
 
-/* What a foreign key wants to be looked at when the statement ends. */
+/* What a constraint wants to be looked at when the statement ends. */
 enum fk_event_kind {
     FK_CHILD,  /* a row points somewhere: does its parent exist? */
     FK_PARENT, /* a row that others may point at is gone, or has another key */
+    FK_RIVAL,  /* a row may conflict with another under a deferrable key or exclusion constraint */
 };
 
 struct fk_event {
@@ -23,7 +24,7 @@ struct fk_event {
     bool                          deletes;
     datum                        *new_values; /* NULL when the row is deleted */
     bool                         *new_nulls;
-    slice                         row_key; /* CHILD: the row, to see whether it is still there */
+    slice                         row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
     int                           depth;
 };
 
@@ -33,7 +34,7 @@ struct write_target {
     struct table            *table;
     struct eval_context      eval;
     struct eval            **checks, **generated;
-    bool                     has_fks;
+    bool                     has_fks, has_exclusions;
     struct write_target     *next;
     struct arena            *scratch;
 };
@@ -56,7 +57,10 @@ status write_target_for(struct write_session *s, const struct table_desc *t,
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
     MUST_CHECK;
 status fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
-bool   fk_is_deferred(const struct constraint_desc *k);
+/* Queue an event for the end of the statement. */
+struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
+/* Whether the constraint is checked at the commit, as things stand. */
+bool constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
 

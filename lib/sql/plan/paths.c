@@ -2,7 +2,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/plan/planner_internal.h"
+#include "sql/exec/terms.h"
+#include "sql/plan/joins_internal.h"
 
 static double clamp_rows(double rows)
 {
@@ -350,6 +351,67 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
     return false;
 }
 
+/* ---- inverted indexes ---- */
+
+/* `part op value` in either writing, for an operator that the part's terms serve. */
+static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
+                           struct expr *e, uint64_t outer_rels, struct part_bound *b)
+{
+    struct expr *value;
+    char         order;
+
+    if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.arg_count != 2 ||
+        (p->terms == TERMS_SCALAR && !comparison_with_part(lv, r, p, e, outer_rels, &order, &value)))
+        return false;
+    for (int side = 0; side < 2; side++) {
+        b->operator_name = terms_operator(p->terms, e->call.op->name, side == 1);
+        b->values = &e->call.args[1 - side];
+        b->value_count = 1;
+        if (b->operator_name != NULL && matches_part(lv, r, p, e->call.args[side]) &&
+            usable_value(lv, b->values[0], outer_rels))
+            return true;
+    }
+    return false;
+}
+
+static bool match_list(struct level *lv, const struct rel *r, const struct layout_part *p,
+                       struct expr *e, uint64_t outer_rels, struct part_bound *b)
+{
+    if (p->terms != TERMS_SCALAR ||
+        !(match_in(lv, r, p, e, outer_rels, b) || match_or(lv, r, p, e, outer_rels, b)))
+        return false;
+    b->operator_name = "=";
+    return true;
+}
+
+/* Each condition on any part narrows the search. The rows are tested again. */
+static void match_terms(struct level *lv, const struct rel *r, const struct index_layout *ix,
+                        const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
+{
+    m->all_equal = false;
+    for (size_t i = 0; i < conds->count && m->bound_count < ARRAY_LEN(m->bounds); i++) {
+        struct expr *e = conds->items[i];
+
+        for (size_t part = 0; part < ix->part_count; part++) {
+            struct part_bound b = {0};
+
+            if (!match_operator(lv, r, &ix->parts[part], e, outer_rels, &b) &&
+                !match_list(lv, r, &ix->parts[part], e, outer_rels, &b))
+                continue;
+            b.kind = PART_TERMS;
+            b.part = part;
+            m->bounds[m->bound_count++] = b;
+            m->selectivity *= ix->parts[part].terms == TERMS_SCALAR ? selectivity(lv, e) : 0.005;
+            m->seeks++;
+            exprs_add(lv->p->a, &m->used, e);
+            exprs_add(lv->p->a, &m->loose, e);
+            break;
+        }
+    }
+}
+
+/* ---- all indexes ---- */
+
 static void match_index(struct level *lv, const struct rel *r, const struct index_layout *ix,
                         const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
 {
@@ -357,6 +419,10 @@ static void match_index(struct level *lv, const struct rel *r, const struct inde
     m->selectivity = 1;
     m->seeks = 1;
     m->all_equal = true;
+    if (index_is_inverted(ix->desc)) {
+        match_terms(lv, r, ix, conds, outer_rels, m);
+        return;
+    }
     for (size_t i = 0; i < ix->part_count; i++) {
         if (match_point(lv, r, ix, &ix->parts[i], conds, outer_rels, m))
             continue;
@@ -432,7 +498,7 @@ static void scan_order(struct level *lv, struct rel *r, const struct index_layou
 {
     size_t fixed = 0;
 
-    if (m->has_in)
+    if (m->has_in || index_is_inverted(ix->desc))
         return;
     while (fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
         fixed++;
@@ -449,6 +515,17 @@ static void scan_order(struct level *lv, struct rel *r, const struct index_layou
                 k->nulls_first = lv->wanted.keys[w].nulls_first;
         }
     }
+}
+
+/* By enable_... = off. Either of PostgreSQL's two ways to use an index allows most of ours. */
+static bool is_switched_off(const struct sql_settings *settings, const struct plan_scan *s)
+{
+    if (index_is_inverted(s->index->desc))
+        return settings->no_bitmapscan &&
+               (settings->no_indexscan || s->index->desc->method == METHOD_GIN);
+    if (s->index == &s->layout->indexes[0] && s->bound_count == 0)
+        return settings->no_seqscan;
+    return settings->no_indexscan && settings->no_bitmapscan;
 }
 
 static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct index_layout *ix,
@@ -490,6 +567,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     n->total = m->seeks * COST_SEEK + matched * COST_ROW +
                (s->covering ? 0 : matched * COST_LOOKUP) +
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
+    n->total += avoided(is_switched_off(&lv->p->c->settings, s));
     scan_order(lv, r, ix, m, reverse, n);
     return n;
 }
@@ -589,7 +667,7 @@ static struct plan_node *first_row_path(struct level *lv, struct rel *r,
     struct plan_node  *n;
     size_t             at = 0;
 
-    if (!index_is_usable(lv, r, ix))
+    if (!index_is_usable(lv, r, ix) || index_is_inverted(ix->desc))
         return NULL;
     match_index(lv, r, ix, &r->quals, 0, &m);
     while (at < m.bound_count && m.bounds[at].kind != PART_RANGE)
@@ -642,6 +720,8 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     if (!index_is_usable(lv, r, ix))
         return;
     match_index(lv, r, ix, &r->quals, 0, &m);
+    if (m.bound_count == 0 && index_is_inverted(ix->desc))
+        return;
     n = scan_node(lv, r, ix, &m, &r->quals, false);
     if (m.bound_count > 0 || ix == &r->layout->indexes[0] || n->scan.covering || order_helps(lv, n))
         path_add(lv, out, n);

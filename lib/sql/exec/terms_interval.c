@@ -1,0 +1,132 @@
+/* Terms of values that cover a part of a line: ranges, networks, figures.
+ *
+ * A value is mapped to a closed interval of 64-bit numbers, by a function that never reverses an
+ * order. Its one term is
+ *
+ *     level u8 | low end u64be
+ *
+ * where the level is the smallest for which the interval is shorter than 4^level. So an interval of
+ * that level can meet [low, high] only if it begins between low - 4^level and high. */
+#include <math.h>
+
+#include "sql/exec/terms.h"
+#include "sql/types/geometry.h"
+#include "sql/types/network.h"
+
+enum { LEVEL_MAX = 32, TERM_SIZE = 1 + sizeof(uint64_t) };
+
+#define SIGN_BIT (UINT64_C(1) << 63)
+
+struct extent {
+    uint64_t low, high;
+};
+
+static const struct extent whole_line = {0, UINT64_MAX};
+
+static uint64_t length_max(unsigned level)
+{
+    return level == LEVEL_MAX ? UINT64_MAX : (UINT64_C(1) << 2 * level) - 1;
+}
+
+static slice extent_term(char bytes[TERM_SIZE], unsigned level, uint64_t low)
+{
+    bytes[0] = (char)level;
+    put_u64be(bytes + 1, low);
+    return slice_make(bytes, TERM_SIZE);
+}
+
+static void add_extent(const struct term_maker *m, struct extent e)
+{
+    char     bytes[TERM_SIZE];
+    unsigned level = 0;
+
+    while (e.high - e.low > length_max(level))
+        level++;
+    terms_add(m, extent_term(bytes, level, e.low));
+}
+
+/* An open group with a span for each level. */
+static struct term_query *meeting(const struct term_maker *m, struct extent e)
+{
+    struct term_query *group = query_group(m);
+
+    for (unsigned level = 0; level <= LEVEL_MAX; level++) {
+        char low[TERM_SIZE], high[TERM_SIZE];
+
+        query_add(m, group,
+                  query_span(m, extent_term(low, level, e.low - MIN(e.low, length_max(level))),
+                             extent_term(high, level, e.high)));
+    }
+    return group;
+}
+
+static uint64_t place_of_double(double f)
+{
+    uint64_t bits;
+
+    if (isnan(f))
+        return UINT64_MAX;
+    f += 0.0; /* -0 is 0 */
+    memcpy(&bits, &f, sizeof bits);
+    return (bits & SIGN_BIT) != 0 ? ~bits : bits | SIGN_BIT;
+}
+
+/* ---- networks: the first 64 bits of their addresses ---- */
+
+static struct extent network_extent(datum value)
+{
+    struct inet n = inet_network(inet_unpack(value));
+    unsigned    width = n.size == INET_V4_SIZE ? 32 : 64;
+    uint64_t    low = 0;
+
+    for (unsigned i = 0; i < width / 8; i++)
+        low = low << 8 | n.address[i];
+    return (struct extent){low, n.bits >= width ? low : low | UINT64_MAX >> (64 - width + n.bits)};
+}
+
+status network_terms(const struct term_maker *m, datum value)
+{
+    add_extent(m, network_extent(value));
+    return STATUS_OK;
+}
+
+status network_query(const struct term_maker *m, const struct term_operand *o,
+                     struct term_query **out)
+{
+    *out = query_any_of(meeting(m, network_extent(o->value)));
+    return STATUS_OK;
+}
+
+/* ---- figures: their shadow on the x axis ---- */
+
+static struct extent shape_extent(const struct type *t, datum value, double margin)
+{
+    double low = INFINITY, high = -INFINITY;
+
+    if (t->oid != OID_POINT && t->oid != OID_BOX && t->oid != OID_POLYGON && t->oid != OID_CIRCLE)
+        return whole_line;
+    for (size_t i = 0; i < geometry_point_count(value); i++) {
+        double x = geometry_point(value, i).x;
+        double radius = t->oid == OID_CIRCLE ? geometry_number(value, 2) : 0;
+
+        if (!isfinite(x) || !isfinite(radius))
+            return whole_line;
+        radius += margin * (1 + fabs(x) + radius);
+        low = fmin(low, x - radius);
+        high = fmax(high, x + radius);
+    }
+    return (struct extent){place_of_double(low), place_of_double(high)};
+}
+
+status shape_terms(const struct term_maker *m, datum value)
+{
+    add_extent(m, shape_extent(m->part->type, value, 0));
+    return STATUS_OK;
+}
+
+status shape_query(const struct term_maker *m, const struct term_operand *o,
+                   struct term_query **out)
+{
+    *out = query_any_of(meeting(m, shape_extent(o->type, o->value, 2 * GEOMETRY_TOLERANCE)));
+    return STATUS_OK;
+}
