@@ -113,6 +113,9 @@ static status check_constraint(const struct table_desc *t, const struct constrai
             return damaged(t, "a constraint on something that is not there");
     if (c->name == NULL || !are_columns(t, c->on_delete_set, c->on_delete_set_count))
         return damaged(t, "a constraint on something that is not there");
+    if (constraint_owns_index(c->kind) && table_index_position(t, c->index_oid) == t->index_count &&
+        (c->kind == CONSTRAINT_EXCLUSION || c->deferrable))
+        return damaged(t, "a constraint without its index");
     switch (c->kind) {
     case CONSTRAINT_PRIMARY:
     case CONSTRAINT_UNIQUE:

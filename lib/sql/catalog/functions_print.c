@@ -2,6 +2,9 @@
  * pg_get_viewdef(). The texts are what psql shows and pg_dump writes, so they are PostgreSQL's to
  * the blank. */
 #include "sql/bind/bind.h"
+#include "sql/catalog/change.h"
+#include "sql/catalog/index_class.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
@@ -137,49 +140,135 @@ static status put_part(struct fn_call *call, struct buf *out, const struct table
     return STATUS_OK;
 }
 
-static void put_order(struct buf *out, const struct index_part *p)
+/* " WITH (a='1', b=off)" and the like, from "a=1,b=off" or NULL. */
+static void put_options(struct buf *out, const char *opening, const char *text)
+{
+    if (text == NULL)
+        return;
+    buf_append_cstr(out, opening);
+    for (const char *at = text; at[0] != '\0';) {
+        slice                  name = slice_make(at, strcspn(at, "="));
+        slice                  value = slice_from(slice_make(at, strcspn(at, ",")), name.size + 1);
+        SCOPED(buf) struct buf quoted = {0};
+
+        reg_quote_identifier(value, &quoted);
+        buf_printf(out, quoted.size == value.size ? "%s%.*s=%.*s" : "%s%.*s='%.*s'",
+                   at != text ? ", " : "", SLICE_FMT(name), SLICE_FMT(value));
+        at += strcspn(at, ",");
+        at += at[0] == ',';
+    }
+    buf_append_cstr(out, ")");
+}
+
+/* The schema of an extension's object, where the search path does not have it; else NULL. */
+static const char *hidden_schema(struct fn_call *call, uint32_t oid)
+{
+    struct catalog_view       *v = call->context->catalog;
+    uint32_t                   schema = oid >= OID_FIRST_EXTENSION ? catalog_builtin_schema(v, oid) : 0;
+    const struct object       *o = schema != 0 ? view_peek(v, OBJECT_SCHEMA, schema) : NULL;
+    const struct schema_desc **path;
+    size_t                     count = 0;
+
+    if (o == NULL)
+        return NULL;
+    st_clear(catalog_search_path(v, call->arena, true, &path, &count));
+    for (size_t i = 0; i < count; i++)
+        if (path[i]->oid == schema)
+            return NULL;
+    return o->schema->name;
+}
+
+static void put_class(struct fn_call *call, struct buf *out, const struct index_desc *x,
+                      const struct index_part *p)
+{
+    const struct index_class *k =
+        index_class_find(call->context->catalog, x->method, p->operator_class, p->type);
+    const char *schema = k != NULL ? hidden_schema(call, k->oid) : NULL;
+
+    if (k == NULL)
+        return;
+    buf_append_cstr(out, " ");
+    if (schema != NULL) {
+        put_name(out, schema);
+        buf_append_cstr(out, ".");
+    }
+    put_name(out, k->name);
+    put_options(out, " (", p->class_options);
+}
+
+static void put_exclusion(struct fn_call *call, struct buf *out, uint32_t oid)
+{
+    const struct operator_def *op = operator_by_oid(oid);
+    const char                *schema = hidden_schema(call, oid);
+
+    if (op == NULL)
+        return;
+    buf_append_cstr(out, " WITH ");
+    if (schema != NULL) {
+        buf_append_cstr(out, "OPERATOR(");
+        put_name(out, schema);
+    }
+    buf_printf(out, schema != NULL ? ".%s)" : "%s", op->name);
+}
+
+static void put_order(struct fn_call *call, struct buf *out, const struct index_desc *x,
+                      const struct index_part *p)
 {
     if (p->collation != 0) {
         buf_append_cstr(out, " COLLATE ");
         put_name(out, collation_name(p->collation));
     }
-    if (p->operator_class != NULL)
-        buf_printf(out, " %s", p->operator_class);
+    if (p->operator_class != NULL || p->class_options != NULL)
+        put_class(call, out, x, p);
     if (p->descending)
         buf_append_cstr(out, p->nulls_first ? " DESC" : " DESC NULLS LAST");
     else if (p->nulls_first)
         buf_append_cstr(out, " NULLS FIRST");
 }
 
-static status put_index(struct fn_call *call, struct buf *out, const struct table_desc *t,
-                        const struct index_desc *x, bool pretty)
+static void put_includes(struct buf *out, const struct table_desc *t, const struct index_desc *x)
+{
+    if (x->include_count == 0)
+        return;
+    buf_append_cstr(out, " INCLUDE (");
+    put_columns(out, t, x->include, x->include_count);
+    buf_append_cstr(out, ")");
+}
+
+/* From USING on, as CREATE INDEX or as EXCLUDE has it. */
+static status put_using(struct fn_call *call, struct buf *out, const struct table_desc *t,
+                        const struct index_desc *x, bool pretty, bool as_exclusion)
 {
     SCOPED(buf) struct buf predicate = {0};
 
-    buf_printf(out, "CREATE %sINDEX ", x->unique ? "UNIQUE " : "");
-    put_name(out, x->name);
-    buf_append_cstr(out, " ON ");
-    put_relation(call, out, t, !pretty);
-    buf_append_cstr(out, " USING btree (");
+    buf_printf(out, " USING %s (", index_method_def(x->method)->name);
     for (size_t i = 0; i < x->part_count; i++) {
         buf_append_cstr(out, i > 0 ? ", " : "");
         TRY_RETURN(put_part(call, out, t, &x->parts[i], pretty));
-        put_order(out, &x->parts[i]);
+        put_order(call, out, x, &x->parts[i]);
+        if (as_exclusion)
+            put_exclusion(call, out, x->parts[i].exclusion_operator);
     }
     buf_append_cstr(out, ")");
-    if (x->include_count > 0) {
-        buf_append_cstr(out, " INCLUDE (");
-        put_columns(out, t, x->include, x->include_count);
-        buf_append_cstr(out, ")");
-    }
+    put_includes(out, t, x);
     if (x->nulls_not_distinct)
         buf_append_cstr(out, " NULLS NOT DISTINCT");
+    put_options(out, " WITH (", x->options_text);
     if (x->predicate_text != NULL) {
         TRY_RETURN(print_stored(call, x->predicate_text, t, pretty, &predicate));
-        buf_append_cstr(out, " WHERE ");
-        buf_append_slice(out, buf_slice(&predicate));
+        buf_printf(out, as_exclusion ? " WHERE (%s)" : " WHERE %s", buf_cstr(&predicate));
     }
     return STATUS_OK;
+}
+
+static status put_index(struct fn_call *call, struct buf *out, const struct table_desc *t,
+                        const struct index_desc *x, bool pretty)
+{
+    buf_printf(out, "CREATE %sINDEX ", index_is_unique_key(x) ? "UNIQUE " : "");
+    put_name(out, x->name);
+    buf_append_cstr(out, " ON ");
+    put_relation(call, out, t, !pretty);
+    return put_using(call, out, t, x, pretty, false);
 }
 
 static bool find_index(struct fn_call *call, uint32_t oid, const struct table_desc **t,
@@ -306,18 +395,17 @@ static void put_foreign_key(struct fn_call *call, struct buf *out, const struct 
 
 static void put_key(struct buf *out, const struct table_desc *t, const struct constraint_desc *c)
 {
-    buf_append_cstr(out, c->kind == CONSTRAINT_PRIMARY ? "PRIMARY KEY (" : "UNIQUE (");
+    size_t                   position = table_index_position(t, c->index_oid);
+    const struct index_desc *x = position < t->index_count ? &t->indexes[position] : NULL;
+
+    buf_append_cstr(out, c->kind == CONSTRAINT_PRIMARY ? "PRIMARY KEY" : "UNIQUE");
+    if (c->kind == CONSTRAINT_UNIQUE && x != NULL && x->nulls_not_distinct)
+        buf_append_cstr(out, " NULLS NOT DISTINCT");
+    buf_append_cstr(out, " (");
     put_columns(out, t, c->columns, c->column_count);
     buf_append_cstr(out, ")");
-    for (size_t i = 0; i < t->index_count; i++) {
-        const struct index_desc *x = &t->indexes[i];
-
-        if (x->oid != c->index_oid || x->include_count == 0)
-            continue;
-        buf_append_cstr(out, " INCLUDE (");
-        put_columns(out, t, x->include, x->include_count);
-        buf_append_cstr(out, ")");
-    }
+    if (x != NULL)
+        put_includes(out, t, x);
 }
 
 static status put_constraint(struct fn_call *call, struct buf *out, const struct table_desc *t,
@@ -328,8 +416,11 @@ static status put_constraint(struct fn_call *call, struct buf *out, const struct
     switch (c->kind) {
     case CONSTRAINT_PRIMARY:
     case CONSTRAINT_UNIQUE:
-    case CONSTRAINT_EXCLUSION:
         put_key(out, t, c);
+        break;
+    case CONSTRAINT_EXCLUSION:
+        buf_append_cstr(out, "EXCLUDE");
+        TRY_RETURN(put_using(call, out, t, &t->indexes[table_index_position(t, c->index_oid)], pretty, true));
         break;
     case CONSTRAINT_FOREIGN:
         put_foreign_key(call, out, t, c);

@@ -2,10 +2,11 @@
  * pg_description: what is in table descriptors. */
 #include "sql/catalog/policy.h"
 #include "sql/catalog/aclitem.h"
+#include "sql/catalog/index_class.h"
 #include "sql/catalog/statistics.h"
 #include "sql/func/function.h"
 
-enum { AM_HEAP = 2, AM_BTREE = 403 };
+enum { AM_HEAP = 2 };
 
 /* pg_class.oid of the system tables that others point at. */
 enum {
@@ -161,12 +162,14 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
     row_text(r, COLUMN_AT(pg_class, relname), x->name);
     row_int(r, COLUMN_AT(pg_class, relnamespace), t->schema_oid);
     row_int(r, COLUMN_AT(pg_class, relowner), t->owner_oid);
-    row_int(r, COLUMN_AT(pg_class, relam), AM_BTREE);
+    row_int(r, COLUMN_AT(pg_class, relam), index_method_def(x->method)->oid);
     row_int(r, COLUMN_AT(pg_class, relfilenode), x->oid);
     row_char(r, COLUMN_AT(pg_class, relkind), RELATION_INDEX);
     row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)(x->part_count + x->include_count));
     row_char(r, COLUMN_AT(pg_class, relreplident), 'n');
+    if (x->options_text != NULL)
+        TRY_RETURN(row_input(r, COLUMN_AT(pg_class, reloptions), arena_printf(r->a, "{%s}", x->options_text)));
     return row_end(r);
 }
 
@@ -310,41 +313,6 @@ status scan_pg_attrdef(struct rows *r)
 
 /* ---- pg_index ---- */
 
-/* The btree class of that name, or the default one of the type: fixed OIDs of PostgreSQL. */
-static int64_t operator_class(const char *name, uint32_t type)
-{
-    static const struct {
-        uint32_t    oid, type;
-        const char *name;
-        bool        is_default;
-    } classes[] = {
-#define AM(oid, name, handler, type)
-#define OPFAMILY(oid, am, name)
-#define OPCLASS(oid_, am, name_, family, type_, is_default_)                                       \
-    {(am) == AM_BTREE ? (oid_) : 0, (type_), #name_, (is_default_)},
-#define AMOP(oid, family, left, right, strategy, op, am)
-#define COLLATION(oid, name, collate, provider)
-#include "sql/catalog/rows.def"
-#undef AM
-#undef OPFAMILY
-#undef OPCLASS
-#undef AMOP
-#undef COLLATION
-    };
-    const struct type *t = type_by_oid(type);
-
-    if (type == OID_VARCHAR)
-        type = OID_TEXT;
-    if (t != NULL && t->element_oid != 0)
-        type = OID_ANYARRAY;
-    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
-        if (classes[i].oid != 0 &&
-            (name != NULL ? strcmp(classes[i].name, name) == 0
-                          : classes[i].is_default && classes[i].type == type))
-            return classes[i].oid;
-    return 0;
-}
-
 static status index_vectors(struct rows *r, const struct table_desc *t, const struct index_desc *x)
 {
     int64_t keys[2 * INDEX_KEY_PARTS_MAX], classes[INDEX_KEY_PARTS_MAX];
@@ -353,9 +321,10 @@ static status index_vectors(struct rows *r, const struct table_desc *t, const st
     for (size_t i = 0; i < x->part_count; i++) {
         const struct index_part *p = &x->parts[i];
         const struct type       *type = type_by_oid(p->type);
+        const struct index_class *k = index_class_find(r->v, x->method, p->operator_class, p->type);
 
         keys[i] = p->column;
-        classes[i] = operator_class(p->operator_class, p->type);
+        classes[i] = k != NULL ? k->oid : 0;
         options[i] = (p->descending ? 1 : 0) | (p->nulls_first ? 2 : 0);
         collations[i] = p->collation != 0 ? p->collation
                         : p->column != 0  ? t->columns[p->column - 1].collation
@@ -382,6 +351,14 @@ static const char *index_expressions(struct arena *a, const struct index_desc *x
     return text;
 }
 
+static bool is_deferrable(const struct table_desc *t, const struct index_desc *x)
+{
+    for (size_t i = 0; x->enforces != 0 && i < t->constraint_count; i++)
+        if (t->constraints[i].index_oid == x->oid)
+            return t->constraints[i].deferrable;
+    return false;
+}
+
 static status index_row(struct rows *r, const struct table_desc *t, const struct index_desc *x)
 {
     bool public = x->state == INDEX_PUBLIC;
@@ -391,11 +368,11 @@ static status index_row(struct rows *r, const struct table_desc *t, const struct
     row_int(r, COLUMN_AT(pg_index, indrelid), t->oid);
     row_int(r, COLUMN_AT(pg_index, indnatts), (int64_t)(x->part_count + x->include_count));
     row_int(r, COLUMN_AT(pg_index, indnkeyatts), (int64_t)x->part_count);
-    row_bool(r, COLUMN_AT(pg_index, indisunique), x->unique);
+    row_bool(r, COLUMN_AT(pg_index, indisunique), index_is_unique_key(x));
     row_bool(r, COLUMN_AT(pg_index, indnullsnotdistinct), x->nulls_not_distinct);
-    row_bool(r, COLUMN_AT(pg_index, indisprimary), x->primary);
-    row_bool(r, COLUMN_AT(pg_index, indisexclusion), false);
-    row_bool(r, COLUMN_AT(pg_index, indimmediate), true);
+    row_bool(r, COLUMN_AT(pg_index, indisprimary), index_is_primary_key(x));
+    row_bool(r, COLUMN_AT(pg_index, indisexclusion), x->enforces == CONSTRAINT_EXCLUSION);
+    row_bool(r, COLUMN_AT(pg_index, indimmediate), !is_deferrable(t, x));
     row_bool(r, COLUMN_AT(pg_index, indisclustered), x->oid == t->cluster_index_oid);
     row_bool(r, COLUMN_AT(pg_index, indisvalid), public);
     row_bool(r, COLUMN_AT(pg_index, indcheckxmin), false);
@@ -462,6 +439,15 @@ static status foreign_key_columns(struct rows *r, const struct table_desc *t,
     return equality_operators(r, t, c);
 }
 
+static status exclusion_operators(struct rows *r, const struct index_desc *x)
+{
+    int64_t oids[INDEX_KEY_PARTS_MAX];
+
+    for (size_t i = 0; i < x->part_count; i++)
+        oids[i] = x->parts[i].exclusion_operator;
+    return row_numbers(r, COLUMN_AT(pg_constraint, conexclop), oids, x->part_count, false);
+}
+
 static status constraint_row(struct rows *r, const struct table_desc *t,
                              const struct constraint_desc *c)
 {
@@ -489,6 +475,8 @@ static status constraint_row(struct rows *r, const struct table_desc *t,
     row_text(r, COLUMN_AT(pg_constraint, conbin), c->check_text);
     if (c->kind == CONSTRAINT_FOREIGN)
         TRY_RETURN(foreign_key_columns(r, t, c));
+    if (c->kind == CONSTRAINT_EXCLUSION)
+        TRY_RETURN(exclusion_operators(r, &t->indexes[table_index_position(t, c->index_oid)]));
     return row_end(r);
 }
 
@@ -615,7 +603,7 @@ static status depends_of_constraints(struct rows *r, const struct table_desc *t)
         for (size_t j = 0; j < c->column_count; j++)
             TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_CONSTRAINT, c->oid, 0, CLASS_PG_CLASS,
                                                      t->oid, c->columns[j], 'a'}));
-        if (c->kind == CONSTRAINT_PRIMARY || c->kind == CONSTRAINT_UNIQUE)
+        if (constraint_owns_index(c->kind))
             TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_CLASS, c->index_oid, 0,
                                                      CLASS_PG_CONSTRAINT, c->oid, 0, 'i'}));
         /* By its index pg_restore knows that the referenced key comes first. */

@@ -121,10 +121,17 @@ static status drop_not_null(const struct ddl *d, struct table_desc *t, int16_t n
     if (c->identity != IDENTITY_NONE)
         return status_new(ST_SYNTAX_ERROR, "column \"%s\" of relation \"%s\" is an identity column",
                           c->name, t->name);
-    for (size_t i = 0; t->indexes[0].primary && i < t->indexes[0].part_count; i++)
-        if (t->indexes[0].parts[i].column == number)
-            return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" is in a primary key",
-                              c->name);
+    for (size_t i = 0; i < t->index_count; i++) {
+        const struct index_desc *x = &t->indexes[i];
+
+        if (!index_is_primary_key(x) && x->oid != t->replica_index_oid)
+            continue;
+        for (size_t k = 0; k < x->part_count; k++)
+            if (x->parts[k].column == number)
+                return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" is in %s", c->name,
+                                  index_is_primary_key(x) ? "a primary key"
+                                                          : "index used as replica identity");
+    }
     c->not_null = false;
     return catalog_put_table(d->v, t);
 }
@@ -297,6 +304,18 @@ static status check_setting(const struct ddl *d, const struct column_desc *c,
     return column_check_compression(d, c, text);
 }
 
+static status change_options(const struct ddl *d, struct table_desc *t, struct column_desc *c,
+                             const PgQuery__AlterTableCmd *cmd)
+{
+    const PgQuery__List *list = cmd->def->list;
+
+    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetOptions)
+        TRY_RETURN(options_set(d, list->items, list->n_items, OPTIONS_OF_COLUMN, &c->options));
+    else
+        TRY_RETURN(options_reset(d, list->items, list->n_items, &c->options));
+    return catalog_put_table(d->v, t);
+}
+
 /* ---- all ---- */
 
 static status change_column(const struct ddl *d, const struct table_desc *before, int16_t number,
@@ -328,28 +347,11 @@ static status change_column(const struct ddl *d, const struct table_desc *before
         ddl_notice(
             d, status_new(ST_SUCCESS, "this setting of column \"%s\" has no effect", cmd->name));
         return STATUS_OK;
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetOptions:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetOptions:
+        return change_options(d, t, &t->columns[number - 1], cmd);
     default:
         return ddl_missing_change(cmd->subtype);
-    }
-}
-
-/* Of the commands that come here, these have another kind of name. */
-static bool names_column(PgQuery__AlterTableType type)
-{
-    switch (type) {
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableTrig:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableAlwaysTrig:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableReplicaTrig:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_DisableTrig:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRule:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableAlwaysRule:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableReplicaRule:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRule:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetTableSpace:
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetAccessMethod:
-        return false;
-    default:
-        return true;
     }
 }
 
@@ -362,7 +364,7 @@ status alter_column(const struct ddl *d, const struct table_desc *t,
         return add_column(d, t, cmd);
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_DropColumn)
         return drop_column(d, t, cmd);
-    if (!given(cmd->name) || !names_column(cmd->subtype))
+    if (!given(cmd->name))
         return ddl_missing_change(cmd->subtype);
     TRY_RETURN(alter_find_column(t, cmd->name, &number));
     return change_column(d, t, number, cmd);

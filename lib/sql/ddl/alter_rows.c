@@ -2,6 +2,7 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/ddl/online.h"
+#include "sql/exec/table_exclusion.h"
 
 /* ---- noting ---- */
 
@@ -109,6 +110,28 @@ static status fill_index(const struct ddl *d, const struct table_desc *t, uint32
     return STATUS_OK;
 }
 
+/* An index that a constraint searches takes any rows, so filling it has proved nothing. */
+static status prove_exclusions(const struct ddl *d, const struct table_desc *t, bool rewritten)
+{
+    const struct alteration *al = d->alteration;
+
+    for (size_t i = 1; i < t->index_count; i++) {
+        bool          is_new = rewritten;
+        struct table *table;
+        status        st;
+
+        for (size_t k = 0; k < al->new_index_count; k++)
+            is_new |= al->new_indexes[k] == t->indexes[i].oid;
+        if (!is_new || t->indexes[i].enforces == 0)
+            continue;
+        TRY_RETURN(ddl_open_table(d, t, &table));
+        st = exclusion_prove(table, i);
+        table_close(table);
+        TRY_RETURN(st);
+    }
+    return STATUS_OK;
+}
+
 static status run_checks(const struct ddl *d, bool rewritten)
 {
     const struct alteration *al = d->alteration;
@@ -154,5 +177,6 @@ status alter_finish(const struct ddl *d)
         for (size_t i = 0; i < al->new_index_count; i++)
             TRY_RETURN(fill_index(d, t, al->new_indexes[i]));
     }
+    TRY_RETURN(prove_exclusions(d, t, rewritten));
     return run_checks(d, rewritten);
 }

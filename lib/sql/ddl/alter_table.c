@@ -1,6 +1,7 @@
 /* ALTER TABLE: its commands, in the order of their passes (alter.h), each on the descriptor that the
  * one before has left. What concerns one column is in alter_column.c and alter_type.c. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/index.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/policy.h"
@@ -130,19 +131,49 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
                                  "UNLOGGED has no effect: relation \"%s\" is stored like any other",
                                  t->name));
         return STATUS_OK;
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_ClusterOn:
-        for (size_t i = 0; i < t->index_count; i++)
-            if (t->indexes[i].oid != 0 && ddl_equal(t->indexes[i].name, cmd->name))
-                return STATUS_OK;
-        return status_new(ST_UNDEFINED_OBJECT, "index \"%s\" for table \"%s\" does not exist",
-                          cmd->name, t->name);
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_DropCluster:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropOids:
         return STATUS_OK; /* what they ask for is so already, or is about pages that are not there
                            */
     default:
-        return alter_column(d, t, cmd);
+        break;
+    }
+    status st = alter_marks(d, t, cmd);
+
+    return st == STATUS_NO_DATA ? alter_column(d, t, cmd) : st;
+}
+
+/* Only a part that is an expression could have statistics of its own. */
+static status check_part_statistics(const struct index_desc *x, const PgQuery__AlterTableCmd *cmd)
+{
+    if (cmd->num < 1 || (size_t)cmd->num > x->part_count + x->include_count)
+        return status_new(ST_UNDEFINED_COLUMN, "column number %d of relation \"%s\" does not exist",
+                          cmd->num, x->name);
+    if ((size_t)cmd->num > x->part_count || x->parts[cmd->num - 1].column != 0)
+        return ddl_unsupported("cannot alter statistics on non-expression column %d of index \"%s\"",
+                               cmd->num, x->name);
+    return STATUS_OK;
+}
+
+static status run_index_command(const struct ddl *d, struct index_desc *x,
+                                const PgQuery__AlterTableCmd *cmd)
+{
+    switch (cmd->subtype) {
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
+        return options_set(d, cmd->def->list->items, cmd->def->list->n_items,
+                           (enum option_owner)x->method, &x->options_text);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions:
+        return options_reset(d, cmd->def->list->items, cmd->def->list->n_items, &x->options_text);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetTableSpace:
+        return ddl_check_tablespace(cmd->name);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
+        return check_part_statistics(x, cmd);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
+        return STATUS_OK;
+    default:
+        return status_detail(status_new(ST_WRONG_OBJECT_TYPE, "ALTER action cannot be performed on "
+                                        "relation \"%s\"", x->name),
+                             "This operation is not supported for indexes.");
     }
 }
 
@@ -152,6 +183,7 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
     const struct table_desc *t;
     const char              *schema;
     size_t                   position;
+    struct table_desc       *changed;
 
     *done = false;
     TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
@@ -159,18 +191,10 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
     if (t == NULL)
         return STATUS_OK;
     *done = true;
-    for (size_t i = 0; i < s->n_cmds; i++) {
-        const PgQuery__AlterTableCmd *cmd = s->cmds[i]->alter_table_cmd;
-
-        if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions)
-            TRY_RETURN(
-                options_check(d, cmd->def->list->items, cmd->def->list->n_items, OPTIONS_OF_INDEX));
-        else if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions)
-            TRY_RETURN(options_check_reset(cmd->def->list->items, cmd->def->list->n_items));
-        else if (cmd->subtype != PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner)
-            return ddl_unsupported("this change of an index is not supported");
-    }
-    return STATUS_OK;
+    changed = table_desc_copy(d->a, t, 0);
+    for (size_t i = 0; i < s->n_cmds; i++)
+        TRY_RETURN(run_index_command(d, &changed->indexes[position], s->cmds[i]->alter_table_cmd));
+    return catalog_put_table(d->v, changed);
 }
 
 static unsigned wanted(const PgQuery__AlterTableStmt *s)

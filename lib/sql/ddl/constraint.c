@@ -1,19 +1,11 @@
-/* PRIMARY KEY, UNIQUE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
+/* PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
 #include "sql/ddl/alter.h"
 
+#include "sql/catalog/index_class.h"
+#include "sql/ddl/index.h"
 #include "sql/exec/key_match.h"
 
 /* ---- keys ---- */
-
-static status refuse_deferrable(const struct ddl *d, const PgQuery__Constraint *k)
-{
-    if (k->deferrable || k->initdeferred)
-        return ddl_at(
-            d,
-            status_new(ST_FEATURE_NOT_SUPPORTED, "deferrable unique constraints are not supported"),
-            k->location);
-    return STATUS_OK;
-}
 
 static status key_part(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
                        const char *column, struct index_desc *x)
@@ -40,7 +32,7 @@ static status key_part(const struct ddl *d, struct table_desc *t, const PgQuery_
     part = &x->parts[x->part_count++];
     if (primary)
         c->not_null = true;
-    return index_column_part(d, t, column, "does not exist", part);
+    return index_column_part(t, column, "does not exist", part);
 }
 
 static status key_parts(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
@@ -71,25 +63,47 @@ static const char *key_name(const struct ddl *d, const struct table_desc *t,
 
     if (given(k->conname))
         return k->conname;
-    return k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY
-               ? choose_key_name(d, t, NULL, "pkey")
-               : choose_key_name(d, t, columns, "key");
+    if (index_is_primary_key(x))
+        return choose_key_name(d, t, NULL, "pkey");
+    return choose_key_name(d, t, columns, x->enforces == CONSTRAINT_EXCLUSION ? "excl" : "key");
 }
 
-static void key_constraint(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
-                           uint32_t oid)
+status constraint_for_index(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
+                            const struct constraint_desc *like)
 {
     struct constraint_desc *c = draft_add_constraint(d, t);
 
-    c->oid = oid;
-    c->kind = x->primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
+    c->kind = x->enforces != 0 ? x->enforces : x->primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
     c->name = x->name;
     c->index_oid = x->oid;
+    c->deferrable = like != NULL && like->deferrable;
+    c->initially_deferred = like != NULL && like->initially_deferred;
     c->validated = true;
     c->no_inherit = true; /* as pg_constraint shows keys */
     c->column_count = x->part_count;
     for (size_t i = 0; i < x->part_count; i++)
         c->columns[i] = x->parts[i].column;
+    return catalog_new_oid(d->v, &c->oid);
+}
+
+static status key_constraint(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
+                             const PgQuery__Constraint *k)
+{
+    return constraint_for_index(d, t, x, &(struct constraint_desc){.deferrable = k->deferrable,
+                                                          .initially_deferred = k->initdeferred});
+}
+
+/* A deferrable key holds duplicates for a while, which the keys of a unique index cannot. So a table
+ * with a deferrable primary key keeps its row ids. */
+static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, struct index_desc *x)
+{
+    bool is_primary = k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
+
+    x->unique = !k->deferrable;
+    x->primary = is_primary && !k->deferrable;
+    if (k->deferrable)
+        x->enforces = is_primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
+    return k->deferrable || x->nulls_not_distinct ? index_require_gate(d) : STATUS_OK;
 }
 
 /* Put a primary key in the place of the row id. The entries of the other indexes hold the rows'
@@ -154,12 +168,44 @@ static status refuse_as_key(const struct index_desc *x)
     return STATUS_OK;
 }
 
+static status refuse_owned(const struct table_desc *t, const struct index_desc *x)
+{
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (t->constraints[i].index_oid == x->oid && constraint_owns_index(t->constraints[i].kind))
+            return status_new(ST_WRONG_STATE, "index \"%s\" is already associated with a constraint",
+                              x->name);
+    return STATUS_OK;
+}
+
+/* The entries of a unique index that becomes a deferrable key take another form. */
+static status fill_again(const struct ddl *d, struct table_desc *t, struct index_desc *x,
+                         struct constraint_added *out)
+{
+    for (size_t i = 0; i < t->inbound_count; i++) {
+        const struct table_desc      *child;
+        const struct constraint_desc *k;
+
+        TRY_RETURN(catalog_table_by_oid(d->v, t->inbound[i].table_oid, &child));
+        k = child != NULL ? table_constraint_by_oid(child, t->inbound[i].constraint_oid) : NULL;
+        if (k != NULL && k->index_oid == x->oid)
+            return ddl_unsupported("index \"%s\" cannot become deferrable while foreign key \"%s\" "
+                                   "uses it", x->name, k->name);
+    }
+    if (d->alteration->before->storage_id == t->storage_id)
+        TRY_RETURN(table_wipe(d->c, t, (size_t)(x - t->indexes)));
+    x->key_id = t->next_key_id++;
+    out->index_oid = x->oid;
+    return STATUS_OK;
+}
+
 /* ALTER TABLE ... ADD PRIMARY KEY | UNIQUE USING INDEX: an index becomes a constraint. */
-static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k)
+static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
+                          struct constraint_added *out)
 {
     struct index_desc *x = NULL;
-    uint32_t           oid;
 
+    if (d->alteration == NULL)
+        return ddl_at(d, ddl_unsupported("cannot use an existing index in CREATE TABLE"), k->location);
     for (size_t i = 0; i < t->index_count; i++)
         if (t->indexes[i].oid != 0 && ddl_equal(t->indexes[i].name, k->indexname))
             x = &t->indexes[i];
@@ -167,6 +213,7 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
         return ddl_at(d,
                       status_new(ST_UNDEFINED_OBJECT, "index \"%s\" does not exist", k->indexname),
                       k->location);
+    TRY_RETURN(ddl_at(d, refuse_owned(t, x), k->location));
     TRY_RETURN(ddl_at(d, refuse_as_key(x), k->location));
     TRY_RETURN(refuse_second_primary(d, t, k));
     if (given(k->conname) && !ddl_equal(k->conname, x->name)) {
@@ -177,53 +224,91 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
         TRY_RETURN(rename_index(d, t, x, k->conname));
     }
     TRY_RETURN(refuse_constraint_name(t, x->name));
-    TRY_RETURN(catalog_new_oid(d->v, &oid));
-    if (k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY) {
+    TRY_RETURN(set_key_kind(d, k, x));
+    for (size_t i = 0; index_is_primary_key(x) && i < x->part_count; i++)
+        t->columns[x->parts[i].column - 1].not_null = true;
+    if (x->primary) {
         struct index_desc primary = *x;
 
-        primary.primary = true;
-        for (size_t i = 0; i < primary.part_count; i++)
-            t->columns[primary.parts[i].column - 1].not_null = true;
         draft_remove_index(t, (size_t)(x - t->indexes));
         TRY_RETURN(replace_row_id(d, t, &primary));
         x = &t->indexes[0];
+    } else if (k->deferrable) {
+        TRY_RETURN(fill_again(d, t, x, out));
     }
-    key_constraint(d, t, x, oid);
-    return STATUS_OK;
+    return key_constraint(d, t, x, k);
+}
+
+/* Name the index of a new constraint, and add both to the draft. */
+static status add_with_index(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
+                             struct index_desc *x, struct constraint_added *out)
+{
+    const struct schema_desc *schema;
+
+    TRY_RETURN(refuse_constraint_name(t, k->conname));
+    x->name = key_name(d, t, k, x);
+    TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
+    TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
+    TRY_RETURN(catalog_new_oid(d->v, &x->oid));
+    if (x->primary) {
+        TRY_RETURN(replace_row_id(d, t, x));
+    } else {
+        if (t->index_count == 0)
+            index_add_row_id(d, t);
+        x->key_id = t->next_key_id++;
+        *draft_add_index(d, t) = *x;
+        out->index_oid = x->oid;
+    }
+    return key_constraint(d, t, x, k);
 }
 
 static status add_key(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
                       const char *column, struct constraint_added *out)
 {
-    const struct schema_desc *schema;
-    struct index_desc        *x = ARENA_NEW(d->a, struct index_desc);
-    uint32_t                  constraint_oid;
+    struct index_desc *x = ARENA_NEW(d->a, struct index_desc);
 
-    TRY_RETURN(refuse_deferrable(d, k));
     if (given(k->indexname))
-        return adopt_index(d, t, k);
-    if (k->nulls_not_distinct)
-        return ddl_unsupported("NULLS NOT DISTINCT is not supported");
-    TRY_RETURN(options_check(d, k->options, k->n_options, OPTIONS_OF_INDEX));
+        return adopt_index(d, t, k, out);
+    x->nulls_not_distinct = k->nulls_not_distinct;
+    TRY_RETURN(set_key_kind(d, k, x));
+    TRY_RETURN(options_set(d, k->options, k->n_options, (enum option_owner)METHOD_BTREE,
+                           &x->options_text));
     TRY_RETURN(key_parts(d, t, k, column, x));
+    TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(refuse_second_primary(d, t, k));
-    TRY_RETURN(refuse_constraint_name(t, k->conname));
-    x->unique = true;
-    x->primary = k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
-    x->name = key_name(d, t, k, x);
-    TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
-    TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
-    TRY_RETURN(catalog_new_oid(d->v, &x->oid));
-    TRY_RETURN(catalog_new_oid(d->v, &constraint_oid));
-    if (x->primary) {
-        TRY_RETURN(replace_row_id(d, t, x));
-    } else {
-        x->key_id = t->next_key_id++;
-        *draft_add_index(d, t) = *x;
-        out->index_oid = x->oid;
+    return add_with_index(d, t, k, x, out);
+}
+
+/* ---- EXCLUDE ---- */
+
+static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
+                            struct constraint_added *out)
+{
+    struct index_desc *x = ARENA_NEW(d->a, struct index_desc);
+    PgQuery__IndexStmt s = PG_QUERY__INDEX_STMT__INIT;
+
+    TRY_RETURN(index_require_gate(d));
+    s.access_method = k->access_method;
+    s.options = k->options;
+    s.n_options = k->n_options;
+    s.where_clause = k->where_clause;
+    s.n_index_params = s.n_exclude_op_names = k->n_exclusions;
+    s.index_params = ARENA_ARRAY(d->a, PgQuery__Node *, k->n_exclusions);
+    for (size_t i = 0; i < k->n_exclusions; i++)
+        s.index_params[i] = k->exclusions[i]->list->items[0];
+    TRY_RETURN(index_describe(d, t, &s, x));
+    if (k->n_including > 0 && !index_method_def(x->method)->can_include)
+        return ddl_unsupported("access method \"%s\" does not support included columns",
+                               k->access_method);
+    TRY_RETURN(key_parts(d, t, k, NULL, x)); /* only INCLUDE is left */
+    x->enforces = CONSTRAINT_EXCLUSION;
+    for (size_t i = 0; i < k->n_exclusions; i++) {
+        const char *schema, *name;
+
+        node_names(k->exclusions[i]->list->items[1], &schema, &name);
+        TRY_RETURN(index_set_exclusion(d, t, x, i, schema, name));
     }
-    key_constraint(d, t, x, constraint_oid);
-    return STATUS_OK;
+    return add_with_index(d, t, k, x, out);
 }
 
 /* ---- CHECK ---- */
@@ -299,6 +384,20 @@ static bool same_columns(const struct index_desc *x, const int16_t *columns, siz
     return true;
 }
 
+static status refuse_deferrable_target(const struct table_desc *ref, const PgQuery__Constraint *k,
+                                       const struct constraint_desc *c)
+{
+    for (size_t i = 0; i < ref->index_count; i++) {
+        const struct index_desc *x = &ref->indexes[i];
+
+        if (x->enforces != 0 && (k->n_pk_attrs == 0 ? index_is_primary_key(x)
+                               : index_is_unique_key(x) && same_columns(x, c->ref_columns, k->n_pk_attrs)))
+            return status_new(ST_WRONG_STATE, "cannot use a deferrable %s for referenced table \"%s\"",
+                              k->n_pk_attrs == 0 ? "primary key" : "unique constraint", ref->name);
+    }
+    return STATUS_OK;
+}
+
 /* The unique index that the foreign key relies on. */
 static status find_target(const struct table_desc *ref, const PgQuery__Constraint *k,
                           struct constraint_desc *c)
@@ -306,6 +405,7 @@ static status find_target(const struct table_desc *ref, const PgQuery__Constrain
     const struct index_desc *x = NULL;
 
     if (k->n_pk_attrs == 0) {
+        TRY_RETURN(refuse_deferrable_target(ref, k, c));
         if (ref->index_count == 0 || !ref->indexes[0].primary)
             return status_new(ST_UNDEFINED_OBJECT,
                               "there is no primary key for referenced table \"%s\"", ref->name);
@@ -326,6 +426,8 @@ static status find_target(const struct table_desc *ref, const PgQuery__Constrain
             ref->indexes[i].predicate_text == NULL &&
             same_columns(&ref->indexes[i], c->ref_columns, k->n_pk_attrs))
             x = &ref->indexes[i];
+    if (x == NULL)
+        TRY_RETURN(refuse_deferrable_target(ref, k, c));
     if (x == NULL)
         return status_new(ST_INVALID_FOREIGN_KEY,
                           "there is no unique constraint matching given "
@@ -547,10 +649,19 @@ status constraint_add(const struct ddl *d, struct table_desc *t, const PgQuery__
         return k->n_fk_attrs == 0 && column != NULL ? add_column_foreign_key(d, t, k, column, out)
                                                     : add_foreign_key(d, t, k, column, out);
     case PG_QUERY__CONSTR_TYPE__CONSTR_EXCLUSION:
-        return ddl_at(d, ddl_unsupported("exclusion constraints are not supported"), k->location);
+        return add_exclusion(d, t, k, out);
     default:
         return status_new(ST_INTERNAL, "unexpected constraint type %d", (int)k->contype);
     }
+}
+
+static bool has_timing(const struct table_desc *t, const struct index_desc *x,
+                       const PgQuery__Constraint *k)
+{
+    int at = draft_constraint(t, x->name);
+
+    return at >= 0 && t->constraints[at].deferrable == !!k->deferrable &&
+           t->constraints[at].initially_deferred == !!k->initdeferred;
 }
 
 static bool repeats_index(const struct table_desc *t, const PgQuery__Constraint *k,
@@ -563,7 +674,8 @@ static bool repeats_index(const struct table_desc *t, const PgQuery__Constraint 
         bool                     same = x->oid != 0 && x->include_count == 0;
         size_t                   count = k->n_keys == 0 ? 1 : k->n_keys;
 
-        same = same && x->part_count == count;
+        same = same && x->part_count == count && x->nulls_not_distinct == !!k->nulls_not_distinct &&
+               has_timing(t, x, k);
         for (size_t j = 0; same && j < count; j++)
             same = x->parts[j].column != 0 &&
                    ddl_equal(t->columns[x->parts[j].column - 1].name,

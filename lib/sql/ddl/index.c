@@ -1,6 +1,7 @@
 /* Indexes: CREATE INDEX, REINDEX, and the parts that constraints share. DROP INDEX is in drop.c. */
-#include "sql/ddl/online.h"
+#include "sql/ddl/index.h"
 
+#include "sql/ddl/online.h"
 #include "sql/exec/table.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
@@ -42,7 +43,7 @@ status index_refuse_mutable(const struct expr *e, const char *what)
                       "functions in index %s must be marked IMMUTABLE", what);
 }
 
-status index_column_part(const struct ddl *d, const struct table_desc *t, const char *column,
+status index_column_part(const struct table_desc *t, const char *column,
                          const char *what, struct index_part *part)
 {
     const struct column_desc *c = table_column_by_name(t, column);
@@ -53,24 +54,10 @@ status index_column_part(const struct ddl *d, const struct table_desc *t, const 
         return status_new(ST_UNDEFINED_COLUMN, "%s \"%s\" %s", "column", column, what);
     part->column = c->number;
     part->type = c->type;
-    return index_refuse_unordered(d, c->type);
+    return STATUS_OK;
 }
 
 /* ---- CREATE INDEX ---- */
-
-static status refuse_extras(const struct ddl *d, const PgQuery__IndexStmt *s)
-{
-    static const char *const others[] = {"hash", "gin", "gist", "brin", "spgist"};
-
-    if (s->n_exclude_op_names > 0)
-        return ddl_unsupported("exclusion constraints are not supported");
-    if (!given(s->access_method) || ddl_equal(s->access_method, "btree"))
-        return options_check(d, s->options, s->n_options, OPTIONS_OF_INDEX);
-    for (size_t i = 0; i < ARRAY_LEN(others); i++)
-        if (ddl_equal(s->access_method, others[i]))
-            return ddl_unsupported("access method \"%s\" is not supported", s->access_method);
-    return status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist", s->access_method);
-}
 
 static status expression_part(const struct ddl *d, const struct table_desc *t,
                               const PgQuery__Node *node, struct index_part *part)
@@ -85,48 +72,7 @@ static status expression_part(const struct ddl *d, const struct table_desc *t,
         part->expression_text = NULL;
     }
     part->type = e->type;
-    return index_refuse_unordered(d, e->type);
-}
-
-/* PostgreSQL's operator classes for btree. The pattern classes order by bytes, which is how every
- * index here is ordered. The index keeps the name of one that is not the type's default. */
-static status choose_class(const struct ddl *d, const char *name, struct index_part *part)
-{
-    static const struct {
-        const char *name;
-        uint32_t    type;
-        bool        is_other;
-    } classes[] = {
-        {"text_ops", OID_TEXT, false},           {"varchar_ops", OID_TEXT, true},
-        {"text_pattern_ops", OID_TEXT, true},    {"varchar_pattern_ops", OID_TEXT, true},
-        {"bpchar_ops", OID_BPCHAR, false},       {"bpchar_pattern_ops", OID_BPCHAR, true},
-        {"name_ops", OID_NAME, false},           {"char_ops", OID_CHAR, false},
-        {"int2_ops", OID_INT2, false},           {"int4_ops", OID_INT4, false},
-        {"int8_ops", OID_INT8, false},           {"oid_ops", OID_OID, false},
-        {"float4_ops", OID_FLOAT4, false},       {"float8_ops", OID_FLOAT8, false},
-        {"numeric_ops", OID_NUMERIC, false},     {"bool_ops", OID_BOOL, false},
-        {"bytea_ops", OID_BYTEA, false},         {"uuid_ops", OID_UUID, false},
-        {"date_ops", OID_DATE, false},           {"time_ops", OID_TIME, false},
-        {"timetz_ops", OID_TIMETZ, false},       {"timestamp_ops", OID_TIMESTAMP, false},
-        {"interval_ops", OID_INTERVAL, false},   {"timestamptz_ops", OID_TIMESTAMPTZ, false},
-        {"oidvector_ops", OID_OIDVECTOR, false}, {"array_ops", OID_ANYARRAY, false},
-    };
-    uint32_t           type = part->type;
-    const struct type *t = type_by_oid(type);
-    size_t             i = 0;
-
-    while (i < ARRAY_LEN(classes) && !ddl_equal(classes[i].name, name))
-        i++;
-    if (i == ARRAY_LEN(classes))
-        return status_new(ST_UNDEFINED_OBJECT,
-                          "operator class \"%s\" does not exist for access method \"btree\"", name);
-    if (classes[i].type == type || (classes[i].type == OID_TEXT && type == OID_VARCHAR) ||
-        (classes[i].type == OID_ANYARRAY && t != NULL && t->element_oid != 0)) {
-        part->operator_class = classes[i].is_other ? classes[i].name : NULL;
-        return STATUS_OK;
-    }
-    return status_new(ST_DATATYPE_MISMATCH, "operator class \"%s\" does not accept data type %s",
-                      name, type_format(d->a, type, -1));
+    return STATUS_OK;
 }
 
 /* The index keeps a collation that is not the one of its column or expression. */
@@ -146,7 +92,7 @@ static status choose_collation(const struct ddl *d, const struct table_desc *t,
 }
 
 static status element_part(const struct ddl *d, const struct table_desc *t,
-                           const PgQuery__IndexElem *e, struct index_part *part)
+                           const PgQuery__IndexElem *e, enum index_method method, struct index_part *part)
 {
     PgQuery__CollateClause clause = PG_QUERY__COLLATE_CLAUSE__INIT;
     const PgQuery__Node   *node = e->expr;
@@ -160,14 +106,10 @@ static status element_part(const struct ddl *d, const struct table_desc *t,
         if (clause.n_collname == 0)
             clause = *node->collate_clause;
     if (given(e->name))
-        TRY_RETURN(index_column_part(d, t, e->name, "does not exist", part));
+        TRY_RETURN(index_column_part(t, e->name, "does not exist", part));
     else
         TRY_RETURN(expression_part(d, t, node, part));
-    if (e->n_opclass > 0)
-        TRY_RETURN(choose_class(d, ddl_node_string(e->opclass[e->n_opclass - 1]), part));
-    if (e->n_opclass > 0 && e->n_opclassopts > 0)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "operator class %s has no options",
-                          ddl_node_string(e->opclass[e->n_opclass - 1]));
+    TRY_RETURN(index_name_class(d, e, method, part));
     TRY_RETURN(choose_collation(d, t, &clause, part));
     part->descending = e->ordering == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
     part->nulls_first =
@@ -243,7 +185,7 @@ const char *index_name_parts(const struct ddl *d, const struct table_desc *t, st
     return arena_strdup(d->a, buf_cstr(&all));
 }
 
-static status describe_index(const struct ddl *d, const struct table_desc *t,
+status index_describe(const struct ddl *d, const struct table_desc *t,
                              const PgQuery__IndexStmt *s, struct index_desc *x)
 {
     struct expr *predicate;
@@ -251,18 +193,21 @@ static status describe_index(const struct ddl *d, const struct table_desc *t,
     if (s->n_index_params > INDEX_KEY_PARTS_MAX)
         return status_new(ST_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
                           INDEX_KEY_PARTS_MAX);
+    TRY_RETURN(index_choose_method(d, s, x));
+    TRY_RETURN(options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
     if (x->nulls_not_distinct)
-        return ddl_unsupported("NULLS NOT DISTINCT is not supported");
+        TRY_RETURN(index_require_gate(d));
     for (; x->part_count < s->n_index_params; x->part_count++) {
         const PgQuery__IndexElem *e = s->index_params[x->part_count]->index_elem;
 
-        TRY_RETURN(element_part(d, t, e, &x->parts[x->part_count]));
+        TRY_RETURN(element_part(d, t, e, x->method, &x->parts[x->part_count]));
         if (x->parts[x->part_count].column == 0 && !ddl_equal(target_name(e->expr), "?column?"))
             x->parts[x->part_count].name = target_name(e->expr);
     }
     TRY_RETURN(add_includes(d, t, x, s->index_including_params, s->n_index_including_params));
+    TRY_RETURN(index_settle(d, t, x));
     if (s->where_clause == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_expression(d, s->where_clause, t, OID_BOOL, -1, "index predicate", &predicate,
@@ -304,7 +249,6 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     bool                     exists;
 
     d->result->tag = "CREATE INDEX";
-    TRY_RETURN(refuse_extras(d, s));
     TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false, HOLD_EXTEND, &before));
     if (before->kind != RELATION_TABLE)
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
@@ -312,7 +256,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
                              "This operation is not supported for %ss.",
                              relation_kind_name(before->kind));
     TRY_RETURN(ddl_refuse_in_use(d, before, "CREATE INDEX"));
-    TRY_RETURN(describe_index(d, before, s, x));
+    TRY_RETURN(index_describe(d, before, s, x));
     TRY_RETURN(index_name(d, before, s, x, &exists));
     if (exists) {
         ddl_notice(

@@ -233,7 +233,7 @@ void   index_add_row_id(const struct ddl *d, struct table_desc *t);
 /* Declare an index's span private to the transaction, before it is filled. */
 status index_is_new(const struct ddl *d, const struct table_desc *t, size_t position) MUST_CHECK;
 /* Fill a part from its column: *part. */
-status index_column_part(const struct ddl *d, const struct table_desc *t, const char *column,
+status index_column_part(const struct table_desc *t, const char *column,
                          const char *what, struct index_part *part) MUST_CHECK;
 /* Give the parts of a new index their names; returns them in one, for the index's own. */
 const char *index_name_parts(const struct ddl *d, const struct table_desc *t, struct index_desc *x);
@@ -244,11 +244,23 @@ status      index_refuse_mutable(const struct expr *e, const char *what) MUST_CH
 
 /* ---- options.c ---- */
 
-enum option_owner { OPTIONS_OF_TABLE, OPTIONS_OF_INDEX };
+/* The first are the index methods. The last three are kinds of operator classes. */
+enum option_owner {
+    OPTIONS_OF_TABLE = METHOD_COUNT,
+    OPTIONS_OF_COLUMN,
+    OPTIONS_OF_SIGNATURE,
+    OPTIONS_OF_BLOOM,
+    OPTIONS_OF_MINMAX,
+};
 /* WITH (...) and SET (...) of a table or an index: INVALID_PARAMETER_VALUE, or a notice. */
 status options_check(const struct ddl *d, PgQuery__Node *const *options, size_t count,
                      enum option_owner owner) MUST_CHECK;
 status options_check_reset(PgQuery__Node *const *options, size_t count) MUST_CHECK;
+/* The same checks, and then change *text, which is "name=value,..." or NULL. */
+status options_set(const struct ddl *d, PgQuery__Node *const *options, size_t count,
+                   enum option_owner owner, const char **text) MUST_CHECK;
+status options_reset(const struct ddl *d, PgQuery__Node *const *options, size_t count,
+                     const char **text) MUST_CHECK;
 /* PostgreSQL's spellings of a boolean; false when it is none. */
 bool   option_bool(const char *text, bool *out);
 

@@ -12,12 +12,19 @@ enum { TEXT_SIZE_MAX = 64 << 10 };
 
 /* ---- choosing ---- */
 
+/* Writers search the index of such a constraint, so it must be complete before they come. */
+static bool is_searched(const PgQuery__Constraint *k)
+{
+    return k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_EXCLUSION ||
+           (k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE && k->deferrable);
+}
+
 static bool command_suits(const PgQuery__AlterTableCmd *cmd)
 {
     switch (cmd->subtype) {
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint:
         return cmd->def->constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY &&
-               !cmd->def->constraint->skip_validation && !given(cmd->def->constraint->indexname);
+               !is_searched(cmd->def->constraint) && !cmd->def->constraint->skip_validation && !given(cmd->def->constraint->indexname);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ValidateConstraint:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetNotNull:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType:
@@ -220,10 +227,11 @@ static status check_keys_carry_over(const struct ddl *d, int16_t column, bool ke
 
     for (size_t i = 0; i < t->index_count; i++) {
         const struct index_desc *x = &t->indexes[i];
+        bool constrains = x->unique || x->enforces != 0;
 
-        if (x->unique && x->predicate_text != NULL)
+        if (constrains && x->predicate_text != NULL)
             TRY_RETURN(text_columns(d, t, x->predicate_text, computed));
-        for (size_t k = 0; x->unique && k < x->part_count; k++) {
+        for (size_t k = 0; constrains && k < x->part_count; k++) {
             is_key |= x->parts[k].column == column;
             if (x->parts[k].column == 0)
                 TRY_RETURN(text_columns(d, t, x->parts[k].expression_text, computed));

@@ -2,41 +2,56 @@
  * nothing: there are no pages and no vacuum to tune. */
 #include "sql/ddl/internal.h"
 
+#include <float.h>
 #include <stdlib.h>
 
-enum option_kind { OPTION_BOOL, OPTION_INT, OPTION_REAL, OPTION_CLEANUP };
+enum option_kind { OPTION_BOOL, OPTION_INT, OPTION_REAL, OPTION_BOOL_OR_AUTO };
 
 struct option_def {
     const char      *name;
     enum option_kind kind;
-    int64_t          min, max;
-    bool             of_indexes; /* of btree indexes; all but deduplicate_items are tables' too */
+    double           min, max;
+    unsigned         owners; /* a bit for each enum option_owner */
 };
 
+#define TABLES BIT(OPTIONS_OF_TABLE)
+
 static const struct option_def known[] = {
-    {"fillfactor", OPTION_INT, 10, 100, true},
-    {"deduplicate_items", OPTION_BOOL, 0, 0, true},
-    {"toast_tuple_target", OPTION_INT, 128, 8160, false},
-    {"parallel_workers", OPTION_INT, 0, 1024, false},
-    {"user_catalog_table", OPTION_BOOL, 0, 0, false},
-    {"vacuum_truncate", OPTION_BOOL, 0, 0, false},
-    {"vacuum_index_cleanup", OPTION_CLEANUP, 0, 0, false},
-    {"log_autovacuum_min_duration", OPTION_INT, -1, INT32_MAX, false},
-    {"autovacuum_enabled", OPTION_BOOL, 0, 0, false},
-    {"autovacuum_vacuum_threshold", OPTION_INT, 0, INT32_MAX, false},
-    {"autovacuum_vacuum_insert_threshold", OPTION_INT, -1, INT32_MAX, false},
-    {"autovacuum_analyze_threshold", OPTION_INT, 0, INT32_MAX, false},
-    {"autovacuum_vacuum_scale_factor", OPTION_REAL, 0, 100, false},
-    {"autovacuum_vacuum_insert_scale_factor", OPTION_REAL, 0, 100, false},
-    {"autovacuum_analyze_scale_factor", OPTION_REAL, 0, 100, false},
-    {"autovacuum_vacuum_cost_delay", OPTION_REAL, 0, 100, false},
-    {"autovacuum_vacuum_cost_limit", OPTION_INT, 1, 10000, false},
-    {"autovacuum_freeze_min_age", OPTION_INT, 0, 1000000000, false},
-    {"autovacuum_freeze_max_age", OPTION_INT, 100000, 2000000000, false},
-    {"autovacuum_freeze_table_age", OPTION_INT, 0, 2000000000, false},
-    {"autovacuum_multixact_freeze_min_age", OPTION_INT, 0, 1000000000, false},
-    {"autovacuum_multixact_freeze_max_age", OPTION_INT, 10000, 2000000000, false},
-    {"autovacuum_multixact_freeze_table_age", OPTION_INT, 0, 2000000000, false},
+    {"fillfactor", OPTION_INT, 10, 100,
+     TABLES | BIT(METHOD_BTREE) | BIT(METHOD_HASH) | BIT(METHOD_GIST) | BIT(METHOD_SPGIST)},
+    {"deduplicate_items", OPTION_BOOL, 0, 0, BIT(METHOD_BTREE)},
+    {"buffering", OPTION_BOOL_OR_AUTO, 0, 0, BIT(METHOD_GIST)},
+    {"fastupdate", OPTION_BOOL, 0, 0, BIT(METHOD_GIN)},
+    {"gin_pending_list_limit", OPTION_INT, 64, INT32_MAX, BIT(METHOD_GIN)},
+    {"pages_per_range", OPTION_INT, 1, 131072, BIT(METHOD_BRIN)},
+    {"autosummarize", OPTION_BOOL, 0, 0, BIT(METHOD_BRIN)},
+    {"n_distinct", OPTION_REAL, -1, DBL_MAX, BIT(OPTIONS_OF_COLUMN)},
+    {"n_distinct_inherited", OPTION_REAL, -1, DBL_MAX, BIT(OPTIONS_OF_COLUMN)},
+    {"siglen", OPTION_INT, 1, 2024, BIT(OPTIONS_OF_SIGNATURE)},
+    {"n_distinct_per_range", OPTION_REAL, -1, INT32_MAX, BIT(OPTIONS_OF_BLOOM)},
+    {"false_positive_rate", OPTION_REAL, 0.0001, 0.25, BIT(OPTIONS_OF_BLOOM)},
+    {"values_per_range", OPTION_INT, 8, 256, BIT(OPTIONS_OF_MINMAX)},
+    {"toast_tuple_target", OPTION_INT, 128, 8160, TABLES},
+    {"parallel_workers", OPTION_INT, 0, 1024, TABLES},
+    {"user_catalog_table", OPTION_BOOL, 0, 0, TABLES},
+    {"vacuum_truncate", OPTION_BOOL, 0, 0, TABLES},
+    {"vacuum_index_cleanup", OPTION_BOOL_OR_AUTO, 0, 0, TABLES},
+    {"log_autovacuum_min_duration", OPTION_INT, -1, INT32_MAX, TABLES},
+    {"autovacuum_enabled", OPTION_BOOL, 0, 0, TABLES},
+    {"autovacuum_vacuum_threshold", OPTION_INT, 0, INT32_MAX, TABLES},
+    {"autovacuum_vacuum_insert_threshold", OPTION_INT, -1, INT32_MAX, TABLES},
+    {"autovacuum_analyze_threshold", OPTION_INT, 0, INT32_MAX, TABLES},
+    {"autovacuum_vacuum_scale_factor", OPTION_REAL, 0, 100, TABLES},
+    {"autovacuum_vacuum_insert_scale_factor", OPTION_REAL, 0, 100, TABLES},
+    {"autovacuum_analyze_scale_factor", OPTION_REAL, 0, 100, TABLES},
+    {"autovacuum_vacuum_cost_delay", OPTION_REAL, 0, 100, TABLES},
+    {"autovacuum_vacuum_cost_limit", OPTION_INT, 1, 10000, TABLES},
+    {"autovacuum_freeze_min_age", OPTION_INT, 0, 1000000000, TABLES},
+    {"autovacuum_freeze_max_age", OPTION_INT, 100000, 2000000000, TABLES},
+    {"autovacuum_freeze_table_age", OPTION_INT, 0, 2000000000, TABLES},
+    {"autovacuum_multixact_freeze_min_age", OPTION_INT, 0, 1000000000, TABLES},
+    {"autovacuum_multixact_freeze_max_age", OPTION_INT, 10000, 2000000000, TABLES},
+    {"autovacuum_multixact_freeze_table_age", OPTION_INT, 0, 2000000000, TABLES},
 };
 
 bool option_bool(const char *text, bool *out)
@@ -66,15 +81,15 @@ static status check_number(const struct option_def *o, const char *text)
 {
     char  *end;
     double v = strtod(text, &end);
+    int    digits = o->kind == OPTION_INT ? 0 : 6;
 
     if (end == text || *end != '\0' || (o->kind == OPTION_INT && strpbrk(text, ".eE") != NULL))
         return invalid(o->kind == OPTION_INT ? "integer" : "floating point", o, text);
-    if (v >= (double)o->min && v <= (double)o->max)
+    if (v >= o->min && v <= o->max)
         return STATUS_OK;
     return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
                                     "value %s out of bounds for option \"%s\"", text, o->name),
-                         "Valid values are between \"%lld\" and \"%lld\".", (long long)o->min,
-                         (long long)o->max);
+                         "Valid values are between \"%.*f\" and \"%.*f\".", digits, o->min, digits, o->max);
 }
 
 static status check_value(const struct option_def *o, const char *text)
@@ -84,7 +99,7 @@ static status check_value(const struct option_def *o, const char *text)
     switch (o->kind) {
     case OPTION_BOOL:
         return option_bool(text, &ignored) ? STATUS_OK : invalid("boolean", o, text);
-    case OPTION_CLEANUP:
+    case OPTION_BOOL_OR_AUTO:
         return option_bool(text, &ignored) || strcasecmp(text, "auto") == 0
                    ? STATUS_OK
                    : invalid("enum", o, text);
@@ -99,8 +114,7 @@ static const struct option_def *find(const char *name, enum option_owner owner)
 {
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
         if (ddl_equal(known[i].name, name) &&
-            (owner == OPTIONS_OF_INDEX ? known[i].of_indexes
-                                       : !ddl_equal(name, "deduplicate_items")))
+(known[i].owners & BIT(owner)) != 0)
             return &known[i];
     return NULL;
 }
@@ -149,5 +163,49 @@ status options_check_reset(PgQuery__Node *const *options, size_t count)
     for (size_t i = 0; i < count; i++)
         if (options[i]->def_elem->arg != NULL)
             return status_new(ST_SYNTAX_ERROR, "RESET must not include values for parameters");
+    return STATUS_OK;
+}
+
+/* ---- options that are kept, for the catalogs and for dumps ---- */
+
+/* Without the options of these names; NULL if none is left. No value has a comma. */
+static const char *without(const struct ddl *d, const char *text, PgQuery__Node *const *options,
+                           size_t count)
+{
+    const char *kept = NULL;
+
+    while (text != NULL && text[0] != '\0') {
+        slice name = slice_make(text, strcspn(text, "=")), item = slice_make(text, strcspn(text, ","));
+        bool  stays = true;
+
+        for (size_t i = 0; i < count; i++)
+            stays &= !slice_eq_cstr(name, options[i]->def_elem->defname);
+        if (stays)
+            kept = arena_printf(d->a, "%s%s%.*s", kept != NULL ? kept : "", kept != NULL ? "," : "",
+                                SLICE_FMT(item));
+        text += item.size + (text[item.size] == ',');
+    }
+    return kept;
+}
+
+status options_set(const struct ddl *d, PgQuery__Node *const *options, size_t count,
+                   enum option_owner owner, const char **text)
+{
+    TRY_RETURN(options_check(d, options, count, owner));
+    *text = without(d, *text, options, count);
+    for (size_t i = 0; i < count; i++) {
+        const PgQuery__DefElem *e = options[i]->def_elem;
+
+        *text = arena_printf(d->a, "%s%s%s=%s", *text != NULL ? *text : "", *text != NULL ? "," : "",
+                             e->defname, e->arg == NULL ? "true" : defelem_text(d, e));
+    }
+    return STATUS_OK;
+}
+
+status options_reset(const struct ddl *d, PgQuery__Node *const *options, size_t count,
+                     const char **text)
+{
+    TRY_RETURN(options_check_reset(options, count));
+    *text = without(d, *text, options, count);
     return STATUS_OK;
 }

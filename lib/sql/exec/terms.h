@@ -78,9 +78,15 @@ typedef status MAY_YIELD terms_of_value_fn(const struct term_maker *m, datum val
 typedef status MAY_YIELD terms_query_fn(const struct term_maker *m, const struct term_operand *o,
                                         struct term_query **out);
 
+/* terms_document.c */
+terms_of_value_fn jsonb_terms, hstore_terms;
+terms_query_fn    jsonb_query, hstore_query;
+/* terms_text.c */
+terms_of_value_fn tsvector_terms, trigram_terms;
+terms_query_fn    tsvector_query, trigram_query;
 /* terms_interval.c */
-terms_of_value_fn network_terms, shape_terms;
-terms_query_fn    network_query, shape_query;
+terms_of_value_fn range_terms, network_terms, shape_terms;
+terms_query_fn    range_query, network_query, shape_query;
 
 static inline bool operand_is(const struct term_operand *o, const char *name)
 {

@@ -6,15 +6,19 @@
  *     level u8 | low end u64be
  *
  * where the level is the smallest for which the interval is shorter than 4^level. So an interval of
- * that level can meet [low, high] only if it begins between low - 4^level and high. */
+ * that level can meet [low, high] only if it begins between low - 4^level and high.
+ * An empty range has the byte ff. */
 #include <math.h>
 
 #include "sql/exec/terms.h"
 #include "sql/types/geometry.h"
 #include "sql/types/network.h"
+#include "sql/types/numeric.h"
+#include "sql/types/range.h"
 
 enum { LEVEL_MAX = 32, TERM_SIZE = 1 + sizeof(uint64_t) };
 
+#define EMPTY_RANGE SLICE_LIT("\xff")
 #define SIGN_BIT (UINT64_C(1) << 63)
 
 struct extent {
@@ -71,6 +75,83 @@ static uint64_t place_of_double(double f)
     return (bits & SIGN_BIT) != 0 ? ~bits : bits | SIGN_BIT;
 }
 
+/* ---- ranges and multiranges: from their first to their last bound ---- */
+
+/* `otherwise` stands in where the type has no place on the line. */
+static uint64_t place_of_value(const struct type *t, datum v, uint64_t otherwise)
+{
+    double f;
+    status st;
+
+    switch (type_base(t)->oid) {
+    case OID_INT2:
+    case OID_INT4:
+    case OID_INT8:
+    case OID_DATE:
+    case OID_TIME:
+    case OID_TIMESTAMP:
+    case OID_TIMESTAMPTZ:
+        return (uint64_t)v.i ^ SIGN_BIT;
+    case OID_FLOAT4:
+    case OID_FLOAT8:
+        return place_of_double(v.f);
+    case OID_NUMERIC:
+        st = numeric_to_double(v.s, &f);
+        if (st_ok(st))
+            return place_of_double(f);
+        st_clear(st);
+        return otherwise;
+    default:
+        return otherwise;
+    }
+}
+
+/* False: the range is empty. */
+static bool range_extent(datum value, struct extent *out)
+{
+    struct range_view view = range_open(value);
+    struct range_span hull;
+
+    if (!range_hull(view, &hull))
+        return false;
+    *out = whole_line;
+    if (cut_is_finite(&hull.lower))
+        out->low = place_of_value(view.subtype, hull.lower.value, 0);
+    if (cut_is_finite(&hull.upper))
+        out->high = place_of_value(view.subtype, hull.upper.value, UINT64_MAX);
+    return true;
+}
+
+status range_terms(const struct term_maker *m, datum value)
+{
+    struct extent e;
+
+    if (range_extent(value, &e))
+        add_extent(m, e);
+    else
+        terms_add(m, EMPTY_RANGE);
+    return STATUS_OK;
+}
+
+status range_query(const struct term_maker *m, const struct term_operand *o, struct term_query **out)
+{
+    const struct type *t = type_base(o->type);
+    bool               is_element = t->subtype_oid != type_base(m->part->type)->subtype_oid;
+    struct extent      e;
+    bool               is_empty = !is_element && !range_extent(o->value, &e);
+    struct term_query *group;
+
+    if (is_element)
+        e = (struct extent){place_of_value(t, o->value, 0), place_of_value(t, o->value, UINT64_MAX)};
+    if (is_empty && operand_is(o, "@>"))
+        return STATUS_OK;
+    group = is_empty ? query_group(m) : meeting(m, e);
+    if (operand_is(o, "<@") || (is_empty && operand_is(o, "=")))
+        query_add(m, group, query_term(m, EMPTY_RANGE));
+    *out = query_any_of(group);
+    return STATUS_OK;
+}
+
 /* ---- networks: the first 64 bits of their addresses ---- */
 
 static struct extent network_extent(datum value)
@@ -103,6 +184,7 @@ static struct extent shape_extent(const struct type *t, datum value, double marg
 {
     double low = INFINITY, high = -INFINITY;
 
+    t = type_base(t);
     if (t->oid != OID_POINT && t->oid != OID_BOX && t->oid != OID_POLYGON && t->oid != OID_CIRCLE)
         return whole_line;
     for (size_t i = 0; i < geometry_point_count(value); i++) {

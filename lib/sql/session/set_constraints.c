@@ -1,0 +1,72 @@
+#include "sql/session/set_constraints.h"
+
+#include "sql/catalog/change.h"
+#include "sql/exec/write.h"
+#include "sql/session/session_internal.h"
+
+struct named {
+    struct sql_session *session;
+    bool                defers;
+    uint32_t           *oids;
+    size_t              count, capacity;
+};
+
+/* A name may stand for constraints of several tables. */
+static status add_from_schema(struct named *n, uint32_t schema, const char *name, bool *found)
+{
+    struct arena             *a = n->session->scratch;
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(n->session->context.catalog, a, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        for (size_t j = 0; tables[i]->schema_oid == schema && j < tables[i]->constraint_count; j++) {
+            const struct constraint_desc *k = &tables[i]->constraints[j];
+
+            if (strcmp(k->name, name) != 0)
+                continue;
+            if (!k->deferrable && n->defers)
+                return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable", name);
+            *found = true;
+            ARENA_GROW(a, n->oids, n->count, n->capacity);
+            n->oids[n->count++] = k->oid;
+        }
+    }
+    return STATUS_OK;
+}
+
+static status add_named(struct named *n, const PgQuery__RangeVar *name)
+{
+    struct sql_context        *c = &n->session->context;
+    const struct schema_desc  *one = NULL;
+    const struct schema_desc **schemas = &one;
+    size_t                     count = 1;
+    bool                       found = false;
+
+    if (name->catalogname[0] != '\0' && strcmp(name->catalogname, c->database) != 0)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "cross-database references are not implemented: \"%s.%s.%s\"",
+                          name->catalogname, name->schemaname, name->relname);
+    if (name->schemaname[0] == '\0') {
+        TRY_RETURN(catalog_search_path(c->catalog, n->session->scratch, true, &schemas, &count));
+    } else {
+        TRY_RETURN(catalog_check_usage(c->catalog, name->schemaname));
+        TRY_RETURN(catalog_schema_by_name(c->catalog, name->schemaname, &one));
+        if (one == NULL)
+            return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name->schemaname);
+    }
+    for (size_t i = 0; !found && i < count; i++)
+        TRY_RETURN(add_from_schema(n, schemas[i]->oid, name->relname, &found));
+    return found ? STATUS_OK
+                 : status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->relname);
+}
+
+status set_constraints(struct sql_session *s, const PgQuery__ConstraintsSetStmt *stmt)
+{
+    struct named n = {.session = s, .defers = stmt->deferred};
+
+    transaction_warn_no_block(s, "SET CONSTRAINTS");
+    for (size_t i = 0; i < stmt->n_constraints; i++)
+        TRY_RETURN(add_named(&n, stmt->constraints[i]->range_var));
+    return deferred_checks_set(&s->context, n.oids, n.count, n.defers);
+}
