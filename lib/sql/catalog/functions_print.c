@@ -163,9 +163,9 @@ static void put_options(struct buf *out, const char *opening, const char *text)
 /* The schema of an extension's object, where the search path does not have it; else NULL. */
 static const char *hidden_schema(struct fn_call *call, uint32_t oid)
 {
-    struct catalog_view       *v = call->context->catalog;
-    uint32_t                   schema = oid >= OID_FIRST_EXTENSION ? catalog_builtin_schema(v, oid) : 0;
-    const struct object       *o = schema != 0 ? view_peek(v, OBJECT_SCHEMA, schema) : NULL;
+    struct catalog_view *v = call->context->catalog;
+    uint32_t             schema = oid >= OID_FIRST_EXTENSION ? catalog_builtin_schema(v, oid) : 0;
+    const struct object *o = schema != 0 ? view_peek(v, OBJECT_SCHEMA, schema) : NULL;
     const struct schema_desc **path;
     size_t                     count = 0;
 
@@ -271,25 +271,6 @@ static status put_index(struct fn_call *call, struct buf *out, const struct tabl
     return put_using(call, out, t, x, pretty, false);
 }
 
-static bool find_index(struct fn_call *call, uint32_t oid, const struct table_desc **t,
-                       const struct index_desc **x)
-{
-    struct catalog_view *v = call->context->catalog;
-    const struct object *o;
-    uint32_t             owner = v == NULL ? 0 : view_table_of_index(v, oid);
-
-    if (owner == 0)
-        return false;
-    o = view_peek(v, OBJECT_TABLE, owner);
-    for (size_t i = 0; i < o->table->index_count; i++) {
-        *t = o->table;
-        *x = &o->table->indexes[i];
-        if ((*x)->oid == oid)
-            return true;
-    }
-    return false;
-}
-
 FN(pg_get_indexdef)
 {
     SCOPED(buf) struct buf   text = {0};
@@ -298,7 +279,7 @@ FN(pg_get_indexdef)
     int64_t                  column = call->arg_count > 1 ? args[1].i : 0;
     bool                     pretty = is_pretty(call, args, 2);
 
-    *null = !find_index(call, (uint32_t)args[0].i, &t, &x);
+    *null = !catalog_peek_index(call->context->catalog, (uint32_t)args[0].i, &t, &x);
     if (*null)
         return STATUS_OK;
     if (column == 0)
@@ -308,43 +289,6 @@ FN(pg_get_indexdef)
     else if (column > 0 && (size_t)column <= x->part_count + x->include_count)
         put_name(&text, t->columns[x->include[(size_t)column - x->part_count - 1] - 1].name);
     put_text(call, out, null, &text);
-    return STATUS_OK;
-}
-
-/* Columns that are only kept beside the key have no order. */
-FN(pg_index_column_has_property)
-{
-    const struct table_desc *t;
-    const struct index_desc *x;
-    const struct index_part *part;
-    int64_t                  column = args[1].i;
-    slice                    what = args[2].s;
-    bool                     is_key, found;
-
-    found = find_index(call, (uint32_t)args[0].i, &t, &x) && column > 0 &&
-            (size_t)column <= x->part_count + x->include_count;
-    is_key = found && (size_t)column <= x->part_count;
-    *null = !found;
-    if (!found)
-        return STATUS_OK;
-    part = &x->parts[is_key ? column - 1 : 0];
-    if (slice_eq_cstr(what, "asc"))
-        out->b = is_key && !part->descending;
-    else if (slice_eq_cstr(what, "desc"))
-        out->b = is_key && part->descending;
-    else if (slice_eq_cstr(what, "nulls_first"))
-        out->b = is_key && part->nulls_first;
-    else if (slice_eq_cstr(what, "nulls_last"))
-        out->b = is_key && !part->nulls_first;
-    else if (slice_eq_cstr(what, "orderable") || slice_eq_cstr(what, "search_array") ||
-             slice_eq_cstr(what, "search_nulls"))
-        out->b = is_key;
-    else if (slice_eq_cstr(what, "returnable"))
-        out->b = true;
-    else if (slice_eq_cstr(what, "distance_orderable"))
-        out->b = false;
-    else
-        *null = true;
     return STATUS_OK;
 }
 
@@ -420,7 +364,8 @@ static status put_constraint(struct fn_call *call, struct buf *out, const struct
         break;
     case CONSTRAINT_EXCLUSION:
         buf_append_cstr(out, "EXCLUDE");
-        TRY_RETURN(put_using(call, out, t, &t->indexes[table_index_position(t, c->index_oid)], pretty, true));
+        TRY_RETURN(put_using(call, out, t, &t->indexes[table_index_position(t, c->index_oid)],
+                             pretty, true));
         break;
     case CONSTRAINT_FOREIGN:
         put_foreign_key(call, out, t, c);

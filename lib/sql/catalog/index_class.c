@@ -4,7 +4,14 @@
 #include "sql/func/function.h"
 #include "sql/types/type.h"
 
-enum { AM_BTREE = 403, AM_HASH = 405, AM_GIST = 783, AM_GIN = 2742, AM_BRIN = 3580, AM_SPGIST = 4000 };
+enum {
+    AM_BTREE = 403,
+    AM_HASH = 405,
+    AM_GIST = 783,
+    AM_GIN = 2742,
+    AM_BRIN = 3580,
+    AM_SPGIST = 4000
+};
 enum { TYPE_CITEXT = OID_FIRST_EXTENSION + 4000, TYPE_HSTORE = OID_FIRST_EXTENSION + 7000 };
 
 /* ---- methods ---- */
@@ -124,7 +131,9 @@ const struct index_class *index_class_find(struct catalog_view *v, enum index_me
 
         if (k->method_oid != index_method_def(method)->oid)
             continue;
-        score = name != NULL ? strcmp(k->name, name) == 0 : k->is_default ? suitability(k, type) : 0;
+        score = name != NULL    ? strcmp(k->name, name) == 0
+                : k->is_default ? suitability(k, type)
+                                : 0;
         if (score > best_score && index_class_schema(v, k) != 0) {
             best = k;
             best_score = score;

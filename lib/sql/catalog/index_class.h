@@ -37,4 +37,13 @@ const char    *index_class_family_name(const struct index_class *k);
 /* What an inverted index keeps of a part of that type. */
 enum term_kind index_class_terms(const struct index_class *k, uint32_t type);
 
+/* Without a hold. False: there is no such index, or `v` is NULL. */
+bool catalog_peek_index(struct catalog_view *v, uint32_t oid, const struct table_desc **t,
+                        const struct index_desc **x);
+
+/* The rows of pg_opclass, or of pg_opfamily, for the extensions that are installed. */
+struct rows;
+status extension_class_rows(struct rows *r) MUST_CHECK;
+status extension_family_rows(struct rows *r) MUST_CHECK;
+
 #endif

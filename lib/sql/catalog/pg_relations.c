@@ -169,7 +169,8 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)(x->part_count + x->include_count));
     row_char(r, COLUMN_AT(pg_class, relreplident), 'n');
     if (x->options_text != NULL)
-        TRY_RETURN(row_input(r, COLUMN_AT(pg_class, reloptions), arena_printf(r->a, "{%s}", x->options_text)));
+        TRY_RETURN(row_input(r, COLUMN_AT(pg_class, reloptions),
+                             arena_printf(r->a, "{%s}", x->options_text)));
     return row_end(r);
 }
 
@@ -319,8 +320,8 @@ static status index_vectors(struct rows *r, const struct table_desc *t, const st
     int64_t options[INDEX_KEY_PARTS_MAX], collations[INDEX_KEY_PARTS_MAX];
 
     for (size_t i = 0; i < x->part_count; i++) {
-        const struct index_part *p = &x->parts[i];
-        const struct type       *type = type_by_oid(p->type);
+        const struct index_part  *p = &x->parts[i];
+        const struct type        *type = type_by_oid(p->type);
         const struct index_class *k = index_class_find(r->v, x->method, p->operator_class, p->type);
 
         keys[i] = p->column;

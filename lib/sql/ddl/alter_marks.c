@@ -29,7 +29,8 @@ static status cluster_on(const struct ddl *d, struct table_desc *t, const char *
     TRY_RETURN(find_index(d, t, name, &x));
     if (!index_method_def(x->method)->can_cluster)
         return ddl_unsupported("cannot cluster on index \"%s\" because access method does not "
-                               "support clustering", name);
+                               "support clustering",
+                               name);
     if (x->predicate_text != NULL)
         return ddl_unsupported("cannot cluster on partial index \"%s\"", name);
     t->cluster_index_oid = x->oid;
@@ -54,8 +55,10 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s)
         return status_new(ST_UNDEFINED_OBJECT,
                           "there is no previously clustered index for table \"%s\"", t->name);
     if (position != 0)
-        ddl_notice(d, status_new(ST_SUCCESS, "CLUSTER does not move rows: relation \"%s\" stays in "
-                                 "the order of its primary key", t->name));
+        ddl_notice(d, status_new(ST_SUCCESS,
+                                 "CLUSTER does not move rows: relation \"%s\" stays in "
+                                 "the order of its primary key",
+                                 t->name));
     return catalog_put_table(d->v, t);
 }
 
@@ -67,18 +70,22 @@ static status check_identity_index(const struct table_desc *t, const struct inde
         return status_new(ST_WRONG_OBJECT_TYPE,
                           "cannot use non-unique index \"%s\" as replica identity", x->name);
     if (!x->unique)
-        return ddl_unsupported("cannot use non-immediate index \"%s\" as replica identity", x->name);
+        return ddl_unsupported("cannot use non-immediate index \"%s\" as replica identity",
+                               x->name);
     for (size_t i = 0; i < x->part_count; i++)
         if (x->parts[i].column == 0)
-            return ddl_unsupported("cannot use expression index \"%s\" as replica identity", x->name);
+            return ddl_unsupported("cannot use expression index \"%s\" as replica identity",
+                                   x->name);
     if (x->predicate_text != NULL)
         return ddl_unsupported("cannot use partial index \"%s\" as replica identity", x->name);
     for (size_t i = 0; i < x->part_count; i++) {
         const struct column_desc *c = &t->columns[x->parts[i].column - 1];
 
         if (!c->not_null)
-            return status_new(ST_WRONG_OBJECT_TYPE, "index \"%s\" cannot be used as replica "
-                              "identity because column \"%s\" is nullable", x->name, c->name);
+            return status_new(ST_WRONG_OBJECT_TYPE,
+                              "index \"%s\" cannot be used as replica "
+                              "identity because column \"%s\" is nullable",
+                              x->name, c->name);
     }
     return STATUS_OK;
 }
@@ -112,8 +119,10 @@ static status switch_foreign_keys(const struct ddl *d, struct table_desc *t, boo
         has_any = true;
     }
     if (has_any && !access_is_superuser(d->v, d->c->user_oid))
-        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied: the triggers of the "
-                          "foreign keys of table \"%s\" are system triggers", t->name);
+        return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                          "permission denied: the triggers of the "
+                          "foreign keys of table \"%s\" are system triggers",
+                          t->name);
     return has_any && is_disabled ? index_require_gate(d) : STATUS_OK;
 }
 
@@ -152,13 +161,15 @@ static status mark(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
     case AT(SetAccessMethod):
         return ddl_equal(cmd->name, "heap")
                    ? STATUS_OK
-                   : status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist", cmd->name);
+                   : status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
+                                cmd->name);
     default:
         return STATUS_NO_DATA;
     }
 }
 
-status alter_marks(const struct ddl *d, const struct table_desc *t, const PgQuery__AlterTableCmd *cmd)
+status alter_marks(const struct ddl *d, const struct table_desc *t,
+                   const PgQuery__AlterTableCmd *cmd)
 {
     struct table_desc *marked = table_desc_copy(d->a, t, 0);
 

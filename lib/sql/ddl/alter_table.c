@@ -150,8 +150,9 @@ static status check_part_statistics(const struct index_desc *x, const PgQuery__A
         return status_new(ST_UNDEFINED_COLUMN, "column number %d of relation \"%s\" does not exist",
                           cmd->num, x->name);
     if ((size_t)cmd->num > x->part_count || x->parts[cmd->num - 1].column != 0)
-        return ddl_unsupported("cannot alter statistics on non-expression column %d of index \"%s\"",
-                               cmd->num, x->name);
+        return ddl_unsupported(
+            "cannot alter statistics on non-expression column %d of index \"%s\"", cmd->num,
+            x->name);
     return STATUS_OK;
 }
 
@@ -171,8 +172,10 @@ static status run_index_command(const struct ddl *d, struct index_desc *x,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
         return STATUS_OK;
     default:
-        return status_detail(status_new(ST_WRONG_OBJECT_TYPE, "ALTER action cannot be performed on "
-                                        "relation \"%s\"", x->name),
+        return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
+                                        "ALTER action cannot be performed on "
+                                        "relation \"%s\"",
+                                        x->name),
                              "This operation is not supported for indexes.");
     }
 }

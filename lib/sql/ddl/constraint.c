@@ -68,29 +68,22 @@ static const char *key_name(const struct ddl *d, const struct table_desc *t,
     return choose_key_name(d, t, columns, x->enforces == CONSTRAINT_EXCLUSION ? "excl" : "key");
 }
 
-status constraint_for_index(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
-                            const struct constraint_desc *like)
+static status key_constraint(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
+                             const PgQuery__Constraint *k)
 {
     struct constraint_desc *c = draft_add_constraint(d, t);
 
     c->kind = x->enforces != 0 ? x->enforces : x->primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
     c->name = x->name;
     c->index_oid = x->oid;
-    c->deferrable = like != NULL && like->deferrable;
-    c->initially_deferred = like != NULL && like->initially_deferred;
+    c->deferrable = k->deferrable;
+    c->initially_deferred = k->initdeferred;
     c->validated = true;
     c->no_inherit = true; /* as pg_constraint shows keys */
     c->column_count = x->part_count;
     for (size_t i = 0; i < x->part_count; i++)
         c->columns[i] = x->parts[i].column;
     return catalog_new_oid(d->v, &c->oid);
-}
-
-static status key_constraint(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
-                             const PgQuery__Constraint *k)
-{
-    return constraint_for_index(d, t, x, &(struct constraint_desc){.deferrable = k->deferrable,
-                                                          .initially_deferred = k->initdeferred});
 }
 
 /* A deferrable key holds duplicates for a while, which the keys of a unique index cannot. So a table
@@ -117,7 +110,7 @@ static status replace_row_id(const struct ddl *d, struct table_desc *t, struct i
     }
     t->indexes[0] = *x;
     t->has_row_id = false;
-    return alter_new_storage(d, t);
+    return d->alteration != NULL ? alter_new_storage(d, t) : STATUS_OK;
 }
 
 static status refuse_second_primary(const struct ddl *d, const struct table_desc *t,
@@ -172,8 +165,8 @@ static status refuse_owned(const struct table_desc *t, const struct index_desc *
 {
     for (size_t i = 0; i < t->constraint_count; i++)
         if (t->constraints[i].index_oid == x->oid && constraint_owns_index(t->constraints[i].kind))
-            return status_new(ST_WRONG_STATE, "index \"%s\" is already associated with a constraint",
-                              x->name);
+            return status_new(ST_WRONG_STATE,
+                              "index \"%s\" is already associated with a constraint", x->name);
     return STATUS_OK;
 }
 
@@ -189,7 +182,8 @@ static status fill_again(const struct ddl *d, struct table_desc *t, struct index
         k = child != NULL ? table_constraint_by_oid(child, t->inbound[i].constraint_oid) : NULL;
         if (k != NULL && k->index_oid == x->oid)
             return ddl_unsupported("index \"%s\" cannot become deferrable while foreign key \"%s\" "
-                                   "uses it", x->name, k->name);
+                                   "uses it",
+                                   x->name, k->name);
     }
     if (d->alteration->before->storage_id == t->storage_id)
         TRY_RETURN(table_wipe(d->c, t, (size_t)(x - t->indexes)));
@@ -205,7 +199,8 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
     struct index_desc *x = NULL;
 
     if (d->alteration == NULL)
-        return ddl_at(d, ddl_unsupported("cannot use an existing index in CREATE TABLE"), k->location);
+        return ddl_at(d, ddl_unsupported("cannot use an existing index in CREATE TABLE"),
+                      k->location);
     for (size_t i = 0; i < t->index_count; i++)
         if (t->indexes[i].oid != 0 && ddl_equal(t->indexes[i].name, k->indexname))
             x = &t->indexes[i];
@@ -239,26 +234,32 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
     return key_constraint(d, t, x, k);
 }
 
-/* Name the index of a new constraint, and add both to the draft. */
-static status add_with_index(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
-                             struct index_desc *x, struct constraint_added *out)
+/* Add an index that has its name to the draft. */
+static status add_index(const struct ddl *d, struct table_desc *t, struct index_desc *x)
 {
     const struct schema_desc *schema;
 
-    TRY_RETURN(refuse_constraint_name(t, k->conname));
-    x->name = key_name(d, t, k, x);
     TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
-    if (x->primary) {
-        TRY_RETURN(replace_row_id(d, t, x));
-    } else {
-        if (t->index_count == 0)
-            index_add_row_id(d, t);
-        x->key_id = t->next_key_id++;
-        *draft_add_index(d, t) = *x;
-        out->index_oid = x->oid;
-    }
+    if (x->primary)
+        return replace_row_id(d, t, x);
+    if (t->index_count == 0)
+        index_add_row_id(d, t);
+    x->key_id = t->next_key_id++;
+    *draft_add_index(d, t) = *x;
+    return STATUS_OK;
+}
+
+/* Name the index of a new constraint, and add both to the draft. */
+static status add_with_index(const struct ddl *d, struct table_desc *t,
+                             const PgQuery__Constraint *k, struct index_desc *x,
+                             struct constraint_added *out)
+{
+    TRY_RETURN(refuse_constraint_name(t, k->conname));
+    x->name = key_name(d, t, k, x);
+    TRY_RETURN(add_index(d, t, x));
+    out->index_oid = x->primary ? 0 : x->oid;
     return key_constraint(d, t, x, k);
 }
 
@@ -277,6 +278,27 @@ static status add_key(const struct ddl *d, struct table_desc *t, const PgQuery__
     TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(refuse_second_primary(d, t, k));
     return add_with_index(d, t, k, x, out);
+}
+
+status index_add_copy(const struct ddl *d, struct table_desc *t, const struct table_desc *from,
+                      struct index_desc *x)
+{
+    PgQuery__Constraint k = PG_QUERY__CONSTRAINT__INIT;
+    int                 at = draft_constraint(from, x->name);
+
+    x->state = INDEX_PUBLIC;
+    if (at < 0 || from->constraints[at].index_oid != x->oid ||
+        !constraint_owns_index(from->constraints[at].kind)) {
+        x->name = choose_relation_name(d, t, index_name_parts(d, t, x), "idx");
+        return add_index(d, t, x);
+    }
+    k.location = -1;
+    k.deferrable = from->constraints[at].deferrable;
+    k.initdeferred = from->constraints[at].initially_deferred;
+    if (index_is_primary_key(x))
+        k.contype = PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
+    TRY_RETURN(refuse_second_primary(d, t, &k));
+    return add_with_index(d, t, &k, x, &(struct constraint_added){0});
 }
 
 /* ---- EXCLUDE ---- */
@@ -390,9 +412,12 @@ static status refuse_deferrable_target(const struct table_desc *ref, const PgQue
     for (size_t i = 0; i < ref->index_count; i++) {
         const struct index_desc *x = &ref->indexes[i];
 
-        if (x->enforces != 0 && (k->n_pk_attrs == 0 ? index_is_primary_key(x)
-                               : index_is_unique_key(x) && same_columns(x, c->ref_columns, k->n_pk_attrs)))
-            return status_new(ST_WRONG_STATE, "cannot use a deferrable %s for referenced table \"%s\"",
+        if (x->enforces != 0 &&
+            (k->n_pk_attrs == 0
+                 ? index_is_primary_key(x)
+                 : index_is_unique_key(x) && same_columns(x, c->ref_columns, k->n_pk_attrs)))
+            return status_new(ST_WRONG_STATE,
+                              "cannot use a deferrable %s for referenced table \"%s\"",
                               k->n_pk_attrs == 0 ? "primary key" : "unique constraint", ref->name);
     }
     return STATUS_OK;

@@ -43,8 +43,8 @@ status index_refuse_mutable(const struct expr *e, const char *what)
                       "functions in index %s must be marked IMMUTABLE", what);
 }
 
-status index_column_part(const struct table_desc *t, const char *column,
-                         const char *what, struct index_part *part)
+status index_column_part(const struct table_desc *t, const char *column, const char *what,
+                         struct index_part *part)
 {
     const struct column_desc *c = table_column_by_name(t, column);
 
@@ -92,7 +92,8 @@ static status choose_collation(const struct ddl *d, const struct table_desc *t,
 }
 
 static status element_part(const struct ddl *d, const struct table_desc *t,
-                           const PgQuery__IndexElem *e, enum index_method method, struct index_part *part)
+                           const PgQuery__IndexElem *e, enum index_method method,
+                           struct index_part *part)
 {
     PgQuery__CollateClause clause = PG_QUERY__COLLATE_CLAUSE__INIT;
     const PgQuery__Node   *node = e->expr;
@@ -185,8 +186,8 @@ const char *index_name_parts(const struct ddl *d, const struct table_desc *t, st
     return arena_strdup(d->a, buf_cstr(&all));
 }
 
-status index_describe(const struct ddl *d, const struct table_desc *t,
-                             const PgQuery__IndexStmt *s, struct index_desc *x)
+status index_describe(const struct ddl *d, const struct table_desc *t, const PgQuery__IndexStmt *s,
+                      struct index_desc *x)
 {
     struct expr *predicate;
 
@@ -194,7 +195,8 @@ status index_describe(const struct ddl *d, const struct table_desc *t,
         return status_new(ST_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
                           INDEX_KEY_PARTS_MAX);
     TRY_RETURN(index_choose_method(d, s, x));
-    TRY_RETURN(options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
+    TRY_RETURN(
+        options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
     if (x->nulls_not_distinct)

@@ -30,9 +30,9 @@ status index_set_exclusion(const struct ddl *d, const struct table_desc *t, stru
 
 /* ---- constraint.c ---- */
 
-/* Add the constraint that owns an index of the draft. `like` gives its timing; it may be NULL. */
-status constraint_for_index(const struct ddl *d, struct table_desc *t, const struct index_desc *x,
-                            const struct constraint_desc *like) MUST_CHECK;
+/* For LIKE: add *x, a copy of an index of `from` over the draft's columns, with its constraint. */
+status index_add_copy(const struct ddl *d, struct table_desc *t, const struct table_desc *from,
+                      struct index_desc *x) MUST_CHECK;
 
 /* ---- alter_marks.c ---- */
 

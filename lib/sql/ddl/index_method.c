@@ -78,8 +78,9 @@ static status class_of(const struct ddl *d, enum index_method method, const stru
             "You must specify an operator class for the index or define a default operator class "
             "for the data type.");
     if (!index_class_accepts(*out, p->type))
-        return status_new(ST_DATATYPE_MISMATCH, "operator class \"%s\" does not accept data type %s",
-                          p->operator_class, type);
+        return status_new(ST_DATATYPE_MISMATCH,
+                          "operator class \"%s\" does not accept data type %s", p->operator_class,
+                          type);
     return STATUS_OK;
 }
 
@@ -161,13 +162,15 @@ status index_set_exclusion(const struct ddl *d, const struct table_desc *t, stru
     shown = arena_printf(d->a, "%s(%s,%s)", op->name, type_format(d->a, op->left_type, -1),
                          type_format(d->a, op->right_type, -1));
     if (op->commutator != op->oid)
-        return status_detail(status_new(ST_WRONG_OBJECT_TYPE, "operator %s is not commutative", shown),
-                             "Only commutative operators can be used in exclusion constraints.");
-    if (!index_class_has_operator(k, op->oid))
         return status_detail(
-            status_new(ST_WRONG_OBJECT_TYPE, "operator %s is not a member of operator family \"%s\"",
-                       shown, index_class_family_name(k)),
-            "The exclusion operator must be related to the index operator class for the constraint.");
+            status_new(ST_WRONG_OBJECT_TYPE, "operator %s is not commutative", shown),
+            "Only commutative operators can be used in exclusion constraints.");
+    if (!index_class_has_operator(k, op->oid))
+        return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
+                                        "operator %s is not a member of operator family \"%s\"",
+                                        shown, index_class_family_name(k)),
+                             "The exclusion operator must be related to the index operator class "
+                             "for the constraint.");
     p->exclusion_operator = op->oid;
     return STATUS_OK;
 }
@@ -192,8 +195,9 @@ status index_settle(const struct ddl *d, const struct table_desc *t, struct inde
 {
     /* Ordered keys serve ranges of values best. But a hash index takes values of any size, and GIN
      * and BRIN serve each of their columns alone. */
-    bool is_ordered = x->method == METHOD_GIST ||
-                      (x->part_count == 1 && (x->method == METHOD_BRIN || x->method == METHOD_SPGIST));
+    bool is_ordered =
+        x->method == METHOD_GIST ||
+        (x->part_count == 1 && (x->method == METHOD_BRIN || x->method == METHOD_SPGIST));
 
     for (size_t i = 0; i < x->part_count; i++) {
         const struct operator_def *op = operator_by_oid(x->parts[i].exclusion_operator);

@@ -24,7 +24,8 @@ static bool command_suits(const PgQuery__AlterTableCmd *cmd)
     switch (cmd->subtype) {
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint:
         return cmd->def->constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY &&
-               !is_searched(cmd->def->constraint) && !cmd->def->constraint->skip_validation && !given(cmd->def->constraint->indexname);
+               !is_searched(cmd->def->constraint) && !cmd->def->constraint->skip_validation &&
+               !given(cmd->def->constraint->indexname);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ValidateConstraint:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetNotNull:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType:
@@ -227,7 +228,7 @@ static status check_keys_carry_over(const struct ddl *d, int16_t column, bool ke
 
     for (size_t i = 0; i < t->index_count; i++) {
         const struct index_desc *x = &t->indexes[i];
-        bool constrains = x->unique || x->enforces != 0;
+        bool                     constrains = x->unique || x->enforces != 0;
 
         if (constrains && x->predicate_text != NULL)
             TRY_RETURN(text_columns(d, t, x->predicate_text, computed));

@@ -89,7 +89,8 @@ static status check_number(const struct option_def *o, const char *text)
         return STATUS_OK;
     return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
                                     "value %s out of bounds for option \"%s\"", text, o->name),
-                         "Valid values are between \"%.*f\" and \"%.*f\".", digits, o->min, digits, o->max);
+                         "Valid values are between \"%.*f\" and \"%.*f\".", digits, o->min, digits,
+                         o->max);
 }
 
 static status check_value(const struct option_def *o, const char *text)
@@ -113,8 +114,7 @@ static status check_value(const struct option_def *o, const char *text)
 static const struct option_def *find(const char *name, enum option_owner owner)
 {
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
-        if (ddl_equal(known[i].name, name) &&
-(known[i].owners & BIT(owner)) != 0)
+        if (ddl_equal(known[i].name, name) && (known[i].owners & BIT(owner)) != 0)
             return &known[i];
     return NULL;
 }
@@ -175,8 +175,9 @@ static const char *without(const struct ddl *d, const char *text, PgQuery__Node 
     const char *kept = NULL;
 
     while (text != NULL && text[0] != '\0') {
-        slice name = slice_make(text, strcspn(text, "=")), item = slice_make(text, strcspn(text, ","));
-        bool  stays = true;
+        slice name = slice_make(text, strcspn(text, "=")),
+              item = slice_make(text, strcspn(text, ","));
+        bool stays = true;
 
         for (size_t i = 0; i < count; i++)
             stays &= !slice_eq_cstr(name, options[i]->def_elem->defname);
@@ -196,8 +197,9 @@ status options_set(const struct ddl *d, PgQuery__Node *const *options, size_t co
     for (size_t i = 0; i < count; i++) {
         const PgQuery__DefElem *e = options[i]->def_elem;
 
-        *text = arena_printf(d->a, "%s%s%s=%s", *text != NULL ? *text : "", *text != NULL ? "," : "",
-                             e->defname, e->arg == NULL ? "true" : defelem_text(d, e));
+        *text =
+            arena_printf(d->a, "%s%s%s=%s", *text != NULL ? *text : "", *text != NULL ? "," : "",
+                         e->defname, e->arg == NULL ? "true" : defelem_text(d, e));
     }
     return STATUS_OK;
 }

@@ -106,7 +106,8 @@ static datum *copy_values(struct arena *a, const struct deferred *to,
     return copies;
 }
 
-static status add_item(struct deferred_checks *d, struct mem_account *account, struct deferred **out)
+static status add_item(struct deferred_checks *d, struct mem_account *account,
+                       struct deferred **out)
 {
     size_t more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
 

@@ -17,7 +17,7 @@ status with_index_key(status st, struct sql_context *c, const struct table_layou
 status with_failing_row(status st, struct sql_context *c, const struct table_layout *l,
                         const struct table_row *row, const uint8_t *given) MUST_CHECK;
 /* Whether an error may show the values of the index's parts. */
-bool may_disclose_key(const struct sql_context *c, const struct table_layout *l,
-                      const struct index_layout *ix);
+bool   may_disclose_key(const struct sql_context *c, const struct table_layout *l,
+                        const struct index_layout *ix);
 
 #endif

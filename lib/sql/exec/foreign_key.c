@@ -423,8 +423,8 @@ static const struct index_layout *child_index(const struct table_layout    *l,
         const struct index_layout *ix = &l->indexes[i];
         size_t                     n = 0;
 
-        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL || index_is_inverted(ix->desc) ||
-            ix->part_count < k->column_count)
+        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL ||
+            index_is_inverted(ix->desc) || ix->part_count < k->column_count)
             continue;
         for (; n < k->column_count; n++) {
             size_t at = 0;
@@ -700,7 +700,10 @@ static status run_parent(struct write_session *s, const struct fk_event *e)
 status fk_run(struct write_session *s, struct fk_event *e)
 {
     if (e->kind == FK_RIVAL)
-        return exclusion_decide(e->target->table, table_index_position(e->target->plan->layout->desc, e->constraint->index_oid), e->row_key);
+        return exclusion_decide(
+            e->target->table,
+            table_index_position(e->target->plan->layout->desc, e->constraint->index_oid),
+            e->row_key);
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
 }
 
@@ -708,7 +711,8 @@ static bool may_wait(const struct fk_event *e)
 {
     enum fk_action action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
 
-    return constraint_is_deferred(e->target->session->c, e->constraint) && (e->kind != FK_PARENT || action == FK_NO_ACTION);
+    return constraint_is_deferred(e->target->session->c, e->constraint) &&
+           (e->kind != FK_PARENT || action == FK_NO_ACTION);
 }
 
 status write_session_finish(struct write_session *s)

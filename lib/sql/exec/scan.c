@@ -21,23 +21,23 @@ struct span {
 };
 
 struct scan_op {
-    struct op          op;
-    struct table      *table;
-    struct eval     ***values; /* of each bound */
-    struct table_row   row;
-    struct batch       raw;
-    bool               copies; /* wanted values point into what is read */
-    bool               has_spans;
-    bool               by_points; /* each span is the key of one entry */
-    struct op        **finders;   /* of the node's children */
-    struct span       *spans;
-    size_t             span_count, span_capacity, span_at;
-    struct txn_cursor *cursor;
-    struct term_search *search; /* of an inverted index; NULL: the spans are read */
-    const struct index_layout *index; /* that the spans are of */
-    size_t             batch_rows; /* grows: a LIMIT above may want few */
-    struct buf         key;
-    struct scan_guard  guard;
+    struct op                  op;
+    struct table              *table;
+    struct eval             ***values; /* of each bound */
+    struct table_row           row;
+    struct batch               raw;
+    bool                       copies; /* wanted values point into what is read */
+    bool                       has_spans;
+    bool                       by_points; /* each span is the key of one entry */
+    struct op                **finders;   /* of the node's children */
+    struct span               *spans;
+    size_t                     span_count, span_capacity, span_at;
+    struct txn_cursor         *cursor;
+    struct term_search        *search;     /* of an inverted index; NULL: the spans are read */
+    const struct index_layout *index;      /* that the spans are of */
+    size_t                     batch_rows; /* grows: a LIMIT above may want few */
+    struct buf                 key;
+    struct scan_guard          guard;
 };
 
 static status scan_open(struct op *op)
@@ -319,7 +319,8 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
     for (size_t i = 0; i < b->value_count; i++) {
         bool null;
 
-        TRY_RETURN(eval_one(o->values[bound][i], &(struct eval_row){0}, o->op.arena, &one.value, &null));
+        TRY_RETURN(
+            eval_one(o->values[bound][i], &(struct eval_row){0}, o->op.arena, &one.value, &null));
         if (b->in_array && !null)
             TRY_RETURN(array_open(one.value.s, &view));
         one.type = b->in_array ? view.element : type_by_oid(b->values[i]->type);

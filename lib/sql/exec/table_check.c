@@ -21,7 +21,7 @@ struct checker {
     uint64_t           *buckets;
     bool                is_second_pass;
     slice               unclaimed; /* the key of an entry, until its row is found to have it */
-    uint64_t            version; /* of the descriptor that was checked */
+    uint64_t            version;   /* of the descriptor that was checked */
 };
 
 static bool is_checked(const struct checker *k, const struct index_desc *x)
@@ -187,9 +187,9 @@ static status claim_entry(struct checker *k, size_t index, const struct expected
 /* k->row is the decoded entry. */
 static status look_up_row(struct checker *k, size_t index, slice key)
 {
-    struct table   *t = k->t;
-    slice           value;
-    bool            found;
+    struct table *t = k->t;
+    slice         value;
+    bool          found;
 
     buf_reset(&t->key_old);
     buf_append_slice(&t->key_old, t->layout->indexes[0].prefix);

@@ -43,7 +43,8 @@ static bool needs_equal(const struct probe *p, size_t part)
 }
 
 /* own.exists is false if the row can conflict with none. */
-static status probe_init(struct probe *p, struct table *t, size_t index, const struct table_row *row)
+static status probe_init(struct probe *p, struct table *t, size_t index,
+                         const struct table_row *row)
 {
     p->table = t;
     p->index = index;
@@ -169,9 +170,9 @@ static status try_candidate(struct probe *p, slice row_key)
 /* Try the rows of the entries that begin with `start`. */
 static status search_span(struct probe *p, const struct index_layout *ix, slice start)
 {
-    struct table     *t = p->table;
-    struct table_scan scan = {.index = ix, .start = start, .is_current = true};
-    const bool       *wanted = ARENA_ARRAY(t->scratch, bool, t->layout->column_count + 1);
+    struct table      *t = p->table;
+    struct table_scan  scan = {.index = ix, .start = start, .is_current = true};
+    const bool        *wanted = ARENA_ARRAY(t->scratch, bool, t->layout->column_count + 1);
     struct txn_cursor *cursor;
     struct table_row   row;
     slice              key, value;
@@ -214,7 +215,8 @@ static status search_inverted(struct probe *p)
 
     for (size_t i = 0; i < p->ix->part_count; i++) {
         const struct operator_def *op = operator_by_oid(p->ix->desc->parts[i].exclusion_operator);
-        const char *name = op != NULL ? terms_operator(p->ix->parts[i].terms, op->name, false) : NULL;
+        const char                *name =
+            op != NULL ? terms_operator(p->ix->parts[i].terms, op->name, false) : NULL;
 
         operands[i] = (struct term_operand){name, p->ix->parts[i].type, p->own.values[i]};
         if (name != NULL)

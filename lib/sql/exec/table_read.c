@@ -106,7 +106,8 @@ status table_find_unique(struct table *t, const struct index_layout *ix, const d
 
 status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
 {
-    struct txn_scan scan = {.reverse = s->reverse, .limit_hint = s->limit_hint, .is_current = s->is_current};
+    struct txn_scan scan = {
+        .reverse = s->reverse, .limit_hint = s->limit_hint, .is_current = s->is_current};
 
     buf_reset(&t->key);
     buf_append_slice(&t->key, s->index->prefix);

@@ -129,8 +129,8 @@ static status gather_entries(struct filling *f, size_t index, const struct table
 
 static status gather_row(void *arg, const struct table_row *row, struct arena *a)
 {
-    struct filling     *f = arg;
-    struct table_row    converted;
+    struct filling  *f = arg;
+    struct table_row converted;
 
     if (f->size > f->size_max)
         return STATUS_NO_DATA;

@@ -2,6 +2,7 @@
  * in table.h. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
 
 bool part_is_grouping(const struct index_layout *ix, size_t part)
@@ -136,10 +137,10 @@ status terms_change(struct table *t, size_t index, const struct table_row *old,
                     const struct table_row *row, bool by_job)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
-    bool                       same_row = old != NULL && row != NULL && slice_eq(old->key, row->key);
-    struct entry               before, after;
-    struct term_list           gone, kept;
-    status                     st = entry_compute(t, index, old, &before);
+    bool             same_row = old != NULL && row != NULL && slice_eq(old->key, row->key);
+    struct entry     before, after;
+    struct term_list gone, kept;
+    status           st = entry_compute(t, index, old, &before);
 
     before.exists &= st_ok(st);
     TRY_RETURN(by_job || ix->desc->state != INDEX_PUBLIC ? table_forgive_old_row(st) : st);

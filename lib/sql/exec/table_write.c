@@ -162,8 +162,7 @@ static bool is_plain(const struct index_desc *x)
 }
 
 /* Serve the other indexes and the change log. */
-static status keep_others(struct table *t, const struct table_row *old,
-                              const struct table_row *row)
+static status keep_others(struct table *t, const struct table_row *old, const struct table_row *row)
 {
     const struct table_desc *d = t->layout->desc;
 
@@ -258,7 +257,8 @@ status table_insert_or_find(struct table *t, struct table_row *row, const uint32
     for (size_t i = 0; i < l->index_count && !out->found; i++) {
         const struct index_desc *d = l->indexes[i].desc;
 
-        if (d->part_count == 0 || d->state == INDEX_LOGGED || !is_arbiter(d, arbiters, arbiter_count))
+        if (d->part_count == 0 || d->state == INDEX_LOGGED ||
+            !is_arbiter(d, arbiters, arbiter_count))
             continue;
         if (d->enforces != 0)
             TRY_RETURN(exclusion_probe(t, i, row, a, out));

@@ -13,12 +13,12 @@
 #include "sql/exec/table_internal.h"
 
 enum {
-    STEPS_MAX = 16,       /* entries that are stepped over before a seek costs less */
-    SPAN_BATCH_ROWS = 4,  /* most spans of an interval's query are empty */
-    STREAMS_MAX = 256,    /* that read from cursors, in one search */
-    ALL_OF_MAX = 16,      /* of terms that a row needs, so many are enough to look at */
-    GATHER_FROM = 32,     /* a union of so many terms is gathered */
-    CONFIRMED_MAX = 2,    /* seeks that a stream may waste */
+    STEPS_MAX = 16,      /* entries that are stepped over before a seek costs less */
+    SPAN_BATCH_ROWS = 4, /* most spans of an interval's query are empty */
+    STREAMS_MAX = 256,   /* that read from cursors, in one search */
+    ALL_OF_MAX = 16,     /* of terms that a row needs, so many are enough to look at */
+    GATHER_FROM = 32,    /* a union of so many terms is gathered */
+    CONFIRMED_MAX = 2,   /* seeks that a stream may waste */
     GATHERED_SIZE_MAX = 64 << 20,
 };
 

@@ -82,8 +82,8 @@ static uint64_t hash_scalar(const struct term_maker *m, slice scalar, uint64_t p
 static status add_scalars(const struct sink *s, slice document)
 {
     struct jsonb_walk w SCOPED(jsonb_walk);
-    uint64_t         *paths = NULL; /* of the containers around the value */
-    size_t            capacity = 0;
+    uint64_t           *paths = NULL; /* of the containers around the value */
+    size_t              capacity = 0;
 
     for (jsonb_walk_init(&w, document); jsonb_walk_next(&w);) {
         uint64_t path;
@@ -130,7 +130,8 @@ static struct term_query *jsonb_key_query(const struct term_maker *m, slice key)
     return query_any_of(s.group);
 }
 
-status jsonb_query(const struct term_maker *m, const struct term_operand *o, struct term_query **out)
+status jsonb_query(const struct term_maker *m, const struct term_operand *o,
+                   struct term_query **out)
 {
     struct sink s = {m, query_group(m)};
 

@@ -19,7 +19,7 @@
 enum { LEVEL_MAX = 32, TERM_SIZE = 1 + sizeof(uint64_t) };
 
 #define EMPTY_RANGE SLICE_LIT("\xff")
-#define SIGN_BIT (UINT64_C(1) << 63)
+#define SIGN_BIT    (UINT64_C(1) << 63)
 
 struct extent {
     uint64_t low, high;
@@ -133,7 +133,8 @@ status range_terms(const struct term_maker *m, datum value)
     return STATUS_OK;
 }
 
-status range_query(const struct term_maker *m, const struct term_operand *o, struct term_query **out)
+status range_query(const struct term_maker *m, const struct term_operand *o,
+                   struct term_query **out)
 {
     const struct type *t = type_base(o->type);
     bool               is_element = t->subtype_oid != type_base(m->part->type)->subtype_oid;
@@ -142,7 +143,8 @@ status range_query(const struct term_maker *m, const struct term_operand *o, str
     struct term_query *group;
 
     if (is_element)
-        e = (struct extent){place_of_value(t, o->value, 0), place_of_value(t, o->value, UINT64_MAX)};
+        e = (struct extent){place_of_value(t, o->value, 0),
+                            place_of_value(t, o->value, UINT64_MAX)};
     if (is_empty && operand_is(o, "@>"))
         return STATUS_OK;
     group = is_empty ? query_group(m) : meeting(m, e);
@@ -182,22 +184,13 @@ status network_query(const struct term_maker *m, const struct term_operand *o,
 
 static struct extent shape_extent(const struct type *t, datum value, double margin)
 {
-    double low = INFINITY, high = -INFINITY;
+    struct bounding_box box = geometry_bounds(type_base(t)->oid, value);
 
-    t = type_base(t);
-    if (t->oid != OID_POINT && t->oid != OID_BOX && t->oid != OID_POLYGON && t->oid != OID_CIRCLE)
+    if (!isfinite(box.low.x) || !isfinite(box.high.x))
         return whole_line;
-    for (size_t i = 0; i < geometry_point_count(value); i++) {
-        double x = geometry_point(value, i).x;
-        double radius = t->oid == OID_CIRCLE ? geometry_number(value, 2) : 0;
-
-        if (!isfinite(x) || !isfinite(radius))
-            return whole_line;
-        radius += margin * (1 + fabs(x) + radius);
-        low = fmin(low, x - radius);
-        high = fmax(high, x + radius);
-    }
-    return (struct extent){place_of_double(low), place_of_double(high)};
+    margin *= 1 + fmax(fabs(box.low.x), fabs(box.high.x));
+    return (struct extent){place_of_double(box.low.x - margin),
+                           place_of_double(box.high.x + margin)};
 }
 
 status shape_terms(const struct term_maker *m, datum value)

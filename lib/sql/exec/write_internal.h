@@ -24,8 +24,8 @@ struct fk_event {
     bool                          deletes;
     datum                        *new_values; /* NULL when the row is deleted */
     bool                         *new_nulls;
-    slice                         row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
-    int                           depth;
+    slice row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int   depth;
 };
 
 struct write_target {
@@ -56,11 +56,11 @@ status write_target_for(struct write_session *s, const struct table_desc *t,
 /* Note what foreign keys want to know of a change; old or new is NULL for inserts and deletes. */
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
     MUST_CHECK;
-status fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
+status           fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
 /* Queue an event for the end of the statement. */
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
 /* Whether the constraint is checked at the commit, as things stand. */
-bool constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
+bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
 

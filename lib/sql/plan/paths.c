@@ -361,7 +361,8 @@ static bool match_operator(struct level *lv, const struct rel *r, const struct l
     char         order;
 
     if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.arg_count != 2 ||
-        (p->terms == TERMS_SCALAR && !comparison_with_part(lv, r, p, e, outer_rels, &order, &value)))
+        (p->terms == TERMS_SCALAR &&
+         !comparison_with_part(lv, r, p, e, outer_rels, &order, &value)))
         return false;
     for (int side = 0; side < 2; side++) {
         b->operator_name = terms_operator(p->terms, e->call.op->name, side == 1);

@@ -20,13 +20,15 @@ static status add_from_schema(struct named *n, uint32_t schema, const char *name
 
     TRY_RETURN(catalog_list_tables(n->session->context.catalog, a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
-        for (size_t j = 0; tables[i]->schema_oid == schema && j < tables[i]->constraint_count; j++) {
+        for (size_t j = 0; tables[i]->schema_oid == schema && j < tables[i]->constraint_count;
+             j++) {
             const struct constraint_desc *k = &tables[i]->constraints[j];
 
             if (strcmp(k->name, name) != 0)
                 continue;
             if (!k->deferrable && n->defers)
-                return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable", name);
+                return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable",
+                                  name);
             *found = true;
             ARENA_GROW(a, n->oids, n->count, n->capacity);
             n->oids[n->count++] = k->oid;
@@ -53,12 +55,14 @@ static status add_named(struct named *n, const PgQuery__RangeVar *name)
         TRY_RETURN(catalog_check_usage(c->catalog, name->schemaname));
         TRY_RETURN(catalog_schema_by_name(c->catalog, name->schemaname, &one));
         if (one == NULL)
-            return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", name->schemaname);
+            return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist",
+                              name->schemaname);
     }
     for (size_t i = 0; !found && i < count; i++)
         TRY_RETURN(add_from_schema(n, schemas[i]->oid, name->relname, &found));
-    return found ? STATUS_OK
-                 : status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->relname);
+    return found
+               ? STATUS_OK
+               : status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->relname);
 }
 
 status set_constraints(struct sql_session *s, const PgQuery__ConstraintsSetStmt *stmt)

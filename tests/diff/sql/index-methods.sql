@@ -20,7 +20,7 @@ create extension pg_trgm;
 create extension btree_gin;
 create index on t using gin (id, s public.gin_trgm_ops);
 create index on t using gin (s gin_trgm_ops (siglen = 32));
-create index on t using gist (s gist_trgm_ops (siglen = 32), r, n inet_ops, p, v (siglen = 0));
+create index on t using gist (s gist_trgm_ops (siglen = 32), r, n inet_ops, p, v tsvector_ops (siglen = 0));
 create index on t using gist (s gist_trgm_ops (siglen = 32), r, n inet_ops, p) include (id);
 create index on t using spgist (s);
 create index on t using spgist (p kd_point_ops);
