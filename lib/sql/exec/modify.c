@@ -11,6 +11,7 @@
 #include "sql/exec/disclose.h"
 #include "sql/exec/op.h"
 #include "sql/exec/write.h"
+#include "txn/adaptive.h"
 
 struct modify_op {
     struct op                 op;
@@ -78,6 +79,7 @@ static status modify_open(struct op *op)
 
     o->plan = m;
     TRY_RETURN(refuse_in_read_only(x, command_name(o)));
+    txn_note_target(x->c->txn, m->layout->desc->oid);
     o->columns = m->layout->column_count;
     o->inputs = op->node->left->output_count;
     width = o->columns + MAX(o->inputs, o->columns);
@@ -499,6 +501,9 @@ static status modify_all(struct modify_op *o)
 
     while (st_ok(st = op_next(o->op.left, &b))) {
         arena_reset(o->op.rows);
+        if (o->has_seen_rows && !o->needs_columns)
+            TRY_RETURN(table_lock_seen_batch(write_target_table(o->target), b,
+                                             &b->columns[o->plan->key_position]));
         for (size_t i = 0; i < batch_live_count(b); i++) {
             TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
             TRY_RETURN(sql_turn(o->op.x->c));
