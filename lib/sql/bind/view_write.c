@@ -305,9 +305,9 @@ static status column_below(const struct descent *w, int column, struct expr **ou
     return STATUS_OK;
 }
 
-static status row_below(const struct descent *w, struct expr **out)
+static status row_below(const struct descent *w, uint32_t type, struct expr **out)
 {
-    struct expr *row = expr_new(w->s->b->a, EXPR_ROW, OID_RECORD, -1, -1);
+    struct expr *row = expr_new(w->s->b->a, EXPR_ROW, type, -1, -1);
 
     row->list.count = w->step->view->column_count;
     row->list.args = ARENA_ARRAY(w->s->b->a, struct expr *, row->list.count + 1);
@@ -326,8 +326,8 @@ static bool descend_column(struct expr **place, void *ctx)
     if (e->column.table != w->from)
         return true;
     table_ref_read(w->s->b->a, w->s->q->tables[w->from], e->column.column);
-    w->st =
-        e->column.column == 0 ? row_below(w, &below) : column_below(w, e->column.column, &below);
+    w->st = e->column.column == 0 ? row_below(w, e->type, &below)
+                                  : column_below(w, e->column.column, &below);
     if (st_ok(w->st))
         *place = expr_shift_levels(w->s->b->a, below, e->column.levels_up);
     return st_ok(w->st);

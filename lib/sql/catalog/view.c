@@ -577,6 +577,8 @@ status catalog_hold_by_name(struct catalog_view *v, const char *schema, const ch
     TRY_RETURN(catalog_hold_guarded(v, schema, name, hold, guard_of(hold), out, &index));
     if (index != SIZE_MAX)
         *out = NULL;
+    if (*out != NULL && (*out)->kind == RELATION_COMPOSITE)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", name);
     return STATUS_OK;
 }
 
