@@ -2,6 +2,7 @@
 #include "sql/ddl/internal.h"
 
 #include "kv/keys.h"
+#include "sql/ddl/index.h"
 
 /* ---- LIKE ---- */
 
@@ -142,51 +143,15 @@ static status like_checks(const struct ddl *d, struct table_desc *t, const struc
 static status like_index(const struct ddl *d, struct table_desc *t, const struct like_later *l,
                          const struct index_desc *from)
 {
-    const struct schema_desc *schema;
-    struct index_desc         x = *from;
-    bool                      is_key = false;
-    const char               *names;
+    struct index_desc x = *from;
 
     for (size_t i = 0; i < x.part_count; i++)
         if (x.parts[i].column != 0)
             x.parts[i].column = l->map[x.parts[i].column - 1];
     for (size_t i = 0; i < x.include_count; i++)
         x.include[i] = l->map[x.include[i] - 1];
-    for (size_t i = 0; i < l->from->constraint_count; i++)
-        is_key |= l->from->constraints[i].index_oid == from->oid &&
-                  l->from->constraints[i].kind == CONSTRAINT_UNIQUE;
-    x.state = INDEX_PUBLIC;
     x.comment = like_comment(l->like, from->comment);
-    if (x.primary && t->index_count > 0 && t->indexes[0].primary)
-        return status_new(ST_INVALID_TABLE_DEFINITION,
-                          "multiple primary keys for table \"%s\" are not allowed", t->name);
-    names = index_name_parts(d, t, &x);
-    x.name = x.primary ? choose_key_name(d, t, NULL, "pkey")
-             : is_key  ? choose_key_name(d, t, names, "key")
-                       : choose_relation_name(d, t, names, "idx");
-    TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
-    TRY_RETURN(ddl_claim_relation(d, schema, x.name, NULL));
-    TRY_RETURN(catalog_new_oid(d->v, &x.oid));
-    if (x.primary) {
-        x.key_id = 1;
-        t->has_row_id = false;
-        t->indexes[0] = x;
-    } else {
-        x.key_id = t->next_key_id++;
-        *draft_add_index(d, t) = x;
-    }
-    if (x.primary || is_key) {
-        struct constraint_desc *c = draft_add_constraint(d, t);
-
-        TRY_RETURN(catalog_new_oid(d->v, &c->oid));
-        c->kind = x.primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
-        c->name = x.name;
-        c->index_oid = x.oid;
-        c->validated = c->no_inherit = true;
-        for (; c->column_count < x.part_count; c->column_count++)
-            c->columns[c->column_count] = x.parts[c->column_count].column;
-    }
-    return STATUS_OK;
+    return index_add_copy(d, t, l->from, &x);
 }
 
 static status like_rest(const struct ddl *d, struct table_desc *t, const struct like_later *l)
