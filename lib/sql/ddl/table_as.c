@@ -91,6 +91,21 @@ static status take_arguments(const struct ddl *d, const PgQuery__ExecuteStmt *s,
     return STATUS_OK;
 }
 
+/* The statement as the client has bound it; NULL: it has no parameters. */
+static const struct runner *with_parameters(const struct ddl *d)
+{
+    const struct runner *outer = d->hooks != NULL ? d->hooks->outer : NULL;
+
+    return outer != NULL && outer->param_count > 0 ? outer : NULL;
+}
+
+static void take_parameters(const struct runner *outer, struct runner *r)
+{
+    r->param_count = outer->param_count;
+    r->params = outer->params;
+    r->param_nulls = outer->param_nulls;
+}
+
 static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node *query,
                    const struct table_desc *t)
 {
@@ -102,6 +117,8 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     runner_init(&r, d->c, p, d->c->account);
     if (query->node_case == PG_QUERY__NODE__NODE_EXECUTE_STMT)
         TRY(st, take_arguments(d, query->execute_stmt, &r), out);
+    else if (with_parameters(d) != NULL)
+        take_parameters(with_parameters(d), &r);
     TRY(st, runner_open(&r), out);
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
@@ -157,7 +174,7 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
     struct table_desc *t;
     struct prepared   *p;
     bool               taken;
-    status             st;
+    status             st = STATUS_OK;
 
     d->result->tag = "CREATE TABLE AS";
     TRY_RETURN(options_check(d, into->options, into->n_options, OPTIONS_OF_TABLE));
@@ -170,8 +187,13 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
     p = prepared_new(d->c, "");
     p->text.data = d->text; /* for the positions of errors */
     p->node = query;
-    p->forbids_params = query->node_case != PG_QUERY__NODE__NODE_EXECUTE_STMT;
-    st = p->forbids_params ? STATUS_OK : copy_prepared(d, query->execute_stmt->name, p);
+    if (query->node_case == PG_QUERY__NODE__NODE_EXECUTE_STMT)
+        st = copy_prepared(d, query->execute_stmt->name, p);
+    else if (with_parameters(d) != NULL)
+        prepared_set_param_types(p, d->hooks->outer->statement->param_types,
+                                 d->hooks->outer->param_count);
+    else
+        p->forbids_params = true;
     if (st_ok(st))
         st = define_and_fill(d, p, query, into, t);
     prepared_unref(p);

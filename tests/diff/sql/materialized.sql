@@ -1,0 +1,95 @@
+-- Materialized views, defaults of views, and CREATE TABLE AS EXECUTE.
+create table t (id int primary key, g int, v numeric);
+insert into t select i, i % 5, i from generate_series(1, 1000) i;
+create materialized view m (grp) as select g, sum(v) as total from t group by g with no data;
+select * from m;
+refresh materialized view concurrently m;
+refresh materialized view m;
+refresh materialized view concurrently m;
+create unique index m_grp on m (grp);
+create unique index on m (total);
+update t set g = case g when 0 then 1 when 1 then 0 when 2 then null else g end;
+update t set v = v * 1.0 where id = 3;
+refresh materialized view concurrently m;
+select * from m order by grp;
+select total from m where grp = 1;
+begin;
+delete from t where g = 4;
+refresh materialized view m;
+select count(*) from m;
+rollback;
+select count(*) from m;
+select matviewname, hasindexes, ispopulated, definition from pg_matviews;
+select relkind, relispopulated from pg_class where relname = 'm';
+select (select count(*) from pg_tables where tablename = 'm'), (select count(*) from information_schema.columns where table_name = 'm');
+alter table t rename g to h;
+alter materialized view m rename column total to amount;
+alter materialized view m rename to n;
+refresh materialized view n;
+select pg_get_viewdef('n');
+comment on materialized view n is 'sums';
+comment on table n is 'sums';
+insert into n values (1, 1);
+delete from n;
+select * from n for update;
+truncate n;
+alter table n add column x int;
+alter table t alter v type int;
+alter table t drop column v;
+create table r (grp int references n (grp));
+refresh materialized view t;
+drop table n;
+drop view n;
+drop materialized view t;
+create materialized view if not exists n as select 1 / 0;
+create materialized view twice as select id / 2 as a, 0 as b from t where id = 2;
+create unique index on twice (a);
+create table source as select 1 as a, 1 as b;
+create materialized view copied as select * from source;
+create unique index on copied (a);
+insert into source values (1, 1);
+refresh materialized view copied;
+refresh materialized view concurrently copied;
+select * from copied;
+
+-- The query runs with the owner's privileges.
+create role view_owner;
+alter materialized view n owner to view_owner;
+refresh materialized view n;
+grant select on t to view_owner;
+refresh materialized view n;
+set role view_owner;
+refresh materialized view twice;
+select * from twice;
+reset role;
+drop owned by view_owner;
+drop role view_owner;
+drop table t;
+drop table t cascade;
+select matviewname from pg_matviews;
+
+-- Defaults of views
+create table base (a int default 1, b int default 2, c int default 3);
+create view inner_view as select a, b, c, a + b as sum from base;
+create view outer_view as select c, b, a from inner_view;
+alter view inner_view alter b set default 20;
+alter view inner_view alter c set default 30;
+alter view outer_view alter c set default 300;
+insert into outer_view default values returning *;
+insert into outer_view values (default, default, 5), (6, 6, default) returning *;
+update outer_view set b = default, c = default where a = 5 returning *;
+alter view outer_view alter c drop default;
+create or replace view inner_view as select a, b, c, a + b as sum from base where a > 0;
+insert into outer_view (a) values (9) returning *;
+select table_name, column_name, column_default from information_schema.columns where table_name like '%er_view' order by 1, 2;
+select relname, pg_relation_is_updatable(oid, false), pg_column_is_updatable(oid, 4::int2, false)
+  from pg_class where relname in ('inner_view', 'outer_view', 'copied') order by 1;
+
+alter view inner_view alter sum set default 0;
+insert into inner_view (a) values (1);
+
+prepare above (int) as select * from base where a > $1;
+create table made (x) as execute above (4);
+select * from made order by x;
+create table wrong as execute above;
+create table wrong as execute missing;
