@@ -29,8 +29,9 @@ struct reading {
     size_t                      position;
     const struct template_node *node;
     struct fields               f;
-    bool                        fixed;   /* FX */
-    int                         skipped; /* characters passed over beyond those of the template */
+    bool                        fixed; /* FX */
+    bool is_exact; /* SQL/JSON: separators must match, and text and template must end together */
+    int  skipped;  /* characters passed over beyond those of the template */
 };
 
 static const char *next_character(const char *s)
@@ -428,6 +429,30 @@ static status check_convention(struct reading *r)
         "Do not mix Gregorian and ISO week date conventions in a formatting template.");
 }
 
+static status match_exactly(struct reading *r)
+{
+    slice wanted = r->node->text;
+
+    if (strncmp(r->at, wanted.data, wanted.size) != 0)
+        return status_new(ST_INVALID_DATETIME_FORMAT, "unmatched format %s \"%.*s\"",
+                          r->node->kind == TEMPLATE_TEXT ? "character" : "separator",
+                          SLICE_FMT(wanted));
+    r->at += wanted.size;
+    return STATUS_OK;
+}
+
+static status check_ends(struct reading *r)
+{
+    if (r->position < r->template->count)
+        return status_new(ST_INVALID_DATETIME_FORMAT,
+                          "input string is too short for datetime format");
+    skip_spaces(r);
+    if (*r->at == '\0')
+        return STATUS_OK;
+    return status_new(ST_INVALID_DATETIME_FORMAT,
+                      "trailing characters remain in input string after datetime format");
+}
+
 static status read_fields(struct reading *r)
 {
     for (r->position = 0; r->position < r->template->count && *r->at != '\0'; r->position++) {
@@ -439,7 +464,10 @@ static status read_fields(struct reading *r)
             (is_pattern || r->position == 0))
             skip_spaces(r);
         if (!is_pattern) {
-            pass_over(r);
+            if (r->is_exact)
+                TRY_RETURN(match_exactly(r));
+            else
+                pass_over(r);
             continue;
         }
         TRY_RETURN(check_convention(r));
@@ -449,7 +477,7 @@ static status read_fields(struct reading *r)
             skip_spaces(r);
         }
     }
-    return STATUS_OK;
+    return r->is_exact ? check_ends(r) : STATUS_OK;
 }
 
 /* ---- the date of the fields ---- */
@@ -616,16 +644,14 @@ static status read_zone(const struct reading *r)
                       SLICE_FMT(r->text));
 }
 
-static status read_moment(struct fn_call *call, const datum *args, struct reading *r,
-                          struct made_date *d, int64_t *time_us)
+/* `r` has its call, text and template. */
+static status read_text(struct reading *r, struct made_date *d, int64_t *time_us)
 {
-    char  *copy = arena_alloc(call->arena, args[0].s.size + 1);
+    slice  copy;
     status st;
 
-    memcpy(copy, args[0].s.data, args[0].s.size);
-    copy[args[0].s.size] = '\0';
-    *r = (struct reading){.call = call, .at = copy, .text = args[0].s};
-    TRY_RETURN(template_of_call(call, args[1].s, date_patterns, true, &r->template));
+    TRY_RETURN(arena_try_copy(r->call->arena, r->text, &copy));
+    r->at = copy.data;
     TRY_RETURN(read_fields(r));
     st = make_time(r, time_us);
     /* An hour beyond its clock is found before the date, other times behind it. */
@@ -637,6 +663,30 @@ static status read_moment(struct fn_call *call, const datum *args, struct readin
         return out_of_range(r);
     TRY_RETURN(make_time(r, time_us));
     return read_zone(r);
+}
+
+static status read_moment(struct fn_call *call, const datum *args, struct reading *r,
+                          struct made_date *d, int64_t *time_us)
+{
+    *r = (struct reading){.call = call, .text = args[0].s};
+    TRY_RETURN(template_of_call(call, args[1].s, date_patterns, true, &r->template));
+    return read_text(r, d, time_us);
+}
+
+status date_template_read_exactly(struct fn_call *call, slice text, const struct template *template,
+                                  struct template_moment *out)
+{
+    struct reading r = {
+        .call = call, .text = text, .template = template, .fixed = true, .is_exact = true};
+    struct made_date d;
+
+    TRY_RETURN(read_text(&r, &d, &out->time_us));
+    out->days =
+        d.year > -5000 && d.year < 6000000 ? civil_to_days(d.year, d.month, d.day) : INT64_MAX;
+    out->east_s = r.f.zone_sign * (r.f.zone_hours * 3600 + r.f.zone_minutes * 60);
+    if (r.f.fraction_digits != 0)
+        out->time_us = us_round(out->time_us, r.f.fraction_digits);
+    return STATUS_OK;
 }
 
 FN(to_timestamp)
