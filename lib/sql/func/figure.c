@@ -92,7 +92,7 @@ FN_PLANE(figure_circle)
 /* Of one point, or of two. */
 FN_PLANE(points_box)
 {
-    *out = geometry_box(g->call->arena, figure_point(a), figure_point(b));
+    *out = geometry_box(g->call->arena, figure_point(b), figure_point(a));
 }
 
 static struct point extreme(struct point p, struct point q, int sign)
@@ -239,7 +239,7 @@ static void move(struct plane *g, char operation, struct figure f, struct point 
     for (size_t i = 0; i < geometry_point_count(f.value) && plane_turn(g); i++)
         geometry_put_point(points, i, moved(g, operation, geometry_point(f.value, i), by));
     if (scales && f.type == OID_BOX)
-        *out = geometry_box(g->call->arena, geometry_point(*out, 0), geometry_point(*out, 1));
+        *out = geometry_box(g->call->arena, geometry_point(*out, 1), geometry_point(*out, 0));
     if (scales && f.type == OID_CIRCLE)
         *out = triple(g, geometry_number(*out, 0), geometry_number(*out, 1),
                       (operation == '*' ? plane_mul : plane_div)(g, figure_radius(f),
