@@ -27,12 +27,40 @@ FN(any_smaller)
     return STATUS_OK;
 }
 
-FN(any_send)
+/* ---- text and binary forms: drivers know a type by the names of these functions ---- */
+
+/* The third argument, if any, is the type modifier. */
+FN(any_in)
+{
+    const struct type *t = type_by_oid(call->result_type);
+
+    return t->input(call->context, call->arena, t, args[0].s,
+                    call->arg_count > 2 ? (int32_t)args[2].i : -1, out);
+}
+
+/* The argument's type is internal, which no value has. */
+FN(any_recv)
+{
+    return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot accept a value of type internal");
+}
+
+/* In text, or in binary if the result is bytea. */
+FN(any_out)
 {
     const struct type *t = type_by_oid(call->arg_types[0]);
     struct buf b       SCOPED(buf);
 
     buf_init_in(&b, call->arena);
-    TRY_RETURN(t->send(call->context, t, args[0], &b));
+    TRY_RETURN(
+        (call->result_type == OID_BYTEA ? t->send : t->output)(call->context, t, args[0], &b));
     return fn_return_text(call, buf_slice(&b), out);
+}
+
+/* The type's size, or that of the value's bytes here with a length of four bytes. */
+FN(pg_column_size)
+{
+    const struct type *t = type_by_oid(call->arg_types[0]);
+
+    out->i = t->size > 0 ? t->size : (int64_t)args[0].s.size + (t->size == -1 ? 4 : 1);
+    return STATUS_OK;
 }

@@ -168,6 +168,15 @@ status inet_input(UNUSED struct sql_context *c, struct arena *a, const struct ty
     return STATUS_OK;
 }
 
+bool inet_of_host(struct arena *a, const char *text, datum *out)
+{
+    status st = inet_input(NULL, a, type_by_oid(OID_INET), slice_cstr(text), -1, out);
+    bool   good = st_ok(st);
+
+    st_clear(st);
+    return good;
+}
+
 /* ---- text out ---- */
 
 static void format_octets(const uint8_t *octets, unsigned count, struct buf *out)

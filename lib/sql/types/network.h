@@ -22,6 +22,9 @@ struct inet {
 struct inet inet_unpack(datum v);
 datum       inet_pack(struct arena *a, const struct inet *n);
 
+/* The inet of a host that is written in numbers; false for any other text. */
+bool inet_of_host(struct arena *a, const char *text, datum *out);
+
 /* Byte `position` of a mask of `bits` ones. */
 static inline uint8_t inet_mask_byte(unsigned bits, unsigned position)
 {

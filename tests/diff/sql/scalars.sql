@@ -19,3 +19,12 @@ select hashinet('::1/9'), hashmacaddr('1:2:3:4:5:6'), uuid_hash('00112233-4455-6
 select int4send(1), numeric_send(1.5), array_send(array[1, null]), btint4cmp(1, 2), date_cmp('2020-01-02', '2020-01-01'), float8larger(1, 'nan');
 select width_bucket(n, array[1, 3, 3, 5]) from generate_series(0, 6) n;
 select width_bucket(1, array[1, null]);
+select typname, typinput::text, typoutput::text, typreceive::text, typsend::text from pg_type
+  where typname in ('bool', 'int4', '_int4', 'text', 'numeric', 'timestamptz', 'uuid', 'inet', 'point', 'record', 'void', 'int4range', 'datemultirange', 'int2vector');
+select int4in('12'), numeric_in('1.55', 0, -1), textin(point_out('1,2')), textin(range_out(int4range(1, 2))), byteain('\x01'), boolsend(true), pg_column_size(1::int2);
+select * from pg_get_keywords();
+select a *= b, a *< b, a *>= b from (values (row(1, 1.0, point '1,1'), row(1, 1.0, point '1,1')), (row(1, 1.0, null::point), row(2, 1.0, point '1,1'))) v(a, b);
+select s, pg_snapshot_xmin(s), pg_snapshot_xmax(s), array(select pg_snapshot_xip(s)), pg_visible_in_snapshot('14', s), pg_snapshot_send(s),
+  txid_visible_in_snapshot(15, s::text::txid_snapshot) from unnest(array['12:13:', '12:18:12,14,14,16', '20:9223372036854775809:']::pg_snapshot[]) s;
+select '13:12:'::pg_snapshot;
+select '12:16:14,13'::txid_snapshot;
