@@ -152,7 +152,7 @@ FN(json_extract_path)
 
 /* ---- whole values ---- */
 
-FN(json_typeof)
+enum jsonb_kind json_kind(slice json)
 {
     static const enum jsonb_kind kinds[] = {
         [JSON_NULL] = JSONB_NULL,         [JSON_STRING] = JSONB_STRING,
@@ -160,7 +160,12 @@ FN(json_typeof)
         [JSON_TRUE] = JSONB_BOOL,         [JSON_OPEN_ARRAY] = JSONB_ARRAY,
         [JSON_OPEN_OBJECT] = JSONB_OBJECT};
 
-    out->s = slice_cstr(jsonb_kind_name(kinds[json_first_event(args[0].s)]));
+    return kinds[json_first_event(json)];
+}
+
+FN(json_typeof)
+{
+    out->s = slice_cstr(jsonb_kind_name(json_kind(args[0].s)));
     return STATUS_OK;
 }
 

@@ -6,8 +6,10 @@
 #include "sql/types/json.h"
 #include "sql/types/jsonb.h"
 
+/* What a value of type json is. An empty text counts as null. */
+enum jsonb_kind json_kind(slice json);
 /* A step of a path, read as a position in an array. False: the text is not an integer. */
-bool   json_step_position(slice step, int32_t *out);
+bool            json_step_position(slice step, int32_t *out);
 /* A text as the result of ->>, #>> and their kin: JSON's null is SQL's. MAY_YIELD. */
 status json_return_text(struct fn_call *call, slice json, datum *out, bool *null) MUST_CHECK;
 /* Append a value of type date, time, timetz, timestamp or timestamptz as ISO 8601 writes it. A

@@ -36,7 +36,7 @@ select * from jsonb_array_elements('[1, "a"]');
 select e, e.value from jsonb_array_elements_text('[1, "a"]') e;
 select jsonb_extract_path_text('{"a": [1, {"b": true}]}', 'a', '1', 'b'), json_extract_path('{"a": [1, {"b": true}]}', 'a', '1');
 select '1.5'::jsonb::int2, '2.5'::jsonb::int4, '-1e10'::jsonb::int8, '0.1'::jsonb::float4, '0.1'::jsonb::float8, '1.10'::jsonb::numeric, 'true'::jsonb::bool;
-select t, jsonb_set_lax('{"a": 1, "b": 2}', '{b}', null, true, t) from unnest('{use_json_null,delete_key,return_target}'::text[]) t;
+select t, jsonb_set_lax('{"a": 1, "b": 2}', '{b}', nullif(t, t)::jsonb, true, t) from unnest('{use_json_null,delete_key,return_target}'::text[]) t;
 select array['{"a": "x y"}', null, '1']::jsonb[], array['[1, 2]']::json[]::jsonb[], row('{"a": 1}'::jsonb, '"b"'::json);
 
 -- Keys keep the order, and the row keeps the scale of numbers.
