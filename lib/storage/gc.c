@@ -8,6 +8,7 @@ struct gc {
     bool       tombstones_too;
     struct buf key;      /* of the version at hand */
     bool       has_kept; /* that key's newest version at or below the threshold was met */
+    unsigned   young;    /* its versions above the threshold that were passed */
     struct buf drop;     /* entries of key size, key, timestamp */
     uint64_t   dropped;
 };
@@ -32,18 +33,31 @@ static bool is_garbage(struct gc *g, const struct page *p, unsigned pos)
     return g->tombstones_too && (page_info(p, pos) & PAGE_TOMBSTONE) != 0;
 }
 
+/* A hot key has thousands of versions that readers may still need, and is collected after each
+ * write: past a few of them, a search is faster than steps. */
+static void step(struct gc *g, struct tree_cursor *c)
+{
+    enum { STEPS_MAX = 8 };
+
+    if (page_ts(tree_cursor_page(c), tree_cursor_pos(c)) > g->threshold && ++g->young > STEPS_MAX)
+        tree_cursor_seek(c, buf_slice(&g->key), g->threshold);
+    else
+        tree_cursor_next(c);
+}
+
 /* Up to `budget` versions; the span's next key goes to *resume. Stops at a key's first version
  * only, so that no call begins in the middle of one. */
 static void collect(struct gc *g, struct tree_cursor *c, slice end, uint64_t budget,
                     struct buf *resume)
 {
-    for (uint64_t seen = 0; c->valid; seen++, tree_cursor_next(c)) {
+    for (uint64_t seen = 0; c->valid; seen++, step(g, c)) {
         const struct page *p = tree_cursor_page(c);
         unsigned           pos = tree_cursor_pos(c);
 
         if (seen == 0 || !page_key_is(p, pos, buf_slice(&g->key))) {
             set_key(g, p, pos);
             g->has_kept = false;
+            g->young = 0;
             if (end.size > 0 && slice_cmp(buf_slice(&g->key), end) >= 0)
                 return;
             if (seen >= budget) {
