@@ -41,6 +41,8 @@ bool utf8_is_valid(slice s, size_t *bad)
     while (s.size > 0) {
         if (s.size >= 8 && (get_u64le(s.data) & UINT64_C(0x8080808080808080)) == 0) {
             s = slice_from(s, 8);
+        } else if ((uint8_t)s.data[0] < 0x80) {
+            s = slice_from(s, 1);
         } else if (!utf8_take(&s, &c)) {
             if (bad != NULL)
                 *bad = total - s.size;
