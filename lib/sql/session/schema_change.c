@@ -106,6 +106,7 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
                       struct ddl_result *r)
 {
     struct ddl_hooks hooks = {.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
+                              .outer = s->utility != NULL ? &s->utility->run : NULL,
                               .tiny_jobs = s->server->options.tiny_jobs};
     size_t           mark = s->sink->mark(s->sink);
     status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);

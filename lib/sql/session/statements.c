@@ -42,6 +42,8 @@ static const PgQuery__Node *inner_query(const PgQuery__Node *node)
         return node->declare_cursor_stmt->query;
     case PG_QUERY__NODE__NODE_EXPLAIN_STMT:
         return node->explain_stmt->query;
+    case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
+        return node->create_table_as_stmt->query;
     default:
         return NULL;
     }
