@@ -5,6 +5,7 @@
 #include "kv/advisory.h"
 #include "kv/keys.h"
 #include "sql/catalog/facts.h"
+#include "sql/types/network.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
@@ -94,7 +95,6 @@ static const char *wait_event_of(const struct lock_fact *l)
     return kind == OBJECT_TABLE ? "relation" : "object";
 }
 
-/* client_addr stays null: there is no type inet. */
 static status activity_row(struct rows *r, const struct session_info *s,
                            const struct lock_fact *awaited)
 {
@@ -113,6 +113,8 @@ static status activity_row(struct rows *r, const struct session_info *s,
     row_text(r, COLUMN_AT(pg_stat_activity, query), s->query);
     if (s->is_hidden)
         return row_end(r);
+    if (s->client_address != NULL && inet_of_host(r->a, s->client_address, &(datum){0}))
+        TRY_RETURN(row_input(r, COLUMN_AT(pg_stat_activity, client_addr), s->client_address));
     row_text(r, COLUMN_AT(pg_stat_activity, backend_type), "client backend");
     if (awaited != NULL) {
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "Lock");

@@ -344,10 +344,3 @@ FN(pg_trigger_depth)
     out->i = 0;
     return STATUS_OK;
 }
-
-/* Addresses: the types of networks are not there, so these are unknown, as on a local socket. */
-FN(inet_none)
-{
-    *null = true;
-    return STATUS_OK;
-}

@@ -1,6 +1,7 @@
 /* SQL functions that tell of the node and of the session's transaction. */
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
+#include "sql/types/network.h"
 
 status session_of_call(const struct fn_call *call, struct sql_session **out)
 {
@@ -33,3 +34,18 @@ FN(pg_current_xact_id_if_assigned)
     *null = call->context->txn == NULL || !txn_has_writes(call->context->txn);
     return *null ? STATUS_OK : fn_pg_current_xact_id(call, args, nulls, out, null);
 }
+
+/* Null unless the client came by TCP. */
+#define SOCKET_FUNCTION(name, result)                                                              \
+    FN(name)                                                                                       \
+    {                                                                                              \
+        const struct sql_session *s = call->context->session;                                      \
+                                                                                                   \
+        *null = s == NULL || s->socket.client_port == 0 || !(result);                              \
+        return STATUS_OK;                                                                          \
+    }
+
+SOCKET_FUNCTION(inet_client_addr, inet_of_host(call->arena, s->client_address, out))
+SOCKET_FUNCTION(inet_server_addr, inet_of_host(call->arena, s->socket.server_address, out))
+SOCKET_FUNCTION(inet_client_port, out->i = s->socket.client_port)
+SOCKET_FUNCTION(inet_server_port, out->i = s->socket.server_port)

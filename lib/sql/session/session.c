@@ -769,6 +769,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     env_random(server->env, &s->secret, sizeof s->secret);
     s->user = heap_strdup(s->heap, start->user);
     s->database = heap_strdup(s->heap, start->database);
+    s->socket = start->socket;
     s->client_address =
         heap_strdup(s->heap, start->client_address != NULL ? start->client_address : "");
     s->search_path_changed = true;

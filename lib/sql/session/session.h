@@ -134,11 +134,18 @@ struct session_setting {
     const char *name, *value;
 };
 
+/* The rest of what is known of a TCP connection; all 0 for any other. */
+struct session_socket {
+    const char *server_address; /* borrowed for the life of the session */
+    uint16_t    client_port, server_port;
+};
+
 struct session_start {
     const char                   *user, *database, *client_address;
     const struct session_setting *settings; /* startup parameters other than user and database */
     size_t                        setting_count;
     const struct tls_info        *tls; /* borrowed for the life of the session; NULL: plain */
+    struct session_socket         socket;
 };
 
 /* Open a session. Errors: unknown role (28000), unknown database (3D000), too many connections

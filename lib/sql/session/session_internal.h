@@ -148,50 +148,51 @@ struct savepoint {
 };
 
 struct sql_session {
-    struct sql_context   context;
-    struct sql_server   *server;
-    struct list          link;
-    struct heap         *heap;
-    struct result_sink  *sink;
-    struct mem_account   account;
-    struct settings     *settings;
-    uint32_t             process_id, secret;
-    char                *user, *database, *client_address;
-    struct fiber        *fiber;     /* the one that serves the session */
-    bool                 running;   /* between interruptible_begin() and its end */
-    enum interrupt       interrupt; /* why the running statement is to end */
-    bool                 terminated;
-    struct umap          silent_nodes;      /* that have not answered the running statement */
-    uint64_t             deadline_us;       /* of the statement, monotonic; 0: none */
-    uint64_t             statement_mono_us; /* when it began */
-    uint64_t             statement_rows;
-    const struct portal *utility; /* runs a utility statement; NULL: none, or a simple query */
-    struct txn          *txn;
-    struct catalog_view *view;
-    struct temp_space    temp;
-    struct txn          *resume; /* replay.c: the snapshot that the next transaction reads at */
-    enum txn_block       block;
-    struct savepoint    *savepoints;
-    struct plan_cache   *plans; /* of simple statements, by shape */
-    struct normalised    normalised;
-    struct hmap          statements, portals; /* by name */
-    struct arena        *scratch;             /* of the running simple query */
-    int64_t              start_us, state_change_us, query_start_us;
-    char                 query_text[1024]; /* the newest, cut, for pg_stat_activity */
-    bool                 open;             /* the client may be told of changed settings */
-    bool                 several;          /* the simple query holds several statements */
-    bool                 pipelined;        /* Execute has run something that Sync will commit */
-    bool                 commit_now;       /* the running statement is committed without Sync */
-    bool                 setting;          /* a setting gets a new value, not an old one back */
-    bool                 isolation_named;  /* the client has set the level of this transaction */
-    struct held_rows    *held;   /* rows go there, not to the client; NULL: to the client */
-    struct replay       *replay; /* of the running transaction */
-    bool                 settings_changed;       /* a reported one; perhaps back to what it was */
-    char                *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
-    bool                 search_path_changed;    /* since it was last split into names */
-    char                *search_path_text;       /* holds the names */
-    const char          *search_path[SEARCH_PATH_MAX];
-    size_t               search_path_count;
+    struct sql_context    context;
+    struct sql_server    *server;
+    struct list           link;
+    struct heap          *heap;
+    struct result_sink   *sink;
+    struct mem_account    account;
+    struct settings      *settings;
+    uint32_t              process_id, secret;
+    char                 *user, *database, *client_address;
+    struct session_socket socket;
+    struct fiber         *fiber;     /* the one that serves the session */
+    bool                  running;   /* between interruptible_begin() and its end */
+    enum interrupt        interrupt; /* why the running statement is to end */
+    bool                  terminated;
+    struct umap           silent_nodes;      /* that have not answered the running statement */
+    uint64_t              deadline_us;       /* of the statement, monotonic; 0: none */
+    uint64_t              statement_mono_us; /* when it began */
+    uint64_t              statement_rows;
+    const struct portal  *utility; /* runs a utility statement; NULL: none, or a simple query */
+    struct txn           *txn;
+    struct catalog_view  *view;
+    struct temp_space     temp;
+    struct txn           *resume; /* replay.c: the snapshot that the next transaction reads at */
+    enum txn_block        block;
+    struct savepoint     *savepoints;
+    struct plan_cache    *plans; /* of simple statements, by shape */
+    struct normalised     normalised;
+    struct hmap           statements, portals; /* by name */
+    struct arena         *scratch;             /* of the running simple query */
+    int64_t               start_us, state_change_us, query_start_us;
+    char                  query_text[1024]; /* the newest, cut, for pg_stat_activity */
+    bool                  open;             /* the client may be told of changed settings */
+    bool                  several;          /* the simple query holds several statements */
+    bool                  pipelined;        /* Execute has run something that Sync will commit */
+    bool                  commit_now;       /* the running statement is committed without Sync */
+    bool                  setting;          /* a setting gets a new value, not an old one back */
+    bool                  isolation_named;  /* the client has set the level of this transaction */
+    struct held_rows     *held;   /* rows go there, not to the client; NULL: to the client */
+    struct replay        *replay; /* of the running transaction */
+    bool                  settings_changed;       /* a reported one; perhaps back to what it was */
+    char                 *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
+    bool                  search_path_changed;    /* since it was last split into names */
+    char                 *search_path_text;       /* holds the names */
+    const char           *search_path[SEARCH_PATH_MAX];
+    size_t                search_path_count;
 
     const struct tls_info *tls; /* NULL: the connection is plain */
     struct identity        identity;
