@@ -412,9 +412,10 @@ FN(to_regrole)
     return find_or_null(call, OID_REGROLE, args[0].s, out, null);
 }
 
+/* Also to_regprocedure(), to_regoper() and the like. */
 FN(to_regproc)
 {
-    return find_or_null(call, OID_REGPROC, args[0].s, out, null);
+    return find_or_null(call, call->result_type, args[0].s, out, null);
 }
 
 FN(text_regclass)
