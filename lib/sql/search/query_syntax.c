@@ -33,7 +33,7 @@ static struct part join(struct arena *a, enum ts_kind kind, unsigned distance, s
 
     if (left.node == NULL && right.node == NULL) {
         if (!is_phrase)
-            between = left.gap_after == right.gap_before ? left.gap_after : 0;
+            between = MAX(left.gap_after, right.gap_before);
         return (struct part){NULL, between, between};
     }
     if (left.node == NULL)

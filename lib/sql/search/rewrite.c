@@ -16,7 +16,10 @@ struct rewriting {
     struct sql_context *context;
     struct arena       *arena;
     struct form        *target, *replacement; /* replacement NULL: remove */
+    struct form        *in_chain; /* the replacement, sorted like the chain that it goes into */
 };
+
+enum shape { AS_WRITTEN, SORTED, MERGED /* and sorted */ };
 
 /* Comparisons cannot fail, so they cannot check the stack. */
 enum { FORM_HEIGHT_MAX = 500 };
@@ -57,22 +60,22 @@ static void sort_operands(const struct rewriting *r, struct form *f)
                     compare_operands, NULL);
 }
 
-static status make_form(const struct rewriting *r, const struct ts_node *n, bool is_normal,
+static status make_form(const struct rewriting *r, const struct ts_node *n, enum shape shape,
                         struct form **out);
 
 static status add_operand(const struct rewriting *r, struct form *f, const struct ts_node *n,
-                          bool is_normal)
+                          enum shape shape)
 {
     struct form *operand;
 
     if (n == NULL)
         return STATUS_OK;
     TRY_RETURN(ts_descend(r->context));
-    if (is_normal && is_chain(f) && n->kind == f->node->kind) {
-        TRY_RETURN(add_operand(r, f, n->right, true));
-        return add_operand(r, f, n->left, true);
+    if (shape == MERGED && is_chain(f) && n->kind == f->node->kind) {
+        TRY_RETURN(add_operand(r, f, n->right, MERGED));
+        return add_operand(r, f, n->left, MERGED);
     }
-    TRY_RETURN(make_form(r, n, is_normal, &operand));
+    TRY_RETURN(make_form(r, n, shape, &operand));
     ARENA_GROW(r->arena, f->operands, f->count, f->capacity);
     f->operands[f->count++] = operand;
     f->height = MAX(f->height, operand->height + 1);
@@ -81,27 +84,28 @@ static status add_operand(const struct rewriting *r, struct form *f, const struc
     return STATUS_OK;
 }
 
-static status make_form(const struct rewriting *r, const struct ts_node *n, bool is_normal,
+static status make_form(const struct rewriting *r, const struct ts_node *n, enum shape shape,
                         struct form **out)
 {
     struct form *f = *out = ARENA_NEW(r->arena, struct form);
 
     f->node = n;
     f->rank = ts_lexeme_rank(n->lexeme);
-    TRY_RETURN(add_operand(r, f, n->right, is_normal));
-    TRY_RETURN(add_operand(r, f, n->left, is_normal));
-    if (is_normal)
+    TRY_RETURN(add_operand(r, f, n->right, shape));
+    TRY_RETURN(add_operand(r, f, n->left, shape));
+    if (shape != AS_WRITTEN)
         sort_operands(r, f);
     return STATUS_OK;
 }
 
-static status open_form(const struct rewriting *r, slice packed, bool is_normal, struct form **out)
+static status open_form(const struct rewriting *r, slice packed, enum shape shape,
+                        struct form **out)
 {
     struct tsquery q;
 
     *out = NULL;
     TRY_RETURN(tsquery_open(r->arena, packed, &q));
-    return q.root != NULL ? make_form(r, q.root, is_normal, out) : STATUS_OK;
+    return q.root != NULL ? make_form(r, q.root, shape, out) : STATUS_OK;
 }
 
 /* If the chain has all operands of the target and more, put the replacement in their place. */
@@ -124,7 +128,7 @@ static void replace_in_chain(const struct rewriting *r, struct form *f)
             f->operands[kept++] = f->operands[i];
     }
     if (r->replacement != NULL)
-        f->operands[kept++] = r->replacement;
+        f->operands[kept++] = r->in_chain;
     f->count = kept;
     sort_operands(r, f);
 }
@@ -142,7 +146,7 @@ static status replace(const struct rewriting *r, struct form **at)
     }
     replace_in_chain(r, f);
     for (size_t i = 0; i < f->count; i++) {
-        if (f->operands[i] != r->replacement)
+        if (f->operands[i] != r->in_chain)
             TRY_RETURN(replace(r, &f->operands[i]));
         if (f->operands[i] != NULL)
             f->operands[kept++] = f->operands[i];
@@ -185,9 +189,10 @@ status tsquery_rewrite(struct fn_call *call, slice query, slice target, slice re
     *out = query;
     if (query.size == 0 || target.size == 0)
         return STATUS_OK;
-    TRY_RETURN(open_form(&r, query, true, &all));
-    TRY_RETURN(open_form(&r, target, true, &r.target));
-    TRY_RETURN(open_form(&r, replacement, false, &r.replacement));
+    TRY_RETURN(open_form(&r, query, MERGED, &all));
+    TRY_RETURN(open_form(&r, target, MERGED, &r.target));
+    TRY_RETURN(open_form(&r, replacement, AS_WRITTEN, &r.replacement));
+    TRY_RETURN(open_form(&r, replacement, SORTED, &r.in_chain));
     TRY_RETURN(replace(&r, &all));
     if (all != NULL)
         TRY_RETURN(make_tree(&r, all, &root));

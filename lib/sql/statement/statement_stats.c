@@ -1,5 +1,6 @@
 #include "sql/statement/statement_stats.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -22,7 +23,8 @@ struct statement_entry {
     const char             *user, *text; /* within the key */
     uint64_t                errors, rows, plans_reused, min_us, max_us;
     int64_t                 last_seen_us;
-    struct metric_histogram times_us; /* its count is the calls, its sum the total */
+    double                  squares_us; /* the sum of the squares of the times */
+    struct metric_histogram times_us;   /* its count is the calls, its sum the total */
 };
 
 struct statement_stats {
@@ -31,6 +33,7 @@ struct statement_stats {
     struct list  by_use;
     size_t       count_max;
     uint64_t     evicted;
+    int64_t      reset_us;
     struct buf   key; /* reused from look-up to look-up */
 };
 
@@ -106,12 +109,17 @@ static struct statement_entry *find_or_add(struct statement_stats *s, slice key)
     return e;
 }
 
-struct statement_entry *statement_stats_get(struct statement_stats *s, const char *database,
-                                            const char *user, slice text)
+static void begin_key(struct statement_stats *s, const char *database, const char *user)
 {
     buf_reset(&s->key);
     buf_append(&s->key, database, strlen(database) + 1);
     buf_append(&s->key, user, strlen(user) + 1);
+}
+
+struct statement_entry *statement_stats_get(struct statement_stats *s, const char *database,
+                                            const char *user, slice text)
+{
+    begin_key(s, database, user);
     fingerprint(text, FINGERPRINT_SIZE_MAX, &s->key);
     buf_put_u8(&s->key, 0);
     return find_or_add(s, buf_slice(&s->key));
@@ -135,6 +143,7 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **he
     e->min_us = MIN(e->min_us, run->elapsed_us);
     e->max_us = MAX(e->max_us, run->elapsed_us);
     e->last_seen_us = run->started_us;
+    e->squares_us += (double)run->elapsed_us * (double)run->elapsed_us;
     metric_observe(&e->times_us, run->elapsed_us);
 }
 
@@ -187,6 +196,7 @@ static uint64_t quantile(const struct statement_entry *e, double q)
 static void describe(const struct ranked *r, struct arena *a, struct statement_info *out)
 {
     const struct statement_entry *e = r->entry;
+    double                        mean_us;
 
     *out = (struct statement_info){
         .id = e->id,
@@ -205,6 +215,8 @@ static void describe(const struct ranked *r, struct arena *a, struct statement_i
         .last_seen_us = e->last_seen_us,
         .rank = r->rank,
     };
+    mean_us = (double)out->total_us / (double)out->calls;
+    out->deviation_us = sqrt(fmax(e->squares_us / (double)out->calls - mean_us * mean_us, 0));
 }
 
 struct statement_info *statement_stats_list(const struct statement_stats *s, struct arena *a,
@@ -236,4 +248,27 @@ struct statement_info *statement_stats_list(const struct statement_stats *s, str
 uint64_t statement_stats_evicted(const struct statement_stats *s)
 {
     return s->evicted;
+}
+
+/* ---- starting again ---- */
+
+void statement_stats_forget(struct statement_stats *s, const struct statement_info *info)
+{
+    struct statement_entry *e;
+
+    begin_key(s, info->database, info->user);
+    buf_append(&s->key, info->text, strlen(info->text) + 1);
+    e = hmap_get(&s->by_key, buf_slice(&s->key));
+    if (e != NULL)
+        unlist(s, e);
+}
+
+void statement_stats_note_reset(struct statement_stats *s, int64_t now_us)
+{
+    s->reset_us = now_us;
+}
+
+int64_t statement_stats_reset_us(const struct statement_stats *s)
+{
+    return s->reset_us;
 }

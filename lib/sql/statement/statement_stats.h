@@ -50,6 +50,7 @@ struct statement_info {
     const char *database, *user, *text; /* of the arena */
     uint64_t    calls, errors, rows, plans_reused;
     uint64_t    total_us, min_us, max_us, p50_us, p99_us;
+    double      deviation_us;
     int64_t     last_seen_us; /* when the newest run began, since 2000 */
     uint64_t    rank;         /* what the list is sorted by */
 };
@@ -68,5 +69,11 @@ struct statement_info *statement_stats_list(const struct statement_stats *s, str
                                             bool *more);
 /* Entries that made room for others since the start. */
 uint64_t               statement_stats_evicted(const struct statement_stats *s);
+
+/* Remove the entry that a list has shown, if it is still there. */
+void    statement_stats_forget(struct statement_stats *s, const struct statement_info *info);
+/* When all entries were removed last, since 2000; 0: never. */
+void    statement_stats_note_reset(struct statement_stats *s, int64_t now_us);
+int64_t statement_stats_reset_us(const struct statement_stats *s);
 
 #endif

@@ -1,0 +1,177 @@
+/* citext: a text that compares as its lower case does. */
+#include <unicode/uchar.h>
+
+#include "base/keyenc.h"
+#include "base/utf8.h"
+#include "sql/extension/ops.h"
+#include "sql/func/compare.h"
+#include "sql/func/text.h"
+#include "sql/search/common.h"
+
+/* 0 behind the end. */
+static uint32_t take_lower(slice *text)
+{
+    uint32_t c;
+
+    return utf8_take(text, &c) ? (uint32_t)u_tolower((UChar32)c) : 0;
+}
+
+int citext_compare(datum a, datum b)
+{
+    for (;;) {
+        uint32_t left = take_lower(&a.s), right = take_lower(&b.s);
+
+        if (left != right || left == 0)
+            return (left > right) - (left < right);
+    }
+}
+
+uint64_t citext_hash(datum v)
+{
+    struct buf lower SCOPED(buf);
+
+    buf_init(&lower, NULL);
+    ts_put_lower(v.s, &lower);
+    return type_hash_bytes(buf_slice(&lower));
+}
+
+void citext_key_encode(datum v, struct buf *out, bool *exact)
+{
+    struct buf lower SCOPED(buf);
+
+    buf_init_like(&lower, out);
+    ts_put_lower(v.s, &lower);
+    keyenc_put_bytes(out, buf_slice(&lower), KEY_ASC);
+    if (!slice_eq(buf_slice(&lower), v.s))
+        *exact = false;
+}
+
+status citext_key_decode(struct arena *a, slice *key, datum *out)
+{
+    return text_key_decode(a, key, out);
+}
+
+FN_ORDER(citext)
+
+FN(citext_smaller)
+{
+    *out = args[citext_compare(args[0], args[1]) >= 0];
+    return STATUS_OK;
+}
+
+FN(citext_larger)
+{
+    *out = args[citext_compare(args[0], args[1]) <= 0];
+    return STATUS_OK;
+}
+
+/* ---- the functions of text, without regard to case ---- */
+
+enum { OID_STRPOS = 868, OID_TRANSLATE = 878, OID_UPPER = 871, OID_SPLIT_PART = 2088 };
+
+static const bool no_nulls[4];
+
+static status call_text(struct fn_call *call, uint32_t oid, const datum *args, datum *out)
+{
+    struct fn_call inner = *call;
+    bool           null = false;
+
+    inner.fn = function_by_oid(oid);
+    inner.arg_count = inner.fn->arg_count;
+    inner.arg_types = inner.fn->arg_types;
+    inner.state = NULL;
+    return inner.fn->scalar(&inner, args, no_nulls, out, &null);
+}
+
+/* The call of the function of text that has this name and takes flags. It lives as long as `call`. */
+static struct fn_call *with_flags(struct fn_call *call, const char *name, size_t arg_count)
+{
+    struct fn_call               *inner = call->state;
+    size_t                        count;
+    const struct function *const *candidates;
+
+    if (inner == NULL) {
+        inner = ARENA_NEW(call->call_arena, struct fn_call);
+        *inner = *call;
+        candidates = functions_by_name(slice_cstr(name), &count);
+        while ((*candidates)->arg_count != arg_count ||
+               (*candidates)->arg_types[arg_count - 1] != OID_TEXT)
+            candidates++;
+        inner->fn = *candidates;
+        inner->arg_count = arg_count;
+        inner->arg_types = inner->fn->arg_types;
+        call->state = inner;
+    }
+    inner->arena = call->arena;
+    return inner;
+}
+
+/* Of two flags the later one counts, so a "c" of the caller's still asks for case. */
+static status add_flags(struct fn_call *call, const datum *args, size_t arg_count, datum *with)
+{
+    memcpy(with, args, call->arg_count * sizeof *args);
+    return text_join(call, SLICE_LIT("i"),
+                     call->arg_count == arg_count ? args[arg_count - 1].s : SLICE_EMPTY,
+                     &with[arg_count - 1].s);
+}
+
+FN(citext_regexp)
+{
+    size_t          arg_count = call->fn->result_type == OID_TEXT ? 4 : 3;
+    struct fn_call *inner = with_flags(call, call->fn->name, arg_count);
+    datum           with[4];
+
+    TRY_RETURN(add_flags(call, args, arg_count, with));
+    return inner->fn->scalar(inner, with, no_nulls, out, null);
+}
+
+FN_SET(citext_regexp)
+{
+    struct fn_call *inner = with_flags(call, call->fn->name, 3);
+    datum           with[3];
+
+    TRY_RETURN(add_flags(call, args, 3, with));
+    return inner->fn->set(inner, cursor, with, no_nulls, out, out_nulls);
+}
+
+static status replace_all(struct fn_call *call, const datum *args, datum by, datum *out)
+{
+    struct fn_call *inner = with_flags(call, "regexp_replace", 4);
+    const datum     with[] = {args[0], args[1], by, {.s = SLICE_LIT("giq")}};
+    bool            null = false;
+
+    return inner->fn->scalar(inner, with, no_nulls, out, &null);
+}
+
+FN(citext_replace)
+{
+    return replace_all(call, args, args[2], out);
+}
+
+FN(citext_split_part)
+{
+    datum with[] = {args[0], args[1], args[2]};
+
+    TRY_RETURN(replace_all(call, args, args[1], &with[0]));
+    return call_text(call, OID_SPLIT_PART, with, out);
+}
+
+FN(citext_strpos)
+{
+    datum lower[2];
+
+    TRY_RETURN(text_lower(call, args[0].s, &lower[0].s));
+    TRY_RETURN(text_lower(call, args[1].s, &lower[1].s));
+    return call_text(call, OID_STRPOS, lower, out);
+}
+
+FN(citext_translate)
+{
+    datum with[] = {args[0], args[1], args[2]};
+
+    TRY_RETURN(text_lower(call, args[1].s, &with[1].s));
+    TRY_RETURN(call_text(call, OID_TRANSLATE, with, out));
+    with[0] = *out;
+    TRY_RETURN(call_text(call, OID_UPPER, &args[1], &with[1]));
+    return call_text(call, OID_TRANSLATE, with, out);
+}

@@ -1,0 +1,35 @@
+#include "sql/extension/members.h"
+
+#include <string.h>
+
+#include "base/compiler.h"
+
+static const char *const statement_views[] = {"pg_stat_statements(true)",
+                                              "pg_stat_statements_info()", NULL};
+
+static const struct extension extensions[] = {
+    {EXTENSION_PLPGSQL, "plpgsql", "1.0", true, "PL/pgSQL procedural language", NULL},
+    {1, "uuid-ossp", "1.1", true, "functions that make UUIDs", NULL},
+    {2, "pgcrypto", "1.3", true, "hashes, password hashes and ciphers", NULL},
+    {3, "pg_trgm", "1.6", true, "similarity of texts and search by trigrams", NULL},
+    {4, "citext", "1.6", true, "a text type that ignores case", NULL},
+    {5, "btree_gin", "1.3", true, "scalar types in GIN indexes", NULL},
+    {6, "btree_gist", "1.7", true, "scalar types in GiST indexes", NULL},
+    {7, "hstore", "1.8", true, "a type for sets of keys with values", NULL},
+    {8, "unaccent", "1.1", true, "a function and a dictionary that remove accents", NULL},
+    {9, "pg_stat_statements", "1.10", false, "what the statements of this node cost",
+     statement_views},
+};
+
+const struct extension *extension_at(size_t number)
+{
+    return number < ARRAY_LEN(extensions) ? &extensions[number] : NULL;
+}
+
+const struct extension *extension_by_name(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(extensions); i++)
+        if (strcmp(extensions[i].name, name) == 0)
+            return &extensions[i];
+    return NULL;
+}

@@ -1,0 +1,426 @@
+/* A cover is a shortest run of tokens that matches the query. A headline is the best cover, brought
+ * to the length that was asked for; or, with MaxFragments, the best pieces of all covers. */
+#include "sql/search/headline.h"
+
+#include "base/ascii.h"
+#include "sql/func/implement.h"
+#include "sql/search/common.h"
+#include "sql/search/options.h"
+#include "sql/types/type.h"
+
+/* ---- options ---- */
+
+static status read_number(struct arena *a, slice text, int64_t *out)
+{
+    const struct type *t = type_by_oid(OID_INT4);
+    datum              v;
+
+    TRY_RETURN(t->input(NULL, a, t, text, -1, &v));
+    *out = v.i;
+    return STATUS_OK;
+}
+
+static status read_option(struct headliner *h, struct arena *a, struct ts_option o)
+{
+    static const char *const truths[] = {"1", "on", "true", "t", "y", "yes"};
+    const struct {
+        const char *name;
+        int64_t    *number;
+        slice      *text;
+    } options[] = {{"MaxWords", &h->words_max, NULL},
+                   {"MinWords", &h->words_min, NULL},
+                   {"ShortWord", &h->short_word, NULL},
+                   {"MaxFragments", &h->fragments_max, NULL},
+                   {"StartSel", NULL, &h->start},
+                   {"StopSel", NULL, &h->stop},
+                   {"FragmentDelimiter", NULL, &h->delimiter}};
+
+    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+        if (!ascii_eq_any_case(o.name, options[i].name))
+            continue;
+        if (options[i].number != NULL)
+            return read_number(a, o.value, options[i].number);
+        if (o.value.size > INT16_MAX)
+            return status_new(ST_INVALID_PARAMETER_VALUE, "value for \"%s\" is too long",
+                              options[i].name);
+        *options[i].text = o.value;
+        return STATUS_OK;
+    }
+    if (!ascii_eq_any_case(o.name, "HighlightAll"))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized headline parameter: \"%.*s\"",
+                          SLICE_FMT(o.name));
+    h->shows_all = false;
+    for (size_t i = 0; i < ARRAY_LEN(truths); i++)
+        h->shows_all |= ascii_eq_any_case(o.value, truths[i]);
+    return STATUS_OK;
+}
+
+static status check_options(const struct headliner *h)
+{
+    const char *fault = h->words_min >= h->words_max ? "MinWords should be less than MaxWords"
+                        : h->words_min <= 0          ? "MinWords should be positive"
+                        : h->short_word < 0          ? "ShortWord should be >= 0"
+                        : h->fragments_max < 0       ? "MaxFragments should be >= 0"
+                                                     : NULL;
+
+    return fault == NULL || h->shows_all ? STATUS_OK
+                                         : status_new(ST_INVALID_PARAMETER_VALUE, "%s", fault);
+}
+
+status headliner_init(struct headliner *h, struct fn_call *call, const datum *args, slice *document)
+{
+    const datum     *end = args + call->arg_count;
+    struct ts_option option;
+    slice            list;
+    status           st;
+
+    *h = (struct headliner){.words_min = 15,
+                            .words_max = 35,
+                            .short_word = 3,
+                            .start = SLICE_LIT("<b>"),
+                            .stop = SLICE_LIT("</b>"),
+                            .delimiter = SLICE_LIT(" ... ")};
+    TRY_RETURN(ts_analyser_for_call(&h->analyser, call, &args));
+    *document = args[0].s;
+    TRY_RETURN(tsquery_open(call->arena, args[1].s, &h->query));
+    list = args + 2 < end ? args[2].s : SLICE_EMPTY;
+    while (st_ok(st = ts_option_next(call->arena, &list, &option)))
+        TRY_RETURN(read_option(h, call->arena, option));
+    return st == STATUS_NO_DATA ? check_options(h) : st;
+}
+
+/* ---- the text ---- */
+
+/* A token. One that several terms match has a repeat for each further term. */
+struct piece {
+    struct ts_token       token;
+    const struct ts_node *term; /* NULL: none matches */
+    int32_t               position;
+    bool                  is_repeat, is_shown;
+};
+
+/* The pieces [first, last]. */
+struct run {
+    int64_t first, last;
+    int64_t words, hits;
+};
+
+struct page {
+    struct ts_document      document; /* of `window` */
+    const struct headliner *h;
+    struct arena           *arena;
+    struct piece           *pieces;
+    int64_t                 count;
+    struct run              window;
+};
+
+static status read_pieces(struct headliner *h, slice text, struct page *g)
+{
+    struct ts_parser p = {.text = text};
+    struct piece     next = {0};
+    size_t           count = 0, capacity = 0;
+    status           st;
+
+    while (st_ok(st = ts_next_token(&h->analyser, &p, &next.token))) {
+        struct ts_word word;
+
+        TRY_RETURN(ts_analyse(&h->analyser, next.token, false, &word));
+        next.position += word.dictionary != 0 && next.position < TS_POSITION_MAX;
+        next.is_repeat = false;
+        for (size_t i = 0; i <= h->query.term_count; i++) {
+            bool is_last = i == h->query.term_count;
+
+            next.term = is_last ? NULL : h->query.terms[i];
+            if (is_last ? next.is_repeat
+                        : !(next.term->is_prefix ? slice_starts_with : slice_eq)(word.lexeme,
+                                                                                 next.term->lexeme))
+                continue;
+            if (count == capacity)
+                TRY_RETURN(arena_check(g->arena));
+            ARENA_GROW(g->arena, g->pieces, count, capacity);
+            g->pieces[count++] = next;
+            next.is_repeat = true;
+        }
+    }
+    g->count = (int64_t)count;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+#define TYPE_BIT(name) BIT(TOKEN_##name)
+enum {
+    /* Their parts follow. */
+    WHOLES =
+        TYPE_BIT(URL) | TYPE_BIT(NUMBER_COMPOUND) | TYPE_BIT(ASCII_COMPOUND) | TYPE_BIT(COMPOUND),
+    NO_WORDS = WHOLES | TYPE_BIT(BLANK) | TYPE_BIT(TAG),
+    BAD_EDGES = NO_WORDS | TYPE_BIT(SCIENTIFIC) | TYPE_BIT(VERSION) | TYPE_BIT(DECIMAL) |
+                TYPE_BIT(SIGNED) | TYPE_BIT(UNSIGNED) | TYPE_BIT(PROTOCOL) | TYPE_BIT(ENTITY),
+};
+
+static bool is_hit(const struct page *g, int64_t at)
+{
+    return g->pieces[at].term != NULL && !g->pieces[at].is_repeat;
+}
+
+static bool is_good_edge(const struct page *g, int64_t at)
+{
+    struct ts_token t = g->pieces[at].token;
+
+    return is_hit(g, at) || (!(BIT(t.type) & BAD_EDGES) && (int64_t)t.text.size > g->h->short_word);
+}
+
+/* Count a piece that joins (1) or leaves (-1) a run. */
+static void count(const struct page *g, struct run *r, int64_t at, int sign)
+{
+    r->words += BIT(g->pieces[at].token.type) & NO_WORDS ? 0 : sign;
+    r->hits += is_hit(g, at) ? sign : 0;
+}
+
+/* From `first` on, up to `last` or to so many words. */
+static struct run take_words(const struct page *g, int64_t first, int64_t last, int64_t words)
+{
+    struct run r = {.first = first, .last = first - 1};
+
+    while (r.last < last && r.words < words)
+        count(g, &r, ++r.last, 1);
+    return r;
+}
+
+static void show(struct page *g, struct run r)
+{
+    for (int64_t i = r.first; i <= r.last; i++)
+        g->pieces[i].is_shown = true;
+}
+
+/* ---- covers ---- */
+
+static enum ts_answer find_in_window(struct ts_document *d, const struct ts_node *term,
+                                     struct ts_positions *out)
+{
+    const struct page *g = CONTAINER_OF(d, struct page, document);
+
+    for (int64_t i = g->window.first; i <= g->window.last; i++) {
+        if (g->pieces[i].term != term)
+            continue;
+        if (out == NULL)
+            return TS_YES;
+        ts_positions_add(d->arena, out, g->pieces[i].position);
+    }
+    return out != NULL && out->count > 0 ? TS_YES : TS_NO;
+}
+
+/* Move g->window to the next cover that begins behind its beginning. Covers that are far longer than
+ * a headline are not looked for. */
+static status next_cover(struct page *g, bool *found)
+{
+    int64_t reach =
+        MAX(MIN(g->h->words_max, g->count) * 10, 100) * MAX(MIN(g->h->fragments_max, g->count), 1);
+    struct run *w = &g->window;
+
+    *found = false;
+    while (++w->first < g->count) {
+        if (g->pieces[w->first].term == NULL)
+            continue;
+        for (w->last = w->first; w->last < MIN(g->count, w->first + reach); w->last++) {
+            if (g->pieces[w->last].term == NULL)
+                continue;
+            arena_reset(g->document.arena);
+            TRY_RETURN(ts_turn(g->document.context));
+            TRY_RETURN(ts_document_matches(&g->document, g->h->query.root, found));
+            if (*found)
+                return STATUS_OK;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* ---- one excerpt ---- */
+
+static bool may_stop(const struct page *g, const struct run *r, int64_t edge)
+{
+    return r->words >= g->h->words_max || (r->words >= g->h->words_min && is_good_edge(g, edge));
+}
+
+static struct run fit_cover(const struct page *g, struct run cover)
+{
+    struct run r = take_words(g, cover.first, cover.last, g->h->words_max);
+
+    if (r.words >= g->h->words_max) {
+        for (int64_t at = MIN(r.last + 1, cover.last);
+             r.words > g->h->words_min && !is_good_edge(g, at); r.last = --at)
+            count(g, &r, at, -1);
+        return r;
+    }
+    while (r.last + 1 < g->count && !may_stop(g, &r, r.last))
+        count(g, &r, ++r.last, 1);
+    if (r.words >= g->h->words_min)
+        return r;
+    while (r.first > 0 && !may_stop(g, &r, r.first))
+        count(g, &r, --r.first, 1);
+    return r;
+}
+
+static status show_excerpt(struct page *g)
+{
+    struct run best = take_words(g, 0, g->count - 1, g->h->words_min);
+    int64_t    best_score = -1;
+
+    for (;;) {
+        struct run r;
+        int64_t    score;
+        bool       found;
+
+        TRY_RETURN(next_cover(g, &found));
+        if (!found)
+            break;
+        /* A whole cover counts most, then the hits, then a good end. */
+        r = fit_cover(g, g->window);
+        score =
+            (r.last >= g->window.last ? 4 * g->count : 0) + 2 * r.hits + is_good_edge(g, r.last);
+        if (score > best_score) {
+            best = r;
+            best_score = score;
+        }
+    }
+    show(g, best);
+    return STATUS_OK;
+}
+
+/* ---- fragments ---- */
+
+/* The first piece of a cover from `first` on that fits a fragment and begins and ends with hits. */
+static struct run cut_fragment(const struct page *g, int64_t first, int64_t last)
+{
+    struct run r;
+
+    while (first < last && !is_hit(g, first))
+        first++;
+    r = take_words(g, first, last, MAX(g->h->words_max, 1));
+    if (r.last + 1 >= last) {
+        r.last = last;
+        return r;
+    }
+    for (r.last++; r.last > r.first && !is_hit(g, r.last); r.last--)
+        count(g, &r, r.last, -1);
+    return r;
+}
+
+/* Spend the words that are left on both sides, without touching what is shown already. */
+static struct run widen_fragment(const struct page *g, struct run core)
+{
+    struct run r = core;
+    int64_t    words_with_left = core.words + (g->h->words_max - core.words) / 2;
+
+    while (r.first > 0 && r.words < words_with_left && !g->pieces[r.first - 1].is_shown)
+        count(g, &r, --r.first, 1);
+    while (r.first < core.first && !is_good_edge(g, r.first))
+        count(g, &r, r.first++, -1);
+    while (r.last + 1 < g->count && r.words < g->h->words_max && !g->pieces[r.last + 1].is_shown)
+        count(g, &r, ++r.last, 1);
+    while (r.last > core.last && !is_good_edge(g, r.last))
+        r.last--;
+    return r;
+}
+
+static status list_fragments(struct page *g, struct run **out, size_t *n)
+{
+    size_t capacity = 0;
+
+    for (;;) {
+        bool found;
+
+        TRY_RETURN(next_cover(g, &found));
+        if (!found)
+            return STATUS_OK;
+        for (int64_t at = g->window.first; at <= g->window.last; at = (*out)[(*n)++].last + 1) {
+            ARENA_GROW(g->arena, *out, *n, capacity);
+            (*out)[*n] = cut_fragment(g, at, g->window.last);
+        }
+    }
+}
+
+static status show_fragments(struct page *g)
+{
+    struct run *all = NULL;
+    size_t      n = 0;
+
+    TRY_RETURN(list_fragments(g, &all, &n));
+    if (n == 0)
+        show(g, take_words(g, 0, g->count - 1, g->h->words_min));
+    for (int64_t shown = 0; shown < g->h->fragments_max && n > 0; shown++) {
+        struct run best = all[0];
+        size_t     kept = 0;
+
+        TRY_RETURN(ts_turn(g->document.context));
+        for (size_t i = 1; i < n; i++)
+            if (all[i].hits > best.hits || (all[i].hits == best.hits && all[i].words < best.words))
+                best = all[i];
+        best = widen_fragment(g, best);
+        show(g, best);
+        for (size_t i = 0; i < n; i++)
+            if (all[i].last < best.first || all[i].first > best.last)
+                all[kept++] = all[i];
+        n = kept;
+    }
+    return STATUS_OK;
+}
+
+/* ---- the result ---- */
+
+static void put_shown(const struct page *g, struct buf *out)
+{
+    bool has_begun = false, has_gap = false;
+
+    for (const struct piece *p = g->pieces; p != g->pieces + g->count; p++) {
+        if (p->is_repeat)
+            continue;
+        if (p->is_shown && has_gap && has_begun)
+            buf_append_slice(out, g->h->delimiter);
+        has_gap = !p->is_shown;
+        has_begun |= p->is_shown;
+        if (!p->is_shown || (BIT(p->token.type) & WHOLES))
+            continue;
+        if (p->token.type == TOKEN_TAG && !g->h->shows_all) {
+            buf_put_u8(out, ' ');
+            continue;
+        }
+        if (p->term != NULL)
+            buf_append_slice(out, g->h->start);
+        buf_append_slice(out, p->token.text);
+        if (p->term != NULL)
+            buf_append_slice(out, g->h->stop);
+    }
+}
+
+status headliner_put(struct headliner *h, slice text, struct buf *out)
+{
+    struct arena *a       SCOPED(arena) = arena_new(out->heap, out->account);
+    struct arena *scratch SCOPED(arena) = arena_new(out->heap, out->account);
+    struct page           g = {.document = {h->analyser.context, scratch, find_in_window},
+                               .h = h,
+                               .arena = a,
+                               .window = {.first = -1}};
+
+    TRY_RETURN(read_pieces(h, text, &g));
+    if (g.count == 0)
+        return STATUS_OK;
+    if (h->fragments_max > 0)
+        TRY_RETURN(show_fragments(&g));
+    else if (h->shows_all)
+        show(&g, (struct run){.last = g.count - 1});
+    else
+        TRY_RETURN(show_excerpt(&g));
+    put_shown(&g, out);
+    return STATUS_OK;
+}
+
+FN(ts_headline)
+{
+    struct headliner h SCOPED(headliner) = {0};
+    struct buf result  SCOPED(buf);
+    slice              text;
+
+    buf_init_in(&result, call->arena);
+    TRY_RETURN(headliner_init(&h, call, args, &text));
+    TRY_RETURN(headliner_put(&h, text, &result));
+    return ts_keep(call->arena, &result, &out->s);
+}

@@ -1,0 +1,53 @@
+#include "sql/search/options.h"
+
+#include "base/ascii.h"
+#include "sql/search/common.h"
+
+/* Bare up to white space or `end`, or in single or double quotes, which are doubled within. */
+static bool take_piece(struct arena *a, slice *text, char end, slice *out)
+{
+    struct buf piece SCOPED(buf);
+    char             quote;
+    size_t           size = 0;
+
+    buf_init_in(&piece, a);
+    if (slice_starts_with(*text, SLICE_LIT("E'")))
+        ts_take(text, 'E');
+    quote = ts_take(text, '\'') ? '\'' : ts_take(text, '"') ? '"' : '\0';
+    if (quote == '\0') {
+        while (size < text->size && !ascii_is_space(text->data[size]) &&
+               (size == 0 || text->data[size] != end))
+            size++;
+        return take_bytes(text, size, out) && size > 0;
+    }
+    for (; text->size > 0; *text = slice_from(*text, 1)) {
+        if (ts_take(text, quote) && (text->size == 0 || text->data[0] != quote)) {
+            *out = slice_make(arena_cstr(a, buf_slice(&piece)), piece.size);
+            return true;
+        }
+        if (quote == '\'' && slice_starts_with(*text, SLICE_LIT("\\\\")))
+            ts_take(text, '\\');
+        buf_put_u8(&piece, (uint8_t)text->data[0]);
+    }
+    return false;
+}
+
+status ts_option_next(struct arena *a, slice *list, struct ts_option *out)
+{
+    slice whole = *list;
+
+    do
+        *list = ts_skip_space(*list);
+    while (ts_take(list, ','));
+    if (list->size == 0)
+        return STATUS_NO_DATA;
+    if (take_piece(a, list, '=', &out->name)) {
+        *list = ts_skip_space(*list);
+        if (ts_take(list, '=')) {
+            *list = ts_skip_space(*list);
+            if (take_piece(a, list, ',', &out->value))
+                return STATUS_OK;
+        }
+    }
+    return status_new(ST_SYNTAX_ERROR, "invalid parameter list format: \"%.*s\"", SLICE_FMT(whole));
+}
