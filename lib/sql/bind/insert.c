@@ -1,10 +1,11 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
 
 struct insert {
     const PgQuery__InsertStmt *n;
     const struct table_desc   *table;
     size_t                     count; /* columns that are given */
     const struct column_desc **columns;
+    const PgQuery__ResTarget **parts; /* NULL: the whole column is given, not a[1] or a.f */
     int                       *locations;
     struct expr              **values; /* for each given column, NULL: its default */
 };
@@ -25,13 +26,17 @@ static void all_columns(struct insert *in)
         }
 }
 
+/* One column may be named again for another part of it. */
+static bool are_parts(const struct insert *in, size_t i, size_t k)
+{
+    return in->parts[i] != NULL && in->parts[k] != NULL;
+}
+
 static status listed_column(struct scope *s, struct insert *in, const PgQuery__ResTarget *r)
 {
     const struct column_desc *found = NULL;
 
-    if (r->n_indirection > 0)
-        return binder_unsupported(s->b, r->location,
-                                  "inserting into an element or a field is not supported");
+    in->parts[in->count] = r->n_indirection > 0 ? r : NULL;
     for (size_t i = 0; i < in->table->column_count && found == NULL; i++)
         if (!in->table->columns[i].dropped && strcmp(in->table->columns[i].name, r->name) == 0)
             found = &in->table->columns[i];
@@ -41,7 +46,7 @@ static status listed_column(struct scope *s, struct insert *in, const PgQuery__R
                                     "column \"%s\" of relation \"%s\" does not exist", r->name,
                                     in->table->name));
     for (size_t i = 0; i < in->count; i++)
-        if (in->columns[i] == found)
+        if (in->columns[i] == found && !are_parts(in, i, in->count))
             return binder_at(
                 s->b, r->location,
                 status_new(ST_DUPLICATE_COLUMN, "column \"%s\" specified more than once", r->name));
@@ -55,6 +60,7 @@ static status find_columns(struct scope *s, struct insert *in)
     size_t room = in->n->n_cols + in->table->column_count + 1;
 
     in->columns = ARENA_ARRAY(s->b->a, const struct column_desc *, room);
+    in->parts = ARENA_ARRAY(s->b->a, const PgQuery__ResTarget *, room);
     in->locations = ARENA_ARRAY(s->b->a, int, room);
     in->values = ARENA_ARRAY(s->b->a, struct expr *, room);
     if (in->n->n_cols == 0)
@@ -70,7 +76,7 @@ static status take_columns(struct scope *s, struct insert *in)
     for (size_t i = 0; i < in->count; i++) {
         TRY_RETURN(target_column(s, &in->columns[i], ACL_INSERT));
         for (size_t k = 0; s->step_count > 0 && k < i; k++)
-            if (in->columns[k] == in->columns[i])
+            if (in->columns[k] == in->columns[i] && !are_parts(in, i, k))
                 return status_new(ST_SYNTAX_ERROR, "multiple assignments to same column \"%s\"",
                                   in->columns[i]->name);
     }
@@ -101,6 +107,13 @@ static bool uses_default(const struct insert *in, const struct column_desc *colu
            overrides(in, PG_QUERY__OVERRIDING_KIND__OVERRIDING_USER_VALUE);
 }
 
+static status fit_value(struct scope *s, const struct insert *in, size_t i, struct expr *e,
+                        struct expr **out)
+{
+    return in->parts[i] != NULL ? bind_part_value(s, in->columns[i], in->parts[i], e, out)
+                                : bind_assigned_value(s, in->columns[i], e, out);
+}
+
 static status check_given(struct scope *s, const struct insert *in,
                           const struct column_desc *column, bool is_default)
 {
@@ -124,7 +137,7 @@ static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__Li
         if (!is_default)
             st = bind_expr(s, n, &e);
         if (st_ok(st) && !is_default)
-            st = bind_assigned_value(s, in->columns[i], e, &in->values[i]);
+            st = fit_value(s, in, i, e, &in->values[i]);
         if (st_ok(st))
             st = check_given(s, in, in->columns[i], is_default);
         if (uses_default(in, in->columns[i]))
@@ -154,9 +167,11 @@ static status bind_values_row_item(struct scope *s, struct scope *inner, struct 
         return STATUS_OK;
     }
     if (n->node_case == NODE(SET_TO_DEFAULT))
-        return bind_target_default(s, in->columns[i], out);
+        return in->parts[i] != NULL
+                   ? bind_assigned_part(s, in->columns[i], in->parts[i], NULL, NULL, out)
+                   : bind_target_default(s, in->columns[i], out);
     TRY_RETURN(bind_expr(inner, n, &e));
-    return bind_assigned_value(inner, in->columns[i], e, out);
+    return fit_value(inner, in, i, e, out);
 }
 
 static status bind_values_row(struct scope *s, struct scope *inner, struct insert *in,
@@ -204,7 +219,7 @@ static status assign_from_source(struct scope *s, struct insert *in, struct quer
 
         if (uses_default(in, in->columns[i]))
             continue;
-        TRY_RETURN(bind_assigned_value(s, in->columns[i], e, &in->values[i]));
+        TRY_RETURN(fit_value(s, in, i, e, &in->values[i]));
     }
     return STATUS_OK;
 }
@@ -247,8 +262,14 @@ static status bind_many_rows(struct scope *s, struct insert *in, const PgQuery__
         t->values[r] = ARENA_ARRAY(s->b->a, struct expr *, width + 1);
         TRY_RETURN(bind_values_row(s, inner, in, row, t->values[r]));
     }
-    for (size_t i = 0; i < in->count; i++)
+    for (size_t i = 0; i < in->count; i++) {
         TRY_RETURN(check_given(s, in, in->columns[i], only_defaults(n, i)));
+        if (in->parts[i] == NULL)
+            continue;
+        t->column_types[i] = t->values[0][i]->type;
+        t->column_typmods[i] = -1;
+        t->column_collations[i] = t->values[0][i]->collation;
+    }
     f->kind = FROM_TABLE;
     f->table = scope_add_table(inner, t);
     inner->q->from = f;
@@ -274,7 +295,7 @@ static status decide_unknowns(struct scope *s, struct insert *in, struct query *
             continue;
         if (t->expr->type == OID_UNKNOWN && q->set_op == NULL &&
             (t->expr->kind == EXPR_CONST || t->expr->kind == EXPR_PARAM))
-            TRY_RETURN(bind_assigned_value(s, in->columns[at], t->expr, &t->expr));
+            TRY_RETURN(fit_value(s, in, at, t->expr, &t->expr));
         at++;
     }
     resolve_unknown_targets(s, q->targets, q->target_count);
@@ -353,9 +374,12 @@ static status make_assignments(struct scope *s, struct insert *in, struct assign
 
         if (column->dropped || column->generated_stored)
             continue;
-        for (size_t i = 0; i < in->count && e == NULL; i++)
-            if (in->columns[i] == column)
+        for (size_t i = 0; i < in->count; i++) {
+            if (in->columns[i] == column && in->parts[i] != NULL)
+                TRY_RETURN(bind_assigned_part(s, column, in->parts[i], e, in->values[i], &e));
+            else if (in->columns[i] == column)
                 e = in->values[i];
+        }
         if (e == NULL)
             TRY_RETURN(bind_target_default(s, column, &e));
         (*out)[(*count)++] = (struct assignment){.column = column->number, .value = e};

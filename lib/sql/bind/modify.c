@@ -1,4 +1,4 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
 #include "sql/catalog/sequence.h"
 
 /* UPDATE, DELETE, RETURNING, and what INSERT shares with them. */
@@ -23,9 +23,7 @@ status bind_column_default(struct scope *s, const struct table_desc *t,
         return status_wrap(bind_expression_text(b->c, b->a, column->default_text, NULL,
                                                 column->type, column->typmod, out),
                            "default of column \"%s\" of table \"%s\"", column->name, t->name);
-    *out = expr_null(b->a, column->type, -1);
-    (*out)->typmod = column->typmod;
-    return STATUS_OK;
+    return bind_type_default(b, column->type, column->typmod, out);
 }
 
 static status bind_view_default(struct scope *s, const struct column_desc *column, const char *text,
@@ -104,17 +102,9 @@ status bind_assigned_value(struct scope *s, const struct column_desc *column, st
 
 struct set_list {
     struct assignment *sets;
+    bool              *is_part; /* beside them: of a[1] or a.f, so that others may follow */
     size_t             count;
 };
-
-static status check_twice(const struct set_list *l, const struct column_desc *column)
-{
-    for (size_t i = 0; i < l->count; i++)
-        if (l->sets[i].column == column->number)
-            return status_new(ST_SYNTAX_ERROR, "multiple assignments to same column \"%s\"",
-                              column->name);
-    return STATUS_OK;
-}
 
 static bool has_star(const PgQuery__RowExpr *row)
 {
@@ -176,6 +166,13 @@ static const PgQuery__Node *single_value(const PgQuery__Node *val)
     return val;
 }
 
+static status bind_written_value(struct scope *s, const PgQuery__Node *single, struct expr **out)
+{
+    return single->node_case == NODE(MULTI_ASSIGN_REF)
+               ? multi_value(s, single->multi_assign_ref, out)
+               : bind_expr(s, single, out);
+}
+
 static status bind_set_value(struct scope *s, const struct column_desc *column,
                              const PgQuery__Node *val, struct expr **out)
 {
@@ -195,48 +192,63 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
     }
     if (is_default)
         return bind_column_default(s, s->target_desc, column, out);
-    if (single->node_case == NODE(MULTI_ASSIGN_REF))
-        TRY_RETURN(multi_value(s, single->multi_assign_ref, &e));
-    else
-        TRY_RETURN(bind_expr(s, single, &e));
+    TRY_RETURN(bind_written_value(s, single, &e));
     return bind_assigned_value(s, column, e, out);
+}
+
+/* *value is the column's value so far, and gets the part changed. */
+static status bind_set_part(struct scope *s, const struct column_desc *column,
+                            const PgQuery__ResTarget *r, struct expr **value)
+{
+    const PgQuery__Node *single = single_value(r->val);
+    struct expr         *e = NULL;
+
+    TRY_RETURN(check_assignable(s, column, NULL, false, "UPDATE", false, r->location));
+    if (single->node_case != NODE(SET_TO_DEFAULT))
+        TRY_RETURN(bind_written_value(s, single, &e));
+    return bind_assigned_part(s, column, r, *value, e, value);
+}
+
+static status bind_set_item(struct scope *s, const PgQuery__ResTarget *r, struct set_list *l)
+{
+    const struct table_desc  *table = s->q->tables[s->named_table]->table;
+    const struct column_desc *named = find_column(table, r->name), *column = named;
+    size_t                    at = 0;
+
+    if (named == NULL)
+        return binder_at(s->b, r->location,
+                         status_new(ST_UNDEFINED_COLUMN,
+                                    "column \"%s\" of relation \"%s\" does not exist", r->name,
+                                    table->name));
+    TRY_RETURN(target_column(s, &column, ACL_UPDATE));
+    while (at < l->count && l->sets[at].column != column->number)
+        at++;
+    if (at < l->count && !(l->is_part[at] && r->n_indirection > 0))
+        return status_new(ST_SYNTAX_ERROR, "multiple assignments to same column \"%s\"",
+                          column->name);
+    l->sets[at].column = column->number;
+    l->is_part[at] = r->n_indirection > 0;
+    if (l->is_part[at] && at == l->count)
+        l->sets[at].value = scope_item_column(s, &(struct scope_item){.table = s->named_table},
+                                              named->number, 0, r->location);
+    TRY_RETURN(l->is_part[at] ? bind_set_part(s, column, r, &l->sets[at].value)
+                              : bind_set_value(s, column, r->val, &l->sets[at].value));
+    /* A generated column set to DEFAULT is computed with the others. */
+    l->count += at == l->count && !column->generated_stored;
+    return STATUS_OK;
 }
 
 status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                      struct assignment **out, size_t *out_count)
 {
-    const struct table_desc *named = s->q->tables[s->named_table]->table;
-    struct set_list          l = {.sets = ARENA_ARRAY(s->b->a, struct assignment, count + 1)};
-    enum clause              saved = s->clause;
-    status                   st = STATUS_OK;
+    struct set_list l = {.sets = ARENA_ARRAY(s->b->a, struct assignment, count + 1),
+                         .is_part = ARENA_ARRAY(s->b->a, bool, count + 1)};
+    enum clause     saved = s->clause;
+    status          st = STATUS_OK;
 
     s->clause = CLAUSE_UPDATE;
-    for (size_t i = 0; i < count && st_ok(st); i++) {
-        const PgQuery__ResTarget *r = nodes[i]->res_target;
-        const struct column_desc *column = find_column(named, r->name);
-        struct expr              *e = NULL;
-
-        if (column == NULL) {
-            st = binder_at(s->b, r->location,
-                           status_new(ST_UNDEFINED_COLUMN,
-                                      "column \"%s\" of relation \"%s\" does not exist", r->name,
-                                      named->name));
-            break;
-        }
-        if (r->n_indirection > 0) {
-            st = binder_unsupported(s->b, r->location,
-                                    "assigning to an element or a field is not supported");
-            break;
-        }
-        st = target_column(s, &column, ACL_UPDATE);
-        if (st_ok(st))
-            st = check_twice(&l, column);
-        if (st_ok(st))
-            st = bind_set_value(s, column, r->val, &e);
-        /* A generated column set to DEFAULT is computed with the others. */
-        if (st_ok(st) && !column->generated_stored)
-            l.sets[l.count++] = (struct assignment){.column = column->number, .value = e};
-    }
+    for (size_t i = 0; i < count && st_ok(st); i++)
+        st = bind_set_item(s, nodes[i]->res_target, &l);
     s->clause = saved;
     *out = l.sets;
     *out_count = l.count;

@@ -69,3 +69,14 @@ reset role;
 select * from r order by id;
 drop owned by merge_user;
 drop role merge_user;
+
+-- Elements in the actions, and through a view.
+create table e (id int primary key, a int[]);
+merge into e using (values (1), (2)) y (id) on e.id = y.id when not matched then insert (id, a[1], a[2]) values (y.id, 1, '2');
+merge into e using (values (1)) y (id) on e.id = y.id when matched then update set a[2] = 20, a[3] = a[2];
+create view ev as select a as list, id from e;
+insert into ev (list[2], id, list[1]) values (5, 3, 4), ('7', 4, 6);
+insert into ev (list[1], id) select '8', 4 on conflict (id) do update set list[1] = excluded.list[1];
+update ev set list[1] = 0, list = null;
+insert into ev (list[1], id) values (default, 5);
+select * from e order by id;
