@@ -185,8 +185,6 @@ status scan_pg_views(struct rows *r)
     return STATUS_OK;
 }
 
-scan_fn scan_pg_matviews;
-
 status scan_pg_matviews(struct rows *r)
 {
     const struct table_desc **list;

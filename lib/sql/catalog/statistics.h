@@ -22,10 +22,22 @@ struct column_statistics {
     datum   *bounds;
 };
 
+enum { STATISTICS_PARTS_MAX = 8 }; /* of CREATE STATISTICS */
+
+/* Columns whose values may depend on each other: any two or more of a statistics object. */
+struct group_statistics {
+    size_t  column_count;
+    int32_t columns[STATISTICS_PARTS_MAX];
+    double
+        dependence; /* how many times fewer combinations there are than the columns would allow */
+};
+
 struct table_statistics {
     double                    rows;
     size_t                    column_count;
     struct column_statistics *columns;
+    size_t                    group_count;
+    struct group_statistics  *groups;
 };
 
 /* Statistics of a table as the view sees them, NULL: none. They live until the view closes. */
