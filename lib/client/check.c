@@ -11,7 +11,8 @@ static const struct {
     {"append", check_append},       {"register", check_register},
     {"bank", check_bank},           {"set", check_set},
     {"long-fork", check_append},    {"write-skew", check_write_skew},
-    {"monotonic", check_monotonic},
+    {"monotonic", check_monotonic}, {"locks", check_locks},
+    {"notify", check_notify},
 };
 
 /* ---- which model ---- */
@@ -29,8 +30,8 @@ static bool is_transaction(const struct value *v, const char *operation)
 static const char *model_of(const struct history_op *op)
 {
     static const char *const names[][2] = {
-        {"transfer", "bank"}, {"add", "set"},      {"insert", "write-skew"},
-        {"inc", "monotonic"}, {"cas", "register"},
+        {"transfer", "bank"}, {"add", "set"},    {"insert", "write-skew"}, {"inc", "monotonic"},
+        {"cas", "register"},  {"hold", "locks"}, {"notify", "notify"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {

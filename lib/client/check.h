@@ -7,6 +7,8 @@
  *   long-fork   single writes and reads of groups: all see them in one order
  *   write-skew  inserts that exclude each other: at most one of a key succeeds
  *   monotonic   counters: they only grow, by one for each increment
+ *   locks       advisory locks: never two holders, and the next one sees what the last has written
+ *   notify      notifications: none lost, none twice, all in the order of their commits
  *
  * docs/formats.md has the operations of each. */
 #ifndef LINERA_CLIENT_CHECK_H
@@ -15,7 +17,7 @@
 #include "client/elle.h"
 #include "client/history.h"
 
-#define CHECK_MODELS "append|register|bank|set|long-fork|write-skew|monotonic"
+#define CHECK_MODELS "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify"
 
 /* One violation. */
 struct check_finding {

@@ -5,8 +5,9 @@
 #include <stdlib.h>
 
 static const struct workload *const workloads[] = {
-    &workload_append,    &workload_register,   &workload_bank,      &workload_set,
-    &workload_long_fork, &workload_write_skew, &workload_monotonic,
+    &workload_append,    &workload_register,  &workload_bank,
+    &workload_set,       &workload_long_fork, &workload_write_skew,
+    &workload_monotonic, &workload_locks,     &workload_notify,
 };
 
 const struct workload *workload_find(const char *name)
@@ -80,6 +81,12 @@ void client_deinit(struct client *c)
 {
     buf_deinit(&c->value);
     buf_deinit(&c->answer);
+    buf_deinit(&c->heard);
+}
+
+void client_hear(struct client *c, const char *payload)
+{
+    buf_printf(&c->heard, "%s%lld", c->heard.size > 0 ? "," : "", strtoll(payload, NULL, 10));
 }
 
 void client_set_error(struct client *c, const char *sqlstate, const char *message)
@@ -106,6 +113,7 @@ bool client_start(struct client *c)
 {
     c->f = NULL;
     c->in_transaction = false;
+    buf_reset(&c->heard);
     return client_run(c, "set default_transaction_isolation = '%s'",
                       isolation_sql(c->work->options.isolation)) &&
            (c->work->workload->start == NULL || c->work->workload->start(c));

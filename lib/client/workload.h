@@ -34,7 +34,7 @@ struct workload {
 };
 
 extern const struct workload workload_append, workload_register, workload_bank, workload_set,
-    workload_long_fork, workload_write_skew, workload_monotonic;
+    workload_long_fork, workload_write_skew, workload_monotonic, workload_locks, workload_notify;
 
 const struct workload *workload_find(const char *name); /* NULL: there is none */
 
@@ -99,6 +99,10 @@ struct client {
     struct prng                 dice;
     int64_t                     process;
     int                         target; /* the server it is connected to, for the history */
+    /* The connection. */
+    struct buf                  heard; /* the payloads of its notifications, with commas between */
+    uint64_t                    listener;
+    bool                        has_reported;
     /* The operation. */
     const char                 *f;             /* NULL: none was invoked */
     struct buf                  value, answer; /* JSON; an empty answer is the value */
@@ -115,6 +119,8 @@ void client_deinit(struct client *c);
 void client_set_error(struct client *c, const char *sqlstate, const char *message);
 /* Whether an error of a server is the answer to the statement. */
 bool client_is_answer(const char *severity, const char *sqlstate);
+/* A notification has come. */
+void client_hear(struct client *c, const char *payload);
 /* What every connection begins with. */
 bool client_start(struct client *c);
 /* Record how the operation ended, and get ready for the next. False: the connection must go. */

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/net.h"
+#include "sql/types/encoding.h"
 #include "sql/types/string.h"
 
 void connection_fatal(struct connection *c, status st)
@@ -67,9 +68,26 @@ static status report(struct connection *c, status st)
 
 /* ---- extended messages ---- */
 
+/* In UTF-8, if that is not the client's encoding; then it lives until the next message. */
+static status take_converted(struct connection *c, slice *body, const char **out)
+{
+    SCOPED(buf) struct buf text = {.heap = env_heap(c->env)};
+
+    TRY_RETURN(wire_take_cstr(body, out));
+    if (LIKELY(!recoder_is_on(c->wire.recoder)))
+        return STATUS_OK;
+    buf_charge_to(&text, c->wire.account);
+    TRY_RETURN(recode(c->wire.recoder, RECODE_IN, slice_cstr(*out), &text));
+    TRY_RETURN(mem_account_room(c->wire.account, text.size));
+    if (c->texts == NULL)
+        c->texts = arena_new(text.heap, c->wire.account);
+    *out = arena_cstr(c->texts, buf_slice(&text));
+    return STATUS_OK;
+}
+
 static status take_text(struct connection *c, slice *body, const char **out)
 {
-    TRY_RETURN(wire_take_cstr(body, out));
+    TRY_RETURN(take_converted(c, body, out));
     return string_check_aside(c->env, slice_cstr(*out));
 }
 
@@ -295,7 +313,7 @@ static status on_query(struct connection *c, slice body)
 
     if (c->skip_to_sync)
         return STATUS_OK;
-    st = wire_take_cstr(&body, &text);
+    st = take_converted(c, &body, &text);
     if (st_ok(st))
         st = wire_take_end(body);
     if (st_ok(st))
@@ -429,6 +447,8 @@ status connection_serve(struct connection *c)
             st = on_dropped(c, type, st);
         else if (st_ok(st))
             st = on_message(c, type, body);
+        arena_free(c->texts);
+        c->texts = NULL;
         if (status_code(st) == ST_NO_DATA)
             return STATUS_OK;
         if (!st_ok(st))

@@ -27,6 +27,7 @@ struct connection {
     struct wire           wire;
     struct wire_sink      sink;
     struct arena         *scratch;
+    struct arena         *texts; /* converted from the message at hand; NULL: none */
     struct fiber         *fiber;
     bool                  at_rest; /* nothing has come since ReadyForQuery */
     bool                  idle;    /* at rest outside of a transaction */

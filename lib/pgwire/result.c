@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "sql/types/encoding.h"
 #include "sql/types/type.h"
 
 static struct wire_sink *sink_of(struct result_sink *k)
@@ -67,6 +68,8 @@ static status put_value(struct wire *w, struct sql_context *c, const struct type
 
     buf_put_u32be(&w->out, 0);
     TRY_RETURN((binary ? t->send : t->output)(c, t, v, &w->out));
+    if (UNLIKELY(recoder_is_on(w->recoder)))
+        TRY_RETURN(recode_tail(w->recoder, binary ? t->oid : 0, &w->out, at + 4));
     if (w->out.is_lossy)
         return mem_account_check(w->out.account);
     put_u32be(w->out.data + at, (uint32_t)(w->out.size - at - 4));
@@ -344,6 +347,7 @@ static struct result_sink *sink_silent(struct result_sink *k)
     }
     wire_forget(&sink->silent->wire);
     sink->silent->wire.sent = 0;
+    sink->silent->wire.recoder = sink->wire->recoder;
     wire_charge_to(&sink->silent->wire, sink->wire->account);
     return &sink->silent->sink.base;
 }

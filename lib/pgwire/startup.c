@@ -168,6 +168,7 @@ static status open_session(struct connection *c, slice body, int32_t version, ui
     t.database = s.start.database;
     TRY_RETURN(login_end(c->login, &t, let_in(c, &s, &t)));
     wire_charge_to(&c->wire, session_account(c->session));
+    c->wire.recoder = session_recoder(c->session);
     wire_begin(&c->wire, 'K');
     wire_put_i32(&c->wire, session_process_id(c->session));
     wire_put_i32(&c->wire, session_secret(c->session));

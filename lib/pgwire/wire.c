@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "sql/types/encoding.h"
 
 enum {
     READ_SIZE = 8192,
@@ -330,7 +331,10 @@ status wire_check_size(const struct wire *w)
 
 void wire_put_text(struct wire *w, slice text)
 {
-    buf_append_slice(&w->out, text);
+    if (UNLIKELY(recoder_is_on(w->recoder)))
+        recode_leniently(w->recoder, text, &w->out);
+    else
+        buf_append_slice(&w->out, text);
     buf_put_u8(&w->out, 0);
 }
 

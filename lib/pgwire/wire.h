@@ -13,6 +13,7 @@
 
 struct conn;
 struct heap;
+struct recoder;
 
 enum {
     WIRE_STARTUP_SIZE_MAX = 10000,       /* as PostgreSQL's MAX_STARTUP_PACKET_LENGTH */
@@ -22,15 +23,16 @@ enum {
 };
 
 struct wire {
-    struct conn        *conn;
-    struct buf          in; /* in.data[in_at..in.size) has arrived and is not yet consumed */
-    size_t              in_at;
-    struct buf          out;        /* written and not yet sent */
-    size_t              message_at; /* where the message being built begins */
-    uint64_t            sent;       /* bytes that have left, for marks */
-    struct wire_digest *digest;     /* digest.c; NULL before the first */
-    struct mem_account *account;    /* pays for large messages; NULL: nobody */
-    size_t              in_paid;    /* of the message that is arriving, or at hand */
+    struct conn          *conn;
+    struct buf            in; /* in.data[in_at..in.size) has arrived and is not yet consumed */
+    size_t                in_at;
+    struct buf            out;        /* written and not yet sent */
+    size_t                message_at; /* where the message being built begins */
+    uint64_t              sent;       /* bytes that have left, for marks */
+    struct wire_digest   *digest;     /* digest.c; NULL before the first */
+    struct mem_account   *account;    /* pays for large messages; NULL: nobody */
+    size_t                in_paid;    /* of the message that is arriving, or at hand */
+    const struct recoder *recoder;    /* the session's; NULL before it is open */
 };
 
 /* With `conn` NULL what is written is dropped: only its digest can be asked for. */
@@ -87,13 +89,13 @@ static inline void wire_put_i32(struct wire *w, int64_t v)
     buf_put_u32be(&w->out, (uint32_t)v);
 }
 
+/* A text in the client's encoding, and the zero byte that ends it. */
+void wire_put_text(struct wire *w, slice text);
+
 static inline void wire_put_cstr(struct wire *w, const char *text)
 {
-    buf_append(&w->out, text, strlen(text) + 1);
+    wire_put_text(w, slice_cstr(text));
 }
-
-/* A text and the zero byte that ends it. */
-void wire_put_text(struct wire *w, slice text);
 
 /* Drop all that was written and not yet sent. */
 void   wire_forget(struct wire *w);

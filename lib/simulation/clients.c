@@ -79,6 +79,9 @@ static enum client_answer ask(struct client *client, const char *sql)
         disconnect(c);
         return CLIENT_LOST;
     }
+    for (slice rest = pg_notifications(c->pg); rest.size > 0;
+         rest = slice_from(rest, strlen(rest.data) + 1))
+        client_hear(client, rest.data);
     if (c->s->changes_schemas)
         check_answer(c, sql);
     if (pg_sqlstate(c->pg) == NULL)

@@ -25,9 +25,10 @@ struct pg_client {
     bool         parsed;
     bool         failed;
     char         sqlstate[6], severity[8], tag[64], message[256], state;
-    struct buf   text;  /* values, each with a zero behind */
-    struct buf   cells; /* size_t: where in `text`, SIZE_MAX for null */
-    struct buf   rows;  /* struct pg_row */
+    struct buf   text;          /* values, each with a zero behind */
+    struct buf   cells;         /* size_t: where in `text`, SIZE_MAX for null */
+    struct buf   rows;          /* struct pg_row */
+    struct buf   notifications; /* payloads, each with a zero behind */
 };
 
 /* ---- bytes ---- */
@@ -98,6 +99,7 @@ static void reset_result(struct pg_client *c)
     buf_reset(&c->text);
     buf_reset(&c->cells);
     buf_reset(&c->rows);
+    buf_reset(&c->notifications);
 }
 
 static void take_row(struct pg_client *c, slice body)
@@ -157,6 +159,8 @@ static status take_result(struct pg_client *c)
             copy_text(c->tag, sizeof c->tag, body.data);
         } else if (type == 'E') {
             take_error(c, body);
+        } else if (type == 'A') {
+            buf_append_slice(&c->notifications, slice_from(body, 4 + strlen(body.data + 4) + 1));
         } else if (type == '1') {
             c->parsed = true;
         } else if (type == 'K') {
@@ -192,6 +196,11 @@ const char *pg_tag(const struct pg_client *c)
 char pg_state(const struct pg_client *c)
 {
     return c->state;
+}
+
+slice pg_notifications(const struct pg_client *c)
+{
+    return buf_slice(&c->notifications);
 }
 
 size_t pg_row_count(const struct pg_client *c)
@@ -247,6 +256,7 @@ status pg_connect(struct env *env, const char *host, uint16_t port, uint64_t tim
     buf_init(&c->text, heap);
     buf_init(&c->cells, heap);
     buf_init(&c->rows, heap);
+    buf_init(&c->notifications, heap);
     st = start_up(c);
     if (!st_ok(st)) {
         pg_close(c);
@@ -267,6 +277,7 @@ void pg_close(struct pg_client *c)
     buf_deinit(&c->text);
     buf_deinit(&c->cells);
     buf_deinit(&c->rows);
+    buf_deinit(&c->notifications);
     heap_free(c);
 }
 

@@ -35,6 +35,8 @@ const char *pg_message(const struct pg_client *c);  /* of that error */
 /* The last command's tag; "" when none has completed. */
 const char *pg_tag(const struct pg_client *c);
 char        pg_state(const struct pg_client *c); /* 'I', 'T', 'E' */
+/* The payloads of the notifications that came before its end, each with a zero byte behind. */
+slice       pg_notifications(const struct pg_client *c);
 /* Rows of all statements of the query, one after the other. */
 size_t      pg_row_count(const struct pg_client *c);
 /* A value as text; NULL: null, or there is no such place. */

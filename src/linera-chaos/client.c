@@ -127,6 +127,16 @@ static enum client_answer failed(struct pq_client *c, const PGresult *r)
     return sqlstate != NULL && client_is_answer(severity, sqlstate) ? CLIENT_REFUSED : CLIENT_LOST;
 }
 
+static void take_notifications(struct pq_client *c)
+{
+    PGnotify *n;
+
+    while ((n = PQnotifies(c->conn)) != NULL) {
+        client_hear(&c->client, n->extra);
+        PQfreemem(n);
+    }
+}
+
 /* Send and wait. The last result is in c->rows; an error comes before what follows on it. */
 static enum client_answer ask(struct client *client, const char *sql)
 {
@@ -157,6 +167,7 @@ static enum client_answer ask(struct client *client, const char *sql)
         if (PQstatus(c->conn) == CONNECTION_BAD)
             return lost(c);
     }
+    take_notifications(c);
     return answer;
 }
 

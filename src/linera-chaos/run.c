@@ -14,7 +14,7 @@
 #include "load.h"
 #include "nemesis.h"
 
-enum { LOADS_MAX = 7, TICK_US = 20000, CLIENTS_MAX = 1000 };
+enum { LOADS_MAX = 9, TICK_US = 20000, CLIENTS_MAX = 1000 };
 
 #define READY_US    UINT64_C(60000000)
 #define HOLD_US_MIN UINT64_C(200000)
@@ -391,11 +391,13 @@ static int run(struct run *r, const char *where, const struct workload *const *w
 
 /* ---- the command line ---- */
 
-static bool find_workloads(const struct cli_list *names, const struct workload **out, size_t *count)
+static bool find_workloads(const char *scenario, const struct cli_list *names,
+                           const struct workload **out, size_t *count)
 {
-    static const char *const usual[] = {"append", "bank", "register"};
+    static const char *const usual[] = {"append", "bank", "register", "locks", "notify"};
+    size_t                   usual_count = strcmp(scenario, "mixed") == 0 ? ARRAY_LEN(usual) : 3;
 
-    *count = names->count > 0 ? names->count : ARRAY_LEN(usual);
+    *count = names->count > 0 ? names->count : usual_count;
     if (*count > LOADS_MAX)
         return false;
     for (size_t i = 0; i < *count; i++) {
@@ -422,7 +424,8 @@ int run_main(int argc, char **argv)
          NULL, &where},
         {"duration", 'd', CLI_DURATION, "TIME", "default 60s", NULL, &r->duration_us},
         {"workload", 'w', CLI_LIST, "MODEL",
-         "may be given several times; default append, bank and register", NULL, names},
+         "may be given several times; default append, bank, register; in mixed also locks, notify",
+         NULL, names},
         {"seed", 0, CLI_NUMBER, "S", "of all random choices; default 1", NULL, &r->options.seed},
         {"clients", 'c', CLI_NUMBER, "N", "of each workload; default 5", NULL, &r->options.clients},
         {"rate", 'r', CLI_NUMBER, "R", "operations a second of each workload; default no limit",
@@ -460,7 +463,7 @@ int run_main(int argc, char **argv)
     code = CLI_USAGE;
     if (!nemesis_has(r->scenario))
         cli_usage_error(PROGRAM, "the scenarios are " NEMESIS_SCENARIOS);
-    else if (!find_workloads(names, workloads, &count))
+    else if (!find_workloads(r->scenario, names, workloads, &count))
         cli_usage_error(PROGRAM, "--workload is one of " CHECK_MODELS ", each once");
     else if (r->options.clients == 0 || r->options.clients > CLIENTS_MAX)
         cli_usage_error(PROGRAM, "--clients must be from 1 to %d", CLIENTS_MAX);

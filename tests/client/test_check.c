@@ -216,6 +216,32 @@ static void monotonic(void **state)
             "5-6 ok read {\"1\":0,\"2\":1}");
 }
 
+static void locks(void **state)
+{
+    (void)state;
+    clean(NULL, "1-9 ok hold [1,\"shared\",0,3,0]\n2-8 ok hold [1,\"shared\",1,2,0]\n"
+                "3-10 ok hold [1,\"exclusive\",4,7,1]\n4-11 ok hold [2,\"exclusive\",5,6,1]");
+    planted(NULL, "two holders: T2 got lock 1 while T0 had it",
+            "1-9 ok hold [1,\"shared\",0,5,0]\n2-8 ok hold [1,\"shared\",1,2,0]\n"
+            "3-7 ok hold [1,\"exclusive\",3,4,1]");
+    planted(NULL, "stale holder",
+            "1-2 ok hold [1,\"exclusive\",0,1,1]\n3-4 ok hold [1,\"exclusive\",2,3,1]");
+}
+
+static void notify(void **state)
+{
+#define SENT "1-2 ok hear [0,[]]\n3-4 ok notify [1,2]\n5-8 ok notify [3,1]\n6-7 ok notify [4,1]\n"
+    (void)state;
+    clean(NULL, SENT "9-10 ok hear [0,[1,2,4,3]]\n11-12 ok hear [1,[4,3]]\n13-14 ok hear [2,[1]]");
+    planted(NULL, "lost notification", SENT "9-10 ok hear [0,[1,3]]");
+    planted(NULL, "lost notification", SENT "9-10 ok hear [0,[3,4]]");
+    planted(NULL, "duplicate notification", SENT "9-10 ok hear [0,[1,2,3,3]]");
+    planted(NULL, "out of order", SENT "9-10 ok hear [0,[3,1,2]]");
+    planted(NULL, "out of order", SENT "9-10 ok hear [0,[1,2,3,4]]\n11-12 ok hear [1,[1,2,4,3]]");
+    planted(NULL, "aborted notification", "1-2 fail notify [1,1]\n3-4 ok hear [0,[1]]");
+#undef SENT
+}
+
 /* ---- what is no history ---- */
 
 static void refused(const char *model, const char *text, const char *words)
@@ -324,6 +350,8 @@ int main(void)
         T("long-fork: two readers that disagree on an order are found", long_fork),
         T("write-skew: two inserts that exclude each other are found", write_skew),
         T("monotonic: numbers made twice, missed or by nobody are found", monotonic),
+        T("locks: two holders, and a holder that misses a write, are found", locks),
+        T("notify: lost, repeated and reordered notifications are found", notify),
         T("a history that does not fit its model is refused, with the line", strange_histories),
         T("a hundred thousand transactions are judged in seconds, sound or not", large),
     };

@@ -7,8 +7,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const char *const models[] = {"append",    "register",   "bank",     "set",
-                                     "long-fork", "write-skew", "monotonic"};
+static const char *const models[] = {"append",     "register",  "bank",  "set",   "long-fork",
+                                     "write-skew", "monotonic", "locks", "notify"};
 
 /* All values of the text, each on a line. False: some of it is none. */
 static bool rewrite(slice text, enum value_syntax from, enum value_syntax to, struct buf *out)

@@ -24,6 +24,23 @@ static void seeds(void **state)
     assert_int_equal(failed, 0);
 }
 
+static void signals(void **state)
+{
+    unsigned long long from, to;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 4); from <= to; from++) {
+        SCOPED(buf) struct buf    report = {0};
+        struct simulation_options o = {
+            .seed = from, .faults = ALL_FAULTS, .workload = from % 2 == 0 ? "locks" : "notify"};
+        struct simulation_result r;
+
+        simulation_run(&o, &report, NULL, &r);
+        if (r.failed)
+            fail_msg("seed %llu: %s", from, buf_cstr(&report));
+    }
+}
+
 /* Seeds that have found something. What a seed does changes with the code, so they prove little by
  * themselves: tests/rpc has a test for the first mistake; the others have none of their own. */
 static void found_before(void **state)
@@ -70,6 +87,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         T("a cluster keeps its promises, whatever breaks", seeds),
+        T("advisory locks and notifications keep their promises, whatever breaks", signals),
         T("what was found once stays mended", found_before),
         T("the same seed is the same run, whether or not somebody reads the log", same_seed),
     };

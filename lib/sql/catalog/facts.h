@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "kv/lock.h"
 #include "sql/context.h"
+#include "sql/datum.h"
 
 struct PgQuery__VariableSetStmt;
 
@@ -80,7 +81,7 @@ struct prepared_info {
 struct cursor_info {
     const char *name, *statement;
     int64_t     created_us;
-    bool        binary;
+    bool        binary, is_holdable, is_scrollable;
 };
 
 /* ALTER ROLE ... SET or RESET name, and the same of ALTER DATABASE. */
@@ -100,6 +101,9 @@ struct sql_facts {
                        struct activity *out);
     struct prepared_info *(*prepared)(struct sql_context *c, struct arena *a, size_t *count);
     struct cursor_info *(*cursors)(struct sql_context *c, struct arena *a, size_t *count);
+    /* The key of the table's row that the cursor stands on (bind/current_of.h), until it moves. */
+    status (*cursor_key)(struct sql_context *c, slice cursor, uint32_t table_oid,
+                         const datum **key);
     /* Whether a cursor of this session is open that reads the relation. */
     bool (*reads)(struct sql_context *c, uint32_t table_oid);
     /* Check name, value and the current user's right to store a setting for x->role_oid and

@@ -28,34 +28,70 @@ static status enum_values(struct rows *r, const char *words)
                        &r->values[COLUMN_AT(pg_settings, enumvals)].s);
 }
 
+/* `r` needs no table for this. */
+static status fill_setting(struct rows *r, const struct setting_info *s)
+{
+    const struct {
+        size_t      at;
+        const char *text;
+    } texts[] = {
+#define TEXT(column, member) {COLUMN_AT(pg_settings, column), s->member}
+        TEXT(name, name),         TEXT(setting, value),   TEXT(unit, unit),
+        TEXT(category, category), TEXT(short_desc, text), TEXT(context, context),
+        TEXT(vartype, type),      TEXT(source, source),   TEXT(min_val, min),
+        TEXT(max_val, max),       TEXT(boot_val, boot),   TEXT(reset_val, reset),
+#undef TEXT
+    };
+    size_t last = COLUMN_AT(pg_settings, pending_restart);
+
+    for (size_t i = 0; i <= last; i++)
+        r->nulls[i] = i != last;
+    r->values[last].b = false;
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        r->nulls[texts[i].at] = texts[i].text == NULL;
+        if (texts[i].text != NULL)
+            r->values[texts[i].at].s = slice_cstr(texts[i].text);
+    }
+    return s->enum_values != NULL ? enum_values(r, s->enum_values) : STATUS_OK;
+}
+
+static const struct setting_info *list_settings(struct sql_context *c, struct arena *a,
+                                                size_t *count)
+{
+    *count = 0;
+    return c->facts != NULL ? c->facts->settings(c, a, count) : NULL;
+}
+
 status scan_pg_settings(struct rows *r)
 {
-    size_t                     count = 0;
-    const struct setting_info *list =
-        r->c->facts != NULL ? r->c->facts->settings(r->c, r->a, &count) : NULL;
+    size_t                     count;
+    const struct setting_info *list = list_settings(r->c, r->a, &count);
 
     for (size_t i = 0; i < count; i++) {
-        const struct setting_info *s = &list[i];
-
-        row_begin(r);
-        row_text(r, COLUMN_AT(pg_settings, name), s->name);
-        row_text(r, COLUMN_AT(pg_settings, setting), s->value);
-        row_text(r, COLUMN_AT(pg_settings, unit), s->unit);
-        row_text(r, COLUMN_AT(pg_settings, category), s->category);
-        row_text(r, COLUMN_AT(pg_settings, short_desc), s->text);
-        row_text(r, COLUMN_AT(pg_settings, context), s->context);
-        row_text(r, COLUMN_AT(pg_settings, vartype), s->type);
-        row_text(r, COLUMN_AT(pg_settings, source), s->source);
-        row_text(r, COLUMN_AT(pg_settings, min_val), s->min);
-        row_text(r, COLUMN_AT(pg_settings, max_val), s->max);
-        row_text(r, COLUMN_AT(pg_settings, boot_val), s->boot);
-        row_text(r, COLUMN_AT(pg_settings, reset_val), s->reset);
-        row_bool(r, COLUMN_AT(pg_settings, pending_restart), false);
-        if (s->enum_values != NULL)
-            TRY_RETURN(enum_values(r, s->enum_values));
+        TRY_RETURN(fill_setting(r, &list[i]));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
+}
+
+struct settings_left {
+    const struct setting_info *next;
+    size_t                     count;
+};
+
+FN_SET(show_all_settings)
+{
+    struct settings_left *left = *cursor;
+
+    if (left == NULL) {
+        *cursor = left = ARENA_NEW(call->call_arena, struct settings_left);
+        left->next = list_settings(call->context, call->call_arena, &left->count);
+    }
+    if (left->count == 0)
+        return STATUS_NO_DATA;
+    left->count--;
+    return fill_setting(&(struct rows){.a = call->arena, .values = out, .nulls = out_nulls},
+                        left->next++);
 }
 
 /* ---- sessions ---- */
@@ -377,9 +413,9 @@ status scan_pg_cursors(struct rows *r)
         row_begin(r);
         row_text(r, COLUMN_AT(pg_cursors, name), list[i].name);
         row_text(r, COLUMN_AT(pg_cursors, statement), list[i].statement);
-        row_bool(r, COLUMN_AT(pg_cursors, is_holdable), false);
+        row_bool(r, COLUMN_AT(pg_cursors, is_holdable), list[i].is_holdable);
         row_bool(r, COLUMN_AT(pg_cursors, is_binary), list[i].binary);
-        row_bool(r, COLUMN_AT(pg_cursors, is_scrollable), false);
+        row_bool(r, COLUMN_AT(pg_cursors, is_scrollable), list[i].is_scrollable);
         row_int(r, COLUMN_AT(pg_cursors, creation_time), list[i].created_us);
         TRY_RETURN(row_end(r));
     }

@@ -232,31 +232,3 @@ FN(byteaGetBit)
     out->i = (uint8_t)args[0].s.data[args[1].i / 8] >> (args[1].i % 8) & 1;
     return STATUS_OK;
 }
-
-/* ---- character sets: the database's is UTF8, and so are the only conversions ---- */
-
-static status check_utf8_name(slice name, bool source)
-{
-    if (ascii_eq_any_case(name, "UTF8") || ascii_eq_any_case(name, "UTF-8") ||
-        ascii_eq_any_case(name, "UNICODE"))
-        return STATUS_OK;
-    return status_new(ST_INVALID_PARAMETER_VALUE,
-                      source ? "invalid source encoding name \"%.*s\""
-                             : "invalid destination encoding name \"%.*s\"",
-                      SLICE_FMT(name));
-}
-
-FN(pg_convert_from)
-{
-    TRY_RETURN(check_utf8_name(args[1].s, true));
-    TRY_RETURN(string_check(args[0].s));
-    *out = args[0];
-    return STATUS_OK;
-}
-
-FN(pg_convert_to)
-{
-    TRY_RETURN(check_utf8_name(args[1].s, false));
-    *out = args[0];
-    return STATUS_OK;
-}

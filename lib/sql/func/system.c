@@ -46,7 +46,7 @@ FN(pg_backend_pid)
     return STATUS_OK;
 }
 
-FN(pg_client_encoding)
+FN(getdatabaseencoding)
 {
     out->s = SLICE_LIT("UTF8");
     return STATUS_OK;
@@ -70,6 +70,11 @@ static status setting(struct fn_call *call, slice name, bool missing_ok, datum *
         return status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%.*s\"",
                           SLICE_FMT(name));
     return return_name(value, out, null);
+}
+
+FN(pg_client_encoding)
+{
+    return setting(call, SLICE_LIT("client_encoding"), false, out, null);
 }
 
 FN(show_config_by_name)

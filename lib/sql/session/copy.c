@@ -132,8 +132,10 @@ const char *copy_relation_text(struct copy *c)
 
 /* ---- TO ---- */
 
-static status send_line(struct copy *c, const struct buf *line)
+static status send_line(struct copy *c, struct buf *line)
 {
+    if (recoder_is_on(&c->recoder) && !c->options.binary)
+        TRY_RETURN(recode_tail(&c->recoder, 0, line, 0));
     TRY_RETURN(arena_check(c->arena)); /* it is whole */
     TRY_RETURN(sql_turn(&c->s->context));
     return c->s->sink->copy_out_row(c->s->sink, buf_slice(line));
@@ -172,6 +174,8 @@ static status put_binary_row(struct copy *c, const struct batch *b, size_t row, 
         if (column->may_be_null && column->nulls[row])
             continue;
         TRY_RETURN(t->send(&c->s->context, t, column->values[row], line));
+        if (recoder_is_on(&c->recoder))
+            TRY_RETURN(recode_tail(&c->recoder, t->oid, line, at + 4));
         put_u32be(line->data + at, (uint32_t)(line->size - at - 4));
     }
     TRY_RETURN(send_line(c, line));
@@ -188,7 +192,7 @@ static status put_header(struct copy *c, const struct result_column *columns, si
         copy_put_field(&c->options, line, slice_cstr(columns[i].name), false, false);
     }
     buf_put_u8(line, '\n');
-    return c->s->sink->copy_out_row(c->s->sink, buf_slice(line));
+    return send_line(c, line);
 }
 
 struct output {
@@ -272,9 +276,13 @@ status copy_run(struct sql_session *s, const PgQuery__CopyStmt *stmt, slice text
             "Use COPY ... FROM STDIN or TO STDOUT; psql's \\copy does.");
     TRY(st, resolve(&c, text), out);
     TRY(st, copy_set_columns(&c), out);
-    st = stmt->is_from ? copy_from(&c, rows) : copy_to(&c, rows);
+    if (c.encoding == NULL || c.options.binary)
+        c.encoding = s->recoder.encoding;
+    TRY(st, recoder_set(&c.recoder, c.encoding), out);
+    st = stmt->is_from ? copy_from(&c, text, rows) : copy_to(&c, rows);
 
 out:
+    recoder_deinit(&c.recoder);
     prepared_unref(c.plan);
     return st;
 }

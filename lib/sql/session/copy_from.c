@@ -25,7 +25,27 @@ struct source {
     slice                     line;   /* the row at hand, as the client wrote it; text and CSV */
     bool                      given;  /* that row is being inserted */
     bool                      header; /* its line is still to come */
+    struct copy_filter       *filter; /* NULL: there is no WHERE */
+    struct buf                unconverted; /* the start of a character, or from a wrong one on */
+    status                    wrong_character; /* owned; told after the lines before it */
 };
+
+/* Before it is cut into lines: in some encodings a character ends with the byte of a backslash. */
+static void feed_converted(struct source *f, slice piece)
+{
+    SCOPED(buf) struct buf text = {.heap = f->c->s->heap};
+    slice                  rest;
+
+    buf_charge_to(&text, &f->c->s->account);
+    buf_append_slice(&f->unconverted, piece);
+    rest = buf_slice(&f->unconverted);
+    st_clear(f->wrong_character);
+    f->wrong_character = recode_piece(&f->c->recoder, &rest, &text);
+    if (rest.size > 0)
+        memmove(f->unconverted.data, rest.data, rest.size);
+    buf_cut(&f->unconverted, rest.size);
+    copy_reader_feed(&f->text, buf_slice(&text));
+}
 
 static status receive_piece(struct source *f)
 {
@@ -35,12 +55,16 @@ static status receive_piece(struct source *f)
 
     if (status_code(st) == ST_NO_DATA) {
         f->at_end = true;
-        return STATUS_OK;
+        return f->unconverted.size == 0 ? STATUS_OK
+                                        : recode(&f->c->recoder, RECODE_IN,
+                                                 buf_slice(&f->unconverted), &f->text.pending);
     }
     if (!st_ok(st))
         return st;
     if (f->c->options.binary)
         copy_binary_reader_feed(&f->binary, piece);
+    else if (recoder_is_on(&f->c->recoder))
+        feed_converted(f, piece);
     else
         copy_reader_feed(&f->text, piece);
     TRY_RETURN(mem_account_check(&s->account));
@@ -159,6 +183,8 @@ static status next_line(struct row_feed *feed)
                 return in_line(f, check_header(f, SLICE_EMPTY)); /* never OK: a name is not empty */
             if (f->at_end)
                 return STATUS_NO_DATA;
+            if (!st_ok(f->wrong_character) && !f->text.ended)
+                return in_line(f, status_copy(f->wrong_character));
             TRY_RETURN(receive_piece(f));
             continue;
         }
@@ -178,6 +204,15 @@ static status next_line(struct row_feed *feed)
 
 /* ---- binary ---- */
 
+static status convert_field(struct source *f, uint32_t type, slice *value)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_init_in(&text, f->row);
+    TRY_RETURN(recode_binary(&f->c->recoder, RECODE_IN, type, *value, &text));
+    return arena_try_copy(f->row, buf_slice(&text), value);
+}
+
 static status receive_fields(struct source *f)
 {
     for (size_t i = 0; i < f->c->column_count; i++) {
@@ -188,8 +223,11 @@ static status receive_fields(struct source *f)
         f->nulls[i] = f->fields[i].is_null;
         if (f->nulls[i])
             continue;
-        st = t->receive(&f->c->s->context, f->row, t, f->fields[i].text, column->typmod,
-                        &f->values[i]);
+        st = recoder_is_on(&f->c->recoder) ? convert_field(f, t->oid, &f->fields[i].text)
+                                           : STATUS_OK;
+        if (st_ok(st))
+            st = t->receive(&f->c->s->context, f->row, t, f->fields[i].text, column->typmod,
+                            &f->values[i]);
         if (!st_ok(st))
             return status_context(st, ", column %s", column->name);
     }
@@ -221,16 +259,34 @@ static status next_binary(struct row_feed *feed)
 
 /* ---- the whole ---- */
 
+static status next_passing(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+    bool           passes = false;
+
+    while (!passes) {
+        TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
+        TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
+        TRY_RETURN(sql_turn(&f->c->s->context));
+    }
+    return STATUS_OK;
+}
+
+static size_t inserted_count(const struct copy *c)
+{
+    return c->column_count + c->computed_count;
+}
+
 static status plan_insert(struct copy *c)
 {
     const char *list = "", *values = "", *insert;
 
-    for (size_t i = 0; i < c->column_count; i++) {
+    for (size_t i = 0; i < inserted_count(c); i++) {
         list = arena_printf(c->arena, "%s%s%s", list, i > 0 ? ", " : "",
                             copy_quoted(c->arena, c->columns[i]->name));
         values = arena_printf(c->arena, "%s%s$%zu", values, i > 0 ? ", " : "", i + 1);
     }
-    insert = c->column_count == 0
+    insert = inserted_count(c) == 0
                  ? arena_printf(c->arena, "INSERT INTO %s DEFAULT VALUES", copy_relation_text(c))
                  : arena_printf(c->arena, "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s)",
                                 copy_relation_text(c), list, values);
@@ -246,7 +302,7 @@ static status insert_all(struct source *f, uint64_t *rows)
     runner_init(&r, &c->s->context, c->plan, &c->s->account);
     r.params = f->values;
     r.param_nulls = f->nulls;
-    r.param_count = c->column_count;
+    r.param_count = inserted_count(c);
     r.feed = &f->feed;
     st = runner_run(&r, NULL, NULL, rows);
     runner_deinit(&r);
@@ -258,14 +314,14 @@ static status insert_all(struct source *f, uint64_t *rows)
     return in_line(f, st);
 }
 
-status copy_from(struct copy *c, uint64_t *rows)
+status copy_from(struct copy *c, slice text, uint64_t *rows)
 {
     SCOPED(arena) struct arena *row = arena_new(c->s->heap, &c->s->account);
     struct source               f = {.c = c, .row = row, .header = c->options.header};
     status                      st;
 
     if (c->stmt->where_clause != NULL)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM ... WHERE is not supported");
+        TRY_RETURN(copy_filter_new(c, text, &f.filter));
     TRY_RETURN(plan_insert(c));
     TRY_RETURN(query_refusal(c->plan->planned->query));
     if (policies_apply(c->s->view, c->s->context.user_oid, c->table))
@@ -277,15 +333,19 @@ status copy_from(struct copy *c, uint64_t *rows)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->s->sink->copy_in_begin(c->s->sink, copy_format_of(c), c->column_count));
-    f.feed.next = c->options.binary ? next_binary : next_line;
-    f.values = ARENA_ARRAY(c->arena, datum, c->column_count);
-    f.nulls = ARENA_ARRAY(c->arena, bool, c->column_count);
+    f.feed.next = f.filter != NULL ? next_passing : c->options.binary ? next_binary : next_line;
+    f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
+    f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
     f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);
     copy_reader_init(&f.text, &c->options, c->s->heap);
     copy_binary_reader_init(&f.binary, c->s->heap);
     buf_charge_to(&f.text.pending, &c->s->account);
     buf_charge_to(&f.binary.pending, &c->s->account);
+    buf_init(&f.unconverted, c->s->heap);
+    buf_charge_to(&f.unconverted, &c->s->account);
     st = insert_all(&f, rows);
+    st_clear(f.wrong_character);
+    buf_deinit(&f.unconverted);
     copy_reader_deinit(&f.text);
     copy_binary_reader_deinit(&f.binary);
     return st;

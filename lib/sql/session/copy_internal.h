@@ -1,4 +1,4 @@
-/* lib/sql/session/copy_internal.h: shared by copy.c, copy_from.c and copy_options.c. */
+/* lib/sql/session/copy_internal.h: shared by the files of COPY. */
 #ifndef LINERA_SQL_SESSION_COPY_INTERNAL_H
 #define LINERA_SQL_SESSION_COPY_INTERNAL_H
 
@@ -16,6 +16,9 @@ struct copy {
     const char               **names;
     struct copy_options        options;
     struct prepared           *plan;
+    size_t computed_count; /* columns behind `column_count`, whose defaults the WHERE reads */
+    const struct encoding *encoding; /* of the option; NULL: the client's */
+    struct recoder         recoder;
 };
 
 /* The options that need no columns, and are looked at before those; then the lists of columns. */
@@ -30,6 +33,13 @@ enum copy_format copy_format_of(const struct copy *c);
 status           copy_plan(struct copy *c, const char *text, slice whole) MUST_CHECK;
 
 /* COPY ... FROM STDIN. MAY_YIELD. */
-status copy_from(struct copy *c, uint64_t *rows) MUST_CHECK;
+status copy_from(struct copy *c, slice text, uint64_t *rows) MUST_CHECK;
+
+/* Its WHERE, in the COPY's arena. `text` is the statement's. */
+struct copy_filter;
+status copy_filter_new(struct copy *c, slice text, struct copy_filter **out) MUST_CHECK;
+/* Fills in the computed columns. */
+status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
+                       bool *passes) MUST_CHECK;
 
 #endif

@@ -73,31 +73,16 @@ static status take_format(struct copy *c, const PgQuery__DefElem *o)
     return status_new(ST_INVALID_PARAMETER_VALUE, "COPY format \"%s\" not recognized", name);
 }
 
-static bool is_encoding(const char *name)
-{
-    static const char *const families[] = {"latin", "iso",  "win",   "koi8",  "euc", "sql", "big5",
-                                           "gb",    "sjis", "shift", "johab", "uhc", "mule"};
-
-    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
-        if (strncasecmp(name, families[i], strlen(families[i])) == 0)
-            return true;
-    }
-    return false;
-}
-
 static status take_encoding(struct copy *c, const PgQuery__DefElem *o)
 {
     const char *name;
 
     TRY_RETURN(take_text(c, o, &name));
-    if (strcasecmp(name, "utf8") == 0 || strcasecmp(name, "utf-8") == 0 ||
-        strcasecmp(name, "unicode") == 0)
+    c->encoding = encoding_by_name(slice_cstr(name));
+    if (c->encoding != NULL)
         return STATUS_OK;
-    if (!is_encoding(name))
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "argument to option \"%s\" must be a valid encoding name", o->defname);
-    return status_new(ST_FEATURE_NOT_SUPPORTED,
-                      "COPY in an encoding other than UTF8 is not supported");
+    return status_new(ST_INVALID_PARAMETER_VALUE,
+                      "argument to option \"%s\" must be a valid encoding name", o->defname);
 }
 
 /* The options as they were written; NULL: not at all. */

@@ -1,5 +1,46 @@
-/* Cursors: DECLARE, FETCH, MOVE and CLOSE. A cursor is a portal (portal.c). */
+/* Cursors: DECLARE, FETCH, MOVE and CLOSE. A cursor is a portal (portal.c) with a position.
+ *
+ * Rows come from the execution until the cursor goes back for the first time. Then the execution
+ * starts again, and its rows are kept from there on. SCROLL keeps them from the start, so that
+ * volatile functions run once. WITH HOLD keeps the rest at the commit. */
+#include "sql/bind/authorize.h"
+#include "sql/bind/current_of.h"
+#include "sql/exec/cursor_rows.h"
 #include "sql/session/session_internal.h"
+#include "sql/types/type.h"
+
+enum {
+    CURSOR_BINARY = 1 << 0,
+    CURSOR_SCROLL = 1 << 1,
+    CURSOR_NO_SCROLL = 1 << 2,
+    CURSOR_INSENSITIVE = 1 << 3,
+    CURSOR_ASENSITIVE = 1 << 4,
+    CURSOR_HOLD = 1 << 5,
+};
+
+#define ALL_ROWS ((uint64_t)INT64_MAX) /* as the grammar has FETCH ALL */
+
+struct cursor {
+    uint64_t            passed; /* rows before the next one forward; the last of them is current */
+    bool                is_at_end;
+    uint64_t            produced; /* by the execution */
+    struct cursor_rows *rows;     /* NULL: none are kept */
+    uint64_t            skipped;  /* rows before the first that is kept */
+
+    const struct cursor_key *keys;
+    size_t                   key_count;
+    struct arena            *key_arena; /* of `current` */
+    datum                   *current;   /* the keys of the current row, by column */
+};
+
+/* Where the rows of one FETCH go. */
+struct fetch {
+    struct sql_session *session;
+    struct portal      *portal;
+    const int16_t      *formats;
+    bool                is_silent;
+    uint64_t            count;
+};
 
 const int16_t *utility_formats(const struct sql_session *s, size_t count)
 {
@@ -11,19 +52,114 @@ const int16_t *utility_formats(const struct sql_session *s, size_t count)
     return own_count == count ? s->utility->formats : NULL;
 }
 
-enum { CURSOR_BINARY = 1 << 0, CURSOR_SCROLL = 1 << 1, CURSOR_HOLD = 1 << 5 };
+/* ---- life ---- */
+
+/* A portal of the protocol may have run before. */
+static struct cursor *cursor_of(struct portal *x)
+{
+    if (x->cursor == NULL) {
+        x->cursor = ARENA_NEW(x->run.arena, struct cursor);
+        x->cursor->passed = x->cursor->produced =
+            x->run.execution != NULL ? execution_row_count(x->run.execution) : x->row_count;
+        x->cursor->is_at_end = x->done;
+    }
+    return x->cursor;
+}
+
+void cursor_stop(struct portal *x)
+{
+    if (x->cursor == NULL)
+        return;
+    cursor_rows_free(x->cursor->rows);
+    arena_free(x->cursor->key_arena);
+    x->cursor = NULL;
+}
+
+static void begin_keeping(struct portal *x)
+{
+    size_t                      count;
+    const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
+
+    x->cursor->rows = cursor_rows_new(x->run.context, columns, count);
+    x->cursor->skipped = x->cursor->produced;
+}
 
 static void make_binary(struct portal *x)
 {
-    size_t   count;
-    int16_t *formats;
+    int16_t *formats = ARENA_ARRAY(x->run.arena, int16_t, x->column_count);
 
-    portal_columns(x, &count);
-    formats = ARENA_ARRAY(x->run.arena, int16_t, count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < x->column_count; i++)
         formats[i] = 1;
     x->formats = formats;
     x->binary = true;
+}
+
+static status check_options(int options, const struct query *q)
+{
+    const char *with_locks = q->lock_count == 0             ? NULL
+                             : options & CURSOR_HOLD        ? "CURSOR WITH HOLD"
+                             : options & CURSOR_SCROLL      ? "SCROLL CURSOR"
+                             : options & CURSOR_INSENSITIVE ? "INSENSITIVE CURSOR"
+                                                            : NULL;
+
+    if ((options & CURSOR_SCROLL) && (options & CURSOR_NO_SCROLL))
+        return status_new(ST_INVALID_CURSOR_DEFINITION, "cannot specify both SCROLL and NO SCROLL");
+    if ((options & CURSOR_INSENSITIVE) && (options & CURSOR_ASENSITIVE))
+        return status_new(ST_INVALID_CURSOR_DEFINITION,
+                          "cannot specify both ASENSITIVE and INSENSITIVE");
+    if (q->access->writes)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "DECLARE CURSOR must not contain data-modifying statements in WITH");
+    if (with_locks == NULL)
+        return STATUS_OK;
+    return status_new(options & (CURSOR_HOLD | CURSOR_SCROLL) ? ST_FEATURE_NOT_SUPPORTED
+                                                              : ST_INVALID_CURSOR_DEFINITION,
+                      "DECLARE %s ... FOR UPDATE/SHARE is not supported", with_locks);
+}
+
+/* Without SCROLL, PostgreSQL goes back where its plan can: over a sort, or over one scan. */
+static bool may_scroll(int options, const struct query *q)
+{
+    if (options & (CURSOR_SCROLL | CURSOR_NO_SCROLL))
+        return (options & CURSOR_SCROLL) != 0;
+    return q->lock_count == 0 &&
+           (q->sort_count > 0 || q->set_op != NULL ||
+            (q->from != NULL && q->from->kind == FROM_TABLE && !q->has_aggregates &&
+             !q->has_group && !q->distinct && !q->has_windows && !q->has_set_calls));
+}
+
+/* The names outlive the plan and the descriptors. */
+static void describe_columns(struct portal *x)
+{
+    const struct cursor        *k = x->cursor;
+    const struct result_column *all = plan_result_columns(x->run.planned->plan, &x->column_count);
+
+    if (k->key_count > 0)
+        x->column_count = k->keys[0].first;
+    x->columns = result_columns_copy(x->run.arena, all, x->column_count);
+}
+
+static status open_cursor(struct sql_session *s, struct portal *x, int options)
+{
+    struct prepared *p = x->run.statement;
+    struct cursor   *k = cursor_of(x);
+    struct query    *q = p->bound->query;
+
+    x->is_scrollable = may_scroll(options, q);
+    x->is_holdable = (options & CURSOR_HOLD) != 0;
+    k->keys = query_add_cursor_keys(q, &k->key_count);
+    TRY_RETURN(prepared_plan(&s->context, p, NULL));
+    audit_plan(s, p);
+    x->has_rows = p->has_rows;
+    session_inherit_params(s, &x->run);
+    TRY_RETURN(runner_open_planned(&x->run));
+    TRY_RETURN(execution_keep_view(x->run.execution));
+    describe_columns(x);
+    if (options & CURSOR_BINARY)
+        make_binary(x);
+    if ((options & CURSOR_SCROLL) || (x->is_scrollable && x->is_holdable))
+        begin_keeping(x);
+    return STATUS_OK;
 }
 
 status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *stmt, slice text)
@@ -37,34 +173,22 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
         return status_at(
             status_new(ST_SYNTAX_ERROR, "SELECT ... INTO is not allowed here"),
             parse_position(text, stmt->query->select_stmt->into_clause->rel->location));
-    if (stmt->options & CURSOR_HOLD)
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "DECLARE CURSOR ... WITH HOLD is not supported");
-    if (stmt->options & CURSOR_SCROLL)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "DECLARE SCROLL CURSOR is not supported");
-    if (!transaction_is_block(s))
-        return status_new(ST_NO_ACTIVE_TRANSACTION,
-                          "DECLARE CURSOR can only be used in transaction blocks");
-    if (portal_find(s, stmt->portalname) != NULL)
-        return status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already exists", stmt->portalname);
     p = prepared_new(&s->context, "");
+    p->message = arena_copy(p->arena, s->message);
     TRY(st, prepared_parse(&s->context, p, text), out);
     p->node = p->node->declare_cursor_stmt->query;
     prepared_inherit_params(s, p);
-    TRY(st, prepared_plan(&s->context, p, NULL), out);
-    if (p->planned->query->access->writes) {
-        st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                        "DECLARE CURSOR must not contain data-modifying statements in WITH");
+    TRY(st, prepared_bind(&s->context, p), out);
+    TRY(st, check_options(stmt->options, p->bound->query), out);
+    if (!transaction_is_block(s) && !(stmt->options & CURSOR_HOLD))
+        st = status_new(ST_NO_ACTIVE_TRANSACTION,
+                        "DECLARE CURSOR can only be used in transaction blocks");
+    else if (portal_find(s, stmt->portalname) != NULL)
+        st = status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already exists", stmt->portalname);
+    if (!st_ok(st))
         goto out;
-    }
-    audit_plan(s, p);
     x = portal_new(s, stmt->portalname, p);
-    session_inherit_params(s, &x->run);
-    st = runner_open(&x->run);
-    if (st_ok(st))
-        st = execution_keep_view(x->run.execution);
-    if (st_ok(st) && (stmt->options & CURSOR_BINARY))
-        make_binary(x);
+    st = open_cursor(s, x, stmt->options);
     if (!st_ok(st))
         portal_free(s, x);
     else
@@ -75,22 +199,210 @@ out:
     return st;
 }
 
+/* ---- moving ---- */
+
+/* The next rows of the execution; NO_DATA behind its last. */
+static status produce(struct portal *x, uint64_t max, const struct batch **out)
+{
+    struct cursor *k = x->cursor;
+    status         st = x->done ? STATUS_NO_DATA : execution_next(x->run.execution, max, out);
+
+    x->done = st == STATUS_NO_DATA;
+    TRY_RETURN(st);
+    k->produced += batch_live_count(*out);
+    return k->rows != NULL ? cursor_rows_add(k->rows, *out) : STATUS_OK;
+}
+
+static status produce_up_to(struct portal *x, uint64_t count)
+{
+    const struct batch *b;
+    status              st = STATUS_OK;
+
+    while (st_ok(st) && x->cursor->produced < count)
+        st = produce(x, count - x->cursor->produced, &b);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static void note_keys(struct portal *x, const struct batch *b)
+{
+    struct cursor *k = x->cursor;
+    size_t         row = batch_live_row(b, batch_live_count(b) - 1);
+
+    if (k->key_arena == NULL)
+        k->key_arena = arena_new(arena_heap(x->run.arena), x->run.context->account);
+    arena_reset(k->key_arena);
+    k->current = ARENA_ARRAY(k->key_arena, datum, b->column_count);
+    for (size_t i = k->keys[0].first; i < b->column_count; i++)
+        k->current[i] =
+            datum_copy(k->key_arena, type_by_oid(b->columns[i].type), b->columns[i].values[row]);
+}
+
+static status give(struct fetch *f, const struct batch *b)
+{
+    struct batch visible = *b;
+
+    f->count += batch_live_count(b);
+    if (f->portal->cursor->key_count > 0)
+        note_keys(f->portal, b);
+    if (f->portal->columns != NULL)
+        visible.column_count = f->portal->column_count;
+    if (!f->is_silent)
+        TRY_RETURN(session_send_rows(f->session, &visible, f->formats));
+    return sql_turn(&f->session->context);
+}
+
+static status forward(struct fetch *f, uint64_t count)
+{
+    struct cursor *k = f->portal->cursor;
+
+    while (count > 0 && !k->is_at_end) {
+        const struct batch *b;
+        status              st = k->passed < k->produced
+                                     ? cursor_rows_get(k->rows, k->passed - k->skipped, false, count, &b)
+                                     : produce(f->portal, count, &b);
+
+        k->is_at_end = st == STATUS_NO_DATA;
+        if (k->is_at_end)
+            break;
+        TRY_RETURN(st);
+        k->passed += batch_live_count(b);
+        count -= batch_live_count(b);
+        TRY_RETURN(give(f, b));
+    }
+    return STATUS_OK;
+}
+
+static status prepare_going_back(struct portal *x)
+{
+    struct cursor *k = x->cursor;
+
+    if (!x->is_scrollable)
+        return status_hint(status_new(ST_WRONG_STATE, "cursor can only scan forward"),
+                           "Declare it with SCROLL option to enable backward scan.");
+    if (k->rows != NULL)
+        return STATUS_OK;
+    TRY_RETURN(execution_rewind(x->run.execution));
+    x->done = false;
+    k->produced = 0;
+    begin_keeping(x);
+    TRY_RETURN(produce_up_to(x, k->passed));
+    k->passed = k->produced; /* volatile functions may give fewer rows this time */
+    return STATUS_OK;
+}
+
+/* The number of the current row: 0 before the first, and one more than the last behind it. */
+static uint64_t position_of(const struct cursor *k)
+{
+    return k->passed + k->is_at_end;
+}
+
+static status backward(struct fetch *f, uint64_t count)
+{
+    struct cursor *k = f->portal->cursor;
+
+    TRY_RETURN(prepare_going_back(f->portal));
+    while (count > 0 && position_of(k) > 0) {
+        const struct batch *b;
+
+        k->passed = position_of(k) - 1;
+        k->is_at_end = false;
+        if (k->passed == 0)
+            break;
+        TRY_RETURN(cursor_rows_get(k->rows, k->passed - 1, true, count, &b));
+        k->passed -= b->rows - 1;
+        count -= b->rows;
+        TRY_RETURN(give(f, b));
+    }
+    return STATUS_OK;
+}
+
+/* Stand on the row of that number, and give it if it exists. */
+static status go_to(struct fetch *f, uint64_t number)
+{
+    struct cursor *k = f->portal->cursor;
+    struct fetch   skip = {.session = f->session, .portal = f->portal, .is_silent = true};
+
+    if (number <= k->passed && position_of(k) > 0) {
+        TRY_RETURN(prepare_going_back(f->portal));
+        k->passed = MIN(k->passed, number - (number > 0));
+        k->is_at_end = false;
+    }
+    if (number == 0)
+        return STATUS_OK;
+    if (k->rows != NULL) /* what is kept need not be read */
+        k->passed = MAX(k->passed, MIN(number - 1, k->produced));
+    TRY_RETURN(forward(&skip, number - 1 - k->passed));
+    return forward(f, 1);
+}
+
+static status go_back_by(struct fetch *f, uint64_t count)
+{
+    TRY_RETURN(prepare_going_back(f->portal));
+    return go_to(f, position_of(f->portal->cursor) - MIN(count, position_of(f->portal->cursor)));
+}
+
+static status fetch_current(struct fetch *f, bool is_move)
+{
+    const struct cursor *k = f->portal->cursor;
+
+    if (k->passed == 0 || k->is_at_end)
+        return STATUS_OK;
+    f->count = is_move;
+    return is_move ? STATUS_OK : go_to(f, k->passed);
+}
+
+static status move(struct fetch *f, const PgQuery__FetchStmt *stmt)
+{
+    bool     is_negative = stmt->how_many < 0;
+    uint64_t count = is_negative ? -(uint64_t)stmt->how_many : (uint64_t)stmt->how_many;
+
+    if (stmt->direction == PG_QUERY__FETCH_DIRECTION__FETCH_ABSOLUTE) {
+        if (!is_negative)
+            return go_to(f, count);
+        TRY_RETURN(go_to(f, ALL_ROWS));
+        return go_back_by(f, count);
+    }
+    if (count == 0)
+        return fetch_current(f, stmt->ismove);
+    if (stmt->direction == PG_QUERY__FETCH_DIRECTION__FETCH_RELATIVE)
+        return is_negative ? go_back_by(f, count)
+                           : go_to(f, position_of(f->portal->cursor) + count);
+    if (count >= INT32_MAX) /* the parser cuts ALL to this */
+        count = ALL_ROWS;
+    if (is_negative == (stmt->direction == PG_QUERY__FETCH_DIRECTION__FETCH_BACKWARD))
+        return forward(f, count);
+    if (!stmt->ismove || count != ALL_ROWS)
+        return backward(f, count);
+    f->count = MAX(position_of(f->portal->cursor), (uint64_t)1) - 1;
+    return go_to(f, 0);
+}
+
+/* ---- statements ---- */
+
 static status cursor_missing(const char *name)
 {
     return status_new(ST_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
 }
 
-static status fetch_rows(struct portal *x, uint64_t wanted, bool silent, const int16_t *formats,
-                         bool *suspended)
+static status make_ready(struct sql_session *s, struct portal *x)
 {
-    const int16_t *own = x->formats;
-    status         st;
+    if (x->failed || x->run.statement->node == NULL ||
+        !statement_is_plannable(x->run.statement->node))
+        return portal_cannot_run(x);
+    for (size_t i = 0; x->is_held && i < x->column_count; i++)
+        if (type_by_oid(x->columns[i].type) == NULL)
+            return portal_cannot_run(x);
+    TRY_RETURN(statement_admit(s, x->run.statement->text));
+    if (x->run.execution == NULL && !x->done) { /* one of the protocol that has not run yet */
+        audit_plan(s, x->run.statement);
+        TRY_RETURN(runner_open(&x->run));
+    }
+    (void)cursor_of(x);
+    return x->done ? STATUS_OK : execution_keep_view(x->run.execution);
+}
 
-    x->silent = silent;
-    x->formats = formats;
-    st = portal_send_rows(x, wanted, suspended);
-    x->silent = false;
-    x->formats = own;
+static status end_fetch(struct portal *x, status st)
+{
     if (!st_ok(st)) {
         portal_stop(x);
         x->failed = true;
@@ -98,46 +410,37 @@ static status fetch_rows(struct portal *x, uint64_t wanted, bool silent, const i
     return st;
 }
 
-/* FETCH [FORWARD] n | ALL; MOVE likewise, without sending. */
 status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool describe,
                     const char **tag)
 {
     struct portal              *x = portal_find(s, stmt->portalname);
+    struct fetch                f = {.session = s, .portal = x};
     const struct result_column *columns;
     size_t                      count;
-    bool                        suspended = false, silent;
-    const int16_t              *formats;
 
     if (x == NULL)
         return cursor_missing(stmt->portalname);
-    if (stmt->direction != PG_QUERY__FETCH_DIRECTION__FETCH_FORWARD || stmt->how_many < 0)
-        return status_hint(status_new(ST_WRONG_STATE, "cursor can only scan forward"),
-                           "Declare it with SCROLL option to enable backward scan.");
-    if (x->failed || x->run.statement->node == NULL ||
-        !statement_is_plannable(x->run.statement->node))
-        return portal_cannot_run(x);
-    TRY_RETURN(statement_admit(s, x->run.statement->text));
-    if (x->run.execution == NULL) /* else it was recorded when it was opened */
-        audit_plan(s, x->run.statement);
-    TRY_RETURN(runner_open(&x->run)); /* one of the protocol may not have run yet */
+    TRY_RETURN(make_ready(s, x));
     columns = portal_columns(x, &count);
-    formats = x->binary && describe ? x->formats : utility_formats(s, count);
+    f.formats = x->binary && describe ? x->formats : utility_formats(s, count);
+    f.is_silent = stmt->ismove || !x->has_rows || (s->utility != NULL && !s->utility->has_rows);
     if (describe && !stmt->ismove)
-        TRY_RETURN(s->sink->describe(s->sink, columns, count, formats));
-    silent = stmt->ismove || (s->utility != NULL && !s->utility->has_rows);
-    x->run.drained = 0;
-    if (!x->done && stmt->how_many > 0) {
-        uint64_t wanted = stmt->how_many >= INT32_MAX
-                              ? 0
-                              : (uint64_t)stmt->how_many; /* FETCH ALL is the largest number */
-
-        TRY_RETURN(fetch_rows(x, wanted, silent, formats, &suspended));
-        x->row_count = execution_row_count(x->run.execution);
-        x->done = !suspended;
-    }
+        TRY_RETURN(s->sink->describe(s->sink, columns, count, f.formats));
+    TRY_RETURN(end_fetch(x, move(&f, stmt)));
     *tag = arena_printf(s->scratch, "%s %llu", stmt->ismove ? "MOVE" : "FETCH",
-                        (unsigned long long)x->run.drained);
+                        (unsigned long long)f.count);
     return STATUS_OK;
+}
+
+status cursor_execute(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *suspended)
+{
+    struct fetch f = {.session = s, .portal = x, .formats = x->formats, .is_silent = !x->has_rows};
+
+    TRY_RETURN(forward(&f, rows_max > 0 ? rows_max : ALL_ROWS));
+    *suspended = rows_max > 0 && f.count == rows_max;
+    return *suspended ? STATUS_OK
+                      : s->sink->complete(s->sink,
+                                          command_tag(s->scratch, x->run.statement->node, f.count));
 }
 
 status cursor_close(struct sql_session *s, const PgQuery__ClosePortalStmt *stmt, const char **tag)
@@ -155,5 +458,48 @@ status cursor_close(struct sql_session *s, const PgQuery__ClosePortalStmt *stmt,
         return status_new(ST_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"",
                           stmt->portalname);
     session_close_portal(s, stmt->portalname);
+    return STATUS_OK;
+}
+
+status cursor_hold(struct portal *x)
+{
+    if (x->cursor->rows == NULL)
+        begin_keeping(x);
+    TRY_RETURN(produce_up_to(x, ALL_ROWS));
+    runner_stop(&x->run);
+    planned_unref(x->run.planned); /* it no longer uses its tables */
+    x->run.planned = NULL;
+    x->cursor->key_count = 0;
+    return STATUS_OK;
+}
+
+/* ---- WHERE CURRENT OF ---- */
+
+static status not_usable(const char *cursor, const char *why)
+{
+    return status_new(ST_INVALID_CURSOR_STATE, "cursor \"%s\" %s", cursor, why);
+}
+
+status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
+{
+    const struct portal *x = hmap_get(&c->session->portals, name);
+    const struct cursor *k = x != NULL ? x->cursor : NULL;
+    size_t               found = 0, first = 0;
+
+    if (x == NULL)
+        return cursor_missing(arena_cstr(c->session->scratch, name));
+    if (x->is_held)
+        return not_usable(x->name, "is held from a previous transaction");
+    for (size_t i = 0; k != NULL && i < k->key_count; i++) {
+        if (k->keys[i].table_oid == table_oid) {
+            found++;
+            first = k->keys[i].first;
+        }
+    }
+    if (found != 1)
+        return not_usable(x->name, "is not a simply updatable scan of the table");
+    if (k->passed == 0 || k->is_at_end)
+        return not_usable(x->name, "is not positioned on a row");
+    *key = &k->current[first];
     return STATUS_OK;
 }

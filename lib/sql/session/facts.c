@@ -36,7 +36,7 @@ static struct setting_info describe_setting(const struct settings *s, struct are
     const struct setting_def *d = setting_def_at((size_t)id);
 
     return (struct setting_info){.name = d->name,
-                                 .value = settings_get(s, (enum setting_id)id),
+                                 .value = arena_strdup(a, settings_get(s, (enum setting_id)id)),
                                  .reset = settings_get_reset(s, (enum setting_id)id),
                                  .boot = d->fallback,
                                  .unit = d->unit,
@@ -69,6 +69,11 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
     return infos;
 }
 
+static const char *shown_text(struct arena *a, const struct prepared *p)
+{
+    return arena_cstr(a, p->message.size > 0 ? p->message : p->text);
+}
+
 /* The protocol's unnamed ones come and go with every statement: PostgreSQL does not show them. */
 static int compare_prepared(const void *a, const void *b, void *ctx)
 {
@@ -90,7 +95,7 @@ static struct prepared_info *facts_prepared(struct sql_context *c, struct arena 
 
         if (name.size > 0)
             infos[(*count)++] = (struct prepared_info){.name = arena_cstr(a, name),
-                                                       .statement = arena_cstr(a, p->text),
+                                                       .statement = shown_text(a, p),
                                                        .prepared_us = p->prepared_us,
                                                        .param_count = p->param_count,
                                                        .param_types = p->param_types,
@@ -119,9 +124,11 @@ static struct cursor_info *facts_cursors(struct sql_context *c, struct arena *a,
         const struct portal *x = value;
 
         infos[(*count)++] = (struct cursor_info){.name = arena_cstr(a, name),
-                                                 .statement = arena_cstr(a, x->run.statement->text),
+                                                 .statement = shown_text(a, x->run.statement),
                                                  .created_us = x->created_us,
-                                                 .binary = x->binary};
+                                                 .binary = x->binary,
+                                                 .is_holdable = x->is_holdable,
+                                                 .is_scrollable = x->is_scrollable};
     }
     sort_stable(NULL, infos, *count, sizeof *infos, compare_cursors, NULL);
     return infos;
@@ -151,6 +158,7 @@ const struct sql_facts session_facts = {.note_relation = audited_note_relation,
                                         .may_store_setting = stored_setting_is_allowed,
                                         .signal = peers_signal,
                                         .reads = facts_reads,
+                                        .cursor_key = cursor_current_key,
                                         .settings = facts_settings,
                                         .activity = peers_activity,
                                         .prepared = facts_prepared,

@@ -42,6 +42,13 @@ static bool deliver(struct sql_server *server, const Sessions__Signal *m)
     }
 }
 
+static bool has_snapshot(const struct sql_server *server, const Sessions__Snapshot *m)
+{
+    const struct sql_session *s = umap_get(&server->by_process_id, m->process_id);
+
+    return s != NULL && snapshot_is_exported(s, m->database_oid, m->ts);
+}
+
 static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
@@ -51,10 +58,11 @@ static status serve(void *server, const struct rpc_peer *from, const ProtobufCMe
     (void)from;
     if (q->query != NULL) {
         m = activity_describe(a, server, q->query, LOCKS_SENT_MAX);
-    } else if (q->signal != NULL) {
+    } else if (q->signal != NULL || q->snapshot != NULL) {
         m = ARENA_NEW(a, Sessions__Answer);
         sessions__answer__init(m);
-        m->found = deliver(server, q->signal);
+        m->found =
+            q->signal != NULL ? deliver(server, q->signal) : has_snapshot(server, q->snapshot);
     } else {
         return status_new(ST_FEATURE_NOT_SUPPORTED, "the request about sessions is not known here");
     }
@@ -185,6 +193,25 @@ static bool signal_from(struct sql_session *s, Sessions__Signal__Kind kind, uint
     if (!st_ok(st))
         give_up(s, process_id_node(process_id), st);
     return found;
+}
+
+status peers_find_snapshot(struct sql_session *s, uint32_t process_id, hlc_ts ts, bool *found)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    Sessions__Snapshot          m = SESSIONS__SNAPSHOT__INIT;
+    Sessions__Request           q = SESSIONS__REQUEST__INIT;
+    Sessions__Answer           *answer;
+
+    m.process_id = process_id;
+    m.database_oid = s->context.database_oid;
+    m.ts = ts;
+    *found = has_snapshot(s->server, &m);
+    if (*found || !is_peer(a, s->server, process_id_node(process_id)))
+        return STATUS_OK;
+    q.snapshot = &m;
+    TRY_RETURN(ask(s->server, process_id_node(process_id), &q, a, &answer));
+    *found = answer->found;
+    return STATUS_OK;
 }
 
 /* ---- asking all nodes ---- */

@@ -1,7 +1,7 @@
 /* Portals: statements with their parameters, ready to run or running (PostgreSQL 15, chapter 55.2.3).
  * Cursors are portals that DECLARE has made.
  *
- * A portal ends with its transaction. An error takes away what runs, not the names: within a failed
+ * A portal ends with its transaction, unless it is held. An error takes away what runs, not the names: within a failed
  * block a portal is still known, and one from before the savepoint runs on after ROLLBACK TO. */
 #include "base/assert.h"
 #include "env/env.h"
@@ -45,6 +45,7 @@ status portal_missing(const char *name)
 
 void portal_stop(struct portal *x)
 {
+    cursor_stop(x);
     runner_stop(&x->run);
     held_rows_free(x->held);
     x->held = NULL;
@@ -64,15 +65,42 @@ void portal_free(struct sql_session *s, struct portal *x)
 
 void portals_close_all(struct sql_session *s)
 {
+    if (hmap_count(&s->portals) == 0)
+        return;
+    portals_close_since(s, 0);
+    if (hmap_count(&s->portals) == 0)
+        hmap_reset(&s->portals);
+}
+
+status portals_hold(struct sql_session *s)
+{
+    size_t at = 0;
+    slice  name;
+    void  *value;
+
+    while (hmap_count(&s->portals) > 0 && hmap_next(&s->portals, &at, &name, &value)) {
+        struct portal *x = value;
+
+        if (x->is_held)
+            continue;
+        if (x->is_holdable && !x->failed) {
+            TRY_RETURN(cursor_hold(x));
+        } else {
+            hmap_remove(&s->portals, name);
+            portal_free(s, x);
+        }
+    }
+    return STATUS_OK;
+}
+
+void portals_mark_held(struct sql_session *s)
+{
     size_t at = 0;
     slice  name;
     void  *x;
 
-    if (hmap_count(&s->portals) == 0)
-        return;
-    while (hmap_next(&s->portals, &at, &name, &x))
-        portal_free(s, x);
-    hmap_reset(&s->portals);
+    while (hmap_count(&s->portals) > 0 && hmap_next(&s->portals, &at, &name, &x))
+        ((struct portal *)x)->is_held = true;
 }
 
 void portals_close_others(struct sql_session *s)
@@ -98,7 +126,7 @@ void portals_close_since(struct sql_session *s, txn_savepoint_id savepoint)
     while (hmap_next(&s->portals, &at, &name, &value)) {
         struct portal *x = value;
 
-        if (x->savepoint < savepoint)
+        if (x->savepoint < savepoint || x->is_held)
             continue;
         hmap_remove(&s->portals, name);
         portal_free(s, x);
@@ -114,7 +142,7 @@ void portals_fail_since(struct sql_session *s, txn_savepoint_id savepoint)
     while (hmap_next(&s->portals, &at, &name, &value)) {
         struct portal *x = value;
 
-        if (x->savepoint < savepoint)
+        if (x->savepoint < savepoint || x->is_held)
             continue;
         portal_stop(x);
         x->failed = true;
@@ -142,7 +170,7 @@ void session_close_portal(struct sql_session *s, const char *name)
 
 const struct result_column *portal_columns(const struct portal *x, size_t *count)
 {
-    if (x->run.planned != NULL)
+    if (x->run.planned != NULL && x->columns == NULL)
         return plan_result_columns(x->run.planned->plan, count);
     *count = x->column_count;
     return x->columns;
@@ -166,6 +194,20 @@ static status unsupported_format(int format)
     return status_new(ST_INVALID_PARAMETER_VALUE, "unsupported format code: %d", format);
 }
 
+/* `type`: of a value in binary form, else 0. */
+static status copy_param(struct sql_session *s, struct portal *x, uint32_t type,
+                         const struct bind_values *v, size_t i, slice *out)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    if (LIKELY(!recoder_is_on(&s->recoder)) || v->is_utf8)
+        return arena_try_copy(x->run.arena, v->values[i], out);
+    buf_init_in(&text, x->run.arena);
+    TRY_RETURN(type != 0 ? recode_binary(&s->recoder, RECODE_IN, type, v->values[i], &text)
+                         : recode(&s->recoder, RECODE_IN, v->values[i], &text));
+    return arena_try_copy(x->run.arena, buf_slice(&text), out);
+}
+
 static status decode_param(struct sql_session *s, struct portal *x, const struct bind_values *v,
                            size_t i)
 {
@@ -185,7 +227,9 @@ static status decode_param(struct sql_session *s, struct portal *x, const struct
     if (v->nulls[i])
         return STATUS_OK;
     /* Values may point into the message, which is gone before the portal is: copy first. */
-    TRY_RETURN(arena_try_copy(x->run.arena, v->values[i], &value));
+    st = copy_param(s, x, format == 1 ? t->oid : 0, v, i, &value);
+    if (!st_ok(st))
+        return parameter_context(st, x->name, i, format);
     if (format == 1)
         st = t->receive(&s->context, x->run.arena, t, value, -1, &x->run.params[i]);
     else if (st_ok(st = string_check_aside(s->server->env, value)))

@@ -310,6 +310,8 @@ status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bo
             return send_held(s, x, rows_max, suspended);
         return x->done ? portal_cannot_run(x) : run_utility(s, x, rows_max, suspended);
     }
+    if (x->cursor != NULL)
+        return cursor_execute(s, x, rows_max, suspended);
     if (x->done) { /* drained: no rows, and a tag that says so */
         if (!x->run.statement->has_rows)
             return portal_cannot_run(x);
@@ -581,7 +583,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
 static status portal_bind_literals(struct sql_session *s, struct portal *x)
 {
     const struct normalised *n = &s->normalised;
-    struct bind_values       v = {.count = n->literal_count};
+    struct bind_values       v = {.count = n->literal_count, .is_utf8 = true};
     slice                   *values = ARENA_ARRAY(x->run.arena, slice, n->literal_count);
 
     for (size_t i = 0; i < n->literal_count; i++)
@@ -764,7 +766,9 @@ static status simple_query(struct sql_session *s, slice text)
     if (s->several)
         return run_several(s, &parsed);
     statement_started(s, parsed.statements[0].text);
+    s->message = text;
     st = run_parsed(s, &parsed.statements[0]);
+    s->message = SLICE_EMPTY;
     note_statement(s, NULL, parsed.statements[0].text, !st_ok(st), 0);
     audit_statement(s, parsed.statements[0].node, parsed.statements[0].text, st);
     return statement_ended(s, st);

@@ -451,23 +451,16 @@ static status apply_date_style(struct sql_session *s, const char *value, const c
     return STATUS_OK;
 }
 
-static status apply_client_encoding(const char *value, const char **canonical)
+static status apply_client_encoding(struct sql_session *s, const char *value,
+                                    const char **canonical)
 {
-    char   name[16];
-    size_t size = 0;
+    const struct encoding *e = encoding_by_name(slice_cstr(value));
 
-    /* Only letters and digits count: asyncpg sends the name in quotes. */
-    for (const char *at = value; *at != '\0' && size + 1 < sizeof name; at++)
-        if (strchr("'\"-_ ", *at) == NULL)
-            name[size++] = *at;
-    name[size] = '\0';
-    *canonical = strcasecmp(name, "sqlascii") == 0 ? "SQL_ASCII" : "UTF8";
-    if (strcasecmp(name, "utf8") == 0 || strcasecmp(name, "unicode") == 0 ||
-        strcasecmp(name, "sqlascii") == 0)
-        return STATUS_OK;
-    return status_hint(
-        status_new(ST_FEATURE_NOT_SUPPORTED, "client encoding \"%s\" is not supported", value),
-        "Use UTF8.");
+    if (e == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "invalid value for parameter \"client_encoding\": \"%s\"", value);
+    *canonical = e->name;
+    return recoder_set(&s->recoder, e);
 }
 
 static status apply_time_zone(struct sql_session *s, const char *value, const char **canonical)
@@ -558,7 +551,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         s->context.settings.generation++;
         return apply_time_zone(s, value, canonical);
     case SETTING_CLIENT_ENCODING:
-        return apply_client_encoding(value, canonical);
+        return apply_client_encoding(s, value, canonical);
     case SETTING_EXTRA_FLOAT_DIGITS:
         s->context.settings.extra_float_digits = atoi(value);
         break;
@@ -861,7 +854,8 @@ void session_close(struct sql_session *s)
         fiber_set_describe(s->fiber, NULL, NULL);
     if (s->block != BLOCK_NONE)
         transaction_rollback(s);
-    portals_close_all(s);
+    portals_close_others(s);
+    recoder_deinit(&s->recoder);
     advisory_deinit(s);
     notify_free(s);
     st_clear(s->end_reason);
@@ -895,6 +889,11 @@ void session_close(struct sql_session *s)
 struct mem_account *session_account(struct sql_session *s)
 {
     return &s->account;
+}
+
+const struct recoder *session_recoder(const struct sql_session *s)
+{
+    return &s->recoder;
 }
 
 uint32_t session_process_id(const struct sql_session *s)

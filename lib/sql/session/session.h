@@ -13,6 +13,7 @@
 struct audit;
 struct background;
 struct env;
+struct recoder;
 struct sql_server;
 struct sql_session;
 struct txn_system;
@@ -156,13 +157,16 @@ status session_open(struct sql_server *server, const struct session_start *start
 void   session_close(struct sql_session *s);
 
 /* Who pays for the client's messages and answers; ends with the session. */
-struct mem_account *session_account(struct sql_session *s);
-uint32_t            session_process_id(const struct sql_session *s);
-uint32_t            session_secret(const struct sql_session *s);
+struct mem_account   *session_account(struct sql_session *s);
+/* From and to client_encoding. The caller converts statements, names and results; the session
+ * converts parameters and COPY. */
+const struct recoder *session_recoder(const struct sql_session *s);
+uint32_t              session_process_id(const struct sql_session *s);
+uint32_t              session_secret(const struct sql_session *s);
 /* What the cluster's setting and the session's roles ask the audit log to record. */
-unsigned            session_audit_classes(const struct sql_session *s);
+unsigned              session_audit_classes(const struct sql_session *s);
 /* 'I' idle, 'T' in a transaction, 'E' in a failed one: the byte of ReadyForQuery. */
-char                session_transaction_state(const struct sql_session *s);
+char                  session_transaction_state(const struct sql_session *s);
 
 /* Simple query: run every statement of `text`, results to the sink. On an error the rest is dropped
  * and the implicit transaction rolled back. MAY_YIELD, as all below. */
@@ -181,6 +185,7 @@ struct bind_values {
     size_t         count;
     const int16_t *result_formats;
     size_t         result_format_count;
+    bool           is_utf8; /* else texts are in the client's encoding */
 };
 status session_bind(struct sql_session *s, const char *portal, const char *statement,
                     const struct bind_values *v) MUST_CHECK;

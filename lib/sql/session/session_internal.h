@@ -20,8 +20,11 @@
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
+#include "sql/types/encoding.h"
 #include "txn/txn.h"
 
+struct cursor;
+struct exported_snapshot;
 struct feed;
 struct fiber;
 struct fn_call;
@@ -130,8 +133,11 @@ struct portal {
     const char       *tag;        /* of a utility statement with rows that has run */
     struct held_rows *held;       /* ... and those that its client has not asked for yet */
     bool              binary;     /* DECLARE BINARY: simple queries get binary rows, too */
-    bool              silent;     /* rows are counted, not sent: MOVE */
-    uint64_t          row_count;  /* of all runs */
+    struct cursor    *cursor;     /* cursor.c; NULL: neither declared nor fetched from */
+    bool              is_scrollable, is_holdable;
+    bool              is_held;   /* it has outlived its transaction */
+    bool              silent;    /* rows are counted, not sent: MOVE */
+    uint64_t          row_count; /* of all runs */
     int64_t           created_us;
     uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
     char              name[];
@@ -203,11 +209,14 @@ struct sql_session {
     bool                   has_paid;      /* the running statement was counted against the rate */
     enum interrupt         deadline_kind; /* what deadline_us stands for */
 
-    struct advisory_locks advisory;
-    struct notifying     *notifying;       /* notify.c; NULL before its first use */
-    status                end_reason;      /* of session_end(); owned */
-    bool                  is_final;        /* the running statement must not be attempted again */
-    bool                  shares_snapshot; /* the transaction has exported or imported it */
+    struct recoder            recoder;  /* client_encoding */
+    struct exported_snapshot *exported; /* snapshots.c */
+    slice                     message;  /* the running simple query, if it has one statement */
+    struct advisory_locks     advisory;
+    struct notifying         *notifying;  /* notify.c; NULL before its first use */
+    status                    end_reason; /* of session_end(); owned */
+    bool                      is_final;   /* the running statement must not be attempted again */
+    bool                      shares_snapshot; /* the transaction has exported or imported it */
 };
 
 /* session.c: by process id. */
@@ -329,11 +338,22 @@ void MAY_YIELD   peers_stop(struct sql_server *server);
 /* What all nodes answer, whoever asks. */
 status MAY_YIELD peers_survey(struct sql_session *s, struct arena *a,
                               const struct activity_query *q, struct activity *out) MUST_CHECK;
+/* Whether that session of any node has exported the snapshot, in this session's database. */
+status MAY_YIELD peers_find_snapshot(struct sql_session *s, uint32_t process_id, hlc_ts ts,
+                                     bool *found) MUST_CHECK;
 /* Members of struct sql_facts. */
 status MAY_YIELD peers_signal(struct sql_context *c, enum session_signal signal,
                               uint32_t process_id, bool *found) MUST_CHECK;
 status MAY_YIELD peers_activity(struct sql_context *c, struct arena *a,
                                 const struct activity_query *q, struct activity *out) MUST_CHECK;
+
+/* ---- snapshots.c ---- */
+
+bool snapshot_is_exported(const struct sql_session *s, uint32_t database_oid, hlc_ts ts);
+/* SET TRANSACTION SNAPSHOT */
+status MAY_YIELD snapshot_import(struct sql_session *s, const char *id) MUST_CHECK;
+/* The transaction has ended. */
+void             snapshots_end(struct sql_session *s);
 
 /* ---- admit.c ---- */
 
@@ -413,7 +433,10 @@ void                        portal_free(struct sql_session *s, struct portal *p)
 void                        portal_stop(struct portal *x);
 /* Columns of its rows, by the plan that it runs. */
 const struct result_column *portal_columns(const struct portal *x, size_t *count);
-/* All portals end with their transaction. */
+/* Before a commit, and after its success: cursors WITH HOLD keep their rows, the others end. */
+status MAY_YIELD            portals_hold(struct sql_session *s) MUST_CHECK;
+void                        portals_mark_held(struct sql_session *s);
+/* All portals that are not held end with their transaction. */
 void                        portals_close_all(struct sql_session *s);
 /* CLOSE ALL: all but the one that runs. */
 void                        portals_close_others(struct sql_session *s);
@@ -472,6 +495,9 @@ status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__No
                        const struct result_column **columns, size_t *count, bool *has_rows)
     MUST_CHECK;
 
+const struct result_column *result_columns_copy(struct arena *a, const struct result_column *from,
+                                                size_t count);
+
 /* The value that SET name gives, in `a`; NULL for DEFAULT and RESET. */
 status set_statement_value(struct sql_session *s, struct arena *a,
                            const PgQuery__VariableSetStmt *stmt, const char **value) MUST_CHECK;
@@ -502,6 +528,15 @@ status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *s
 status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool describe,
                     const char **tag) MUST_CHECK;
 status cursor_close(struct sql_session *s, const PgQuery__ClosePortalStmt *stmt, const char **tag)
+    MUST_CHECK;
+/* Execute of the protocol, for a portal with a cursor. */
+status cursor_execute(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *suspended)
+    MUST_CHECK;
+/* Keep the rows that it may still give, and end its execution. */
+status MAY_YIELD cursor_hold(struct portal *x) MUST_CHECK;
+void             cursor_stop(struct portal *x);
+/* A member of struct sql_facts. */
+status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
     MUST_CHECK;
 /* In what form the rows of EXECUTE and FETCH go out: as the message that runs them asked for. */
 const int16_t *utility_formats(const struct sql_session *s, size_t count);

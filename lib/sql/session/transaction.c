@@ -129,6 +129,7 @@ static void forget(struct sql_session *s)
         savepoint_pop(s);
     deferred_checks_cut(s->context.deferred, 0);
     advisory_end_since(s, 0);
+    snapshots_end(s);
     notify_rollback_to(s, 0);
     catalog_view_close(s->view);
     txn_free(s->txn);
@@ -210,19 +211,22 @@ void transaction_rollback(struct sql_session *s)
 
 static status commit(struct sql_session *s)
 {
+    TRY_RETURN(portals_hold(s));
     TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
     TRY_RETURN(ddl_on_commit(&s->context));
     TRY_RETURN(notify_before_commit(s));
     TRY_RETURN(advisory_fence(s));
-    return txn_commit(s->txn);
+    TRY_RETURN(txn_commit(s->txn));
+    portals_mark_held(s);
+    return STATUS_OK;
 }
 
 status transaction_commit(struct sql_session *s)
 {
     status st;
 
-    portals_close_all(s);
     st = s->txn != NULL ? commit(s) : STATUS_OK;
+    portals_close_all(s);
     if (!st_ok(st))
         txn_rollback(s->txn);
     notify_after_commit(s, st_ok(st));
@@ -420,6 +424,7 @@ static struct own_settings own_settings(const struct sql_session *s)
 {
     struct own_settings o = {
         .read_only = settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY) != 0,
+        .deferrable = settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0,
     };
 
     snprintf(o.isolation, sizeof o.isolation, "%s",

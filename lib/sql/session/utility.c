@@ -127,13 +127,12 @@ static status set_variable(struct sql_session *s, const PgQuery__VariableSetStmt
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT:
         return STATUS_OK; /* FROM CURRENT: what it is already */
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI:
-        if (strcmp(stmt->name, "TRANSACTION") == 0)
-            transaction_warn_no_block(s, "SET TRANSACTION");
-        if (strcmp(stmt->name, "TRANSACTION") == 0 ||
-            strcmp(stmt->name, "SESSION CHARACTERISTICS") == 0)
-            return transaction_set_options(s, stmt->args, stmt->n_args,
-                                           strcmp(stmt->name, "TRANSACTION") != 0);
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s is not supported", stmt->name);
+        if (strcmp(stmt->name, "SESSION CHARACTERISTICS") == 0)
+            return transaction_set_options(s, stmt->args, stmt->n_args, true);
+        transaction_warn_no_block(s, "SET TRANSACTION");
+        return strcmp(stmt->name, "TRANSACTION") == 0
+                   ? transaction_set_options(s, stmt->args, stmt->n_args, false)
+                   : snapshot_import(s, constant_text(s->scratch, stmt->args[0]));
     case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET_ALL:
         *tag = "RESET";
         settings_reset_all(s->settings);
@@ -200,6 +199,7 @@ static status prepare(struct sql_session *s, const PgQuery__PrepareStmt *stmt, s
     status           st = STATUS_OK;
 
     p->from_sql = true;
+    p->message = arena_copy(p->arena, s->message);
     p->literals.arena = p->arena;
     p->param_count = stmt->n_argtypes;
     p->param_types = ARENA_ARRAY(p->arena, uint32_t, p->param_count + 1);
@@ -324,7 +324,7 @@ static status discard(struct sql_session *s, const PgQuery__DiscardStmt *stmt, c
         *tag = "DISCARD ALL";
         TRY_RETURN(need_no_block(s, "DISCARD ALL"));
         session_close_named_statements(s);
-        portals_close_all(s);
+        portals_close_others(s);
         TRY_RETURN(ddl_discard_temp(&s->context));
         settings_reset_all(s->settings);
         sequence_session_reset(s->context.sequences);
@@ -510,12 +510,12 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
 }
 
 /* The cursor or statement that they belong to may end before the one that names it. */
-static const struct result_column *copy_columns(struct arena *a, const struct result_column *from,
-                                                const size_t *count)
+const struct result_column *result_columns_copy(struct arena *a, const struct result_column *from,
+                                                size_t count)
 {
-    struct result_column *copy = ARENA_ARRAY(a, struct result_column, *count);
+    struct result_column *copy = ARENA_ARRAY(a, struct result_column, count + 1);
 
-    for (size_t i = 0; i < *count; i++) {
+    for (size_t i = 0; i < count; i++) {
         copy[i] = from[i];
         copy[i].name = arena_strdup(a, from[i].name);
     }
@@ -554,14 +554,16 @@ status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__No
         if (p == NULL)
             return STATUS_OK; /* it may be there when it is needed */
         *has_rows = p->has_rows;
-        *columns = copy_columns(a, prepared_columns(p, count), count);
+        *columns = prepared_columns(p, count);
+        *columns = result_columns_copy(a, *columns, *count);
         return STATUS_OK;
     case PG_QUERY__NODE__NODE_FETCH_STMT:
         x = portal_find(s, node->fetch_stmt->portalname);
         if (x == NULL || node->fetch_stmt->ismove)
             return STATUS_OK;
         *has_rows = x->has_rows;
-        *columns = copy_columns(a, portal_columns(x, count), count);
+        *columns = portal_columns(x, count);
+        *columns = result_columns_copy(a, *columns, *count);
         return STATUS_OK;
     default:
         return STATUS_OK;

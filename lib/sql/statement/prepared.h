@@ -35,7 +35,8 @@ struct prepared {
     char                *name;  /* "" for the unnamed one */
     struct arena        *arena; /* text and parse tree */
     slice                text;
-    const PgQuery__Node *node; /* NULL: an empty statement */
+    slice                message; /* for pg_cursors and its kin, if it has more than `text` */
+    const PgQuery__Node *node;    /* NULL: an empty statement */
     size_t               param_count;
     uint32_t            *param_types;
     struct bind_literals literals;       /* without an arena: read anew each time */

@@ -67,6 +67,11 @@ status runner_open(struct runner *r)
     if (r->execution != NULL)
         return STATUS_OK;
     TRY_RETURN(choose_plan(r));
+    return runner_open_planned(r);
+}
+
+status runner_open_planned(struct runner *r)
+{
     take_plan(r);
     if (r->feed != NULL)
         return execution_open_fed(r->context, r->planned->plan, r->params, r->param_nulls,

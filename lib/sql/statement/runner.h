@@ -45,6 +45,8 @@ status MAY_YIELD runner_keep_plan(struct runner *r) MUST_CHECK;
 /* Open the execution, unless it is open. A statement without a plan is planned. Any other plan
  * must be kept by this runner, or have been made or found current in this SQL statement. */
 status MAY_YIELD runner_open(struct runner *r) MUST_CHECK;
+/* The same with the very plan that prepared_plan() has just made. */
+status MAY_YIELD runner_open_planned(struct runner *r) MUST_CHECK;
 /* Pass rows to `sink` (NULL: drop them) until the end, or until r->drained is `rows_max` (0: no
  * limit). With a limit, other statements of the transaction may run before the next call. */
 status MAY_YIELD runner_drain(struct runner *r, uint64_t rows_max, row_sink_fn *sink, void *arg)

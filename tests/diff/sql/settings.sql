@@ -25,3 +25,4 @@ reset all;
 select name, setting, source from pg_settings where name in ('random_page_cost', 'enable_seqscan') order by 1;
 set client_encoding = '''utf-8''';
 show client_encoding;
+select name, enumvals, pending_restart, set_config(name, 'hex', false) from pg_show_all_settings() where name = 'xmlbinary';

@@ -1,0 +1,79 @@
+/* Text in other encodings: convert(), convert_from(), convert_to(), and the names of encodings. */
+#include "base/utf8.h"
+#include "sql/func/implement.h"
+#include "sql/types/encoding.h"
+#include "sql/types/string.h"
+
+static status convert(struct fn_call *call, slice text, slice name, enum recode_direction d,
+                      slice *out)
+{
+    const struct encoding *e = encoding_by_name(name);
+    struct recoder         r = {0};
+    SCOPED(buf) struct buf result = {0};
+    status                 st;
+
+    if (e == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid %s encoding name \"%.*s\"",
+                          d == RECODE_IN ? "source" : "destination", SLICE_FMT(name));
+    TRY_RETURN(recoder_set(&r, e));
+    *out = text;
+    if (!recoder_is_on(&r))
+        return STATUS_OK;
+    buf_init_in(&result, call->arena);
+    st = recode(&r, d, text, &result);
+    recoder_deinit(&r);
+    return st_ok(st) ? arena_try_copy(call->arena, buf_slice(&result), out) : st;
+}
+
+FN(pg_convert_from)
+{
+    TRY_RETURN(convert(call, args[0].s, args[1].s, RECODE_IN, &out->s));
+    return string_check_aside(call->context->env, out->s);
+}
+
+FN(pg_convert_to)
+{
+    return convert(call, args[0].s, args[1].s, RECODE_OUT, &out->s);
+}
+
+FN(pg_convert)
+{
+    TRY_RETURN(fn_pg_convert_from(call, args, nulls, out, null));
+    return convert(call, out->s, args[2].s, RECODE_OUT, &out->s);
+}
+
+FN(length_in_encoding)
+{
+    const struct encoding *e = encoding_by_name(args[1].s);
+    datum                  text = args[0];
+
+    if (e == NULL || e->size_max > 1)
+        TRY_RETURN(fn_pg_convert_from(call, args, nulls, &text, null));
+    out->i = (int64_t)(e != NULL && e->size_max > 1 ? utf8_length(text.s) : text.s.size);
+    return STATUS_OK;
+}
+
+FN(encoding_to_char)
+{
+    const struct encoding *e = encoding_by_number(args[0].i);
+
+    out->s = slice_cstr(e != NULL ? e->name : "");
+    return STATUS_OK;
+}
+
+FN(char_to_encoding)
+{
+    const struct encoding *e = encoding_by_name(args[0].s);
+
+    out->i = e != NULL ? e->number : -1;
+    return STATUS_OK;
+}
+
+FN(pg_encoding_max_length_sql)
+{
+    const struct encoding *e = encoding_by_number(args[0].i);
+
+    *null = e == NULL;
+    out->i = e != NULL ? e->size_max : 0;
+    return STATUS_OK;
+}

@@ -1,0 +1,81 @@
+/* The WHERE of COPY FROM, computed on the values of a row before they are inserted. */
+#include "sql/exec/eval.h"
+#include "sql/session/copy_internal.h"
+
+struct copy_filter {
+    struct copy        *copy;
+    struct eval_context context;
+    struct eval        *condition;
+    struct eval       **defaults; /* of the columns behind those that the client sends */
+    status              error;
+};
+
+static status add_default(struct copy_filter *f, const struct column_desc *column)
+{
+    struct copy *c = f->copy;
+    const char  *text = column->default_text != NULL ? column->default_text : "NULL";
+    struct expr *e;
+
+    if (column->generated_stored)
+        return status_new(ST_INVALID_COLUMN_REFERENCE,
+                          "generated columns are not supported in COPY FROM WHERE conditions");
+    if (column->identity != IDENTITY_NONE)
+        text = arena_printf(c->arena, "pg_catalog.nextval('%u')", column->sequence_oid);
+    TRY_RETURN(bind_expression_text(&c->s->context, c->arena, text, NULL, column->type,
+                                    column->typmod, &e));
+    c->columns[c->column_count + c->computed_count] = column;
+    return eval_compile(&f->context, e, &f->defaults[c->computed_count++]);
+}
+
+/* A default that the condition reads is computed here, so that the row gets the same value. */
+static bool to_slots(struct expr **at, void *filter)
+{
+    struct copy_filter *f = filter;
+    struct copy        *c = f->copy;
+    struct expr        *e = *at;
+    size_t              position = 0, count = c->column_count + c->computed_count;
+
+    f->error = sql_check_stack(&c->s->context);
+    if (!st_ok(f->error) || e->kind != EXPR_COLUMN)
+        return st_ok(f->error) && expr_walk_children(e, to_slots, f);
+    while (position < count && c->columns[position]->number != e->column.column)
+        position++;
+    if (e->column.column <= 0)
+        f->error = status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "whole rows are not supported in COPY FROM WHERE conditions");
+    else if (position == count)
+        f->error = add_default(f, &c->table->columns[e->column.column - 1]);
+    *at = expr_new(c->arena, EXPR_SLOT, e->type, e->typmod, e->location);
+    (*at)->collation = e->collation;
+    (*at)->slot.position = (int)position;
+    return st_ok(f->error);
+}
+
+status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
+{
+    struct copy_filter *f = ARENA_NEW(c->arena, struct copy_filter);
+    struct expr        *e;
+    status              st;
+
+    *out = f;
+    f->copy = c;
+    f->context = (struct eval_context){.c = &c->s->context, .arena = c->arena, .batch_rows = 1};
+    f->defaults = ARENA_ARRAY(c->arena, struct eval *, c->table->column_count + 1);
+    st = bind_expression_node(&c->s->context, c->arena, c->stmt->where_clause, text.data, c->table,
+                              0, -1, "check constraint", &e);
+    if (!st_ok(st))
+        return status_context(st, "the WHERE of COPY FROM has the limits of a check constraint");
+    (void)to_slots(&e, f);
+    return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;
+}
+
+status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
+                       bool *passes)
+{
+    struct eval_row row = {.values = values, .nulls = nulls};
+    size_t          first = f->copy->column_count;
+
+    for (size_t i = 0; i < f->copy->computed_count; i++)
+        TRY_RETURN(eval_one(f->defaults[i], &row, a, &values[first + i], &nulls[first + i]));
+    return eval_condition(f->condition, &row, a, passes);
+}

@@ -1,0 +1,104 @@
+/* pg_export_snapshot() and SET TRANSACTION SNAPSHOT. An identifier is the exporter's process id and
+ * the timestamp. The importer asks that session's node, so nobody reads at a time of their choice. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "sql/func/implement.h"
+#include "sql/session/session_internal.h"
+
+enum { PROCESS_DIGITS = 8, TS_DIGITS = 16, EXPORT_COST = 16 << 10 };
+
+/* A transaction that reads nothing keeps the versions of that time. */
+struct exported_snapshot {
+    struct exported_snapshot *next;
+    struct txn               *keeper;
+};
+
+bool snapshot_is_exported(const struct sql_session *s, uint32_t database_oid, hlc_ts ts)
+{
+    for (const struct exported_snapshot *e = s->exported; e != NULL; e = e->next)
+        if (txn_read_ts(e->keeper) == ts)
+            return s->context.database_oid == database_oid;
+    return false;
+}
+
+void snapshots_end(struct sql_session *s)
+{
+    while (s->exported != NULL) {
+        struct exported_snapshot *e = s->exported;
+
+        s->exported = e->next;
+        txn_free(e->keeper);
+        mem_account_release(&s->account, EXPORT_COST);
+        heap_free(e);
+    }
+}
+
+static status keep(struct sql_session *s, hlc_ts ts)
+{
+    struct exported_snapshot *e;
+    struct txn               *keeper;
+
+    TRY_RETURN(mem_account_room(&s->account, EXPORT_COST));
+    TRY_RETURN(txn_begin(s->server->txns, &(struct txn_options){.as_of = ts}, &keeper));
+    mem_account_charge(&s->account, EXPORT_COST);
+    e = heap_must_alloc(s->heap, 1, sizeof *e);
+    *e = (struct exported_snapshot){s->exported, keeper};
+    s->exported = e;
+    return STATUS_OK;
+}
+
+FN(pg_export_snapshot)
+{
+    struct sql_session *s;
+    hlc_ts              ts;
+
+    TRY_RETURN(session_of_call(call, &s));
+    if (s->savepoints != NULL)
+        return status_new(ST_ACTIVE_TRANSACTION, "cannot export a snapshot from a subtransaction");
+    txn_set_certainty(s->txn, TXN_ASK_OR_WAIT); /* importers cannot move it */
+    TRY_RETURN(txn_begin_queries(s->txn));
+    ts = txn_read_ts(s->txn);
+    if (!snapshot_is_exported(s, s->context.database_oid, ts))
+        TRY_RETURN(keep(s, ts));
+    s->shares_snapshot = s->context.touched_outside = true;
+    out->s = slice_cstr(arena_printf(call->arena, "%08" PRIX32 "-%016" PRIX64, s->process_id, ts));
+    return STATUS_OK;
+}
+
+static bool parse_identifier(const char *id, uint32_t *process_id, hlc_ts *ts)
+{
+    static const char digits[] = "0123456789ABCDEF";
+
+    if (strspn(id, digits) != PROCESS_DIGITS || id[PROCESS_DIGITS] != '-' ||
+        strspn(id + PROCESS_DIGITS + 1, digits) != TS_DIGITS ||
+        strlen(id) != PROCESS_DIGITS + 1 + TS_DIGITS)
+        return false;
+    *process_id = (uint32_t)strtoul(id, NULL, 16);
+    *ts = strtoull(id + PROCESS_DIGITS + 1, NULL, 16);
+    return *process_id <= INT32_MAX;
+}
+
+status snapshot_import(struct sql_session *s, const char *id)
+{
+    uint32_t process_id;
+    hlc_ts   ts = 0;
+    bool     found = false;
+
+    if (s->context.queried || s->savepoints != NULL || txn_reads_before(s->txn, HLC_TS_MAX))
+        return status_new(ST_ACTIVE_TRANSACTION,
+                          "SET TRANSACTION SNAPSHOT must be called before any query");
+    if (txn_isolation(s->txn) == TXN_READ_COMMITTED)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "a snapshot-importing transaction must have isolation level "
+                          "SERIALIZABLE or REPEATABLE READ");
+    if (parse_identifier(id, &process_id, &ts))
+        TRY_RETURN(peers_find_snapshot(s, process_id, ts, &found));
+    if (!found)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid snapshot identifier: \"%s\"", id);
+    TRY_RETURN(keep(s, ts));
+    txn_read_as(s->txn, s->exported->keeper);
+    s->shares_snapshot = s->context.queried = s->context.touched_outside = true;
+    return STATUS_OK;
+}

@@ -1,0 +1,22 @@
+-- Text in other encodings, and snapshots that were not exported.
+select e, convert_to('Grüße', e), convert_from(convert_to('Grüße', e), e) from unnest('{latin1,WIN1252,iso-8859-15,utf8}'::text[]) e;
+select e, convert_to('表示', e), length(convert_to('表示', e), e) from unnest('{SJIS,EUC_JP,GBK,BIG5,UHC,GB18030}'::text[]) e;
+select convert_from('\x80e9', 'win1252'), convert('\xc6', 'koi8r', 'win1251');
+select convert_to('€', 'latin1');
+select convert_from('\x81', 'win1252');
+select convert_from('\x95', 'sjis');
+select convert_from('\xff', 'utf8');
+select convert_from('\x00', 'latin1');
+select convert_to('a', 'nothing');
+select pg_char_to_encoding('Windows-1250'), pg_encoding_to_char(35), pg_encoding_max_length(39), pg_encoding_to_char(99);
+set client_encoding = 'nothing';
+set client_encoding = 'iso88591';
+select pg_client_encoding(), getdatabaseencoding(), length('é'), 'é' as "é";
+select chr(8364);
+reset client_encoding;
+begin isolation level repeatable read;
+set transaction snapshot 'nothing';
+rollback;
+begin isolation level read committed;
+set transaction snapshot 'nothing';
+rollback;
