@@ -39,7 +39,7 @@ static void note_column(const struct frame *f, const struct expr *e)
     for (int up = e->column.levels_up; up > 0; up--)
         f = f->outer;
     t = f->q->tables[e->column.table];
-    if (t->table != NULL)
+    if (t->table != NULL && e->column.column >= 0) /* else the row key of WHERE CURRENT OF */
         table_ref_read(f->z->a, t, e->column.column);
 }
 
