@@ -4,6 +4,7 @@
  * are looked up, the histogram speaks for the rest, conditions count as independent, but for the
  * two sides of one range. */
 #include "base/assert.h"
+#include "sql/plan/dependence.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/types/array.h"
 
@@ -292,7 +293,7 @@ double list_selectivity(struct level *lv, struct expr *const *list, size_t count
         }
         all *= MIN(s, 1);
     }
-    return all;
+    return dependent_selectivity(lv, list, count, all);
 }
 
 /* Elements of an array that is known when the statement is planned. */
@@ -519,5 +520,6 @@ double group_estimate(struct level *lv, struct expr *const *groups, size_t count
             return MAX(1, rows * fallback);
         product *= distinct;
     }
+    product /= dependence_of(lv, groups, count);
     return count == 0 ? MAX(1, rows * fallback) : MAX(1, MIN(product, rows));
 }
