@@ -279,6 +279,20 @@ status regsearch_output(struct sql_context *c, const struct type *t, datum v, st
     return STATUS_OK;
 }
 
+bool ts_put_stored_constant(const struct sql_context *c, struct arena *a, uint32_t type,
+                            int64_t oid, struct buf *out)
+{
+    const struct named_desc *n;
+
+    if ((type != OID_REGCONFIG && type != OID_REGDICTIONARY) || oid < OID_FIRST_USER)
+        return false;
+    n = oid >= OID_FIRST_EXTENSION ? catalog_builtin_extension(c->catalog, (uint32_t)oid)
+                                   : catalog_peek_named(c->catalog, (uint32_t)oid);
+    if (n != NULL)
+        buf_printf(out, "'%u'/*%s*/", (uint32_t)oid, stored_object_name(a, n->oid));
+    return n != NULL;
+}
+
 static status answer_visible(struct fn_call *call, enum object_kind kind, int64_t oid, datum *out,
                              bool *null)
 {

@@ -55,4 +55,9 @@ status MAY_YIELD ts_objects_list(struct sql_context *c, struct arena *a, enum ob
 status MAY_YIELD ts_default_config(struct sql_context *c, struct arena *a, uint32_t *oid)
     MUST_CHECK;
 
+/* Append a constant of a stored text, if it names a configuration or a dictionary that can be renamed
+ * or dropped: by its OID, and so that the text depends on it. False: it is another constant. */
+bool ts_put_stored_constant(const struct sql_context *c, struct arena *a, uint32_t type,
+                            int64_t oid, struct buf *out);
+
 #endif
