@@ -270,6 +270,9 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
 
     TRY_RETURN(find_place(t, a, name, &at));
     x = at.index != NULL ? at.index : &at.table->indexes[0];
+    if (count > 0 && index_is_inverted(x))
+        return status_new(ST_SYNTAX_ERROR,
+                          "\"%.100s\" is an inverted index, which has no key of columns", name);
     if (count > x->part_count)
         return status_new(ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu", name,
                           x->part_count, count);

@@ -75,7 +75,7 @@ const struct index_class *index_class_at(size_t position)
     return position < ARRAY_LEN(classes) ? &classes[position] : NULL;
 }
 
-uint32_t index_class_schema(struct catalog_view *v, const struct index_class *k)
+uint32_t index_class_schema(const struct catalog_view *v, const struct index_class *k)
 {
     return k->oid < OID_FIRST_EXTENSION ? OID_SCHEMA_PG_CATALOG : catalog_builtin_schema(v, k->oid);
 }
@@ -119,7 +119,7 @@ bool index_class_accepts(const struct index_class *k, uint32_t type)
     return suitability(k, type) > 0;
 }
 
-const struct index_class *index_class_find(struct catalog_view *v, enum index_method method,
+const struct index_class *index_class_find(const struct catalog_view *v, enum index_method method,
                                            const char *name, uint32_t type)
 {
     const struct index_class *best = NULL;

@@ -46,7 +46,7 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s)
     d->result->tag = "CLUSTER";
     if (s->relation == NULL)
         return STATUS_OK;
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE, false, &before));
+    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &before));
     t = table_desc_copy(d->a, before, 0);
     if (given(s->indexname))
         TRY_RETURN(cluster_on(d, t, s->indexname));

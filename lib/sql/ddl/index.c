@@ -330,7 +330,7 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM)
         return STATUS_OK; /* system tables have no indexes */
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE) {
-        TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE, false, &t));
+        TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &t));
         return rebuild_all(d, t);
     }
     if (s->kind != PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_INDEX)

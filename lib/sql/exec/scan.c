@@ -336,6 +336,20 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
     return STATUS_OK;
 }
 
+/* Searches queue behind each other if their equalities agree, as for one room of (room, during). */
+static status guard_search(struct scan_op *o, const struct term_request *r)
+{
+    buf_reset(&o->key);
+    for (size_t i = 0; i < r->condition_count; i++) {
+        const struct term_condition *k = &r->conditions[i];
+        const struct layout_part    *p = &r->index->parts[k->part];
+
+        if (p->terms == TERMS_SCALAR && k->operand_count == 1 && operand_is(k->operands, "="))
+            terms_append_scalar(p, k->operands->value, &o->key);
+    }
+    return scan_guard(&o->op, &o->guard, buf_slice(&o->key));
+}
+
 /* If the index cannot narrow the search, the filter gives the same rows from the whole table. */
 static status open_search(struct scan_op *o)
 {
@@ -347,6 +361,8 @@ static status open_search(struct scan_op *o)
 
     for (size_t i = 0; i < s->bound_count; i++)
         TRY_RETURN(add_operands(o, i, &conditions[i]));
+    if (scan_is_guarded(&o->op, &o->guard))
+        TRY_RETURN(guard_search(o, &request));
     o->index = &s->layout->indexes[0];
     add_span(o, SLICE_EMPTY, SLICE_EMPTY);
     return term_search_open(o->table, &request, o->op.arena, &o->search);

@@ -66,6 +66,7 @@ struct table_layout {
     size_t                   index_count;
     struct index_layout     *indexes;
     bool                     has_expressions; /* any expression part, predicate or exclusion */
+    bool                     has_inverted;    /* a row may have any number of entries */
 };
 
 /* Describe a stored table in `a`; the descriptor is borrowed. Binds index expressions and

@@ -101,6 +101,7 @@ static status layout_index(struct sql_context *c, struct arena *a, struct table_
         l->has_expressions = true;
     }
     l->has_expressions |= d->enforces == CONSTRAINT_EXCLUSION;
+    l->has_inverted |= index_is_inverted(d);
     ix->prefix = index_prefix(a, l->desc->storage_id, d->key_id);
     return STATUS_OK;
 }
@@ -217,7 +218,7 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
     t->c = c;
     t->txn = c->txn;
     t->arena = a;
-    t->scratch = arena_new(arena_heap(a), NULL);
+    t->scratch = arena_new(arena_heap(a), l->has_inverted ? c->account : NULL);
     buf_init(&t->key, arena_heap(a));
     buf_init(&t->value, arena_heap(a));
     buf_init(&t->key_old, arena_heap(a));

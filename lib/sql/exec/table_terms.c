@@ -2,8 +2,11 @@
  * in table.h. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "env/env.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
+
+enum { OFFLOAD_FROM = 16384 }; /* terms of one row */
 
 bool part_is_grouping(const struct index_layout *ix, size_t part)
 {
@@ -57,6 +60,13 @@ static int compare_terms(const void *x, const void *y, void *ctx)
     return slice_cmp(*(const slice *)x, *(const slice *)y);
 }
 
+static void sort_terms(void *list)
+{
+    struct term_list *l = list;
+
+    sort_stable(NULL, l->items, l->count, sizeof *l->items, compare_terms, NULL);
+}
+
 /* Sorted, each once. */
 static status terms_of_entry(struct table *t, size_t index, const struct entry *e,
                              struct term_list *out)
@@ -77,8 +87,11 @@ static status terms_of_entry(struct table *t, size_t index, const struct entry *
             TRY_RETURN(terms_of_value(&m, e->values[i]));
     }
     TRY_RETURN(add_grouped_terms(&m, ix, e));
-    sort_stable(arena_heap(t->scratch), out->items, out->count, sizeof *out->items, compare_terms,
-                NULL);
+    TRY_RETURN(arena_check(t->scratch));
+    if (out->count < OFFLOAD_FROM)
+        sort_terms(out);
+    else
+        env_offload(t->c->env, ENV_LANE_CPU, sort_terms, out);
     for (size_t i = 0; i < out->count; i++)
         if (kept == 0 || !slice_eq(out->items[kept - 1], out->items[i]))
             out->items[kept++] = out->items[i];
