@@ -606,6 +606,26 @@ static status set_columns(struct write_session *s, const struct fk_event *e, enu
     return STATUS_OK;
 }
 
+/* Has another row the old key now? Then what points at it is content (NO ACTION looks at the end,
+ * RESTRICT does not wait for such luck). */
+static status key_is_back(const struct fk_event *e, bool *back)
+{
+    return find_parent(e->target, e->constraint, e->old_values, back);
+}
+
+/* The default may be the very key that has gone. The row then stays as it is, and no check follows. */
+static status refuse_gone_default(struct write_session *s, const struct fk_event *e,
+                                  const struct key_match *m, const struct table_row *row,
+                                  struct arena *a)
+{
+    bool points, back = true;
+
+    TRY_RETURN(row_points(m, e->constraint, row, e->old_values, a, &points));
+    if (points)
+        TRY_RETURN(key_is_back(e, &back));
+    return back ? STATUS_OK : parent_violation(s, e);
+}
+
 static status act_on_row(struct write_session *s, struct write_target *child,
                          const struct fk_event *e, enum fk_action action, slice key,
                          struct arena *a)
@@ -629,6 +649,8 @@ static status act_on_row(struct write_session *s, struct write_target *child,
     memcpy(row.values, old.values, l->column_count * sizeof *row.values);
     memcpy(row.nulls, old.nulls, l->column_count);
     TRY_RETURN(set_columns(s, e, action, l, a, &row));
+    if (action == FK_SET_DEFAULT)
+        TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
     TRY_RETURN(write_generate(child, a, &row));
     TRY_RETURN(write_check_row(child, a, &row, NULL));
     return write_update(child, &old, &row);
@@ -669,13 +691,6 @@ static status act(struct write_session *s, struct write_target *child, const str
     }
     arena_free(a);
     return st;
-}
-
-/* Has another row the old key now? Then what points at it is content (NO ACTION looks at the end,
- * RESTRICT does not wait for such luck). */
-static status key_is_back(const struct fk_event *e, bool *back)
-{
-    return find_parent(e->target, e->constraint, e->old_values, back);
 }
 
 static status run_parent(struct write_session *s, const struct fk_event *e)

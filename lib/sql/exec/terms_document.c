@@ -8,6 +8,7 @@
 
 #include "sql/exec/terms.h"
 #include "sql/extension/hstore.h"
+#include "sql/func/jsonpath.h"
 #include "sql/types/array.h"
 #include "sql/types/jsonb.h"
 
@@ -120,6 +121,93 @@ status jsonb_terms(const struct term_maker *m, datum value)
     return add_scalars(&s, value.s);
 }
 
+/* ---- jsonpath: a true equality with a literal needs the term of that literal ---- */
+
+/* The hash of the keys that lead to the items of a path. */
+struct place {
+    bool     is_known;
+    uint64_t path;
+};
+
+static status add_predicate(const struct sink *s, const struct path_node *n, struct place current);
+
+/* Add what the filters of a path need, if it is to have an item. *at comes in as the place of "@". */
+static status follow_path(const struct sink *s, const struct path_node *n, struct place *at)
+{
+    if (n->kind == PATH_ROOT)
+        *at = (struct place){true, ROOT_PATH};
+    else if (n->kind != PATH_CURRENT)
+        at->is_known = false;
+    for (n = n->next; n != NULL && at->is_known; n = n->next) {
+        if (n->kind == PATH_KEY)
+            at->path = hash_bytes(n->text, at->path);
+        else if (n->kind == PATH_FILTER)
+            TRY_RETURN(add_predicate(s, n->left, *at));
+        else if (n->kind != PATH_ELEMENTS && n->kind != PATH_ALL_ELEMENTS)
+            at->is_known = false;
+    }
+    return STATUS_OK;
+}
+
+static status add_equality(const struct sink *s, const struct path_node *path,
+                           const struct path_node *literal, struct place at)
+{
+    TRY_RETURN(follow_path(s, path, &at));
+    if (at.is_known && literal->kind == PATH_LITERAL && literal->next == NULL)
+        add_hash(s, hash_scalar(s->m, literal->text, at.path));
+    return STATUS_OK;
+}
+
+static status add_alternatives(const struct sink *s, const struct path_node *n,
+                               struct place current)
+{
+    const struct path_node *sides[] = {n->left, n->right};
+    struct term_query      *any = query_group(s->m);
+
+    for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
+        struct sink side = {s->m, query_group(s->m)};
+
+        TRY_RETURN(add_predicate(&side, sides[i], current));
+        query_add(s->m, any, query_all_of(side.group));
+    }
+    query_add(s->m, s->group, query_any_of(any));
+    return STATUS_OK;
+}
+
+/* Add what the predicate needs in order to be true. */
+static status add_predicate(const struct sink *s, const struct path_node *n, struct place current)
+{
+    TRY_RETURN(sql_check_stack(s->m->c));
+    if (n->next != NULL)
+        return STATUS_OK;
+    switch (n->kind) {
+    case PATH_AND:
+        TRY_RETURN(add_predicate(s, n->left, current));
+        return add_predicate(s, n->right, current);
+    case PATH_OR:
+        return add_alternatives(s, n, current);
+    case PATH_EQUAL:
+        TRY_RETURN(add_equality(s, n->left, n->right, current));
+        return add_equality(s, n->right, n->left, current);
+    case PATH_EXISTS:
+        return follow_path(s, n->left, &current);
+    default:
+        return STATUS_OK;
+    }
+}
+
+static status add_jsonpath(const struct sink *s, const struct term_operand *o)
+{
+    struct place    nowhere = {0};
+    struct jsonpath path;
+
+    TRY_RETURN(jsonpath_parse(s->m->c, s->m->arena, o->value.s, &path));
+    return operand_is(o, "@?") ? follow_path(s, path.root, &nowhere)
+                               : add_predicate(s, path.root, nowhere);
+}
+
+/* ---- queries of jsonb ---- */
+
 /* A string that is the document, or an element of it, counts as a key too. */
 static struct term_query *jsonb_key_query(const struct term_maker *m, slice key)
 {
@@ -135,10 +223,10 @@ status jsonb_query(const struct term_maker *m, const struct term_operand *o,
 {
     struct sink s = {m, query_group(m)};
 
-    if (!operand_is(o, "@>"))
+    if (o->name[0] == '?')
         return keys_query(m, o, jsonb_key_query, out);
-    TRY_RETURN(add_scalars(&s, o->value.s));
-    if (s.group->count == 0)
+    TRY_RETURN(operand_is(o, "@>") ? add_scalars(&s, o->value.s) : add_jsonpath(&s, o));
+    if (operand_is(o, "@>") && s.group->count == 0)
         add_keys(&s, o->value.s);
     *out = query_all_of(s.group);
     return STATUS_OK;

@@ -121,3 +121,13 @@ insert into m values (null, 1), (null, 2);
 insert into m values (1, null), (2, null);
 select pg_get_constraintdef(oid) from pg_constraint where conrelid in ('n'::regclass, 'm'::regclass);
 select constraint_name, nulls_distinct from information_schema.table_constraints where table_name = 'm';
+
+-- SET DEFAULT must not leave a row that points at the key that has gone.
+create table q (p int default 1 references p on delete set default on update set default);
+delete from c;
+insert into p values (2);
+insert into q values (2);
+delete from p where id = 2;
+delete from p;
+update p set id = 5;
+select * from q;
