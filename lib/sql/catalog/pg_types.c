@@ -1,6 +1,7 @@
 /* pg_type, pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of types and
  * functions; pg_am, pg_opclass, pg_opfamily, pg_amop, pg_collation from rows.def. */
 #include "sql/catalog/aclitem.h"
+#include "sql/catalog/index_class.h"
 #include "sql/func/function.h"
 
 enum { PROC_ARRAY_IN = 750, PROC_ARRAY_OUT = 751 };
@@ -365,14 +366,14 @@ status scan_pg_opfamily(struct rows *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(opfamilies); i++)
         TRY_RETURN(opfamily_row(r, opfamilies[i].oid, opfamilies[i].am, opfamilies[i].name));
-    return STATUS_OK;
+    return extension_family_rows(r);
 }
 
 status scan_pg_opclass(struct rows *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(opclasses); i++)
         TRY_RETURN(opclass_row(r, &opclasses[i]));
-    return STATUS_OK;
+    return extension_class_rows(r);
 }
 
 status scan_pg_amop(struct rows *r)

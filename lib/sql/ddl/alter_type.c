@@ -3,6 +3,7 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/policy.h"
+#include "sql/ddl/index.h"
 
 /* ---- what stands in the way ---- */
 
@@ -278,20 +279,19 @@ static status retype_index(const struct ddl *d, const struct table_desc *t, stru
 
         if (p->column != 0) {
             p->type = t->columns[p->column - 1].type;
-            TRY_RETURN(index_refuse_unordered(d, p->type));
             continue;
         }
         TRY_RETURN(retype_text(d, t, 0, &p->expression_text, &e));
         if (e == NULL)
             continue;
         TRY_RETURN(index_refuse_mutable(e, "expression"));
-        TRY_RETURN(index_refuse_unordered(d, e->type));
         p->type = e->type;
         if (e->kind == EXPR_COLUMN) { /* a::text, and a is text now */
             p->column = e->column.column;
             p->expression_text = NULL;
         }
     }
+    TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(retype_text(d, t, OID_BOOL, &x->predicate_text, &e));
     return e == NULL ? STATUS_OK : index_refuse_mutable(e, "predicate");
 }

@@ -1,4 +1,5 @@
 /* Which function takes which statement. */
+#include "sql/ddl/index.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
@@ -18,6 +19,7 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_INDEX_STMT:
     case PG_QUERY__NODE__NODE_REINDEX_STMT:
     case PG_QUERY__NODE__NODE_CREATE_SEQ_STMT:
+    case PG_QUERY__NODE__NODE_CLUSTER_STMT:
     case PG_QUERY__NODE__NODE_ALTER_SEQ_STMT:
     case PG_QUERY__NODE__NODE_VIEW_STMT:
     case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
@@ -100,6 +102,8 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_create_index(d, n->index_stmt);
     case PG_QUERY__NODE__NODE_REINDEX_STMT:
         return ddl_reindex(d, n->reindex_stmt);
+    case PG_QUERY__NODE__NODE_CLUSTER_STMT:
+        return ddl_cluster(d, n->cluster_stmt);
     case PG_QUERY__NODE__NODE_CREATE_SEQ_STMT:
         return ddl_create_sequence(d, n->create_seq_stmt);
     case PG_QUERY__NODE__NODE_ALTER_SEQ_STMT:
