@@ -1,3 +1,4 @@
+#include "sql/bind/current_of.h"
 #include "sql/bind/parts.h"
 #include "sql/catalog/types.h"
 #include "sql/types/bits.h"
@@ -588,7 +589,7 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
     case NODE(XML_SERIALIZE):
         return status_new(ST_FEATURE_NOT_SUPPORTED, "XML is not supported");
     case NODE(CURRENT_OF_EXPR):
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "WHERE CURRENT OF is not supported");
+        return bind_current_of(s, n->current_of_expr->cursor_name, out);
     default:
         return status_new(ST_FEATURE_NOT_SUPPORTED, "this kind of expression is not supported");
     }
