@@ -280,7 +280,8 @@ DDL_TEST(errors)
           "DETAIL: System catalog modifications are currently disallowed.");
     fails(d, "DROP TABLE nothing", "42P01: table \"nothing\" does not exist");
     fails(d, "DROP VIEW t", "42809: \"t\" is not a view\nHINT: Use DROP TABLE to remove a table.");
-    fails(d, "CREATE INDEX ON t USING gin (a)", "0A000: access method \"gin\" is not supported");
+    fails(d, "CREATE UNIQUE INDEX ON t USING gin (a)",
+          "0A000: access method \"gin\" does not support unique indexes");
     fails(d, "ALTER TABLE t DROP COLUMN z", "42703: column \"z\" of relation \"t\" does not exist");
     fails(d, "DROP INDEX t_pkey",
           "2BP01: cannot drop index t_pkey because constraint t_pkey on table t requires it\n"
