@@ -1,6 +1,6 @@
 #include "sql/catalog/encode_query.h"
 
-#include "sql/catalog/policy.h"
+#include "rpc/message.h"
 
 /* The stored form has an empty text for none. */
 static char *encode_text(struct arena *a, const char *text)
@@ -110,6 +110,21 @@ static struct stored_query decode_clause(struct arena *a, const Linera__Catalog_
                                  .sources = decode_sources(a, m->sources, m->n_sources),
                                  .depends_count = m->n_depends,
                                  .depends = decode_depends(a, m->depends, m->n_depends)};
+}
+
+slice stored_query_pack(struct arena *a, const struct stored_query *q)
+{
+    return message_pack(&encode_clause(a, q)->base, a);
+}
+
+status stored_query_unpack(struct arena *a, slice bytes, struct stored_query *out)
+{
+    ProtobufCMessage *m;
+
+    TRY_RETURN(
+        message_from_row(&linera__catalog__query__descriptor, bytes, "a stored query", a, &m));
+    *out = decode_clause(a, (const Linera__Catalog__Query *)m);
+    return STATUS_OK;
 }
 
 static Linera__Catalog__Policy *encode_policy(struct arena *a, const struct policy_desc *d)

@@ -6,8 +6,13 @@
 #include "base/arena.h"
 #include "sql/catalog/descriptor.h"
 #include "sql/catalog/descriptor.pb-c.h"
+#include "sql/catalog/policy.h"
 
 void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__Catalog__Table *m);
 void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d);
+
+/* A query on its own, for the data of a named object. CORRUPT. */
+slice  stored_query_pack(struct arena *a, const struct stored_query *q);
+status stored_query_unpack(struct arena *a, slice bytes, struct stored_query *out) MUST_CHECK;
 
 #endif
