@@ -1,5 +1,6 @@
 #include "sql/bind/deparse.h"
 #include "sql/catalog/types.h"
+#include "sql/search/objects.h"
 
 /* Constants, and values brought to a type. */
 
@@ -93,7 +94,8 @@ static bool put_value(struct deparse *d, const struct expr *e)
     }
     if (is_stored_by_number(d, e))
         buf_printf(d->out, "'%lld'", (long long)e->constant.value.i);
-    else
+    else if (!d->qualify ||
+             !ts_put_stored_constant(d->c, d->a, e->type, e->constant.value.i, d->out))
         put_literal(d, buf_slice(&text));
     return e->type == OID_UNKNOWN;
 }

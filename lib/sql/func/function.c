@@ -118,6 +118,8 @@ static uint32_t order_type(uint32_t type)
     case OID_REGROLE:
     case OID_REGNAMESPACE:
     case OID_REGCOLLATION:
+    case 3734: /* regconfig */
+    case 3769: /* regdictionary */
         return OID_OID;
     case OID_CIDR:
         return OID_INET;
