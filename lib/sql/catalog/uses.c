@@ -1,5 +1,6 @@
 #include "sql/catalog/uses.h"
 
+#include "sql/catalog/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
@@ -38,13 +39,31 @@ static void note_column(struct search *s, const struct column_desc *c)
     note_text(s, c->generated_stored ? USE_COLUMN : USE_DEFAULT, number, c->default_text);
 }
 
-static void note_index(struct search *s, const struct index_desc *x)
+/* An index that belongs to a constraint goes with it. */
+static void note_index(struct search *s, const struct table_desc *t, const struct index_desc *x)
 {
-    for (size_t i = 0; i < x->part_count; i++) {
-        note(s, USE_INDEX, x->oid, x->parts[i].collation);
-        note_text(s, USE_INDEX, x->oid, x->parts[i].expression_text);
+    enum use_part part = USE_INDEX;
+    uint32_t      sub = x->oid;
+
+    for (size_t i = 0; x->enforces != 0 && i < t->constraint_count; i++) {
+        if (t->constraints[i].index_oid == x->oid) {
+            part = USE_CONSTRAINT;
+            sub = t->constraints[i].oid;
+        }
     }
-    note_text(s, USE_INDEX, x->oid, x->predicate_text);
+    for (size_t i = 0; i < x->part_count; i++) {
+        const struct index_part  *p = &x->parts[i];
+        const struct index_class *k =
+            x->method != METHOD_BTREE
+                ? index_class_find(s->v, x->method, p->operator_class, p->type)
+                : NULL;
+
+        if (k != NULL)
+            note(s, part, sub, k->oid);
+        note(s, part, sub, p->collation);
+        note_text(s, part, sub, p->expression_text);
+    }
+    note_text(s, part, sub, x->predicate_text);
 }
 
 struct uses table_uses(const struct catalog_view *v, struct arena *a, const struct table_desc *t)
@@ -60,7 +79,7 @@ struct uses table_uses(const struct catalog_view *v, struct arena *a, const stru
     for (size_t i = 0; i < t->constraint_count; i++)
         note_text(&s, USE_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_text);
     for (size_t i = 0; i < t->index_count; i++)
-        note_index(&s, &t->indexes[i]);
+        note_index(&s, t, &t->indexes[i]);
     for (size_t i = 0; i < t->policy_count; i++)
         for (int k = 0; k < POLICY_CLAUSES; k++)
             note_text(&s, USE_POLICY, t->policies[i].oid, t->policies[i].clauses[k].text);
