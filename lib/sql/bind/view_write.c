@@ -41,6 +41,8 @@ static const char *clause_in_the_way(const struct query *q)
         return "Views containing LIMIT or OFFSET are not automatically updatable.";
     if (q->has_aggregates)
         return "Views that return aggregate functions are not automatically updatable.";
+    if (q->table_count == 1 && q->tables[0]->table != NULL && q->tables[0]->function != NULL)
+        return "Views containing TABLESAMPLE are not automatically updatable.";
     if (q->has_windows)
         return "Views that return window functions are not automatically updatable.";
     if (q->has_set_calls)
