@@ -392,28 +392,8 @@ static status find_or_null(struct fn_call *call, uint32_t type, slice text, datu
     return STATUS_OK;
 }
 
-FN(to_regclass)
-{
-    return find_or_null(call, OID_REGCLASS, args[0].s, out, null);
-}
-
-FN(to_regtype)
-{
-    return find_or_null(call, OID_REGTYPE, args[0].s, out, null);
-}
-
-FN(to_regnamespace)
-{
-    return find_or_null(call, OID_REGNAMESPACE, args[0].s, out, null);
-}
-
-FN(to_regrole)
-{
-    return find_or_null(call, OID_REGROLE, args[0].s, out, null);
-}
-
-/* Also to_regprocedure(), to_regoper() and the like. */
-FN(to_regproc)
+/* to_regclass(), to_regtype() and their kin. */
+FN(to_reg)
 {
     return find_or_null(call, call->result_type, args[0].s, out, null);
 }
