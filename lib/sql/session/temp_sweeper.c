@@ -11,6 +11,7 @@
 enum {
     ROUND_US = 5 * 1000 * 1000,
     ABSENT_ROUNDS_MAX = 12,
+    NODES_ASKED_MAX = 64,
     LOCK_TIMEOUT_US = 1000 * 1000, /* one schema that is in use must not hold up the others */
 };
 
@@ -23,6 +24,23 @@ struct temp_sweeper {
     struct umap              absent; /* node id -> the first round that did not reach it */
 };
 
+/* A node that is cut off itself knows nothing of the others. */
+static bool is_out_of_reach(const struct temp_sweeper *w, uint64_t node_id)
+{
+    struct kv *kv = txn_system_kv(w->node->txns);
+    uint64_t   ids[NODES_ASKED_MAX];
+    size_t     count, reached = 0;
+
+    if (kv_rpc(kv) == NULL || node_id == kv_node_id(kv))
+        return true;
+    if (rpc_is_connected(kv_rpc(kv), node_id))
+        return false;
+    count = kv_nodes(kv, ids, NODES_ASKED_MAX);
+    for (size_t i = 0; i < count; i++)
+        reached += rpc_is_connected(kv_rpc(kv), ids[i]);
+    return 2 * reached >= count;
+}
+
 static bool is_orphan(struct temp_sweeper *w, const struct schema_desc *schema, struct umap *absent)
 {
     struct kv *kv = txn_system_kv(w->node->txns);
@@ -32,16 +50,27 @@ static bool is_orphan(struct temp_sweeper *w, const struct schema_desc *schema, 
         return false;
     if (schema->node_id == kv_node_id(kv) || kv_rpc(kv) == NULL)
         return true;
-    if (rpc_is_connected(kv_rpc(kv), schema->node_id))
+    if (!is_out_of_reach(w, schema->node_id))
         return false;
     since = since != 0 ? since : (uintptr_t)w->round;
     umap_put(absent, schema->node_id, (void *)since);
     return w->round - since >= ABSENT_ROUNDS_MAX;
 }
 
-static status drop_schema(struct sql_context *c, struct arena *a, void *oid)
+struct orphan {
+    const struct temp_sweeper *sweeper;
+    const struct schema_desc  *schema;
+};
+
+/* The drop may have waited, for as long as the node was away. */
+static status drop_schema(struct sql_context *c, struct arena *a, void *arg)
 {
-    return ddl_drop_temp_schema(c, a, *(const uint32_t *)oid);
+    const struct orphan *o = arg;
+
+    TRY_RETURN(ddl_drop_temp_schema(c, a, o->schema->oid));
+    return is_out_of_reach(o->sweeper, o->schema->node_id)
+               ? STATUS_OK
+               : status_new(ST_OBJECT_IN_USE, "the node of its session has returned");
 }
 
 /* A failure is left to the next round. */
@@ -50,12 +79,11 @@ static void sweep_schema(struct temp_sweeper *w, const struct schema_desc *schem
     struct background_options o = {.database_oid = schema->database_oid,
                                    .isolation = TXN_READ_COMMITTED,
                                    .lock_timeout_us = LOCK_TIMEOUT_US};
-    uint32_t                  oid = schema->oid;
-    status                    st = background_run(w->node, &o, drop_schema, &oid);
+    status st = background_run(w->node, &o, drop_schema, &(struct orphan){w, schema});
 
     if (!st_ok(st) && !w->is_stopping && status_code(st) != ST_UNDEFINED_DATABASE)
         log_warn(env_log(w->node->env), "a temporary schema could not be dropped",
-                 kv_u64("schema", oid), kv_status(st));
+                 kv_u64("schema", schema->oid), kv_status(st));
     st_clear(st);
 }
 
