@@ -7,9 +7,10 @@
  * (1995), which PostgreSQL uses. */
 #include "sql/ddl/internal.h"
 
+#include "base/hmap.h"
 #include "base/sort.h"
 #include "env/env.h"
-#include "sql/catalog/statistics.h"
+#include "sql/catalog/statistics_object.h"
 #include "sql/exec/table.h"
 
 enum {
@@ -264,6 +265,76 @@ static void analyze_column(const struct sample *s, size_t column, struct column_
     set_bounds(out, &c, s->a);
 }
 
+/* ---- several columns ---- */
+
+static uint64_t hash_of(const struct sample *s, const struct table_row *row, size_t column)
+{
+    const struct type *t = s->layout->types[column];
+
+    if (row->nulls[column] || t->hash == NULL ||
+        (t->datum_kind == DATUM_SLICE && row->values[column].s.size > WIDTH_MAX))
+        return 0;
+    return t->hash(row->values[column]);
+}
+
+/* Distinct combinations of the columns in the table, counted by their hashes. */
+static double count_combinations(const struct sample *s, const int32_t *columns, size_t count)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct column_sample        c = {.type = type_by_oid(OID_INT8), .count = s->count};
+
+    c.values = ARENA_ARRAY(a, datum, s->count);
+    for (size_t i = 0; i < s->count; i++)
+        for (size_t k = 0; k < count; k++)
+            c.values[i].i = (int64_t)hash_u64((uint64_t)c.values[i].i +
+                                              hash_of(s, &s->rows[i], (size_t)columns[k] - 1));
+    find_runs(&c, a);
+    return estimate_distinct(&c, (double)s->seen);
+}
+
+/* Each set of two or more of the object's columns. */
+static status analyze_groups(const struct sample *s, const struct named_desc *object,
+                             struct table_statistics *out, size_t *capacity)
+{
+    int32_t columns[STATISTICS_PARTS_MAX];
+    double  distinct[STATISTICS_PARTS_MAX];
+    size_t  count = statistics_columns(object, columns);
+
+    for (size_t k = 0; k < count; k++) {
+        if (columns[k] < 1 || (size_t)columns[k] > s->layout->column_count)
+            return status_new(ST_CORRUPT, "statistics object \"%s\" cannot be read", object->name);
+        distinct[k] = count_combinations(s, &columns[k], 1);
+    }
+    for (unsigned set = 1; set < 1u << count; set++) {
+        struct group_statistics g = {.dependence = 1};
+
+        for (size_t k = 0; k < count; k++) {
+            if ((set & 1u << k) == 0)
+                continue;
+            g.columns[g.column_count++] = columns[k];
+            g.dependence *= distinct[k];
+        }
+        if (g.column_count < 2)
+            continue;
+        g.dependence /= count_combinations(s, g.columns, g.column_count);
+        ARENA_GROW(s->a, out->groups, out->group_count, *capacity);
+        out->groups[out->group_count++] = g;
+        TRY_RETURN(sql_turn(s->c));
+    }
+    return STATUS_OK;
+}
+
+static status analyze_objects(const struct sample *s, struct table_statistics *out)
+{
+    const struct named_desc **list;
+    size_t                    count, capacity = 0;
+
+    TRY_RETURN(statistics_objects_of(s->c->catalog, s->a, s->layout->desc->oid, &list, &count));
+    for (size_t i = 0; i < count && s->count > 0; i++)
+        TRY_RETURN(analyze_groups(s, list[i], out, &capacity));
+    return STATUS_OK;
+}
+
 status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
 {
     struct sample          *s = ARENA_NEW(a, struct sample);
@@ -282,5 +353,6 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
         analyze_column(s, i, &out.columns[out.column_count++]);
         TRY_RETURN(sql_turn(c));
     }
+    TRY_RETURN(analyze_objects(s, &out));
     return catalog_put_statistics(c->catalog, t->oid, &out);
 }

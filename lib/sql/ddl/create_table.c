@@ -3,6 +3,7 @@
 
 #include "kv/keys.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/statistics_object.h"
 
 /* ---- LIKE ---- */
 
@@ -168,6 +169,17 @@ static status like_rest(const struct ddl *d, struct table_desc *t, const struct 
     return STATUS_OK;
 }
 
+static status like_statistics(const struct ddl *d, const struct table_desc *t,
+                              const struct like_later *l)
+{
+    for (; l != NULL; l = l->next)
+        if (like_includes(l->like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_STATISTICS))
+            TRY_RETURN(statistics_copy_all(
+                d, l->from, t,
+                like_includes(l->like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_COMMENTS)));
+    return STATUS_OK;
+}
+
 /* ---- CREATE TABLE ---- */
 
 static status refuse_extras(const struct ddl *d, const PgQuery__CreateStmt *s)
@@ -314,5 +326,6 @@ status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
     TRY_RETURN(like_rest(d, t, likes));
     TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
-    return catalog_put_table(d->v, t);
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return like_statistics(d, t, likes);
 }

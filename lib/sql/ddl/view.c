@@ -174,8 +174,8 @@ static status print_query(const struct ddl *d, const struct query *q, const char
     return STATUS_OK;
 }
 
-static status describe_source(const struct ddl *d, const struct table_desc *t,
-                              struct view_source *out)
+status view_describe_source(const struct ddl *d, const struct table_desc *t,
+                            struct view_source *out)
 {
     const struct schema_desc *schema;
 
@@ -204,7 +204,7 @@ status query_store(const struct ddl *d, const struct query *q, struct stored_que
             continue;
         TRY_RETURN(catalog_hold_by_oid(d->v, r.items[i].table_oid, HOLD_READ, &read));
         if (read != NULL)
-            TRY_RETURN(describe_source(d, read, &out->sources[out->source_count++]));
+            TRY_RETURN(view_describe_source(d, read, &out->sources[out->source_count++]));
     }
     return STATUS_OK;
 }

@@ -22,4 +22,8 @@ status view_store_query(const struct ddl *d, const struct query *q, struct table
     MUST_CHECK;
 bool query_reads_temporary(const struct ddl *d, const struct query *q);
 
+/* What the relation and its columns are called today. */
+status view_describe_source(const struct ddl *d, const struct table_desc *t,
+                            struct view_source *out) MUST_CHECK;
+
 #endif
