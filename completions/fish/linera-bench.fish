@@ -1,6 +1,6 @@
 complete -c linera-bench -f
 complete -c linera-bench -n '__fish_is_nth_token 1' -a 'init run engine'
-complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpch'
+complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpch jsonb'
 complete -c linera-bench -l url -x -d 'where to connect'
 complete -c linera-bench -l certs -r -d 'directory of certificates'
 complete -c linera-bench -s c -l clients -x -d connections
@@ -28,6 +28,8 @@ complete -c linera-bench -l accounts -x -d 'bank: how many'
 complete -c linera-bench -l audits -x -d 'bank: percentage'
 complete -c linera-bench -l locking -x -a 'for-update none' -d 'bank: how a transfer reads'
 complete -c linera-bench -s s -l scale -x -d 'tpcb: hundred thousands of accounts; tpch: 1.5 million orders'
+complete -c linera-bench -l documents -x -d 'jsonb: how many'
+complete -c linera-bench -l action -x -a 'update contains extract' -d 'jsonb: what each operation does'
 complete -c linera-bench -l step-by-step -d 'tpcb: a round trip a statement'
 complete -c linera-bench -l reference -x -d 'tpch: compare answers with this server'
 complete -c linera-bench -s h -l help -d help

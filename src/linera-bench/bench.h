@@ -49,6 +49,8 @@ struct options {
     bool        step_by_step;
     double      tpch_scale; /* tpch */
     const char *reference;
+    uint64_t    documents; /* jsonb */
+    const char *action;
 };
 
 struct workload;

@@ -44,6 +44,7 @@ static bool own_numbers(struct parsed *p)
         {"accounts", "bank", &o->accounts, 1000, NOT_GIVEN},
         {"audits", "bank", &o->audits, 5, 5},
         {"scale", "tpcb", &o->scale, 1, NOT_GIVEN},
+        {"documents", "jsonb", &o->documents, 100000, NOT_GIVEN},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
@@ -71,6 +72,10 @@ static bool own_words(struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--locking belongs to the workload bank"));
     if (o->step_by_step && p->workload != &workload_tpcb)
         return refused(cli_usage_error(PROGRAM, "--step-by-step belongs to the workload tpcb"));
+    if (o->action != NULL && p->workload != &workload_jsonb)
+        return refused(cli_usage_error(PROGRAM, "--action belongs to the workload jsonb"));
+    if (p->workload == &workload_jsonb && o->action == NULL)
+        o->action = "update";
     if (kv && o->distribution == NULL)
         o->distribution = "uniform";
     if (bank && o->locking == NULL)
@@ -172,6 +177,7 @@ static void set_defaults(struct parsed *p)
 {
     *p = (struct parsed){.options = {
                              .clients = NOT_GIVEN,
+                             .documents = NOT_GIVEN,
                              .duration_us = NOT_GIVEN,
                              .operations = NOT_GIVEN,
                              .seed = 1,
@@ -244,13 +250,17 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
          &o->step_by_step},
         {"reference", 0, CLI_TEXT, "URL", "tpch: compare answers with this server's", NULL,
          &o->reference},
+        {"documents", 0, CLI_NUMBER, "N", "jsonb: how many; init 100000, run all there are", NULL,
+         &o->documents},
+        {"action", 0, CLI_CHOICE, "WHAT", "jsonb: what each operation does; default update",
+         "update|contains|extract", &o->action},
         {0},
     };
-    const struct cli cli = {PROGRAM, "init|run WORKLOAD [options], or engine [options]",
-                            "Load for LineraDB and PostgreSQL; workloads: kv, bank, tpcb, tpch.",
-                            table, 2};
-    const char     **positional;
-    size_t           count;
+    const struct cli cli = {
+        PROGRAM, "init|run WORKLOAD [options], or engine [options]",
+        "Load for LineraDB and PostgreSQL; workloads: kv, bank, tpcb, tpch, jsonb.", table, 2};
+    const char **positional;
+    size_t       count;
 
     set_defaults(p);
     if (!cli_parse(&cli, argc, argv, &positional, &count, exit))
@@ -305,6 +315,8 @@ cJSON *parameters_json(const struct options *o, const struct workload *w)
     add_text(out, "distribution", o->distribution);
     add_number(out, "audits_percent", o->audits);
     add_text(out, "locking", o->locking);
+    add_number(out, "documents", o->documents);
+    add_text(out, "action", o->action);
     if (w == &workload_tpcb)
         cJSON_AddBoolToObject(out, "step_by_step", o->step_by_step);
     return out;

@@ -9,7 +9,7 @@
 #include "client/connect.h"
 
 static const struct workload *const workloads[] = {&workload_kv, &workload_bank, &workload_tpcb,
-                                                   &workload_tpch};
+                                                   &workload_tpch, &workload_jsonb};
 
 /* Named by the program's description; what they would measure is not there yet. */
 static const char *const planned[] = {"ycsb-a", "ycsb-b", "ycsb-c", "ycsb-d", "ycsb-e",
@@ -28,13 +28,14 @@ const struct workload *workload_find(const char *name)
     }
     for (size_t i = 0; i < ARRAY_LEN(planned); i++) {
         if (strcmp(planned[i], name) == 0) {
-            cli_usage_error(PROGRAM,
-                            "the workload %s is not supported yet, only kv, bank, tpcb and tpch",
-                            name);
+            cli_usage_error(
+                PROGRAM,
+                "the workload %s is not supported yet, only kv, bank, tpcb, tpch and jsonb", name);
             return NULL;
         }
     }
-    cli_usage_error(PROGRAM, "there is no workload \"%s\", only kv, bank, tpcb and tpch", name);
+    cli_usage_error(PROGRAM, "there is no workload \"%s\", only kv, bank, tpcb, tpch and jsonb",
+                    name);
     return NULL;
 }
 

@@ -71,7 +71,8 @@ struct workload {
     status (*check)(struct bench *b, PGconn *conn);
 };
 
-extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch;
+extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch,
+    workload_jsonb;
 
 /* NULL after a line on stderr when there is none, or none yet. */
 const struct workload *workload_find(const char *name);
