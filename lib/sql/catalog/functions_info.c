@@ -253,27 +253,6 @@ FN(current_schemas)
     return array_build(call->arena, type_by_oid(OID_NAME), names, NULL, count, &out->s);
 }
 
-/* ---- encodings ---- */
-
-enum { ENCODING_UTF8 = 6 };
-
-FN(pg_encoding_to_char)
-{
-    out->s = args[0].i == ENCODING_UTF8 ? SLICE_LIT("UTF8")
-             : args[0].i == 0           ? SLICE_LIT("SQL_ASCII")
-                                        : SLICE_LIT("");
-    return STATUS_OK;
-}
-
-FN(pg_char_to_encoding)
-{
-    bool utf8 =
-        args[0].s.size >= 4 && args[0].s.size <= 5 && strncasecmp(args[0].s.data, "utf", 3) == 0;
-
-    out->i = utf8 ? ENCODING_UTF8 : -1;
-    return STATUS_OK;
-}
-
 /* ---- sequences ---- */
 
 FN(nextval)
