@@ -12,6 +12,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/virtual.h"
 #include "sql/catalog/encode_access.h"
+#include "sql/catalog/encode_groups.h"
 #include "sql/catalog/encode_query.h"
 
 enum { FORMAT_CURRENT = 1, DESCRIPTOR_VERSION_FIELD = 3 };
@@ -346,6 +347,7 @@ static Linera__Catalog__Statistics *encode_statistics(struct arena              
     Linera__Catalog__Statistics *m = arena_alloc(a, sizeof *m);
 
     linera__catalog__statistics__init(m);
+    encode_groups(a, d, m);
     m->rows = d->rows;
     m->n_columns = d->column_count;
     m->columns = arena_zalloc(a, d->column_count, sizeof(Linera__Catalog__ColumnStatistics *));
@@ -530,6 +532,7 @@ static void decode_statistics(struct arena *a, const Linera__Catalog__Statistics
                               struct table_statistics *d)
 {
     d->rows = m->rows >= 0 ? m->rows : 0; /* no NaN either */
+    decode_groups(a, m, d);
     d->columns = arena_zalloc(a, m->n_columns, sizeof *d->columns);
     for (size_t i = 0; i < m->n_columns; i++) {
         const Linera__Catalog__ColumnStatistics *from = m->columns[i];
