@@ -767,6 +767,18 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
     return best;
 }
 
+/* Estimates know little of the operators that an inverted index serves, and expect many rows. Below a
+ * LIMIT, a scan of the table would then seem to end at once. */
+static void agree_on_rows(struct path_set *s)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        const struct plan_node *n = s->paths[i];
+
+        for (size_t k = 0; index_is_inverted(n->scan.index->desc) && k < s->count; k++)
+            s->paths[k]->rows = MIN(s->paths[k]->rows, n->rows);
+    }
+}
+
 static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
 {
     for (size_t i = 0; i < r->layout->index_count; i++)
@@ -777,6 +789,7 @@ static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
         if (n != NULL)
             path_add(lv, out, n);
     }
+    agree_on_rows(out);
     if (lv->extremes.count > 0)
         add_extremes_path(lv, r, out);
 }
