@@ -1,10 +1,14 @@
 /* Equal values have equal keys and hashes, and the order of keys is the order of
  * values, for all pairs of a corpus; keys, rows and binary forms give their values back. */
-#include "sql/types/ops.h"
+#include "sql/types/bits.h"
+#include "sql/types/counter.h"
+#include "sql/types/network.h"
+#include "sql/types/range.h"
 #include "sql/types/type.h"
 #include "tests/common/test.h"
 
 enum { CORPUS_MAX = 40 };
+enum { OID_MONEY = 790, OID_NUMRANGE = 3906, OID_INT4MULTIRANGE = 4451 };
 
 /* In PostgreSQL's order; "=" in front: equal to the one before. */
 static const struct corpus {
@@ -56,6 +60,22 @@ static const struct corpus {
       "Infinity",
       "NaN"}},
     {OID_TEXT, {"", " ", "A", "a", "a ", "a  ", "aa", "ab", "b", "z", "é", "日", "😀"}},
+    {OID_INET,
+     {"0.0.0.0/0", "255.0.0.0/0", "0.0.0.0/1", "0.0.0.0", "10.0.0.0/8", "10.9.9.9/8", "10.0.0.0/9",
+      "10.0.0.1", "=10.0.0.1/32", "10.128.0.0/9", "::/0", "::", "::1", "=0:0::0.0.0.1",
+      "ff00::/8"}},
+    {OID_MACADDR, {"0:0:0:0:0:0", "0:0:0:0:0:1", "=000000000001", "80:0:0:0:0:0"}},
+    {OID_VARBIT,
+     {"", "0", "00", "00000000", "=x00", "000000000", "000000001", "01", "1", "10", "11111111",
+      "111111110"}},
+    {OID_MONEY, {"-92233720368547758.08", "(1)", "=-$1.00", "0", "0.005", "=0.01", "1,000"}},
+    {OID_PG_LSN, {"0/0", "0/FFFFFFFF", "1/0", "80000000/0", "FFFFFFFF/FFFFFFFF"}},
+    {OID_NUMRANGE,
+     {"empty", "=[1,1)", "(,1)", "(,1]", "(,)", "[1,1]", "[1,2)", "=[1.0,2.00)", "[1,2]", "[1,)",
+      "(1,2)", "[2,NaN]"}},
+    {OID_INT4MULTIRANGE,
+     {"{}", "={empty}", "{(,0)}", "{[1,2)}", "={(0,1]}", "{[1,2),[3,4)}", "{[1,2),[3,)}", "{[1,3)}",
+      "={[2,3),[1,2)}", "{[2,3)}"}},
     {OID_NAME, {"", "A", "a", "b"}},
     {OID_BPCHAR, {"", "=   ", "A", "a", "=a  ", "aa", "=aa ", "b"}},
     {OID_BYTEA, {"", "\\x00", "\\x0000", "\\x0001", "\\x01", "\\x61", "=a", "\\xff", "\\xffff"}},
@@ -155,7 +175,7 @@ static void check_key(const struct type *t, const struct value *v)
 
     assert_st_ok(t->key_decode(arena, &key, &back));
     assert_int_equal(key.size, 0);
-    if (is_array(t)) {
+    if (is_array(t) || t->subtype_oid != 0) {
         assert_false(v->exact);
         return;
     }

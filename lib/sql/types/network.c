@@ -1,11 +1,23 @@
 #include "sql/types/network.h"
 
 #include "sql/types/reader.h"
+#include "sql/types/string.h"
 
 enum { GROUPS = INET_V6_SIZE / 2 };          /* of an IPv6 address, 16 bits each */
 enum { WIRE_FAMILY_V4 = 2, WIRE_FAMILY_V6 }; /* in the binary form */
 
 /* ---- values ---- */
+
+#define KEY_DECODE(p)                                                                              \
+    status p##_key_decode(struct arena *a, slice *key, datum *out)                                 \
+    {                                                                                              \
+        TRY_RETURN(text_key_decode(a, key, out));                                                  \
+        return p##_is_sound(out->s) ? STATUS_OK : key_corrupt(#p);                                 \
+    }
+
+KEY_DECODE(inet)
+KEY_DECODE(macaddr)
+KEY_DECODE(macaddr8)
 
 bool inet_is_sound(slice v)
 {

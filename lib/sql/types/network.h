@@ -42,13 +42,21 @@ datum       macaddr_widen(struct arena *a, slice six);
 
 TYPE_IO_DECLARE(inet);    /* cidr too */
 TYPE_IO_DECLARE(macaddr); /* macaddr8 too */
-bool inet_is_sound(slice v);
-bool macaddr_is_sound(slice v);
-bool macaddr8_is_sound(slice v);
 
-#define OPS_inet     TYPE_IO(inet), TYPE_ORDER(text), .is_sound = inet_is_sound
+#define NETWORK_DECLARE(p)                                                                         \
+    bool   p##_is_sound(slice v);                                                                  \
+    status p##_key_decode(struct arena *a, slice *key, datum *out)
+#define NETWORK_ORDER(p)                                                                           \
+    .compare = text_compare, .hash = text_hash, .key_encode = text_key_encode,                     \
+    .key_decode = p##_key_decode, .is_sound = p##_is_sound
+
+NETWORK_DECLARE(inet);
+NETWORK_DECLARE(macaddr);
+NETWORK_DECLARE(macaddr8);
+
+#define OPS_inet     TYPE_IO(inet), NETWORK_ORDER(inet)
 #define OPS_cidr     OPS_inet
-#define OPS_macaddr  TYPE_IO(macaddr), TYPE_ORDER(text), .is_sound = macaddr_is_sound
-#define OPS_macaddr8 TYPE_IO(macaddr), TYPE_ORDER(text), .is_sound = macaddr8_is_sound
+#define OPS_macaddr  TYPE_IO(macaddr), NETWORK_ORDER(macaddr)
+#define OPS_macaddr8 TYPE_IO(macaddr), NETWORK_ORDER(macaddr8)
 
 #endif
