@@ -28,3 +28,4 @@ select s, pg_snapshot_xmin(s), pg_snapshot_xmax(s), array(select pg_snapshot_xip
   txid_visible_in_snapshot(15, s::text::txid_snapshot) from unnest(array['12:13:', '12:18:12,14,14,16', '20:9223372036854775809:']::pg_snapshot[]) s;
 select '13:12:'::pg_snapshot;
 select '12:16:14,13'::txid_snapshot;
+select to_regprocedure('abs(numeric)'), to_regprocedure('abs(text)'), to_regoperator('+(int4,int4)'), to_regoper('||/'), to_regcollation('"C"');
