@@ -1,6 +1,7 @@
 /* SQL functions that tell of the node and of the session's transaction. */
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
+#include "sql/types/counter.h"
 #include "sql/types/network.h"
 
 status session_of_call(const struct fn_call *call, struct sql_session **out)
@@ -26,6 +27,8 @@ FN(pg_current_xact_id)
     if (call->context->txn == NULL)
         return status_new(ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
     out->i = (int64_t)(txn_id(call->context->txn) & INT64_MAX);
+    if (call->result_type == OID_XID8)
+        *out = counter_pack((uint64_t)out->i);
     return STATUS_OK;
 }
 
