@@ -106,6 +106,21 @@ end_of_background() {
     [ "$(q 'select (select sum(abalance) from pgbench_accounts) = (select sum(delta) from pgbench_history)')" = t ]
 }
 
+@test "jsonb: each action gets the answers that the documents imply, and a wrong one is found" {
+    node
+    linera-bench init jsonb --documents 205
+    [ "$(q 'select distinct length(doc::text) from bench_jsonb')" = 1024 ]
+    for action in update contains extract; do
+        run_json jsonb --action $action --operations 40
+        [ "$status" -eq 0 ]
+        [ "$(total count)" -eq 40 ]
+    done
+    [ "$(q "select count(*) from bench_jsonb where doc['visits'] <> '0'")" -gt 20 ]
+    q "update bench_jsonb set doc['address']['zip'] = '0' where id = 7"
+    run_json jsonb --action extract --operations 1
+    [ "$status" -eq 5 ]
+}
+
 @test "pgbench runs on what init tpcb has made" {
     node
     linera-bench init tpcb
