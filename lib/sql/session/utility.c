@@ -12,6 +12,7 @@
 #include "sql/ddl/temporary.h"
 #include "sql/exec/eval.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/set_constraints.h"
 #include "sql/types/type.h"
 
 /* ---- rows made here ---- */
@@ -487,6 +488,9 @@ status utility_run(struct sql_session *s, const PgQuery__Node *node, slice text,
         return STATUS_OK;
     case PG_QUERY__NODE__NODE_DISCARD_STMT:
         return discard(s, node->discard_stmt, tag);
+    case PG_QUERY__NODE__NODE_CONSTRAINTS_SET_STMT:
+        *tag = "SET CONSTRAINTS";
+        return set_constraints(s, node->constraints_set_stmt);
     case PG_QUERY__NODE__NODE_VACUUM_STMT:
         return maintenance_vacuum(s, node->vacuum_stmt, tag);
     case PG_QUERY__NODE__NODE_LOCK_STMT:
