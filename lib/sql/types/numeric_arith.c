@@ -290,18 +290,63 @@ static status division_by_zero(void)
 
 /* Sixteen significant digits, judged by the first groups of four, and no less than the operands
  * have. */
+static int scale_for_groups(int wx, int fx, int wy, int fy, int operand_scale)
+{
+    int weight = wx - wy - (fx <= fy);
+
+    return MIN(MAX(NUMERIC_SIGNIFICANT_DIGITS - weight * 4, operand_scale),
+               NUMERIC_DISPLAY_SCALE_MAX);
+}
+
 static int quotient_scale(const struct num *x, const struct num *y)
 {
-    int wx, wy, fx, fy, weight, scale;
+    int wx, wy, fx, fy;
 
     num_first_group(x, &wx, &fx);
     num_first_group(y, &wy, &fy);
-    weight = wx - wy;
-    if (fx <= fy)
-        weight--;
-    scale = NUMERIC_SIGNIFICANT_DIGITS - weight * 4;
-    scale = MAX(MAX(scale, x->scale), MAX(y->scale, 0));
-    return MIN(scale, NUMERIC_DISPLAY_SCALE_MAX);
+    return scale_for_groups(wx, fx, wy, fy, MAX(MAX(x->scale, y->scale), 0));
+}
+
+/* num_first_group() of m * 10^-scale, for m > 0. */
+static void small_first_group(uint64_t m, unsigned scale, int *weight, int *first)
+{
+    uint64_t low = 1; /* the digits below it are a last group that is not whole */
+
+    for (unsigned i = 0; i < scale % 4; i++)
+        low *= 10;
+    *weight = -(int)(scale / 4);
+    if (m < low) {
+        --*weight;
+        *first = (int)(m * (10000 / low));
+        return;
+    }
+    for (m /= low; m >= 10000; m /= 10000)
+        ++*weight;
+    *first = (int)m;
+}
+
+/* The quotient in machine words; false where that is not enough. */
+static bool divide_small(struct arena *a, slice x, slice y, slice *out)
+{
+    int128_t vx, vy, quotient;
+    unsigned sx, sy;
+    int      wx, wy, fx, fy, scale, shift;
+    uint64_t mx, my;
+
+    if (!numeric_is_small(x, &vx, &sx) || !numeric_is_small(y, &vy, &sy) || vx == 0 || vy == 0)
+        return false;
+    mx = (uint64_t)(vx < 0 ? -vx : vx);
+    my = (uint64_t)(vy < 0 ? -vy : vy);
+    small_first_group(mx, sx, &wx, &fx);
+    small_first_group(my, sy, &wy, &fy);
+    scale = scale_for_groups(wx, fx, wy, fy, (int)MAX(sx, sy));
+    shift = scale + (int)sy - (int)sx;
+    if (shift < 0 || shift > 36 ||
+        __builtin_mul_overflow(scale_up(2, (unsigned)shift), (int128_t)mx, &quotient))
+        return false;
+    quotient = (quotient / my + 1) / 2; /* twice the quotient, so that halves round up */
+    *out = numeric_from_scaled(a, (vx < 0) != (vy < 0) ? -quotient : quotient, (unsigned)scale);
+    return true;
 }
 
 /* Quotients with NaN, an infinity or a zero divisor; *done tells whether this was one. */
@@ -347,7 +392,7 @@ static void divide_to_scale(struct num *x, struct num *y, int scale, enum numeri
     x->scale = scale;
 }
 
-status numeric_div(struct arena *a, slice x, slice y, slice *out)
+static status divide_big(struct arena *a, slice x, slice y, slice *out)
 {
     struct num nx SCOPED(num), ny SCOPED(num);
     bool done;
@@ -359,6 +404,11 @@ status numeric_div(struct arena *a, slice x, slice y, slice *out)
         return STATUS_OK;
     divide_to_scale(&nx, &ny, quotient_scale(&nx, &ny), NUMERIC_ROUND);
     return num_pack(a, &nx, out);
+}
+
+status numeric_div(struct arena *a, slice x, slice y, slice *out)
+{
+    return divide_small(a, x, y, out) ? STATUS_OK : divide_big(a, x, y, out);
 }
 
 status numeric_div_trunc(struct arena *a, slice x, slice y, slice *out)
