@@ -6,22 +6,30 @@
 #include "base/list.h"
 #include "sql/exec/spill.h"
 
-/* A full page's arena has taken 2 + 4 + 8 + 16 KiB, and its tape about one block. */
-enum { PAGE_BYTES = 24 << 10, RECENT_COUNT = 4 };
+/* A page has this many bytes of datums, and about as many of what they point to at the most. */
+enum { PAGE_BYTES = 15 << 10, RECENT_COUNT = 4 };
+
+/* On its tape a page is one row of these. */
+enum { PART_VALUES, PART_NULLS, PART_SLICES, PART_COUNT };
 
 struct page {
     int64_t            first;
-    size_t             count, capacity, bytes;
-    struct arena      *arena; /* NULL: the rows are on the tape alone */
-    struct kept_row   *rows;
-    struct spill_tape *tape; /* NULL: never written */
-    struct list        link; /* in `resident` */
+    size_t             count, capacity; /* rows */
+    size_t             slice_bytes;
+    datum             *values; /* row by row; NULL: the page is on its tape alone */
+    bool              *nulls;
+    struct arena      *arena; /* of slices; NULL: no column has any */
+    struct spill_tape *tape;  /* NULL: never written */
+    struct list        link;  /* in `resident` */
 };
 
 struct row_store {
     struct op              *op;
     struct heap            *heap;
     const struct row_shape *shape;
+    struct row_shape        page_shape;
+    bool                    has_slices;
+    struct arena           *scratch; /* a page on its way to the tape or from it */
     size_t                  resident_min;
     struct page           **pages; /* [head, end) are in use; the last one takes new rows */
     size_t                  head, end, capacity;
@@ -39,53 +47,119 @@ struct row_store *row_store_new(struct op *op, const struct row_shape *shape, si
     s->heap = arena_heap(op->arena);
     s->shape = shape;
     s->resident_min = readers + 2;
+    s->scratch = arena_new(s->heap, &op->x->account);
+    row_shape_from_types(op->x, (uint32_t[]){OID_BYTEA, OID_BYTEA, OID_BYTEA}, PART_COUNT,
+                         &s->page_shape);
+    for (size_t i = 0; i < shape->count; i++)
+        s->has_slices |= shape->is_slice[i];
     list_init(&s->resident);
     return s;
 }
 
 /* ---- pages in memory ---- */
 
+static size_t array_bytes(const struct row_store *s, const struct page *p)
+{
+    return p->capacity * s->shape->count * (sizeof(datum) + sizeof(bool));
+}
+
+static size_t page_bytes(const struct row_store *s, const struct page *p)
+{
+    return array_bytes(s, p) + (p->arena != NULL ? arena_size(p->arena) : 0);
+}
+
 static void page_enter(struct row_store *s, struct page *p)
 {
-    p->arena = arena_new(s->heap, &s->op->x->account);
-    p->rows = arena_alloc(p->arena, p->capacity * sizeof *p->rows);
+    mem_account_charge(&s->op->x->account, array_bytes(s, p));
+    p->values = heap_must_alloc(s->heap, 1, array_bytes(s, p));
+    p->nulls = (bool *)(p->values + p->capacity * s->shape->count);
+    p->arena = s->has_slices ? arena_new(s->heap, &s->op->x->account) : NULL;
     list_push_front(&s->resident, &p->link);
     s->resident_count++;
-    s->resident_bytes += arena_size(p->arena);
+    s->resident_bytes += page_bytes(s, p);
 }
 
 static void page_leave(struct row_store *s, struct page *p)
 {
-    if (p->arena == NULL)
+    if (p->values == NULL)
         return;
     list_remove(&p->link);
     s->resident_count--;
-    s->resident_bytes -= arena_size(p->arena);
+    s->resident_bytes -= page_bytes(s, p);
+    mem_account_release(&s->op->x->account, array_bytes(s, p));
+    heap_free(p->values);
     arena_free(p->arena);
-    p->arena = NULL;
+    p->values = NULL;
+}
+
+static status page_copy(struct row_store *s, struct page *p, slice from, slice *out)
+{
+    size_t before = arena_size(p->arena);
+    status st = arena_try_copy(p->arena, from, out);
+
+    s->resident_bytes += arena_size(p->arena) - before;
+    return st;
 }
 
 static void page_touch(struct row_store *s, struct page *p)
 {
+    if (s->resident.next == &p->link)
+        return;
     list_remove(&p->link);
     list_push_front(&s->resident, &p->link);
 }
 
+/* Without addresses and unused bytes: the same run must write the same file. */
+static datum stored_form(const struct row_shape *shape, size_t column, datum v)
+{
+    datum out = {.uuid = {0}};
+
+    if (shape->is_slice[column])
+        out.s.size = v.s.size;
+    else if (shape->types[column]->datum_kind == DATUM_BOOL)
+        out.b = v.b;
+    else if (shape->types[column]->datum_kind <= DATUM_FLOAT)
+        out.i = v.i;
+    else
+        out = v;
+    return out;
+}
+
+/* Leaves the page's values of no use. */
 static status page_write(struct row_store *s, struct page *p)
 {
+    size_t width = s->shape->count, cells = p->count * width, at = 0;
+    datum  parts[PART_COUNT];
+    char  *slices;
+
     if (s->file == NULL)
         TRY_RETURN(spill_open(s->op, &s->file));
-    p->tape = spill_tape_new(s->file, s->shape);
-    for (size_t i = 0; i < p->count; i++)
-        TRY_RETURN(spill_write(p->tape, 0, p->rows[i].values, p->rows[i].nulls));
-    p->capacity = p->count; /* a tape does not grow once it is finished */
+    arena_reset(s->scratch);
+    TRY_RETURN(arena_try_alloc(s->scratch, p->slice_bytes + 1, (void **)&slices));
+    for (size_t i = 0, column = 0; i < cells; i++, column = column + 1 < width ? column + 1 : 0) {
+        if (p->nulls[i]) {
+            p->values[i] = (datum){.uuid = {0}};
+            continue;
+        }
+        if (s->shape->is_slice[column]) {
+            memcpy(slices + at, p->values[i].s.data, p->values[i].s.size);
+            at += p->values[i].s.size;
+        }
+        p->values[i] = stored_form(s->shape, column, p->values[i]);
+    }
+    parts[PART_VALUES].s = slice_make(p->values, cells * sizeof(datum));
+    parts[PART_NULLS].s = slice_make(p->nulls, cells);
+    parts[PART_SLICES].s = slice_make(slices, at);
+    p->tape = spill_tape_new(s->file, &s->page_shape);
+    TRY_RETURN(spill_write(p->tape, 0, parts, (bool[PART_COUNT]){false}));
     return spill_finish(p->tape);
 }
 
+/* Room for one more page, and for the buffers of writing one. */
 static status make_room(struct row_store *s)
 {
     while (s->resident_count >= s->resident_min &&
-           spill_wanted(s->op, s->resident_bytes + 2 * PAGE_BYTES)) {
+           spill_wanted(s->op, s->resident_bytes + 8 * PAGE_BYTES)) {
         struct page *p = CONTAINER_OF(s->resident.prev, struct page, link);
 
         if (p->tape == NULL)
@@ -96,19 +170,43 @@ static status make_room(struct row_store *s)
     return mem_account_check(&s->op->x->account);
 }
 
+/* The slices come in the order of their datums, which have their sizes. */
+static status page_fill(struct row_store *s, struct page *p, const datum *parts)
+{
+    size_t cells = p->count * s->shape->count;
+    slice  slices = {0};
+
+    if (parts[PART_VALUES].s.size != cells * sizeof(datum) || parts[PART_NULLS].s.size != cells)
+        return status_new(ST_CORRUPT, "a temporary file is damaged");
+    memcpy(p->values, parts[PART_VALUES].s.data, cells * sizeof(datum));
+    memcpy(p->nulls, parts[PART_NULLS].s.data, cells);
+    if (s->has_slices)
+        TRY_RETURN(page_copy(s, p, parts[PART_SLICES].s, &slices));
+    for (size_t i = 0; s->has_slices && i < cells; i++) {
+        if (p->nulls[i] || !s->shape->is_slice[i % s->shape->count])
+            continue;
+        if (p->values[i].s.size > slices.size)
+            return status_new(ST_CORRUPT, "a temporary file is damaged");
+        p->values[i].s.data = slices.data;
+        slices = slice_from(slices, p->values[i].s.size);
+    }
+    return STATUS_OK;
+}
+
 static status page_read(struct row_store *s, struct page *p)
 {
     struct spill_reader *reader;
-    status               st = STATUS_OK;
+    struct kept_row      parts;
+    status               st;
 
     TRY_RETURN(make_room(s));
     TRY_RETURN(spill_read_open(p->tape, false, &reader));
-    page_enter(s, p);
-    s->resident_bytes -= arena_size(p->arena);
-    for (size_t i = 0; i < p->count && st_ok(st); i++)
-        st = spill_read(reader, p->arena, &p->rows[i], NULL);
-    s->resident_bytes += arena_size(p->arena);
+    arena_reset(s->scratch);
+    st = spill_read(reader, s->scratch, &parts, NULL);
     spill_read_close(reader);
+    TRY_RETURN(st);
+    page_enter(s, p);
+    st = page_fill(s, p, parts.values);
     if (!st_ok(st))
         page_leave(s, p);
     return st;
@@ -142,17 +240,13 @@ void row_store_free(struct row_store *s)
         return;
     row_store_reset(s);
     heap_free(s->pages);
+    arena_free(s->scratch);
 }
 
 void row_store_release(struct row_store *s, int64_t position)
 {
     while (s->head + 1 < s->end && s->pages[s->head + 1]->first <= position)
         drop_first_page(s);
-}
-
-static size_t row_bytes(const struct row_shape *shape)
-{
-    return (shape->count * (sizeof(datum) + sizeof(bool)) + 16) / 16 * 16 + sizeof(struct kept_row);
 }
 
 static status add_page(struct row_store *s)
@@ -167,7 +261,8 @@ static status add_page(struct row_store *s)
     }
     HEAP_GROW(s->heap, s->pages, s->end, s->capacity);
     s->pages[s->end++] = p = heap_must_alloc(s->heap, 1, sizeof *p);
-    *p = (struct page){.first = s->row_count, .capacity = PAGE_BYTES / row_bytes(s->shape) + 1};
+    *p = (struct page){.first = s->row_count,
+                       .capacity = PAGE_BYTES / sizeof(datum) / s->shape->count + 1};
     page_enter(s, p);
     return STATUS_OK;
 }
@@ -175,21 +270,28 @@ static status add_page(struct row_store *s)
 status row_store_add(struct row_store *s, const struct column *columns, size_t at)
 {
     struct page *p = s->end > 0 ? s->pages[s->end - 1] : NULL;
-    size_t       before;
+    size_t       width = s->shape->count;
+    datum       *values;
+    bool        *nulls;
 
-    if (p == NULL || p->count == p->capacity || p->bytes > PAGE_BYTES) {
+    if (p == NULL || p->count == p->capacity || p->slice_bytes > PAGE_BYTES || p->tape != NULL) {
         TRY_RETURN(add_page(s));
         p = s->pages[s->end - 1];
     }
     page_touch(s, p);
-    before = arena_size(p->arena);
-    p->rows[p->count++] = row_keep(p->arena, s->shape, columns, at);
+    values = p->values + p->count * width;
+    nulls = p->nulls + p->count * width;
+    for (size_t i = 0; i < width; i++) {
+        values[i] = columns[i].values[at];
+        nulls[i] = columns[i].nulls[at];
+        if (!s->shape->is_slice[i] || nulls[i])
+            continue;
+        TRY_RETURN(page_copy(s, p, values[i].s, &values[i].s));
+        p->slice_bytes += values[i].s.size;
+    }
+    p->count++;
     s->row_count++;
-    for (size_t i = 0; i < s->shape->count; i++)
-        if (s->shape->is_slice[i] && !columns[i].nulls[at])
-            p->bytes += columns[i].values[at].s.size;
-    s->resident_bytes += arena_size(p->arena) - before;
-    return p->bytes > PAGE_BYTES ? mem_account_check(&s->op->x->account) : STATUS_OK;
+    return STATUS_OK;
 }
 
 static bool page_has(const struct page *p, int64_t position)
@@ -220,11 +322,11 @@ static struct page *find_page(const struct row_store *s, int64_t position)
 status row_store_get(struct row_store *s, int64_t position, struct kept_row *out)
 {
     struct page *p = find_page(s, position);
+    size_t       cell = (size_t)(position - p->first) * s->shape->count;
 
-    if (p->arena == NULL)
+    if (p->values == NULL)
         TRY_RETURN(page_read(s, p));
-    else if (s->resident.next != &p->link)
-        page_touch(s, p);
-    *out = p->rows[position - p->first];
+    page_touch(s, p);
+    *out = (struct kept_row){p->values + cell, p->nulls + cell};
     return STATUS_OK;
 }

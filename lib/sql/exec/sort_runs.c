@@ -7,7 +7,7 @@
 
 /* Runs merged at a time: each has a block in memory. */
 enum { FAN_IN = 32 };
-enum { PREFIX_KEYS_MAX = 2 };
+enum { PREFIX_KEYS_MAX = 2, PREFETCH_ROWS = 12 };
 
 struct source { /* of a merge */
     struct spill_reader *reader;
@@ -83,8 +83,13 @@ status sort_runs_add(struct sort_runs *r, const struct kept_row *rows, size_t co
     struct spill_tape *t = spill_tape_new(r->file, r->shape);
 
     push_run(r, t);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        if (i + PREFETCH_ROWS < count) { /* sorted rows are scattered in memory */
+            __builtin_prefetch(rows[i + PREFETCH_ROWS].values);
+            __builtin_prefetch(rows[i + PREFETCH_ROWS].nulls);
+        }
         TRY_RETURN(spill_write(t, 0, rows[i].values, rows[i].nulls));
+    }
     return spill_finish(t);
 }
 

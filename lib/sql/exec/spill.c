@@ -12,7 +12,7 @@
 #include "storage/keyring.h"
 
 /* Large enough for the disk, small enough that a file of sixteen tapes fits a small work_mem. */
-enum { BLOCK_SIZE = 16 << 10, HELD_MIN = 64 << 10 };
+enum { BLOCK_SIZE = 16 << 10, HELD_MIN = 64 << 10, HEAD_SIZE = 12 };
 
 struct spill_file {
     struct op          *op;
@@ -36,8 +36,9 @@ struct spill_tape {
     uint64_t               *blocks; /* in order; the last may be full in part */
     size_t                  block_count, block_capacity;
     uint64_t                rows, bytes;
-    struct buf              row;    /* being written */
-    uint8_t                *buffer; /* of the last block; NULL: finished */
+    struct buf              row;      /* being written */
+    datum                  *gathered; /* for spill_write_row(): values, then nulls */
+    uint8_t                *buffer;   /* of the last block; NULL: finished */
     size_t                  used;
 };
 
@@ -138,19 +139,22 @@ static uint8_t *buffer_new(struct spill_file *f)
     return heap_must_alloc(f->heap, 1, BLOCK_SIZE);
 }
 
+static void tape_free(struct spill_tape *t)
+{
+    list_remove(&t->link);
+    buffer_free(t->f, &t->buffer);
+    buf_deinit(&t->row);
+    heap_free(t->gathered);
+    heap_free(t->blocks);
+    heap_free(t);
+}
+
 void spill_close(struct spill_file *f)
 {
     if (f == NULL)
         return;
-    while (!list_empty(&f->tapes)) {
-        struct spill_tape *t = CONTAINER_OF(f->tapes.next, struct spill_tape, link);
-
-        list_remove(&t->link);
-        buffer_free(f, &t->buffer);
-        buf_deinit(&t->row);
-        heap_free(t->blocks);
-        heap_free(t);
-    }
+    while (!list_empty(&f->tapes))
+        tape_free(CONTAINER_OF(f->tapes.next, struct spill_tape, link));
     f->c->temp.used -= f->block_count * BLOCK_SIZE;
     env_file_close(f->file);
     cipher_free(f->cipher);
@@ -268,69 +272,89 @@ static enum datum_kind kind_of(const struct row_shape *s, size_t column)
     return s->types[column] != NULL ? s->types[column]->datum_kind : DATUM_SLICE;
 }
 
-static void put_value(struct buf *b, enum datum_kind kind, datum v)
+static size_t value_size(enum datum_kind kind, datum v)
 {
     switch (kind) {
     case DATUM_BOOL:
-        buf_put_u8(b, v.b);
+        return 1;
+    case DATUM_INT:
+    case DATUM_FLOAT:
+        return 8;
+    case DATUM_INTERVAL:
+    case DATUM_UUID:
+        return sizeof v;
+    case DATUM_SLICE:
+        return 4 + v.s.size;
+    }
+    UNREACHABLE();
+}
+
+static uint8_t *put_value(uint8_t *at, enum datum_kind kind, datum v)
+{
+    switch (kind) {
+    case DATUM_BOOL:
+        *at = v.b;
         break;
     case DATUM_INT:
     case DATUM_FLOAT:
-        buf_append(b, &v, 8);
+        memcpy(at, &v, 8);
         break;
     case DATUM_INTERVAL:
     case DATUM_UUID:
-        buf_append(b, &v, sizeof v);
+        memcpy(at, &v, sizeof v);
         break;
     case DATUM_SLICE:
-        buf_put_u32le(b, (uint32_t)v.s.size);
-        buf_append_slice(b, v.s);
+        put_u32le(at, (uint32_t)v.s.size);
+        if (v.s.size > 0)
+            memcpy(at + 4, v.s.data, v.s.size);
         break;
     }
+    return at + value_size(kind, v);
 }
 
-/* Begin a row; its values follow. */
-static void begin_row(struct spill_tape *t, uint64_t tag)
-{
-    size_t bitmap = (t->shape->count + 7) / 8;
-
-    ASSERT(t->buffer != NULL || t->bytes % BLOCK_SIZE == 0); /* not finished */
-    buf_reset(&t->row);
-    buf_put_u32le(&t->row, 0);
-    buf_put_u64le(&t->row, tag);
-    memset(buf_reserve(&t->row, bitmap), 0, bitmap);
-    buf_advance(&t->row, bitmap);
-}
-
-static void add_value(struct spill_tape *t, size_t i, datum v, bool null)
-{
-    if (null)
-        t->row.data[12 + i / 8] |= (char)(1 << (i % 8));
-    else
-        put_value(&t->row, kind_of(t->shape, i), v);
-}
-
-static status end_row(struct spill_tape *t)
-{
-    put_u32le(t->row.data, (uint32_t)(t->row.size - 4));
-    t->rows++;
-    return append(t, buf_slice(&t->row));
-}
-
+/* A row that fits the open block is written there at once; others go through t->row. */
 status spill_write(struct spill_tape *t, uint64_t tag, const datum *values, const bool *nulls)
 {
-    begin_row(t, tag);
-    for (size_t i = 0; i < t->shape->count; i++)
-        add_value(t, i, values[i], nulls[i]);
-    return end_row(t);
+    size_t   count = t->shape->count, bitmap = (count + 7) / 8, size = HEAD_SIZE + bitmap;
+    uint8_t *start, *at;
+    bool     fits;
+
+    ASSERT(t->buffer != NULL || t->bytes % BLOCK_SIZE == 0); /* not finished */
+    for (size_t i = 0; i < count; i++)
+        size += nulls[i] ? 0 : value_size(kind_of(t->shape, i), values[i]);
+    fits = t->buffer != NULL && size < BLOCK_SIZE - t->used;
+    start = fits ? t->buffer + t->used : (uint8_t *)buf_reserve(&t->row, size);
+    put_u32le(start, (uint32_t)(size - 4));
+    put_u64le(start + 4, tag);
+    at = start + HEAD_SIZE + bitmap;
+    for (size_t i = 0; i < count; i++) {
+        uint8_t *bits = &start[HEAD_SIZE + i / 8];
+
+        *bits = (uint8_t)((i % 8 > 0 ? *bits : 0) | nulls[i] << i % 8);
+        if (!nulls[i])
+            at = put_value(at, kind_of(t->shape, i), values[i]);
+    }
+    t->rows++;
+    if (!fits)
+        return append(t, slice_make(start, size));
+    t->used += size;
+    t->bytes += size;
+    return STATUS_OK;
 }
 
 status spill_write_row(struct spill_tape *t, const struct column *columns, size_t row)
 {
-    begin_row(t, 0);
-    for (size_t i = 0; i < t->shape->count; i++)
-        add_value(t, i, columns[i].values[row], columns[i].nulls[row]);
-    return end_row(t);
+    size_t count = t->shape->count;
+    bool  *nulls;
+
+    if (t->gathered == NULL)
+        t->gathered = heap_must_alloc(t->f->heap, count + 1, sizeof(datum) + sizeof(bool));
+    nulls = (bool *)(t->gathered + count);
+    for (size_t i = 0; i < count; i++) {
+        t->gathered[i] = columns[i].values[row];
+        nulls[i] = columns[i].nulls[row];
+    }
+    return spill_write(t, 0, t->gathered, nulls);
 }
 
 status spill_finish(struct spill_tape *t)
@@ -349,11 +373,7 @@ void spill_tape_drop(struct spill_tape *t)
         if (t->blocks[i] != UINT64_MAX)
             block_unused(t->f, t->blocks[i]);
     }
-    list_remove(&t->link);
-    buffer_free(t->f, &t->buffer);
-    buf_deinit(&t->row);
-    heap_free(t->blocks);
-    heap_free(t);
+    tape_free(t);
 }
 
 uint64_t spill_tape_rows(const struct spill_tape *t)
@@ -473,7 +493,7 @@ static size_t take_value(const uint8_t *at, enum datum_kind kind, datum *out)
 status spill_read(struct spill_reader *r, struct arena *a, struct kept_row *out, uint64_t *tag)
 {
     size_t   count = r->t->shape->count;
-    uint8_t  head[12], *body;
+    uint8_t  head[HEAD_SIZE], *body;
     uint32_t size;
 
     if (r->at == r->t->bytes)
@@ -482,10 +502,10 @@ status spill_read(struct spill_reader *r, struct arena *a, struct kept_row *out,
     size = get_u32le(head) - 8;
     if (tag != NULL)
         *tag = get_u64le(head + 4);
-    body = arena_alloc(a, size + 1);
-    TRY_RETURN(take(r, body, size));
-    out->values = arena_alloc(a, count * (sizeof(datum) + sizeof(bool)) + 1);
+    out->values = arena_alloc(a, count * (sizeof(datum) + sizeof(bool)) + size + 1);
     out->nulls = (bool *)(out->values + count);
+    body = (uint8_t *)(out->nulls + count);
+    TRY_RETURN(take(r, body, size));
     for (size_t i = 0; i < count; i++)
         out->nulls[i] = (body[i / 8] >> (i % 8)) & 1;
     body += (count + 7) / 8;

@@ -12,8 +12,10 @@ struct window_call {
     struct frame            *frame;     /* NULL: the function has no use for it */
     struct window_aggregate *aggregate; /* NULL: it is none */
     struct eval             *args[ARGS_MAX];
-    int64_t                  buckets;     /* ntile(): 0 until a row of the partition says */
-    int64_t                  buckets_row; /* that row */
+    bool    has_fixed_step; /* lag(), lead(): the offset is the same for all rows */
+    int64_t step;           /* from the last row to its neighbour */
+    int64_t buckets;        /* ntile(): 0 until a row of the partition says */
+    int64_t buckets_row;    /* that row */
 };
 
 struct window_op {
@@ -38,6 +40,11 @@ static status frame_for(struct window_op *o, const struct expr *call, struct fra
     return frame_open(*out, &o->op, call);
 }
 
+static bool is_same_in_all_rows(const struct expr *e)
+{
+    return e->kind == EXPR_CONST || e->kind == EXPR_PARAM || e->kind == EXPR_OUTER;
+}
+
 static status open_call(struct window_op *o, struct window_call *c, const struct expr *e)
 {
     c->expr = e;
@@ -47,6 +54,7 @@ static status open_call(struct window_op *o, struct window_call *c, const struct
     if (e->window.fn->oid < FN_FIRST_VALUE)
         c->frame = NULL;
     ASSERT(e->window.arg_count <= ARGS_MAX);
+    c->has_fixed_step = e->window.arg_count < 2 || is_same_in_all_rows(e->window.args[1]);
     for (size_t i = 0; i < e->window.arg_count; i++)
         TRY_RETURN(eval_compile(&o->op.x->eval, e->window.args[i], &c->args[i]));
     return STATUS_OK;
@@ -151,13 +159,8 @@ static status ntile(struct window_op *o, struct window_call *c, struct result *o
     return STATUS_OK;
 }
 
-static int direction_of(const struct window_call *c)
-{
-    return c->expr->window.fn->oid < FN_LEAD ? -1 : 1;
-}
-
 /* lag() and lead() */
-static status neighbour(struct window_op *o, const struct window_call *c, struct result *out)
+static status neighbour(struct window_op *o, struct window_call *c, struct result *out)
 {
     struct window_rows *w = &o->rows;
     int64_t             at, end;
@@ -167,7 +170,8 @@ static status neighbour(struct window_op *o, const struct window_call *c, struct
         TRY_RETURN(argument_at(o, c, 1, w->current, out));
     if (out->is_null)
         return STATUS_OK;
-    at = w->current + direction_of(c) * out->value.i;
+    c->step = c->expr->window.fn->oid < FN_LEAD ? -out->value.i : out->value.i;
+    at = w->current + c->step;
     TRY_RETURN(window_rows_reach(w, at + 1, &end));
     if (at >= w->partition_start && at < end)
         return argument_at(o, c, 0, at, out);
@@ -236,7 +240,7 @@ static status compute(struct window_op *o, struct window_call *c, struct result 
 /* The first position that the call may read for this row or a later one. */
 static int64_t oldest_for(const struct window_rows *w, const struct window_call *c)
 {
-    const struct expr *e = c->expr, *offset;
+    const struct expr *e = c->expr;
 
     if (c->aggregate != NULL)
         return window_aggregate_oldest(c->aggregate, c->frame);
@@ -244,13 +248,7 @@ static int64_t oldest_for(const struct window_rows *w, const struct window_call 
         return c->frame->edges[FRAME_END] - 1;
     if (c->frame != NULL)
         return c->frame->parts[0].start;
-    if (e->window.fn->oid < FN_LAG || e->window.arg_count < 2)
-        return w->current;
-    offset = e->window.args[1];
-    if (offset->kind != EXPR_CONST)
-        return w->partition_start;
-    return offset->constant.is_null ? w->current
-                                    : w->current + direction_of(c) * offset->constant.value.i;
+    return c->has_fixed_step ? w->current + c->step : w->partition_start;
 }
 
 static void release_rows(struct window_op *o)

@@ -82,7 +82,7 @@ static status read_more(struct window_rows *w)
         size_t row = batch_live_row(w->input, w->input_at), shared = 0;
         bool   is_first = w->count == w->partition_start;
 
-        if (!is_first)
+        if (!is_first && n->window.key_count > 0)
             TRY_RETURN(shared_keys(w, row, &shared));
         w->partition_ended = !is_first && shared < n->window.partition_count;
         if (w->partition_ended)
