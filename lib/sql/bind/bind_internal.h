@@ -89,9 +89,10 @@ struct scope {
     struct query      *q;
     struct scope_item *items;
     size_t             item_count, item_capacity, table_capacity;
-    enum clause        clause;
-    bool lateral_active; /* binding a LATERAL item: the lateral_only ones are visible */
-    bool in_aggregate;
+    size_t first_rival; /* items before it are outside of a join with an alias: names may repeat */
+    enum clause clause;
+    bool        lateral_active; /* binding a LATERAL item: the lateral_only ones are visible */
+    bool        in_aggregate;
     const PgQuery__SelectStmt *select;       /* for its WINDOW clause; NULL: another statement */
     bool                       keep_unknown; /* the parent decides the type of bare literals */
     int                        visible_ctes; /* of q->ctes: those written so far */
@@ -412,6 +413,8 @@ void         query_shift_outer(struct query *q, int by);
 struct expr *expr_shift_levels(struct arena *a, const struct expr *e, int by);
 /* Does it hold a column of the query `levels` out (0: this one)? Any subquery inside counts. */
 bool         expr_has_columns(struct expr *e, int levels);
+/* Does a subquery in it read a WITH query of this level, or of one less than `levels` out? */
+bool         expr_reads_cte_within(struct expr *e, int levels);
 bool         expr_contains(struct expr *e, enum expr_kind kind);
 struct expr *expr_find(struct expr *e, enum expr_kind kind); /* the first such part; NULL: none */
 /* What was written, below the casts that the binder has put around it. */

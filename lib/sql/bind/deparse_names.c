@@ -329,7 +329,7 @@ void deparse_name_tables(const struct deparse *d, struct deparse_level *level)
     const struct query *q = level->q;
     struct naming       n = {.d = d, .q = q, .level = level};
 
-    if (q->is_conversion)
+    if (q->is_conversion && !d->planned)
         return;
     n.tables = ARENA_ARRAY(d->a, struct printed_table, q->table_count + 1);
     for (size_t i = 0; i < q->table_count; i++)

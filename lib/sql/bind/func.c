@@ -384,14 +384,28 @@ status place_aggregate(struct scope *s, struct expr *e)
 {
     struct lowest_level l = {.column = -1, .aggregate = -1};
     struct scope       *owner = s;
+    size_t              direct = aggregate_direct_count(e);
     int                 level;
 
-    expr_walk_children(e, lowest_level_child, &l);
+    for (size_t i = direct; i < e->aggregate.arg_count + e->aggregate.sort_arg_count; i++)
+        lowest_level_child(&e->aggregate.args[i], &l);
+    if (e->aggregate.filter != NULL)
+        lowest_level_child(&e->aggregate.filter, &l);
     level = is_lower(l.aggregate, l.column) ? l.aggregate : MAX(l.column, 0);
-    if (level == l.aggregate)
+    for (size_t i = 0; i < direct; i++)
+        lowest_level_child(&e->aggregate.args[i], &l);
+    if (is_lower(l.column, level))
+        return binder_at(s->b, e->location,
+                         status_new(ST_GROUPING_ERROR,
+                                    "outer-level aggregate cannot contain a "
+                                    "lower-level variable in its direct arguments"));
+    if (is_lower(l.aggregate, level + 1))
         return binder_at(
             s->b, l.nested->location,
             status_new(ST_GROUPING_ERROR, "aggregate function calls cannot be nested"));
+    if (level > 0 && expr_reads_cte_within(e, level))
+        return binder_unsupported(s->b, e->location,
+                                  "outer-level aggregate cannot use a nested CTE");
     for (int i = 0; i < level; i++)
         owner = owner->parent;
     if (!clause_allows_aggregates(owner->clause))

@@ -22,7 +22,7 @@ status scope_add_item(struct scope *s, int table)
 {
     const struct table_ref *t = s->q->tables[table];
 
-    for (size_t i = 0; has_name(t) && i < s->item_count; i++) {
+    for (size_t i = s->first_rival; has_name(t) && i < s->item_count; i++) {
         const struct table_ref *other = s->q->tables[s->items[i].table];
 
         if (s->items[i].name_visible && strcmp(other->alias, t->alias) == 0 &&

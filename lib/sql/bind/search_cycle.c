@@ -274,7 +274,7 @@ static status check_term(const PgQuery__SelectStmt *n, const char *side)
 {
     if (n->op == PG_QUERY__SET_OPERATION__SETOP_NONE)
         return STATUS_OK;
-    return status_new(ST_SYNTAX_ERROR,
+    return status_new(ST_FEATURE_NOT_SUPPORTED,
                       "with a SEARCH or CYCLE clause, the %s side of the UNION must be a SELECT",
                       side);
 }

@@ -275,6 +275,57 @@ bool expr_has_columns(struct expr *e, int levels)
     return h.found;
 }
 
+struct cte_search {
+    int  levels; /* how deep inside of the expression the walk is */
+    int  below;
+    bool found;
+};
+
+static bool reads_cte_child(struct expr **child, void *ctx);
+
+static bool reads_cte_in_query(struct expr **e, int levels, void *ctx)
+{
+    struct cte_search *search = ctx;
+    int                outer = search->levels;
+
+    search->levels = levels;
+    reads_cte_child(e, search);
+    search->levels = outer;
+    return true;
+}
+
+static void note_cte_refs(struct query *q, int levels, void *ctx)
+{
+    struct cte_search *search = ctx;
+
+    for (size_t i = 0; i < q->table_count; i++) {
+        int level = q->tables[i]->cte_levels_up - levels;
+
+        search->found |= q->tables[i]->kind == TABLE_REF_CTE && level >= 0 && level < search->below;
+    }
+}
+
+static bool reads_cte_child(struct expr **child, void *ctx)
+{
+    const struct cte_search *search = ctx;
+    struct walk              w = {.levels = search->levels + 1,
+                                  .visit = reads_cte_in_query,
+                                  .ctx = ctx,
+                                  .enter = note_cte_refs};
+
+    if ((*child)->kind == EXPR_SUBQUERY)
+        walk_query((*child)->subquery.query, &w);
+    return expr_walk_children(*child, reads_cte_child, ctx);
+}
+
+bool expr_reads_cte_within(struct expr *e, int levels)
+{
+    struct cte_search search = {.below = levels};
+
+    reads_cte_child(&e, &search);
+    return search.found;
+}
+
 struct find {
     enum expr_kind kind;
     struct expr   *found;

@@ -274,11 +274,40 @@ static bool may_look_up(const struct join_args *j)
     return j->kind != JOIN_FULL && __builtin_popcountll(j->right->rels) == 1 && !j->right_filtered;
 }
 
+/* What `r` takes from other relations than `left` is handed in by another loop. */
+static void hand_in_lateral(struct level *lv, const struct rel *r, uint64_t left,
+                            struct plan_node *loop)
+{
+    for (size_t i = 0; i < r->lateral_count; i++) {
+        if ((expr_rels(lv, r->lateral[i].expr) & ~left) != 0)
+            continue;
+        loop->join.param_slots[loop->join.param_count] = r->lateral[i].slot;
+        loop->join.param_values[loop->join.param_count++] =
+            plan_copy_expr(lv->p->a, r->lateral[i].expr);
+    }
+}
+
+/* Does each value that the right side takes come from the left side alone, or not at all? */
+static bool lateral_is_separable(const struct level *lv, const struct join_args *j)
+{
+    for (uint64_t rest = j->right->rels; rest != 0; rest &= rest - 1) {
+        const struct rel *r = &lv->rels[__builtin_ctzll(rest)];
+
+        for (size_t i = 0; i < r->lateral_count; i++) {
+            uint64_t rels = expr_rels(lv, r->lateral[i].expr);
+
+            if ((rels & j->left->rels) != 0 && (rels & ~j->left->rels) != 0)
+                return false;
+        }
+    }
+    return true;
+}
+
 static void add_lateral_loop(struct level *lv, const struct join_args *j, struct plan_node *outer,
                              struct path_set *out)
 {
-    struct rel       *r = &lv->rels[__builtin_ctzll(j->right->rels)];
     struct plan_node *inner = path_cheapest(j->right), *n = loop_node(lv, j, outer, inner);
+    size_t            count = 0;
 
     n->total = outer->total + outer->rows * inner->total + j->rows * COST_OPERATOR;
     n->join.condition = exprs_and(lv->p->a, &j->clauses);
@@ -286,13 +315,12 @@ static void add_lateral_loop(struct level *lv, const struct join_args *j, struct
         n->join.condition = plan_copy_expr(lv->p->a, n->join.condition);
     if (j->kind == JOIN_LEFT && n->join.condition != NULL)
         n->order_count = 0; /* rows without a match come behind the others of their batch */
-    n->join.param_count = r->lateral_count;
-    n->join.param_slots = ARENA_ARRAY(lv->p->a, int, r->lateral_count);
-    n->join.param_values = ARENA_ARRAY(lv->p->a, struct expr *, r->lateral_count);
-    for (size_t i = 0; i < r->lateral_count; i++) {
-        n->join.param_slots[i] = r->lateral[i].slot;
-        n->join.param_values[i] = plan_copy_expr(lv->p->a, r->lateral[i].expr);
-    }
+    for (uint64_t rest = j->right->rels; rest != 0; rest &= rest - 1)
+        count += lv->rels[__builtin_ctzll(rest)].lateral_count;
+    n->join.param_slots = ARENA_ARRAY(lv->p->a, int, count);
+    n->join.param_values = ARENA_ARRAY(lv->p->a, struct expr *, count);
+    for (uint64_t rest = j->right->rels; rest != 0; rest &= rest - 1)
+        hand_in_lateral(lv, &lv->rels[__builtin_ctzll(rest)], j->left->rels, n);
     path_add(lv, out, n);
 }
 
@@ -456,7 +484,7 @@ void add_joins(struct level *lv, struct join_args *j, struct path_set *out)
         return; /* the other way round only */
     for (size_t i = 0; i < j->left->count; i++) {
         if ((needs & j->left->rels) != 0) {
-            if (__builtin_popcountll(j->right->rels) == 1)
+            if (j->kind != JOIN_FULL && lateral_is_separable(lv, j))
                 add_lateral_loop(lv, j, j->left->paths[i], out);
             continue;
         }

@@ -25,13 +25,9 @@ static struct expr *note_read(struct expr *e, int depth, void *ctx)
     return e;
 }
 
-/* Set operations and DISTINCT look at all columns. */
 static bool may_drop_columns(const struct table_ref *t)
 {
-    const struct query *sub = t->kind == TABLE_REF_SUBQUERY ? t->query : NULL;
-
-    return sub != NULL && sub->kind == QUERY_SELECT && sub->set_op == NULL && !sub->distinct &&
-           sub->distinct_on_count == 0;
+    return t->kind == TABLE_REF_SUBQUERY && t->query != NULL;
 }
 
 static bool is_key(const struct query *q, size_t target)
@@ -47,18 +43,39 @@ static bool is_key(const struct query *q, size_t target)
     return false;
 }
 
-/* Plain columns stay where they let the subquery be pulled up; a LATERAL one never is. */
-static void drop_unread(struct arena *a, const struct table_ref *ref, const bool *read)
-{
-    struct query *q = ref->query;
-    size_t        visible = 0;
+static void drop_unread(struct arena *a, struct query *q, const bool *read, bool keeps_columns);
 
+/* Only UNION ALL does not look at the columns of its operands. */
+static void drop_in_operands(struct arena *a, const struct set_op *op, const bool *read)
+{
+    if (op == NULL || op->kind != SET_OP_UNION || !op->all)
+        return;
+    drop_in_operands(a, op->left_op, read);
+    drop_in_operands(a, op->right_op, read);
+    if (op->left_query != NULL)
+        drop_unread(a, op->left_query, read, false);
+    if (op->right_query != NULL)
+        drop_unread(a, op->right_query, read, false);
+}
+
+/* `keeps_columns`: plain columns stay, since they let the subquery be pulled up. */
+static void drop_unread(struct arena *a, struct query *q, const bool *read, bool keeps_columns)
+{
+    size_t visible = 0;
+
+    if (q->kind != QUERY_SELECT || q->distinct || q->distinct_on_count > 0)
+        return;
+    if (q->set_op != NULL) {
+        if (q->sort_count == 0)
+            drop_in_operands(a, q->set_op, read);
+        return;
+    }
     for (size_t i = 0; i < q->target_count; i++) {
         struct target *t = &q->targets[i];
         struct expr   *null;
 
         if (t->hidden || read[visible++] || t->expr->kind == EXPR_CONST ||
-            (t->expr->kind == EXPR_COLUMN && !ref->lateral) || is_key(q, i) ||
+            (t->expr->kind == EXPR_COLUMN && keeps_columns) || is_key(q, i) ||
             expr_has_kind(t->expr, EXPR_SET_CALL) || expr_calls_volatile(t->expr))
             continue;
         null = expr_null(a, t->expr->type, t->expr->location);
@@ -87,7 +104,7 @@ void drop_unread_columns(struct level *lv)
     query_map_columns(q, 0, note_read, &u);
     for (size_t i = 0; i < q->table_count; i++) {
         if (u.read[i] != NULL)
-            drop_unread(lv->p->a, q->tables[i], u.read[i]);
+            drop_unread(lv->p->a, q->tables[i]->query, u.read[i], !q->tables[i]->lateral);
     }
 }
 

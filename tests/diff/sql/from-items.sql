@@ -51,3 +51,15 @@ with recursive r (n) as (select 1 union all select 2 from r) cycle n set n using
 with recursive r (n) as (select 1 union all select n from r) cycle n set c using c select * from r;
 with recursive r (n) as (select 1 union all select n from r) cycle n set c to true default 5 using p select * from r;
 with recursive r (n) as (select 1 union all select n from (select n from r) i) cycle n set c using p select * from r;
+
+-- LATERAL into a join, and names that a join's alias hides.
+select * from edge o, edge x left join lateral (select o.a + x.b as z from edge y where y.a = o.b) s on x.a < s.z;
+select * from edge o left join (edge x join lateral (select o.a * x.b as z) s on s.z > 3) on x.a = o.b;
+select * from edge o, edge p, (edge x full join lateral (select o.a + p.b as z) s on s.z = x.a) where o.a = 1;
+select * from edge x join (edge x cross join edge y (c, d)) j on x.a = j.c;
+select x, count(*) from (values ('1'::xid), ('2'), ('1')) v (x) group by x;
+insert into sampled values (0);
+
+-- What nobody reads of a UNION ALL is not computed.
+select a from (select a, 1 / (b - b) as c from edge union all (select b, a from edge union all select 7, 1 / (a - a) from edge)) u;
+select a from ((select a, b from edge union select a, a from edge) union all select distinct a, b from edge) u;

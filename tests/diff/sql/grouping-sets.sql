@@ -46,3 +46,6 @@ select rank(1, 2) within group (order by a) from s;
 select rank(c) within group (order by a) from s;
 select rank('x'::text) within group (order by a) from s;
 select rank(1) within group (order by a) over () from s;
+select (select rank(o.a) within group (order by i.c) from s i) from s o where id < 4;
+select (select rank(i.a) within group (order by o.c) from s i group by a) from s o;
+select (with c as (select 1) select count((select o.a from c))) from s o;
