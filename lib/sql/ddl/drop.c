@@ -260,13 +260,14 @@ static bool constraint_uses(const struct constraint_desc *c, int16_t column)
     return false;
 }
 
-static bool index_has_constraint(const struct table_desc *t, uint32_t index_oid)
+/* The constraint that owns the index; 0: none. */
+static uint32_t constraint_of_index(const struct table_desc *t, uint32_t index_oid)
 {
     for (size_t i = 0; i < t->constraint_count; i++)
         if (t->constraints[i].index_oid == index_oid &&
-            t->constraints[i].kind != CONSTRAINT_FOREIGN)
-            return true;
-    return false;
+            constraint_owns_index(t->constraints[i].kind))
+            return t->constraints[i].oid;
+    return 0;
 }
 
 static status column_dependents(struct drop *p, const struct table_desc *t, int16_t column,
@@ -279,11 +280,14 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
         if (constraint_uses(&t->constraints[i], column))
             TRY_RETURN(add_item(p, DROP_CONSTRAINT, t->oid, t->constraints[i].oid, true, at));
     for (size_t i = 0; i < t->index_count; i++) {
-        if (t->indexes[i].oid == 0 || index_has_constraint(t, t->indexes[i].oid))
+        uint32_t owner = constraint_of_index(t, t->indexes[i].oid);
+
+        if (t->indexes[i].oid == 0)
             continue;
         TRY_RETURN(index_uses(p->d, t, &t->indexes[i], column, &uses));
         if (uses)
-            TRY_RETURN(add_item(p, DROP_INDEX, t->oid, t->indexes[i].oid, true, at));
+            TRY_RETURN(add_item(p, owner != 0 ? DROP_CONSTRAINT : DROP_INDEX, t->oid,
+                                owner != 0 ? owner : t->indexes[i].oid, true, at));
     }
     TRY_RETURN(add_generated(p, t, column, at));
     if (t->columns[column - 1].sequence_oid != 0)
@@ -443,7 +447,7 @@ static status refuse_by_kind(struct drop *p, const struct drop_item *item)
 
     if (item->kind == DROP_RELATION && t != NULL && t->kind == RELATION_SEQUENCE)
         return refuse_identity_sequence(p, t);
-    if (item->kind == DROP_INDEX && t != NULL && index_has_constraint(t, item->sub)) {
+    if (item->kind == DROP_INDEX && t != NULL && constraint_of_index(t, item->sub) != 0) {
         const char *name = index_name(t, item->sub), *table = ddl_relation_name(p->d, t);
 
         return status_hint(

@@ -72,7 +72,7 @@ static status drop_constraint(const struct ddl *d, uint32_t table, uint32_t oid)
     if (c.kind == CONSTRAINT_FOREIGN)
         TRY_RETURN(foreign_key_unlink(d, t, c.ref_table_oid, c.oid));
     TRY_RETURN(catalog_put_table(d->v, t));
-    if (c.kind == CONSTRAINT_PRIMARY || c.kind == CONSTRAINT_UNIQUE)
+    if (constraint_owns_index(c.kind))
         return drop_index(d, table, c.index_oid);
     return STATUS_OK;
 }

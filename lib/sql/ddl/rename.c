@@ -212,8 +212,7 @@ static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *
     if (at < 0)
         return status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" for table \"%s\" does not exist",
                           s->subname, t->name);
-    if (t->constraints[at].kind == CONSTRAINT_PRIMARY ||
-        t->constraints[at].kind == CONSTRAINT_UNIQUE) {
+    if (constraint_owns_index(t->constraints[at].kind)) {
         TRY_RETURN(claim(d, t->schema_oid, s->newname));
         draft_index_by_oid(t, t->constraints[at].index_oid)->name = s->newname;
     }
