@@ -15,6 +15,8 @@ bool ddl_handles(const PgQuery__Node *node)
     switch (node->node_case) {
     case PG_QUERY__NODE__NODE_CREATE_STMT:
     case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
     case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
     case PG_QUERY__NODE__NODE_INDEX_STMT:
     case PG_QUERY__NODE__NODE_REINDEX_STMT:
@@ -96,6 +98,10 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_create_table_as(d, n->create_table_as_stmt);
     case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
         return ddl_refresh(d, n->refresh_mat_view_stmt);
+    case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
+        return ddl_create_statistics(d, n->create_stats_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
+        return ddl_alter_statistics(d, n->alter_stats_stmt);
     case PG_QUERY__NODE__NODE_SELECT_STMT:
         return ddl_select_into(d, n);
     case PG_QUERY__NODE__NODE_INDEX_STMT:
