@@ -313,7 +313,15 @@ status operator_choose(struct binder *b, const char *name, uint32_t left, uint32
 status operator_equality(struct binder *b, uint32_t type, int location,
                          const struct operator_def **out)
 {
+    size_t                            count;
+    const struct operator_def *const *all;
+
     *out = operator_for_order(type, '=');
+    all = *out == NULL ? operators_by_name(slice_cstr("="), &count) : NULL;
+    for (size_t i = 0; all != NULL && i < count; i++) /* xid has no order, but can be hashed */
+        if (all[i]->can_hash && all[i]->left_type == type && all[i]->right_type == type &&
+            type_by_oid(type)->compare != NULL && type_by_oid(type)->hash != NULL)
+            *out = all[i];
     if (*out != NULL)
         return STATUS_OK;
     return binder_at(b, location,
