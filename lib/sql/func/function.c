@@ -127,8 +127,10 @@ static uint32_t order_type(uint32_t type)
         return type;
     default:
         t = type_by_oid(type);
-        if (t == NULL || t->element_oid != 0)
-            return t != NULL ? OID_ANYARRAY : type;
+        if (t == NULL)
+            return type;
+        if (t->element_oid != 0) /* point[] and json[] have no order */
+            return type_by_oid(t->element_oid)->compare != NULL ? OID_ANYARRAY : type;
         return t->kind == TYPE_DOMAIN       ? order_type(t->base_oid)
                : t->kind == TYPE_ENUM       ? OID_ANYENUM
                : t->kind == TYPE_COMPOSITE  ? OID_RECORD
