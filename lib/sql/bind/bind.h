@@ -33,8 +33,9 @@ struct bind_params {
     uint32_t
         *types; /* grows in the binder's arena: known types in, decided types out; 0: to be found */
     size_t                count;
-    bool                  fixed;    /* more parameters than count are an error */
-    struct bind_literals *literals; /* NULL: all are read */
+    bool                  fixed;         /* more parameters than count are an error */
+    struct bind_literals *literals;      /* NULL: all are read */
+    bool                  ignores_rules; /* the INSERT of COPY */
 };
 
 /* Bind one SELECT, VALUES, INSERT, UPDATE or DELETE. The result lives in `a`. `text` is the whole

@@ -53,6 +53,8 @@ enum clause {
     CLAUSE_COUNT
 };
 
+struct scope;
+
 /* One statement's binding. */
 struct binder {
     struct sql_context      *c;
@@ -66,6 +68,8 @@ struct binder {
     bool                     collates;     /* COLLATE was written somewhere */
     const struct table_desc *view;         /* whose text this is, NULL: none */
     const struct binder     *outer;        /* what reads that view */
+    const struct scope      *rule_scope; /* of OLD and NEW, around the statement; NULL: no rule's */
+    int                      rule_passes; /* so many views with rules are written through */
     /* NULL, or where a view's relations are found without a hold. */
     const struct table_list *listed;
     /* Relations that go by the names of when the view was made, until its text is bound. */

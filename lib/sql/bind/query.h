@@ -27,6 +27,7 @@ enum table_ref_kind {
 };
 
 struct join_column;
+struct rule_desc;     /* catalog/rule.h */
 struct record_shape;  /* types/record.h */
 struct grouping_item; /* grouping_sets.h */
 struct search_cycle;  /* search_cycle.h */
@@ -195,6 +196,7 @@ struct on_conflict {
     struct assignment *sets; /* DO UPDATE: expressions see the target table and `excluded_table` */
     size_t             set_count;
     struct expr       *where;
+    bool               names_constraint; /* ON CONSTRAINT was written; for printing a rule */
     int                excluded_table; /* its entry in query->tables: same columns as the target */
 };
 
@@ -270,6 +272,7 @@ struct query {
                           and defaults. Generated columns: whoever writes the row computes them from
                           default_text, after the assignments, for INSERT and UPDATE */
     int  source_table; /* INSERT: the TABLE_REF_SUBQUERY of `source`, or -1 */
+    const char *overriding; /* "SYSTEM" or "USER" VALUE, for printing a rule; NULL: not written */
     struct on_conflict  *on_conflict;
     size_t               returning_count;
     struct target       *returning;
@@ -278,6 +281,12 @@ struct query {
     /* MERGE: FROM joins the source with the target, and assignments[0] is the condition again. */
     size_t               action_count;
     struct merge_action *actions;
+
+    /* Rules (rule.h). Statements that run with this one, the first `companions_before` before it. */
+    size_t                  companion_count, companions_before;
+    struct query          **companions;
+    const struct rule_desc *rule; /* the query stands for this rule, to store or print it */
+    const char             *channel, *payload; /* the SELECT stands for this NOTIFY of a rule */
 
     uint32_t role; /* of a subquery that was taken out of a view: whose privileges count; else 0 */
     const struct query_access *access; /* of a whole statement, once it is authorized */

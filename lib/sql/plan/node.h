@@ -318,6 +318,7 @@ struct plan {
     bool                  returns_rows;
     size_t                table_count; /* relations it relies on, in order of first use */
     uint32_t             *table_oids;
+    struct plan         **companions; /* of query->companions */
 };
 
 #endif
