@@ -3,6 +3,7 @@
 #include "sql/bind/bind.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/sequence.h"
+#include "sql/catalog/temporary.h"
 #include "sql/catalog/virtual.h"
 #include "sql/ddl/ddl.h"
 #include "sql/exec/table.h"
@@ -574,6 +575,27 @@ DDL_TEST(databases_in_use)
     assert_int_equal(told_to_end, 1);
 }
 
+static uint64_t version_for(struct desk *d, struct temp_space *session)
+{
+    catalog_view_set_temp(d->a.view, session);
+    return catalog_version(d->a.view);
+}
+
+DDL_TEST(temporary_versions)
+{
+    struct temp_space own = {0}, other = {0};
+    uint64_t          for_other = version_for(d, &other), for_own = version_for(d, &own);
+
+    ok(d, "CREATE TEMP TABLE x (a serial PRIMARY KEY)");
+    commit(d);
+    assert_int_equal(version_for(d, &other), for_other);
+    assert_int_not_equal(version_for(d, &own), for_own);
+    ok(d, "CREATE TABLE y (a int)");
+    commit(d);
+    assert_int_not_equal(version_for(d, &other), for_other);
+    assert_true(catalog_close_temp(d->c, &own));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -588,6 +610,7 @@ int main(void)
         T("TRUNCATE empties what it says, and what references it with CASCADE", truncates),
         T("views keep reading what was renamed", views_follow_names),
         T("LIKE copies what it was asked to", like_copies),
+        T("a temporary table leaves the plans of other sessions current", temporary_versions),
         T("every system table has rows of its own shape", system_tables),
         T("a database that others use stays, or they are told to end", databases_in_use),
     };
