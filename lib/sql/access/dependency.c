@@ -1,7 +1,7 @@
 #include "sql/access/dependency.h"
 
 #include "sql/access/securable.h"
-#include "sql/catalog/change.h"
+#include "sql/catalog/types.h"
 #include "sql/catalog/policy.h"
 
 struct search {
@@ -23,7 +23,8 @@ static void in_object(const struct search *s, uint32_t database, struct acl_targ
 {
     struct role_dependency d = {owner, DEPENDS_AS_OWNER, database, target, NULL};
 
-    if (target.kind != ACL_ON_COLUMN)
+    if (target.kind != ACL_ON_COLUMN &&
+        row_type_relation(target.oid) == 0) /* parts of a relation */
         note(s, d);
     d.kind = DEPENDS_BY_ACL;
     for (size_t i = 0; i < acl_count(acl); i++) {
@@ -54,6 +55,10 @@ static void in_relation(const struct search *s, const struct table_desc *t)
     struct acl_target target = {.kind = acl_kind_of(t), .oid = t->oid};
 
     in_object(s, t->database_oid, target, t->owner_oid, t->acl);
+    if (t->type_acl != NULL)
+        in_object(s, t->database_oid,
+                  (struct acl_target){.kind = ACL_ON_TYPE, .oid = relation_row_type(t)},
+                  t->owner_oid, t->type_acl);
     for (size_t i = 0; i < t->column_count; i++)
         in_object(s, t->database_oid,
                   (struct acl_target){ACL_ON_COLUMN, t->oid, t->columns[i].number, 0, NULL},
@@ -70,6 +75,7 @@ status role_dependencies(struct catalog_view *v, struct arena *a, uint32_t role,
     const struct database_desc **databases;
     const struct schema_desc   **schemas;
     const struct table_desc    **tables;
+    const struct named_desc    **named;
     const struct role_desc      *bootstrap;
     const struct search          s = {a, role, out};
     size_t                       count;
@@ -93,5 +99,10 @@ status role_dependencies(struct catalog_view *v, struct arena *a, uint32_t role,
     TRY_RETURN(catalog_list_all_tables(v, a, &tables, &count));
     for (size_t i = 0; i < count; i++)
         in_relation(&s, tables[i]);
+    TRY_RETURN(catalog_list_all_named(v, a, &named, &count));
+    for (size_t i = 0; i < count; i++)
+        in_object(&s, named[i]->database_oid,
+                  (struct acl_target){.kind = ACL_ON_TYPE, .oid = named[i]->oid},
+                  named[i]->owner_oid, named[i]->acl);
     return STATUS_OK;
 }

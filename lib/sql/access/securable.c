@@ -4,6 +4,7 @@
 
 #include "sql/access/role_set.h"
 #include "sql/catalog/temporary.h"
+#include "sql/catalog/types.h"
 #include "sql/func/function.h"
 #include "sql/types/type.h"
 
@@ -98,7 +99,7 @@ static void find_relation(const struct table_desc *t, struct securable *s)
         s->acl = t->acl;
         s->initial = s->is_stored ? NULL : system_table_acl(t->name);
     }
-    s->noun = relation_noun(t);
+    s->noun = t->kind == RELATION_COMPOSITE ? "type" : relation_noun(t);
     s->name = t->name;
     s->owner = t->owner_oid;
 }
@@ -141,6 +142,25 @@ static void find_function(const struct function *f, struct securable *s)
     s->initial = is_linera_name(f->name) ? &closed_function : NULL;
 }
 
+static void find_named(const struct catalog_view *v, struct securable *s)
+{
+    const struct named_desc *n = catalog_peek_named(v, s->target.oid);
+    const struct table_desc *t = catalog_peek_table(v, row_type_relation(s->target.oid));
+
+    s->is_stored = true;
+    if (n != NULL) {
+        s->noun = named_kind_name(n->kind);
+        s->name = n->name;
+        s->owner = n->owner_oid;
+        s->acl = n->acl;
+    } else if (t != NULL) {
+        s->name = t->name;
+        s->owner = t->owner_oid;
+        s->acl = t->type_acl;
+        s->is_stored = t->oid >= OID_FIRST_USER;
+    }
+}
+
 static const struct acl_target fixed[] = {
     {.kind = ACL_ON_LANGUAGE, .oid = 12, .name = "internal"},
     {.kind = ACL_ON_LANGUAGE, .oid = 13, .name = "c"},
@@ -161,6 +181,8 @@ status securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid)
 
 uint32_t acl_type_of(uint32_t type)
 {
+    if (type_oid_is_user(type))
+        return user_type_element(type);
     const struct type *t = type_by_oid(type);
     const struct type *element = t != NULL ? type_by_oid(t->element_oid) : NULL;
 
@@ -198,7 +220,10 @@ bool securable_find(const struct catalog_view *v, struct acl_target target, stru
         break;
     default:
         out->target.oid = target.kind == ACL_ON_TYPE ? acl_type_of(target.oid) : target.oid;
-        out->name = other_name(&out->target);
+        if (target.kind == ACL_ON_TYPE && type_oid_is_user(target.oid))
+            find_named(v, out);
+        else
+            out->name = other_name(&out->target);
     }
     if (out->name == NULL)
         return false;

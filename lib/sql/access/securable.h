@@ -2,7 +2,8 @@
  *
  * A stored object has its list in its descriptor. Built-in objects and default privileges have no
  * descriptor: their lists are entries of the database. Tablespaces and parameters belong to no
- * database, so their entries are in the bootstrap role, which is never dropped. */
+ * database, so their entries are in the bootstrap role, which is never dropped.
+ * ACL_ON_TYPE also stands for the other named objects (catalog/named.h), which have only an owner. */
 #ifndef LINERA_SQL_ACCESS_SECURABLE_H
 #define LINERA_SQL_ACCESS_SECURABLE_H
 

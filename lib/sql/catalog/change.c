@@ -126,6 +126,7 @@ status view_hook(struct catalog_view *v)
 static void append_change(struct catalog_view *v, struct change *change)
 {
     ARENA_GROW(v->arena, v->changes, v->change_count, v->change_capacity);
+    change->position = v->change_count;
     v->changes[v->change_count++] = change;
 }
 
@@ -246,6 +247,35 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
 bool catalog_relation_exists(struct catalog_view *v, uint32_t schema_oid, const char *name)
 {
     return view_find_name(v, OBJECT_TABLE, schema_oid, name) != 0;
+}
+
+size_t catalog_change_mark(const struct catalog_view *v)
+{
+    return v->change_count;
+}
+
+struct table_change *catalog_table_changes(struct catalog_view *v, struct arena *a, size_t mark,
+                                           size_t *count)
+{
+    struct table_change *list = ARENA_ARRAY(a, struct table_change, v->change_count - mark + 1);
+
+    *count = 0;
+    for (size_t i = mark; i < v->change_count; i++) {
+        const struct change *c = v->changes[i];
+        uint64_t             key = object_key(c->kind, c->oid);
+        const struct object *after = view_peek(v, c->kind, c->oid);
+        struct object       *before =
+            c->before != NULL ? c->before->object : umap_get(&v->catalog->objects, key);
+
+        if (c->kind != OBJECT_TABLE || after == NULL ||
+            (c->before != NULL && c->before->position >= mark))
+            continue;
+        if (before != NULL)
+            view_pin(v, before);
+        list[(*count)++] =
+            (struct table_change){before != NULL ? before->table : NULL, after->table};
+    }
+    return list;
 }
 
 /* ---- copies ---- */

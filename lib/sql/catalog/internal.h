@@ -61,9 +61,10 @@ struct catalog {
 struct change {
     enum object_kind kind;
     uint32_t         oid;
-    struct object   *object; /* NULL: removed */
-    struct change   *before; /* the change of the same descriptor that this one replaced */
-    txn_savepoint_id at;     /* undone by a rollback to any savepoint before this number */
+    struct object   *object;   /* NULL: removed */
+    struct change   *before;   /* the change of the same descriptor that this one replaced */
+    size_t           position; /* in the view's list */
+    txn_savepoint_id at;       /* undone by a rollback to any savepoint before this number */
 };
 
 struct catalog_view {

@@ -1,6 +1,9 @@
 #include "sql/catalog/uses.h"
 
 #include "sql/catalog/index_class.h"
+#include <stdlib.h>
+
+#include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
@@ -21,13 +24,18 @@ static void note(struct search *s, enum use_part part, uint32_t sub, uint32_t oi
     if (!type_oid_is_user(oid))
         return;
     ARENA_GROW(s->a, s->found.items, s->found.count, s->found.capacity);
-    s->found.items[s->found.count++] = (struct use){part, sub, user_type_element(oid)};
+    s->found.items[s->found.count++] = (struct use){part, sub, user_type_element(oid), 0};
 }
 
 static void note_text(struct search *s, enum use_part part, uint32_t sub, const char *text)
 {
-    for (uint32_t oid; (oid = stored_text_next_object(&text)) != 0;)
+    for (uint32_t oid; (oid = stored_text_next_object(&text)) != 0;) {
+        const char *behind = text + strspn(text, "0123456789");
+
         note(s, part, sub, oid);
+        if (row_type_relation(oid) != 0 && *behind == '.') /* stored_field_name() */
+            s->found.items[s->found.count - 1].field = (int16_t)strtol(behind + 1, NULL, 10);
+    }
 }
 
 static void note_column(struct search *s, const struct column_desc *c)
@@ -136,6 +144,8 @@ static bool is_among(const struct uses *list, size_t count, uint32_t used)
 /* The version before protects its own uses: DROP finds it, and waits for its hold. */
 static status hold_new(struct catalog_view *v, struct uses now, struct uses before)
 {
+    if (now.count > before.count) /* a row type needs no CREATE, which would have asked */
+        TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
     for (size_t i = 0; i < now.count; i++)
         if (!is_among(&before, before.count, now.items[i].used) &&
             !is_among(&now, i, now.items[i].used))
@@ -154,6 +164,28 @@ static status confirm_type(const struct catalog_view *v, uint32_t type)
                       "could not serialize access due to a concurrent drop of type %u", type);
 }
 
+/* Whether the first release knows the type by its name at most, and cannot read such values. */
+static bool is_new_type(uint32_t oid)
+{
+    static const char *const names[] = {"json",     "jsonb",    "jsonpath", "money",  "macaddr",
+                                        "macaddr8", "tsvector", "tsquery",  "pg_lsn", "xid8"};
+    const struct type       *t = type_by_oid(oid);
+
+    if (t != NULL && t->element_oid != 0)
+        t = type_by_oid(t->element_oid);
+    for (size_t i = 0; t != NULL && i < ARRAY_LEN(names); i++)
+        if (strcmp(t->name, names[i]) == 0)
+            return true;
+    return t != NULL && strchr("GIRV", t->category) != NULL; /* figures, addresses, ranges, bits */
+}
+
+static status admit_type(const struct catalog_view *v, uint32_t type)
+{
+    if (is_new_type(type))
+        TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
+    return confirm_type(v, type);
+}
+
 status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *t)
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
@@ -162,7 +194,7 @@ status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *
     for (size_t i = 0; i < t->column_count; i++)
         if (before == NULL || i >= before->column_count ||
             before->columns[i].type != t->columns[i].type)
-            TRY_RETURN(confirm_type(v, t->columns[i].type));
+            TRY_RETURN(admit_type(v, t->columns[i].type));
     return hold_new(v, table_uses(v, a, t),
                     before != NULL ? table_uses(v, a, before) : (struct uses){0});
 }

@@ -16,8 +16,9 @@ enum use_part {
 
 struct use {
     enum use_part part;
-    uint32_t      sub;  /* the number of the column; the OID of the constraint, index or policy */
-    uint32_t      used; /* a named object or a row type; for a built-in type its extension */
+    uint32_t      sub;   /* the number of the column; the OID of the constraint, index or policy */
+    uint32_t      used;  /* a named object or a row type; for a built-in type its extension */
+    int16_t       field; /* of that row type, which a text selects; 0: none */
 };
 
 struct uses {

@@ -1,5 +1,6 @@
 /* Lists of privileges go into the descriptors that access/securable.h names. */
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/named.h"
 
 static bool is_relation(enum acl_kind kind)
 {
@@ -35,6 +36,16 @@ static void let_writers_in(const struct ddl *d, bool wanted)
     catalog_view_act_for(d->v, 0, wanted && is_alone && catalog_allows_jobs(d->v));
 }
 
+static status hold_type(const struct ddl *d, uint32_t oid)
+{
+    const struct table_desc *t;
+    struct named_desc       *n;
+
+    return row_type_relation(oid) != 0
+               ? catalog_hold_by_oid(d->v, row_type_relation(oid), HOLD_EXTEND, &t)
+               : named_hold_any(d, oid, false, &n);
+}
+
 static status hold_descriptor(const struct ddl *d, const struct acl_target *target)
 {
     const struct schema_desc *schema;
@@ -46,6 +57,8 @@ static status hold_descriptor(const struct ddl *d, const struct acl_target *targ
         TRY_RETURN(catalog_hold_for_update(d->v, OBJECT_SCHEMA, target->oid));
         return catalog_schema_by_oid(d->v, target->oid, &schema);
     }
+    if (target->kind == ACL_ON_TYPE)
+        return hold_type(d, acl_type_of(target->oid));
     let_writers_in(d, true);
     status st = catalog_hold_by_oid(d->v, target->oid, HOLD_EXTEND, &t);
 
@@ -101,6 +114,20 @@ static status write_relation(const struct ddl *d, const struct acl_batch *b, siz
 
     let_writers_in(d, false);
     return st;
+}
+
+static status write_type(const struct ddl *d, const struct securable *s)
+{
+    if (row_type_relation(s->target.oid) != 0) {
+        struct table_desc t = *catalog_peek_table(d->v, row_type_relation(s->target.oid));
+
+        t.type_acl = s->acl;
+        return catalog_put_table(d->v, &t);
+    }
+    struct named_desc n = *catalog_pin_named(d->v, s->target.oid);
+
+    n.acl = s->acl;
+    return catalog_put_named(d->v, &n);
 }
 
 static status write_container(const struct ddl *d, const struct securable *s)
@@ -171,6 +198,8 @@ status acl_batch_write(const struct ddl *d, const struct acl_batch *b)
             return status_new(ST_SERIALIZATION,
                               "could not serialize access due to a concurrent drop of %s %s",
                               s->noun, s->name);
+        else if (s->target.kind == ACL_ON_TYPE)
+            TRY_RETURN(write_type(d, &b->items[at++]));
         else if (is_relation(s->target.kind))
             TRY_RETURN(write_relation(d, b, &at));
         else

@@ -4,6 +4,7 @@
 
 #include "sql/catalog/policy.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/named.h"
 
 /* ---- what stands in the way ---- */
 
@@ -63,6 +64,7 @@ static status refuse_change(const struct ddl *d, const struct table_desc *t, int
         return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%s\" twice",
                           t->columns[number - 1].name);
     TRY_RETURN(refuse_readers(d, t, number));
+    TRY_RETURN(row_type_refuse_retyping(d, t, number));
     return refuse_generated(d, t, number);
 }
 
@@ -70,7 +72,7 @@ static status refuse_change(const struct ddl *d, const struct table_desc *t, int
 
 static status cannot_cast(const struct ddl *d, const struct column_desc *c, bool has_using)
 {
-    const char *type = type_format(d->a, c->type, c->typmod);
+    const char *type = catalog_type_format(d->v, d->a, c->type, c->typmod);
 
     if (has_using)
         return status_hint(status_new(ST_DATATYPE_MISMATCH,
@@ -106,6 +108,8 @@ status alter_prepare_type(const struct ddl *d, int16_t number, const PgQuery__Co
     status                    st;
 
     TRY_RETURN(new_type(d, def, after));
+    if (d->job != NULL && after->type >= OID_FIRST_USER)
+        return STATUS_NO_DATA; /* no job: nothing would hold the type while it runs */
     if (c->identity != IDENTITY_NONE)
         TRY_RETURN(column_refuse_identity_type(after));
     if (c->generated_stored && using_ != NULL)
@@ -164,7 +168,7 @@ static status convert_default(const struct ddl *d, const struct table_desc *t,
         return status_new(ST_DATATYPE_MISMATCH,
                           "%s for column \"%s\" cannot be cast automatically to type %s",
                           c->generated_stored ? "generation expression" : "default", c->name,
-                          type_format(d->a, c->type, c->typmod));
+                          catalog_type_format(d->v, d->a, c->type, c->typmod));
     }
     TRY_RETURN(st);
     buf_init(&text, NULL);
@@ -232,6 +236,7 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
 status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
     TRY_RETURN(refuse_readers(d, t, number)); /* one may have been made while the job ran */
+    TRY_RETURN(row_type_refuse_retyping(d, t, number));
     TRY_RETURN(retype_identity(d, &t->columns[number - 1]));
     return catalog_put_table(d->v, t);
 }

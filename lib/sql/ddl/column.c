@@ -1,5 +1,7 @@
 /* Column definitions: types, defaults, serial, identity, generated columns. */
 #include "sql/ddl/internal.h"
+#include "sql/access/securable.h"
+#include "sql/types/ops.h"
 
 /* ---- types ---- */
 
@@ -44,6 +46,8 @@ status column_type(const struct ddl *d, const PgQuery__TypeName *name, uint32_t 
                       status_new(ST_INVALID_TABLE_DEFINITION, "column cannot have pseudo-type %s",
                                  type_format(d->a, *type, -1)),
                       name->location);
+    if (type_by_oid(acl_type_of(*type))->input == none_input)
+        return ddl_at(d, ddl_unsupported("type %s is not supported", t->sql_name), name->location);
     return ddl_check(d, ACL_ON_TYPE, *type, ACL_USAGE);
 }
 
@@ -53,7 +57,7 @@ status column_collation(const struct ddl *d, const PgQuery__CollateClause *claus
     const struct type *t = type_by_oid(type);
     const char        *name;
 
-    *out = t->collatable ? (type == OID_NAME ? OID_COLLATION_C : OID_COLLATION_DEFAULT) : 0;
+    *out = t->collation;
     if (clause == NULL || clause->n_collname == 0)
         return STATUS_OK;
     if (!t->collatable)
@@ -62,8 +66,10 @@ status column_collation(const struct ddl *d, const PgQuery__CollateClause *claus
                                  type_format(d->a, type, -1)),
                       clause->location);
     name = ddl_node_string(clause->collname[clause->n_collname - 1]);
-    if (ddl_equal(name, "default"))
+    if (ddl_equal(name, "default")) {
+        *out = OID_COLLATION_DEFAULT;
         return STATUS_OK;
+    }
     if (ddl_equal(name, "C") || ddl_equal(name, "POSIX") || ddl_equal(name, "ucs_basic")) {
         *out = ddl_equal(name, "POSIX") ? OID_COLLATION_POSIX : OID_COLLATION_C;
         return STATUS_OK;

@@ -3,6 +3,7 @@
 
 #include "env/env.h"
 #include "sql/catalog/facts.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/table.h"
 
@@ -241,8 +242,13 @@ static status drop_contents(const struct ddl *d, uint32_t database)
 static status drop_schemas(const struct ddl *d, uint32_t database)
 {
     const struct schema_desc **schemas;
+    const struct named_desc  **named;
     size_t                     count;
 
+    TRY_RETURN(catalog_list_all_named(d->v, d->a, &named, &count));
+    for (size_t i = 0; i < count; i++)
+        if (named[i]->database_oid == database)
+            TRY_RETURN(catalog_remove(d->v, named[i]->kind, named[i]->oid));
     TRY_RETURN(catalog_list_all_schemas(d->v, d->a, &schemas, &count));
     for (size_t i = 0; i < count; i++)
         if (schemas[i]->database_oid == database)

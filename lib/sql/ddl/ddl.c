@@ -1,6 +1,7 @@
 /* Which function takes which statement. */
 #include "sql/ddl/index.h"
 #include "sql/ddl/online.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
 
@@ -48,6 +49,12 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_REASSIGN_OWNED_STMT:
     case PG_QUERY__NODE__NODE_DROP_OWNED_STMT:
     case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_ENUM_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_ENUM_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_DOMAIN_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_DOMAIN_STMT:
+    case PG_QUERY__NODE__NODE_COMPOSITE_TYPE_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_RANGE_STMT:
         return true;
     default:
         return selects_into(node);
@@ -91,9 +98,26 @@ const char *ddl_block_name(const PgQuery__Node *node)
 
 static status run(const struct ddl *d, const PgQuery__Node *n)
 {
+    status st = named_statement(d, n);
+
+    if (st != STATUS_NO_DATA)
+        return st;
     switch (n->node_case) {
+    case PG_QUERY__NODE__NODE_CREATE_ENUM_STMT:
+        return ddl_create_enum(d, n->create_enum_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_ENUM_STMT:
+        return ddl_alter_enum(d, n->alter_enum_stmt);
+    case PG_QUERY__NODE__NODE_CREATE_DOMAIN_STMT:
+        return ddl_create_domain(d, n->create_domain_stmt);
+    case PG_QUERY__NODE__NODE_ALTER_DOMAIN_STMT:
+        return ddl_alter_domain(d, n->alter_domain_stmt);
+    case PG_QUERY__NODE__NODE_COMPOSITE_TYPE_STMT:
+        return ddl_create_composite(d, n->composite_type_stmt);
+    case PG_QUERY__NODE__NODE_CREATE_RANGE_STMT:
+        return ddl_create_range(d, n->create_range_stmt);
     case PG_QUERY__NODE__NODE_CREATE_STMT:
-        return ddl_create_table(d, n->create_stmt);
+        return n->create_stmt->of_typename != NULL ? ddl_create_typed_table(d, n->create_stmt)
+                                                   : ddl_create_table(d, n->create_stmt);
     case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
         return ddl_create_table_as(d, n->create_table_as_stmt);
     case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
@@ -125,7 +149,7 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
     case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
         return ddl_truncate(d, n->truncate_stmt);
     case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
-        return ddl_alter_table(d, n->alter_table_stmt);
+        return ddl_alter_any_table(d, n->alter_table_stmt);
     case PG_QUERY__NODE__NODE_RENAME_STMT:
         return ddl_rename(d, n->rename_stmt);
     case PG_QUERY__NODE__NODE_ALTER_OBJECT_SCHEMA_STMT:
@@ -173,6 +197,7 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
 {
     struct ddl d = {.c = c, .a = a, .v = c->catalog, .text = text, .hooks = hooks, .result = out};
+    size_t     mark = catalog_change_mark(d.v);
     status     st;
 
     memset(out, 0, sizeof *out);
@@ -180,6 +205,8 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
     st = online_try(&d, node, run);
     if (st == STATUS_NO_DATA)
         st = run(&d, node);
+    if (st_ok(st))
+        st = row_types_follow(&d, mark);
     if (status_code(st) == ST_READ_ONLY_TRANSACTION && out->tag != NULL) {
         st_clear(st);
         st = status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",

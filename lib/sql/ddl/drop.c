@@ -4,6 +4,8 @@
  * dependents. What belongs to an object without a life of its own (an owned sequence, an index over
  * a dropped column) goes silently; the rest needs CASCADE. */
 #include "sql/ddl/view.h"
+#include "sql/catalog/uses.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
 
 struct entry {
@@ -19,6 +21,9 @@ struct drop {
     size_t                    count, capacity;
     const struct table_desc **tables; /* all there are */
     size_t                    table_count;
+    const struct named_desc **named; /* of this database */
+    size_t                    named_count;
+    struct uses *uses; /* of each table, then of each named object; NULL until needed */
 };
 
 static bool same_item(const struct drop_item *a, const struct drop_item *b)
@@ -34,7 +39,23 @@ static const struct table_desc *find_table(const struct drop *p, uint32_t oid)
     return NULL;
 }
 
+static const struct named_desc *find_named(const struct drop *p, uint32_t oid)
+{
+    for (size_t i = 0; i < p->named_count; i++)
+        if (p->named[i]->oid == oid)
+            return p->named[i];
+    return NULL;
+}
+
 /* ---- words ---- */
+
+static const char *check_name(const struct named_desc *domain, uint32_t oid)
+{
+    for (size_t i = 0; i < domain->type.check_count; i++)
+        if (domain->type.checks[i].oid == oid)
+            return domain->type.checks[i].name;
+    return "?";
+}
 
 static const char *constraint_name(const struct table_desc *t, uint32_t oid)
 {
@@ -62,7 +83,11 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
         st_clear(catalog_schema_by_oid(d->v, item->oid, &schema));
         return arena_printf(d->a, "schema %s", schema != NULL ? schema->name : "?");
     }
-    kind = relation_noun(t);
+    if (item->kind == DROP_NAMED)
+        return named_describe(d, find_named(p, item->oid));
+    if (item->kind == DROP_DOMAIN_CHECK)
+        return arena_printf(d->a, "constraint %s", check_name(find_named(p, item->oid), item->sub));
+    kind = item->kind == DROP_RELATION && t->kind == RELATION_COMPOSITE ? "type" : relation_noun(t);
     name = ddl_relation_name(d, t);
     switch (item->kind) {
     case DROP_CONSTRAINT:
@@ -191,6 +216,93 @@ static status add_checks(struct drop *p, uint32_t relation, size_t cause)
     return STATUS_OK;
 }
 
+/* ---- users of types and other named objects ---- */
+
+/* The part of a relation that has to go. A view has no parts of its own but defaults. */
+static struct drop_item user_in_table(const struct table_desc *t, const struct use *u)
+{
+    static const enum drop_kind kinds[] = {
+        [USE_WHOLE] = DROP_RELATION,  [USE_COLUMN] = DROP_COLUMN,
+        [USE_DEFAULT] = DROP_DEFAULT, [USE_CONSTRAINT] = DROP_CONSTRAINT,
+        [USE_INDEX] = DROP_INDEX,     [USE_POLICY] = DROP_POLICY};
+
+    if (u->part == USE_COLUMN && t->view_text != NULL)
+        return (struct drop_item){DROP_RELATION, t->oid, 0};
+    for (size_t i = 0; u->part == USE_INDEX && i < t->constraint_count; i++)
+        if (t->constraints[i].index_oid == u->sub && t->constraints[i].kind != CONSTRAINT_FOREIGN)
+            return (struct drop_item){DROP_CONSTRAINT, t->oid, t->constraints[i].oid};
+    return (struct drop_item){kinds[u->part], t->oid, u->sub};
+}
+
+static void find_all_uses(struct drop *p)
+{
+    p->uses = ARENA_ARRAY(p->d->a, struct uses, p->table_count + p->named_count + 1);
+    for (size_t i = 0; i < p->table_count; i++)
+        if (p->tables[i]->database_oid == catalog_view_database(p->d->v))
+            p->uses[i] = table_uses(p->d->v, p->d->a, p->tables[i]);
+    for (size_t i = 0; i < p->named_count; i++)
+        p->uses[p->table_count + i] = named_uses(p->d->v, p->d->a, p->named[i]);
+}
+
+/* Of a named object or a row type; with `field` not 0, only those that select this field. */
+static status add_users(struct drop *p, uint32_t used, int16_t field, size_t cause)
+{
+    if (p->uses == NULL)
+        find_all_uses(p);
+    for (size_t i = 0; i < p->table_count + p->named_count; i++) {
+        for (size_t k = 0; k < p->uses[i].count; k++) {
+            const struct use *u = &p->uses[i].items[k];
+            struct drop_item  item;
+
+            if (u->used != used || (field != 0 && u->field != field))
+                continue;
+            item = i < p->table_count
+                       ? user_in_table(p->tables[i], u)
+                       : (struct drop_item){u->part == USE_WHOLE ? DROP_NAMED : DROP_DOMAIN_CHECK,
+                                            p->named[i - p->table_count]->oid, u->sub};
+            TRY_RETURN(visit(p, &item, false, false, cause));
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Named objects that list it among their needs; `column` 0: it goes as a whole. */
+static status add_needing(struct drop *p, uint32_t oid, int16_t column, size_t cause)
+{
+    for (size_t i = 0; i < p->named_count; i++) {
+        for (size_t k = 0; k < p->named[i]->need_count; k++) {
+            const struct named_need *need = &p->named[i]->needs[k];
+
+            if (need->oid == oid && (column == 0 || need->column == column))
+                TRY_RETURN(add_item(p, DROP_NAMED, p->named[i]->oid, 0, need->is_part, cause));
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Domains whose default or checks name the relation: nextval('a'). */
+static status add_domains(struct drop *p, uint32_t relation, size_t cause)
+{
+    for (size_t i = 0; i < p->named_count; i++) {
+        const struct named_desc *n = p->named[i];
+        bool                     reads;
+
+        TRY_RETURN(text_names_relation(p->d, NULL, n->type.default_text, relation, &reads));
+        if (reads)
+            TRY_RETURN(add_item(p, DROP_NAMED, n->oid, 0, false, cause));
+        for (size_t k = 0; k < n->type.check_count; k++) {
+            TRY_RETURN(text_names_relation(p->d, domain_as_table(p->d->a, n),
+                                           n->type.checks[k].text, relation, &reads));
+            if (reads)
+                TRY_RETURN(
+                    add_item(p, DROP_DOMAIN_CHECK, n->oid, n->type.checks[k].oid, false, cause));
+        }
+    }
+    return STATUS_OK;
+}
+
+/* ---- dependents of each kind of item ---- */
+
 static status refuse_identity_sequence(struct drop *p, const struct table_desc *sequence)
 {
     const struct sequence_desc *q = &sequence->sequence;
@@ -213,6 +325,9 @@ static status relation_dependents(struct drop *p, const struct table_desc *t, si
     TRY_RETURN(add_references(p, t, 0, at));
     TRY_RETURN(add_defaults(p, t->oid, at));
     TRY_RETURN(add_checks(p, t->oid, at));
+    TRY_RETURN(add_domains(p, t->oid, at));
+    TRY_RETURN(add_needing(p, t->oid, 0, at));
+    TRY_RETURN(add_users(p, relation_row_type(t), 0, at));
     for (size_t i = 0; t->kind == RELATION_TABLE && i < t->column_count; i++)
         if (t->columns[i].sequence_oid != 0 && !t->columns[i].dropped)
             TRY_RETURN(add_item(p, DROP_RELATION, t->columns[i].sequence_oid, 0, true, at));
@@ -276,6 +391,8 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
     bool uses;
 
     TRY_RETURN(add_readers(p, t->oid, column, at));
+    TRY_RETURN(add_needing(p, t->oid, column, at));
+    TRY_RETURN(add_users(p, relation_row_type(t), column, at));
     for (size_t i = 0; i < t->constraint_count; i++)
         if (constraint_uses(&t->constraints[i], column))
             TRY_RETURN(add_item(p, DROP_CONSTRAINT, t->oid, t->constraints[i].oid, true, at));
@@ -297,10 +414,25 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
 
 static status schema_dependents(struct drop *p, uint32_t schema, size_t at)
 {
-    for (size_t i = 0; i < p->table_count; i++)
-        if (p->tables[i]->schema_oid == schema)
-            TRY_RETURN(add_item(p, DROP_RELATION, p->tables[i]->oid, 0, false, at));
+    for (size_t i = 0, k = 0; i < p->table_count || k < p->named_count;) {
+        bool is_table =
+            k == p->named_count || (i < p->table_count && p->tables[i]->oid < p->named[k]->oid);
+        uint32_t in = is_table ? p->tables[i]->schema_oid : p->named[k]->schema_oid;
+        uint32_t oid = is_table ? p->tables[i++]->oid : p->named[k++]->oid;
+
+        if (in == schema)
+            TRY_RETURN(add_item(p, is_table ? DROP_RELATION : DROP_NAMED, oid, 0, false, at));
+    }
     return STATUS_OK;
+}
+
+/* A multirange takes its range with it, should it be reached by its schema or its owner. */
+static status named_dependents(struct drop *p, const struct named_desc *n, size_t at)
+{
+    if (n->type.kind == TYPE_MULTIRANGE)
+        TRY_RETURN(add_item(p, DROP_NAMED, n->type.partner, 0, false, at));
+    TRY_RETURN(add_needing(p, n->oid, 0, at));
+    return add_users(p, n->oid, 0, at);
 }
 
 static status dependents(struct drop *p, const struct drop_item *item, size_t at)
@@ -309,7 +441,10 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
     const struct constraint_desc *c;
 
     TRY_RETURN(sql_turn(p->d->c));
+    TRY_RETURN(sql_check_stack(p->d->c));
     switch (item->kind) {
+    case DROP_NAMED:
+        return named_dependents(p, find_named(p, item->oid), at);
     case DROP_SCHEMA:
         return schema_dependents(p, item->oid, at);
     case DROP_RELATION:
@@ -340,7 +475,8 @@ static bool is_listed(const struct drop *p, const struct drop_item *item, size_t
         *at = i;
         if (same_item(other, item))
             return true;
-        if (other->kind == DROP_RELATION && other->oid == item->oid && item->kind != DROP_SCHEMA)
+        if ((other->kind == DROP_RELATION || other->kind == DROP_NAMED) &&
+            other->oid == item->oid && item->kind != DROP_SCHEMA)
             return true;
         if (other->kind == DROP_COLUMN && item->kind == DROP_DEFAULT && other->oid == item->oid &&
             other->sub == item->sub)
@@ -358,7 +494,8 @@ static status visit(struct drop *p, const struct drop_item *item, bool wanted, b
         p->entries[at].silent |= silent && same_item(&p->entries[at].item, item);
         return STATUS_OK;
     }
-    if (item->kind != DROP_SCHEMA && find_table(p, item->oid) == NULL)
+    if (item->kind != DROP_SCHEMA && find_table(p, item->oid) == NULL &&
+        find_named(p, item->oid) == NULL)
         return STATUS_OK;
     ARENA_GROW(p->d->a, p->entries, p->count, p->capacity);
     at = p->count++;
@@ -369,9 +506,21 @@ static status visit(struct drop *p, const struct drop_item *item, bool wanted, b
 
 /* ---- refusing and telling ---- */
 
-static bool is_told(const struct entry *e)
+/* A part may be found before the whole that it belongs to. */
+static bool goes_with_whole(const struct drop *p, const struct drop_item *item)
 {
-    return !e->wanted && !e->silent;
+    for (size_t i = 0; item->sub != 0 && i < p->count; i++) {
+        const struct drop_item *other = &p->entries[i].item;
+
+        if (other->oid == item->oid && (other->kind == DROP_RELATION || other->kind == DROP_NAMED))
+            return true;
+    }
+    return false;
+}
+
+static bool is_told(const struct drop *p, const struct entry *e)
+{
+    return !e->wanted && !e->silent && !goes_with_whole(p, &e->item);
 }
 
 /* What the message blames: silent entries stand for what they belong to. */
@@ -404,7 +553,7 @@ static status tell(const struct drop *p, const struct drop_item *items, size_t c
 
     buf_init(&lines, NULL);
     for (size_t i = 0; i < p->count; i++) {
-        if (!is_told(&p->entries[i]))
+        if (!is_told(p, &p->entries[i]))
             continue;
         last = describe(p, &p->entries[i].item);
         buf_append_cstr(&lines, told++ > 0 ? "\n" : "");
@@ -431,12 +580,13 @@ static status tell(const struct drop *p, const struct drop_item *items, size_t c
  * so that what needs an object goes after what it needs was looked up. */
 static status carry_out(const struct drop *p)
 {
-    static const enum drop_kind order[] = {DROP_POLICY, DROP_CONSTRAINT, DROP_INDEX, DROP_DEFAULT,
-                                           DROP_COLUMN, DROP_RELATION,   DROP_SCHEMA};
+    static const enum drop_kind order[] = {DROP_DOMAIN_CHECK, DROP_POLICY,  DROP_CONSTRAINT,
+                                           DROP_INDEX,        DROP_DEFAULT, DROP_COLUMN,
+                                           DROP_RELATION,     DROP_NAMED,   DROP_SCHEMA};
 
     for (size_t k = 0; k < ARRAY_LEN(order); k++)
         for (size_t i = p->count; i-- > 0;)
-            if (p->entries[i].item.kind == order[k])
+            if (p->entries[i].item.kind == order[k] && !goes_with_whole(p, &p->entries[i].item))
                 TRY_RETURN(drop_one(p->d, &p->entries[i].item));
     return STATUS_OK;
 }
@@ -471,20 +621,53 @@ static status find_dependents(struct drop *p, const struct drop_item *items, siz
     return st;
 }
 
+static status search(struct drop *p, const struct drop_item *items, size_t count)
+{
+    const struct ddl *d = p->d;
+
+    *p = (struct drop){
+        .d = d, .entries = ARENA_ARRAY(d->a, struct entry, count + 1), .capacity = count + 1};
+    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &p->tables, &p->table_count));
+    TRY_RETURN(catalog_list_named(d->v, d->a, 0, &p->named, &p->named_count));
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(refuse_by_kind(p, &items[i]));
+        /* Listed first, so that what is dropped with another item is not told as cascaded. */
+        p->entries[p->count++] = (struct entry){.item = items[i], .wanted = true, .cause = i};
+    }
+    return find_dependents(p, items, count);
+}
+
+/* Hold the types and named objects that the search has found. A new user of one holds only that one,
+ * and may have committed during the wait: *is_final is false when the catalog has changed. */
+static status hold_found(const struct drop *p, bool *is_final)
+{
+    uint64_t version = catalog_version(p->d->v);
+
+    *is_final = true;
+    for (size_t i = 0; i < p->count; i++) {
+        const struct drop_item  *item = &p->entries[i].item;
+        const struct table_desc *t = item->kind == DROP_RELATION ? find_table(p, item->oid) : NULL;
+
+        if (p->entries[i].wanted ||
+            (item->kind != DROP_NAMED && (t == NULL || t->kind != RELATION_COMPOSITE)))
+            continue;
+        TRY_RETURN(catalog_hold(p->d->v, t != NULL ? OBJECT_TABLE : find_named(p, item->oid)->kind,
+                                item->oid, true));
+        *is_final = version == catalog_version(p->d->v);
+    }
+    return STATUS_OK;
+}
+
 status drop_items(const struct ddl *d, const struct drop_item *items, size_t count, bool cascade)
 {
     struct drop p = {.d = d};
 
-    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &p.tables, &p.table_count));
-    for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(refuse_by_kind(&p, &items[i]));
-        /* Listed first, so that what is dropped with another item is not told as cascaded. */
-        p.entries = arena_realloc(d->a, p.entries, p.capacity * sizeof *p.entries,
-                                  (p.capacity + 1) * sizeof *p.entries);
-        p.entries[p.count++] = (struct entry){.item = items[i], .wanted = true, .cause = i};
-        p.capacity++;
+    for (bool is_final = false; !is_final;) {
+        TRY_RETURN(search(&p, items, count));
+        is_final = true;
+        if (cascade)
+            TRY_RETURN(hold_found(&p, &is_final));
     }
-    TRY_RETURN(find_dependents(&p, items, count));
     TRY_RETURN(tell(&p, items, count, cascade));
     return carry_out(&p);
 }
@@ -516,13 +699,15 @@ static status missing(const struct ddl *d, const PgQuery__DropStmt *s, const cha
 
 static status wrong_kind(const struct table_desc *t, const char *name, const char *kind)
 {
-    const char *is = t == NULL ? "index" : relation_noun(t);
+    const char *is = t == NULL                       ? "index"
+                     : t->kind == RELATION_COMPOSITE ? "type"
+                                                     : relation_noun(t);
     bool        vowel = kind[0] == 'i';
 
     return status_hint(
         status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not %s %s", name, vowel ? "an" : "a", kind),
         "Use DROP %s to remove %s %s.",
-        is[0] == 't'   ? "TABLE"
+        is[0] == 't'   ? (is[1] == 'y' ? "TYPE" : "TABLE")
         : is[0] == 'm' ? "MATERIALIZED VIEW"
         : is[0] == 'v' ? "VIEW"
         : is[0] == 's' ? "SEQUENCE"
@@ -620,48 +805,17 @@ static status find_target(const struct ddl *d, const PgQuery__DropStmt *s,
     }
 }
 
-/* Objects that this server never has: IF EXISTS is honest about them, the rest is not supported. */
-static const char *absent_kind(PgQuery__ObjectType type, const char **tag)
+/* There are no functions of users: IF EXISTS is honest about that. */
+static status drop_functions(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    switch (type) {
-    case PG_QUERY__OBJECT_TYPE__OBJECT_TYPE:
-        *tag = "DROP TYPE";
-        return "type";
-    case PG_QUERY__OBJECT_TYPE__OBJECT_DOMAIN:
-        *tag = "DROP DOMAIN";
-        return "type";
-    case PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION:
-        *tag = "DROP EXTENSION";
-        return "extension";
-    case PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION:
-        *tag = "DROP FUNCTION";
-        return "function";
-    default:
-        return NULL;
-    }
-}
-
-static const char *absent_name(const PgQuery__Node *node)
-{
-    const char *schema, *name;
-
-    if (node->node_case == PG_QUERY__NODE__NODE_TYPE_NAME)
-        return ddl_node_string(node->type_name->names[node->type_name->n_names - 1]);
-    if (node->node_case == PG_QUERY__NODE__NODE_OBJECT_WITH_ARGS)
-        return ddl_node_string(
-            node->object_with_args->objname[node->object_with_args->n_objname - 1]);
-    node_names(node, &schema, &name);
-    return name;
-}
-
-static status drop_absent(const struct ddl *d, const PgQuery__DropStmt *s, const char *kind)
-{
+    d->result->tag = "DROP FUNCTION";
     for (size_t i = 0; i < s->n_objects; i++) {
-        const char *name = absent_name(s->objects[i]);
+        const PgQuery__ObjectWithArgs *f = s->objects[i]->object_with_args;
+        const char                    *name = name_of_parts(f->objname, f->n_objname).name;
 
         if (!s->missing_ok)
-            return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist", kind, name);
-        ddl_notice(d, status_new(ST_SUCCESS, "%s \"%s\" does not exist, skipping", kind, name));
+            return status_new(ST_UNDEFINED_OBJECT, "function \"%s\" does not exist", name);
+        ddl_notice(d, status_new(ST_SUCCESS, "function \"%s\" does not exist, skipping", name));
     }
     return STATUS_OK;
 }
@@ -669,13 +823,12 @@ static status drop_absent(const struct ddl *d, const PgQuery__DropStmt *s, const
 status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 {
     struct drop_item *items = ARENA_ARRAY(d->a, struct drop_item, s->n_objects + 1);
-    const char       *kind = absent_kind(s->remove_type, &d->result->tag);
     size_t            count = 0;
 
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_POLICY)
         return ddl_drop_policy(d, s);
-    if (kind != NULL)
-        return drop_absent(d, s, kind);
+    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION)
+        return drop_functions(d, s);
     for (size_t i = 0; i < s->n_objects; i++) {
         bool found, repeated = false;
 

@@ -2,6 +2,7 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/statistics.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
 #include "sql/exec/table.h"
 #include "sql/ddl/policy.h"
@@ -28,14 +29,24 @@ static size_t index_position(const struct table_desc *t, uint32_t oid)
     return i;
 }
 
-/* The rows get hidden ids again, in new storage, when ALTER TABLE ends: nothing else drops the key of
- * a table that stays. */
+/* The rows get hidden ids again, in new storage: when ALTER TABLE ends, or at once when the key goes
+ * with the type of its column. */
 static status drop_primary(const struct ddl *d, struct table_desc *t)
 {
-    TRY_RETURN(alter_new_storage(d, t));
+    const struct table_desc *before = table_desc_copy(d->a, t, 0);
+    bool                     is_altered = d->alteration != NULL && d->alteration->table == t->oid;
+    uint32_t                 storage;
+
     t->indexes[0] = (struct index_desc){.key_id = 1, .name = "", .unique = true};
     t->has_row_id = true;
-    return catalog_put_table(d->v, t);
+    if (is_altered) {
+        TRY_RETURN(alter_new_storage(d, t));
+        return catalog_put_table(d->v, t);
+    }
+    TRY_RETURN(catalog_new_oid(d->v, &storage));
+    t->storage_id = storage;
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return rewrite_table(d, before, t, NULL);
 }
 
 static status drop_index(const struct ddl *d, uint32_t table, uint32_t oid)
@@ -93,7 +104,17 @@ static status drop_default(const struct ddl *d, uint32_t table, uint32_t column)
     return catalog_put_table(d->v, t);
 }
 
-/* The place stays taken and keeps its type, so that rows written before can still be read. */
+/* A built-in type whose values are stored alike: a user's type may be dropped. */
+static uint32_t lasting_type(uint32_t type)
+{
+    type = type_base_oid(type);
+    return type_oid_is_user(type) ||
+                   (type >= OID_FIRST_EXTENSION && type_by_oid(type)->datum_kind == DATUM_SLICE)
+               ? OID_BYTEA
+               : type;
+}
+
+/* The place stays taken and keeps a type, so that rows written before can still be read. */
 static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
 {
     struct table_desc  *t;
@@ -104,7 +125,7 @@ static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
         return STATUS_OK;
     c = &t->columns[column - 1];
     *c = (struct column_desc){.number = c->number,
-                              .type = c->type,
+                              .type = lasting_type(c->type),
                               .typmod = c->typmod,
                               .collation = c->collation,
                               .dropped = true,
@@ -154,6 +175,14 @@ static status drop_relation(const struct ddl *d, uint32_t oid)
     return catalog_remove(d->v, OBJECT_TABLE, oid);
 }
 
+static status drop_named(const struct ddl *d, uint32_t oid)
+{
+    struct named_desc *n;
+
+    TRY_RETURN(named_hold_any(d, oid, true, &n));
+    return catalog_remove(d->v, n->kind, oid);
+}
+
 status drop_one(const struct ddl *d, const struct drop_item *item)
 {
     switch (item->kind) {
@@ -172,7 +201,10 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
         return policy_remove(d, item->oid, item->sub);
     case DROP_DEFAULT:
         return drop_default(d, item->oid, item->sub);
-    default:
-        return STATUS_OK;
+    case DROP_NAMED:
+        return drop_named(d, item->oid);
+    case DROP_DOMAIN_CHECK:
+        return domain_drop_check(d, item->oid, item->sub);
     }
+    return STATUS_OK;
 }

@@ -1,5 +1,6 @@
 /* DROP ROLE and DROP OWNED. */
 #include "sql/access/dependency.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/privileges.h"
 
@@ -178,6 +179,14 @@ static status doom_owned(const struct ddl *d, const struct role_dependency *x, s
         schema = catalog_peek_schema(d->v, x->target.oid);
         if (schema != NULL && schema->owner_oid == x->role)
             doom(d, list, DROP_SCHEMA, schema->oid);
+        return STATUS_OK;
+    }
+    if (x->target.kind == ACL_ON_TYPE) {
+        struct named_desc *n;
+
+        TRY_RETURN(named_hold_any(d, x->target.oid, true, &n));
+        if (n->owner_oid == x->role)
+            doom(d, list, DROP_NAMED, n->oid);
         return STATUS_OK;
     }
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));

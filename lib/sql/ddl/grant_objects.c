@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "sql/ddl/privileges.h"
+#include "sql/catalog/types.h"
 #include "sql/func/function.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
@@ -54,6 +55,8 @@ static status find_relation(const struct ddl *d, const PgQuery__RangeVar *rv,
     t = catalog_peek_table(d->v, out->oid);
     if (t == NULL)
         return catalog_relation_missing(d->v, schema, rv->relname);
+    if (t->kind == RELATION_COMPOSITE)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", t->name);
     if (out->kind == ACL_ON_SEQUENCE && t->kind != RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", t->name);
     return STATUS_OK;
@@ -101,22 +104,22 @@ static status find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *
                       is_procedure ? "procedure" : "function", name, arguments);
 }
 
-static status find_type(const PgQuery__Node *names, bool is_domain, uint32_t *oid)
+static status find_type(const struct ddl *d, const PgQuery__Node *names, bool is_domain,
+                        uint32_t *oid)
 {
-    const struct type *t = NULL;
-    const char        *schema, *name;
+    const char *schema, *name;
 
     node_names(names, &schema, &name);
-    if (schema == NULL || ddl_equal(schema, "pg_catalog"))
-        t = type_by_name(slice_cstr(name));
-    if (t == NULL)
+    TRY_RETURN(catalog_find_type(d->v, schema, name, oid));
+    if (*oid == 0)
         return status_new(ST_UNDEFINED_OBJECT, "type \"%s\" does not exist", name);
-    if (acl_type_of(t->oid) != t->oid)
+    if (acl_type_of(*oid) != *oid)
         return status_hint(
             status_new(ST_INVALID_GRANT_OPERATION, "cannot set privileges of array types"),
             "Set the privileges of the element type instead.");
-    *oid = t->oid;
-    return is_domain ? status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a domain", name) : STATUS_OK;
+    return is_domain && type_by_oid(*oid)->kind != TYPE_DOMAIN
+               ? status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a domain", name)
+               : STATUS_OK;
 }
 
 static status find_language(const char *name, uint32_t *oid)
@@ -158,7 +161,7 @@ static status find_object(const struct ddl *d, PgQuery__ObjectType type, const P
     case ACL_ON_FUNCTION:
         return find_function(d, n->object_with_args, type == OBJECT(PROCEDURE), &out->oid);
     case ACL_ON_TYPE:
-        return find_type(n, type == OBJECT(DOMAIN), &out->oid);
+        return find_type(d, n, type == OBJECT(DOMAIN), &out->oid);
     case ACL_ON_LANGUAGE:
         return find_language(name, &out->oid);
     case ACL_ON_PARAMETER:
@@ -193,7 +196,7 @@ static status add_contents(const struct ddl *d, PgQuery__ObjectType type, const 
     }
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count; i++)
-        if (tables[i]->schema_oid == schema &&
+        if (tables[i]->schema_oid == schema && tables[i]->kind != RELATION_COMPOSITE &&
             (tables[i]->kind == RELATION_SEQUENCE) == (kind == ACL_ON_SEQUENCE))
             add(d, out, (struct acl_target){.kind = kind, .oid = tables[i]->oid});
     return STATUS_OK;

@@ -1,5 +1,6 @@
 /* OWNER TO and REASSIGN OWNED. The new owner takes the old one's place in the lists too. */
 #include "sql/access/dependency.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
 
 static const struct acl *handed_over(const struct ddl *d, const struct acl *acl, uint32_t from,
@@ -16,6 +17,7 @@ static status put_relation(const struct ddl *d, const struct table_desc *before,
 
     t->owner_oid = owner;
     t->acl = handed_over(d, t->acl, before->owner_oid, owner);
+    t->type_acl = handed_over(d, t->type_acl, before->owner_oid, owner);
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].acl = handed_over(d, t->columns[i].acl, before->owner_oid, owner);
     return catalog_put_table(d->v, t);
@@ -119,6 +121,12 @@ static status reassign(const struct ddl *d, const struct role_dependency *x, uin
         return schema_set_owner(d, arena_strdup(d->a, s.name), owner);
     if (x->target.kind == ACL_ON_DATABASE)
         return database_set_owner(d, arena_strdup(d->a, s.name), owner);
+    if (x->target.kind == ACL_ON_TYPE) {
+        struct named_desc *n;
+
+        TRY_RETURN(named_hold_any(d, x->target.oid, false, &n));
+        return n->owner_oid == x->role ? named_give(d, n, owner) : STATUS_OK;
+    }
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));
     return t != NULL && t->owner_oid == x->role ? give_relation(d, t, owner) : STATUS_OK;
 }

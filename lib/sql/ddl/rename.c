@@ -1,5 +1,6 @@
 /* ALTER ... RENAME and SET SCHEMA. */
 #include "sql/ddl/view.h"
+#include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
 
 /* ---- stored texts ---- */
@@ -168,34 +169,41 @@ static void keep_index_names(struct table_desc *t, int16_t column)
                 t->indexes[i].parts[j].name = t->columns[column - 1].name;
 }
 
-static status rename_column(const struct ddl *d, const PgQuery__RenameStmt *s)
+status relation_rename_column(const struct ddl *d, uint32_t oid, const char *from, const char *to)
 {
     const struct table_desc *before;
     struct table_desc       *t;
     struct column_desc      *c;
 
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED,
-                            s->missing_ok, &before));
-    if (before == NULL)
-        return STATUS_OK;
     TRY_RETURN(settle_texts(d));
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, before->oid, &before));
+    TRY_RETURN(catalog_table_by_oid_for_change(d->v, oid, &before));
     t = table_desc_copy(d->a, before, 0);
-    c = draft_column(t, s->subname);
-    if (column_is_system(s->subname))
-        return ddl_unsupported("cannot rename system column \"%s\"", s->subname);
+    c = draft_column(t, from);
+    if (column_is_system(from))
+        return ddl_unsupported("cannot rename system column \"%s\"", from);
     if (c == NULL)
-        return status_new(ST_UNDEFINED_COLUMN, "column \"%s\" does not exist", s->subname);
-    if (draft_column(t, s->newname) != NULL)
+        return status_new(ST_UNDEFINED_COLUMN, "column \"%s\" does not exist", from);
+    if (draft_column(t, to) != NULL)
         return status_new(ST_DUPLICATE_COLUMN, "column \"%s\" of relation \"%s\" already exists",
-                          s->newname, t->name);
-    TRY_RETURN(column_refuse_system_name(s->newname));
+                          to, t->name);
+    TRY_RETURN(column_refuse_system_name(to));
     if (t->kind == RELATION_TABLE)
         keep_index_names(t, c->number);
-    c->name = s->newname;
+    c->name = to;
     if (t->kind == RELATION_TABLE)
         TRY_RETURN(rename_texts(d, before, t));
     return catalog_put_table(d->v, t);
+}
+
+static status rename_column(const struct ddl *d, const PgQuery__RenameStmt *s)
+{
+    const struct table_desc *t;
+
+    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED,
+                            s->missing_ok, &t));
+    if (t != NULL && t->of_type != 0)
+        return status_new(ST_WRONG_OBJECT_TYPE, "cannot rename column of typed table");
+    return t != NULL ? relation_rename_column(d, t->oid, s->subname, s->newname) : STATUS_OK;
 }
 
 static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *s)
@@ -260,6 +268,10 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
         return rename_column(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABCONSTRAINT:
         return rename_constraint(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_ATTRIBUTE:
+        return ddl_rename_attribute(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_DOMCONSTRAINT:
+        return domain_rename_check(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_POLICY:
         return ddl_rename_policy(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
