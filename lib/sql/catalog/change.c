@@ -254,10 +254,10 @@ size_t catalog_change_mark(const struct catalog_view *v)
     return v->change_count;
 }
 
-struct table_change *catalog_table_changes(struct catalog_view *v, struct arena *a, size_t mark,
-                                           size_t *count)
+struct table_versions *catalog_table_changes(struct catalog_view *v, struct arena *a, size_t mark,
+                                             size_t *count)
 {
-    struct table_change *list = ARENA_ARRAY(a, struct table_change, v->change_count - mark + 1);
+    struct table_versions *list = ARENA_ARRAY(a, struct table_versions, v->change_count - mark + 1);
 
     *count = 0;
     for (size_t i = mark; i < v->change_count; i++) {
@@ -273,7 +273,7 @@ struct table_change *catalog_table_changes(struct catalog_view *v, struct arena 
         if (before != NULL)
             view_pin(v, before);
         list[(*count)++] =
-            (struct table_change){before != NULL ? before->table : NULL, after->table};
+            (struct table_versions){before != NULL ? before->table : NULL, after->table};
     }
     return list;
 }

@@ -1,6 +1,7 @@
 /* pg_default_acl, pg_parameter_acl, pg_init_privs, pg_shdepend. */
 #include "sql/access/dependency.h"
 #include "sql/catalog/aclitem.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/function.h"
 
@@ -14,6 +15,8 @@ static uint32_t class_of(const struct catalog_view *v, const struct acl_target *
         [ACL_ON_PARAMETER] = "pg_parameter_acl"};
     const char *name = t->creator != 0 ? "pg_default_acl" : tables[(uint8_t)t->kind];
 
+    if (t->creator == 0 && t->kind == ACL_ON_TYPE && catalog_peek_named(v, t->oid) != NULL)
+        return named_class(catalog_peek_named(v, t->oid)->kind);
     return view_find_name(v, OBJECT_TABLE, OID_SCHEMA_PG_CATALOG, name != NULL ? name : "pg_class");
 }
 

@@ -1,65 +1,14 @@
-/* pg_type, pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of types and
+/* pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of
  * functions; pg_am, pg_opclass, pg_opfamily, pg_amop, pg_collation from rows.def. */
 #include "sql/catalog/aclitem.h"
 #include "sql/catalog/index_class.h"
+#include "sql/catalog/named.h"
 #include "sql/func/function.h"
 
-enum { PROC_ARRAY_IN = 750, PROC_ARRAY_OUT = 751 };
-
-/* ---- pg_type ---- */
-
-/* int2vector and oidvector have elements, too, but another text form. */
-static bool is_array(const struct type *t)
+/* The members of an extension do where it has been created. */
+static bool exists(const struct rows *r, uint32_t oid)
 {
-    return t->element_oid != 0 && type_by_oid(t->element_oid)->array_oid == t->oid;
-}
-
-static status type_row(struct rows *r, const struct type *t)
-{
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_type, oid), t->oid);
-    row_text(r, COLUMN_AT(pg_type, typname), t->name);
-    if (acl_type_of(t->oid) == t->oid)
-        TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_type, typacl), ACL_ON_TYPE, t->oid, 0));
-    row_int(r, COLUMN_AT(pg_type, typnamespace), OID_SCHEMA_PG_CATALOG);
-    row_int(r, COLUMN_AT(pg_type, typowner), OID_ROLE_BOOTSTRAP);
-    row_int(r, COLUMN_AT(pg_type, typlen), t->size);
-    row_bool(r, COLUMN_AT(pg_type, typbyval), t->by_value);
-    row_char(r, COLUMN_AT(pg_type, typtype), t->kind);
-    row_char(r, COLUMN_AT(pg_type, typcategory), t->category);
-    row_bool(r, COLUMN_AT(pg_type, typispreferred), t->preferred);
-    row_bool(r, COLUMN_AT(pg_type, typisdefined), true);
-    row_char(r, COLUMN_AT(pg_type, typdelim), ',');
-    row_int(r, COLUMN_AT(pg_type, typrelid), 0);
-    row_int(r, COLUMN_AT(pg_type, typsubscript), 0);
-    row_int(r, COLUMN_AT(pg_type, typelem), t->element_oid);
-    row_int(r, COLUMN_AT(pg_type, typarray), t->array_oid);
-    /* Drivers tell arrays by these; the functions of other types are not in pg_proc. */
-    row_int(r, COLUMN_AT(pg_type, typinput), is_array(t) ? PROC_ARRAY_IN : 0);
-    row_int(r, COLUMN_AT(pg_type, typoutput), is_array(t) ? PROC_ARRAY_OUT : 0);
-    row_int(r, COLUMN_AT(pg_type, typreceive), 0);
-    row_int(r, COLUMN_AT(pg_type, typsend), 0);
-    row_int(r, COLUMN_AT(pg_type, typmodin), 0);
-    row_int(r, COLUMN_AT(pg_type, typmodout), 0);
-    row_int(r, COLUMN_AT(pg_type, typanalyze), 0);
-    row_char(r, COLUMN_AT(pg_type, typalign), t->align);
-    row_char(r, COLUMN_AT(pg_type, typstorage), t->storage);
-    row_bool(r, COLUMN_AT(pg_type, typnotnull), false);
-    row_int(r, COLUMN_AT(pg_type, typbasetype), 0);
-    row_int(r, COLUMN_AT(pg_type, typtypmod), -1);
-    row_int(r, COLUMN_AT(pg_type, typndims), 0);
-    row_int(r, COLUMN_AT(pg_type, typcollation), t->collation);
-    return row_end(r);
-}
-
-status scan_pg_type(struct rows *r)
-{
-    const struct type *t;
-
-    for (size_t i = 0; (t = type_at(i)) != NULL; i++)
-        if (rows_want_int(r, COLUMN_AT(pg_type, oid), t->oid))
-            TRY_RETURN(type_row(r, t));
-    return STATUS_OK;
+    return catalog_builtin_schema(r->v, oid) != 0;
 }
 
 /* ---- pg_proc ---- */
@@ -106,7 +55,7 @@ static status proc_row(struct rows *r, const struct function *f)
     row_begin(r);
     row_int(r, COLUMN_AT(pg_proc, oid), f->oid);
     row_text(r, COLUMN_AT(pg_proc, proname), f->name);
-    row_int(r, COLUMN_AT(pg_proc, pronamespace), OID_SCHEMA_PG_CATALOG);
+    row_int(r, COLUMN_AT(pg_proc, pronamespace), catalog_builtin_schema(r->v, f->oid));
     row_int(r, COLUMN_AT(pg_proc, proowner), OID_ROLE_BOOTSTRAP);
     row_int(r, COLUMN_AT(pg_proc, prolang), 12);
     row_float(r, COLUMN_AT(pg_proc, procost), 1);
@@ -136,7 +85,7 @@ status scan_pg_proc(struct rows *r)
     const struct function *f;
 
     for (size_t i = 0; (f = function_at(i)) != NULL; i++)
-        if (rows_want_int(r, COLUMN_AT(pg_proc, oid), f->oid))
+        if (rows_want_int(r, COLUMN_AT(pg_proc, oid), f->oid) && exists(r, f->oid))
             TRY_RETURN(proc_row(r, f));
     return STATUS_OK;
 }
@@ -146,7 +95,7 @@ status scan_pg_aggregate(struct rows *r)
     const struct function *f;
 
     for (size_t i = 0; (f = function_at(i)) != NULL; i++) {
-        if (f->kind != FUNCTION_AGGREGATE)
+        if (f->kind != FUNCTION_AGGREGATE || !exists(r, f->oid))
             continue;
         row_begin(r);
         for (size_t at = 0; at < r->table->column_count; at++)
@@ -173,10 +122,12 @@ status scan_pg_operator(struct rows *r)
     const struct operator_def *op;
 
     for (size_t i = 0; (op = operator_at(i)) != NULL; i++) {
+        if (!exists(r, op->oid))
+            continue;
         row_begin(r);
         row_int(r, COLUMN_AT(pg_operator, oid), op->oid);
         row_text(r, COLUMN_AT(pg_operator, oprname), op->name);
-        row_int(r, COLUMN_AT(pg_operator, oprnamespace), OID_SCHEMA_PG_CATALOG);
+        row_int(r, COLUMN_AT(pg_operator, oprnamespace), catalog_builtin_schema(r->v, op->oid));
         row_int(r, COLUMN_AT(pg_operator, oprowner), OID_ROLE_BOOTSTRAP);
         row_char(r, COLUMN_AT(pg_operator, oprkind), op->left_type == 0 ? 'l' : 'b');
         row_bool(r, COLUMN_AT(pg_operator, oprcanmerge), op->can_merge);
@@ -199,6 +150,8 @@ status scan_pg_cast(struct rows *r)
     const struct cast_def *c;
 
     for (size_t i = 0; (c = cast_at(i)) != NULL; i++) {
+        if (!exists(r, c->oid))
+            continue;
         row_begin(r);
         row_int(r, COLUMN_AT(pg_cast, oid), c->oid);
         row_int(r, COLUMN_AT(pg_cast, castsource), c->source_type);

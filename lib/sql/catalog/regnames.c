@@ -1,8 +1,8 @@
-/* What the types regclass, regnamespace and regrole ask of the catalog. Names are only looked up,
+/* What the types regtype, regclass, regnamespace and regrole ask of the catalog. Names are only looked up,
  * not held: the values outlive the statement anyway. */
 #include "sql/types/regtypes.h"
 
-#include "sql/catalog/catalog.h"
+#include "sql/catalog/types.h"
 
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
                         uint32_t *oid)
@@ -11,6 +11,8 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
     const struct role_desc *role;
 
     *oid = 0;
+    if (type == OID_REGTYPE)
+        return catalog_find_type(c != NULL ? c->catalog : NULL, schema, name, oid);
     if (c == NULL || c->catalog == NULL)
         return STATUS_OK;
     TRY_RETURN(catalog_view_prove(c->catalog));
@@ -56,6 +58,16 @@ static status relation_name(struct catalog_view *v, uint32_t oid, struct buf *ou
     return STATUS_OK;
 }
 
+static void put_type(struct catalog_view *v, uint32_t oid, struct buf *out, bool *found)
+{
+    SCOPED(arena) struct arena *a = arena_new(heap_current(), NULL);
+    struct type_place           place;
+
+    *found = catalog_type_place(v, oid, &place);
+    if (*found)
+        buf_append_cstr(out, catalog_type_format(v, a, oid, -1));
+}
+
 status reg_catalog_name(struct sql_context *c, uint32_t type, uint32_t oid, struct buf *out,
                         bool *found)
 {
@@ -66,6 +78,10 @@ status reg_catalog_name(struct sql_context *c, uint32_t type, uint32_t oid, stru
     *found = false;
     if (c == NULL || c->catalog == NULL)
         return STATUS_OK;
+    if (type == OID_REGTYPE) {
+        put_type(c->catalog, oid, out, found);
+        return STATUS_OK;
+    }
     if (type == OID_REGCLASS)
         return relation_name(c->catalog, oid, out, found);
     if (type == OID_REGROLE) {

@@ -54,12 +54,12 @@ bool domain_has_constraints(const struct catalog_view *v, uint32_t oid);
 
 /* The relations that the view has put since catalog_change_mark(), and that still exist, in `a`. Valid
  * until the view closes. */
-struct table_change {
+struct table_versions {
     const struct table_desc *before, *after; /* `before` NULL: it is new */
 };
-size_t               catalog_change_mark(const struct catalog_view *v);
-struct table_change *catalog_table_changes(struct catalog_view *v, struct arena *a, size_t mark,
-                                           size_t *count);
+size_t                 catalog_change_mark(const struct catalog_view *v);
+struct table_versions *catalog_table_changes(struct catalog_view *v, struct arena *a, size_t mark,
+                                             size_t *count);
 
 /* A place for what a transaction has compiled of a domain, NULL at first, and an arena for that. Both
  * last until the view closes. */

@@ -1,9 +1,9 @@
 #include "sql/catalog/uses.h"
 
-#include "sql/catalog/index_class.h"
 #include <stdlib.h>
 
 #include "cluster/version.h"
+#include "sql/catalog/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"

@@ -246,7 +246,7 @@ status ddl_create_typed_table(const struct ddl *d, const PgQuery__CreateStmt *s)
 {
     size_t                   mark = catalog_change_mark(d->v), count;
     const struct table_desc *type;
-    struct table_change     *changes;
+    struct table_versions   *changes;
     PgQuery__CreateStmt      plain;
 
     TRY_RETURN(find_type_of_table(d, s->of_typename, &type));

@@ -119,15 +119,15 @@ status row_type_refuse_retyping(const struct ddl *d, const struct table_desc *t,
 
 /* A function from an old value to the new one, for rewrite_table(). */
 struct conversion {
-    struct function      fn;
-    const struct ddl    *d;
-    struct table_change *changes; /* of relations that have other columns than before */
-    size_t               count;
+    struct function        fn;
+    const struct ddl      *d;
+    struct table_versions *changes; /* of relations that have other columns than before */
+    size_t                 count;
 };
 
 static status convert(const struct conversion *x, struct arena *a, const struct type *t, datum *v);
 
-static const struct table_change *change_of(const struct conversion *x, uint32_t row_type)
+static const struct table_versions *change_of(const struct conversion *x, uint32_t row_type)
 {
     for (size_t i = 0; i < x->count; i++)
         if (relation_row_type(x->changes[i].after) == row_type)
@@ -145,11 +145,11 @@ static bool is_affected(const struct conversion *x, uint32_t type)
 
 static status convert_record(const struct conversion *x, struct arena *a, uint32_t type, datum *v)
 {
-    const struct table_change *change = change_of(x, type);
-    const struct record_shape *shape;
-    const struct type         *field;
-    struct record_view         old;
-    size_t                     at = 0;
+    const struct table_versions *change = change_of(x, type);
+    const struct record_shape   *shape;
+    const struct type           *field;
+    struct record_view           old;
+    size_t                       at = 0;
 
     TRY_RETURN(record_shape_of(x->d->c, a, type, &shape));
     TRY_RETURN(record_open(v->s, &old));
@@ -256,7 +256,7 @@ static status rewrite(const struct conversion *x, uint32_t oid)
     return st;
 }
 
-static bool is_reshaped(const struct table_change *c)
+static bool is_reshaped(const struct table_versions *c)
 {
     bool differs = c->before->column_count != c->after->column_count;
 
@@ -265,7 +265,7 @@ static bool is_reshaped(const struct table_change *c)
     return differs;
 }
 
-static status check_columns(const struct ddl *d, const struct table_change *change)
+static status check_columns(const struct ddl *d, const struct table_versions *change)
 {
     const struct table_desc *t = change->after;
     bool                     has_new_value = false;

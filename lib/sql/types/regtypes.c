@@ -5,6 +5,7 @@
 #include "sql/types/keywords.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/user.h"
 
 /* ---- names ---- */
 
@@ -88,11 +89,11 @@ static const struct type *type_by_sql_name(slice name)
         if (slice_eq_cstr(name, type_synonyms[i].name))
             return type_by_oid(type_synonyms[i].oid);
     }
-    for (size_t i = 0; type_at(i) != NULL; i++) {
+    for (size_t i = 0; type_at(i) != NULL && type_at(i)->oid < OID_FIRST_EXTENSION; i++) {
         if (type_at(i)->element_oid == 0 && slice_eq_cstr(name, type_at(i)->sql_name))
             return type_at(i);
     }
-    return type_by_name(name);
+    return NULL;
 }
 
 /* Lower case, runs of white space as one blank, outside quotes; quotes stay. */
@@ -157,7 +158,27 @@ static bool take_modifiers(struct arena *a, slice *s, int32_t *args, size_t *cou
     return inner.size == 0;
 }
 
-status reg_type_parse(struct arena *a, slice text, uint32_t *oid, int32_t *typmod)
+/* What is not spelt with SQL's own words: a name in pg_type, perhaps with its schema. */
+static status type_by_typname(struct sql_context *c, struct arena *a, slice text,
+                              const struct type **out)
+{
+    struct reg_name name;
+    uint32_t        oid;
+    status          st = reg_name_parse(a, text, &name);
+
+    *out = NULL;
+    if (!st_ok(st)) {
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(reg_catalog_find(c, OID_REGTYPE, name.count > 1 ? name.parts[name.count - 2] : NULL,
+                                name.parts[name.count - 1], &oid));
+    *out = type_by_oid(oid);
+    return STATUS_OK;
+}
+
+status reg_type_parse(struct sql_context *c, struct arena *a, slice text, uint32_t *oid,
+                      int32_t *typmod)
 {
     slice              s = fold_name(a, text);
     bool               is_array = false;
@@ -170,14 +191,9 @@ status reg_type_parse(struct arena *a, slice text, uint32_t *oid, int32_t *typmo
         is_array = true;
     if (!take_modifiers(a, &s, args, &count))
         return status_new(ST_SYNTAX_ERROR, "invalid type name \"%.*s\"", SLICE_FMT(text));
-    if (slice_starts_with(s, SLICE_LIT("pg_catalog.")))
-        s = slice_from(s, 11);
-    else if (slice_starts_with(s, SLICE_LIT("\"pg_catalog\".")))
-        s = slice_from(s, 13);
-    if (s.size > 1 && s.data[0] == '"' && s.data[s.size - 1] == '"')
-        t = type_by_name(slice_make(s.data + 1, s.size - 2));
-    else
-        t = type_by_sql_name(s);
+    t = type_by_sql_name(s);
+    if (t == NULL)
+        TRY_RETURN(type_by_typname(c, a, s, &t));
     if (t != NULL && count > 0 && t->typmod_input != NULL)
         TRY_RETURN(t->typmod_input(args, count, typmod));
     if (t != NULL && is_array)
@@ -191,8 +207,8 @@ status reg_type_parse(struct arena *a, slice text, uint32_t *oid, int32_t *typmo
 /* ---- functions and operators ---- */
 
 /* Cut "name(type, type)" apart: *count argument types into `types`. */
-static status parse_signature(struct arena *a, slice text, slice *name, uint32_t *types, size_t max,
-                              size_t *count)
+static status parse_signature(struct sql_context *c, struct arena *a, slice text, slice *name,
+                              uint32_t *types, size_t max, size_t *count)
 {
     const char *open = text.size > 0 ? memchr(text.data, '(', text.size) : NULL;
     slice       rest;
@@ -218,7 +234,7 @@ static status parse_signature(struct arena *a, slice text, slice *name, uint32_t
             slice_eq_cstr(type_trim(slice_make(rest.data, n)), "none"))
             types[(*count)++] = 0;
         else
-            TRY_RETURN(reg_type_parse(a, slice_make(rest.data, n), &types[(*count)++], &typmod));
+            TRY_RETURN(reg_type_parse(c, a, slice_make(rest.data, n), &types[(*count)++], &typmod));
         rest = slice_from(rest, n + 1);
     }
     return STATUS_OK;
@@ -250,14 +266,14 @@ static status find_function(struct arena *a, slice text, uint32_t *oid)
     return STATUS_OK;
 }
 
-static status find_procedure(struct arena *a, slice text, uint32_t *oid)
+static status find_procedure(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
 {
     uint32_t                      types[FUNCTION_ARGS_MAX];
     size_t                        arg_count, count;
     slice                         name;
     const struct function *const *found;
 
-    TRY_RETURN(parse_signature(a, text, &name, types, ARRAY_LEN(types), &arg_count));
+    TRY_RETURN(parse_signature(c, a, text, &name, types, ARRAY_LEN(types), &arg_count));
     found = functions_by_name(without_schema(name), &count);
     for (size_t i = 0; i < count; i++) {
         if (found[i]->arg_count == arg_count &&
@@ -285,14 +301,14 @@ static status find_operator_name(slice text, uint32_t *oid)
     return STATUS_OK;
 }
 
-static status find_operator(struct arena *a, slice text, uint32_t *oid)
+static status find_operator(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
 {
     uint32_t                          types[2];
     size_t                            arg_count, count;
     slice                             name;
     const struct operator_def *const *found;
 
-    TRY_RETURN(parse_signature(a, text, &name, types, 2, &arg_count));
+    TRY_RETURN(parse_signature(c, a, text, &name, types, 2, &arg_count));
     if (arg_count != 2)
         return status_hint(status_new(ST_UNDEFINED_PARAMETER, "missing argument"), "%s",
                            "Use NONE to denote the missing argument of a unary operator.");
@@ -392,15 +408,15 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
     }
     switch (type) {
     case OID_REGTYPE:
-        return reg_type_parse(a, text, oid, &typmod);
+        return reg_type_parse(c, a, text, oid, &typmod);
     case OID_REGPROC:
         return find_function(a, text, oid);
     case OID_REGPROCEDURE:
-        return find_procedure(a, text, oid);
+        return find_procedure(c, a, text, oid);
     case OID_REGOPER:
         return find_operator_name(text, oid);
     case OID_REGOPERATOR:
-        return find_operator(a, text, oid);
+        return find_operator(c, a, text, oid);
     case OID_REGCOLLATION:
         return find_collation(a, text, oid);
     default:
@@ -469,6 +485,8 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
 {
     switch (type) {
     case OID_REGTYPE:
+        if (oid >= OID_FIRST_USER_TYPE)
+            return reg_catalog_name(c, type, oid, out, found);
         *found = type_by_oid(oid) != NULL;
         if (*found)
             buf_append_cstr(out, type_by_oid(oid)->sql_name);

@@ -18,7 +18,8 @@ status reg_name_parse(struct arena *a, slice text, struct reg_name *out) MUST_CH
 
 /* The type that a text such as "integer", "pg_catalog.int4", "varchar(20)" or "text[]" names;
  * *typmod is -1 when there is no modifier. 42704 when there is none. */
-status reg_type_parse(struct arena *a, slice text, uint32_t *oid, int32_t *typmod) MUST_CHECK;
+status reg_type_parse(struct sql_context *c, struct arena *a, slice text, uint32_t *oid,
+                      int32_t *typmod) MUST_CHECK;
 
 /* A name with double quotes where SQL needs them. */
 void reg_quote_identifier(slice name, struct buf *out);
@@ -30,7 +31,7 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
 
 /* ---- implemented by sql/catalog ---- */
 
-/* Look up a regclass, regnamespace or regrole. `schema` is NULL for none. *oid is 0 when there is
+/* Look up a regtype, regclass, regnamespace or regrole. `schema` is NULL for none. *oid is 0 when there is
  * no such object. MAY_YIELD. */
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
                         uint32_t *oid) MUST_CHECK;
