@@ -6,6 +6,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
+#include "sql/catalog/type_rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
@@ -152,6 +153,8 @@ FN(obj_description)
         text = constraint_comment(call, oid);
     else if (slice_eq_cstr(args[1].s, "pg_policy"))
         text = policy_comment(call, oid);
+    if (text == NULL)
+        text = named_comment(call->context->catalog, call->arena, oid);
     out_text(call, out, null, text);
     return STATUS_OK;
 }
@@ -383,20 +386,6 @@ FN(text_regclass)
 
     TRY_RETURN(reg_find(call->context, call->arena, OID_REGCLASS, args[0].s, &oid));
     out->i = oid;
-    return STATUS_OK;
-}
-
-FN(format_type)
-{
-    const struct type *t = nulls[0] ? NULL : type_by_oid((uint32_t)args[0].i);
-
-    *null = nulls[0];
-    if (nulls[0])
-        return STATUS_OK;
-    out_text(call, out, null,
-             t != NULL && nulls[1] ? t->sql_name
-                                   : type_format(call->arena, (uint32_t)args[0].i,
-                                                 nulls[1] ? -1 : (int32_t)args[1].i));
     return STATUS_OK;
 }
 

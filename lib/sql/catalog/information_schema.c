@@ -6,7 +6,7 @@
 #include "sql/catalog/rows.h"
 #include "sql/catalog/sequence.h"
 #include "sql/catalog/temporary.h"
-#include "sql/types/calendar.h"
+#include "sql/catalog/type_rows.h"
 
 static const char *database_name(struct rows *r)
 {
@@ -42,7 +42,8 @@ static bool owns(const struct rows *r, const struct table_desc *t)
 
 static bool is_listed(const struct rows *r, const struct table_desc *t)
 {
-    return !relation_is_materialized(t) && !catalog_is_other_temp(r->v, t->schema_oid);
+    return !relation_is_materialized(t) && t->kind != RELATION_COMPOSITE &&
+           !catalog_is_other_temp(r->v, t->schema_oid);
 }
 
 /* To its owner, and to a role with one of the privileges on the table or on any column. */
@@ -212,78 +213,6 @@ status scan_pg_matviews(struct rows *r)
 
 /* ---- columns ---- */
 
-enum { TYPMOD_HEADER = 4 };
-
-static void number_precision(struct rows *r, int64_t precision, int64_t radix)
-{
-    row_int(r, COLUMN_AT(columns, numeric_precision), precision);
-    row_int(r, COLUMN_AT(columns, numeric_precision_radix), radix);
-}
-
-/* "DAY TO SECOND", and the digits of the seconds. */
-static void interval_columns(struct rows *r, int32_t typmod)
-{
-    static const size_t before = sizeof "interval " - 1;
-    const char         *name;
-    char               *fields;
-
-    row_int(r, COLUMN_AT(columns, datetime_precision),
-            typmod < 0 || (typmod & 0xffff) == 0xffff ? 6 : typmod & 0xffff);
-    if (interval_fields(typmod) == INTERVAL_ALL_FIELDS)
-        return;
-    name = type_format(r->a, OID_INTERVAL, typmod | 0xffff);
-    fields = arena_strdup(r->a, name + before);
-    for (char *at = fields; *at != '\0'; at++)
-        *at = (char)(*at >= 'a' && *at <= 'z' ? *at - 32 : *at);
-    row_text(r, COLUMN_AT(columns, interval_type), fields);
-}
-
-static void column_sizes(struct rows *r, const struct column_desc *c)
-{
-    switch (c->type) {
-    case OID_BPCHAR:
-    case OID_VARCHAR:
-        if (c->typmod >= TYPMOD_HEADER)
-            row_int(r, COLUMN_AT(columns, character_maximum_length), c->typmod - TYPMOD_HEADER);
-        FALLTHROUGH;
-    case OID_TEXT:
-        row_int(r, COLUMN_AT(columns, character_octet_length),
-                c->typmod >= TYPMOD_HEADER ? 4 * (int64_t)(c->typmod - TYPMOD_HEADER) : 1073741824);
-        break;
-    case OID_INT2:
-    case OID_INT4:
-    case OID_INT8:
-        number_precision(r, c->type == OID_INT2 ? 16 : c->type == OID_INT4 ? 32 : 64, 2);
-        row_int(r, COLUMN_AT(columns, numeric_scale), 0);
-        break;
-    case OID_FLOAT4:
-    case OID_FLOAT8:
-        number_precision(r, c->type == OID_FLOAT4 ? 24 : 53, 2);
-        break;
-    case OID_NUMERIC:
-        row_int(r, COLUMN_AT(columns, numeric_precision_radix), 10);
-        if (c->typmod >= TYPMOD_HEADER) {
-            number_precision(r, (c->typmod - TYPMOD_HEADER) >> 16 & 0xffff, 10);
-            row_int(r, COLUMN_AT(columns, numeric_scale), (c->typmod - TYPMOD_HEADER) & 0x7ff);
-        }
-        break;
-    case OID_DATE:
-        row_int(r, COLUMN_AT(columns, datetime_precision), 0);
-        break;
-    case OID_TIME:
-    case OID_TIMETZ:
-    case OID_TIMESTAMP:
-    case OID_TIMESTAMPTZ:
-        row_int(r, COLUMN_AT(columns, datetime_precision), c->typmod >= 0 ? c->typmod : 6);
-        break;
-    case OID_INTERVAL:
-        interval_columns(r, c->typmod);
-        break;
-    default:
-        break;
-    }
-}
-
 static status column_default(struct rows *r, const struct table_desc *t,
                              const struct column_desc *c)
 {
@@ -327,21 +256,13 @@ static void column_identity(struct rows *r, const struct column_desc *c)
 static status column_row(struct rows *r, const struct table_desc *t, const struct column_desc *c,
                          int64_t position, bool is_updatable)
 {
-    const struct type *type = type_by_oid(c->type);
-
     row_begin(r);
     NAME_OF_TABLE(r, columns, table_catalog, table_schema, table_name, t);
     row_text(r, COLUMN_AT(columns, column_name), c->name);
     row_int(r, COLUMN_AT(columns, ordinal_position), position);
     TRY_RETURN(column_default(r, t, c));
     row_text(r, COLUMN_AT(columns, is_nullable), yes_no(!c->not_null));
-    row_text(r, COLUMN_AT(columns, data_type),
-             type->element_oid != 0 && type->size == -1 && type->name[0] == '_' ? "ARRAY"
-                                                                                : type->sql_name);
-    column_sizes(r, c);
-    row_text(r, COLUMN_AT(columns, udt_catalog), database_name(r));
-    row_text(r, COLUMN_AT(columns, udt_schema), "pg_catalog");
-    row_text(r, COLUMN_AT(columns, udt_name), type->name);
+    row_describe_column_type(r, c);
     row_text(r, COLUMN_AT(columns, dtd_identifier),
              arena_printf(r->a, "%lld", (long long)position));
     row_text(r, COLUMN_AT(columns, is_self_referencing), "NO");
@@ -359,7 +280,7 @@ status scan_columns(struct rows *r)
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        if (list[i]->kind == RELATION_SEQUENCE ||
+        if (list[i]->kind == RELATION_SEQUENCE || list[i]->kind == RELATION_COMPOSITE ||
             (r->key_column == name_at && !slice_eq_cstr(r->key->s, list[i]->name)))
             continue;
         struct writable w;
@@ -603,6 +524,7 @@ static status check_constraint(struct rows *r, const struct table_desc *t,
 status scan_check_constraints(struct rows *r)
 {
     TRY_RETURN(each_constraint(r, check_constraint));
+    TRY_RETURN(domain_check_clause_rows(r));
     return not_null_rows(r, true);
 }
 
