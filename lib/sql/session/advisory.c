@@ -7,8 +7,8 @@
 #include "sql/session/session_internal.h"
 
 enum {
-    LOCK_COST = 512, /* bytes, with the lock table's part */
-    WATCH_US = 100 * 1000,
+    LOCK_COST = 512,           /* bytes, with the lock table's part */
+    WATCH_US = 100 * 1000,     /* also for a client that has gone during a statement */
     UNPROVED_US = 1800 * 1000, /* a store keeps the locks of a silent node for two seconds */
 };
 
@@ -213,7 +213,7 @@ uint64_t advisory_watch(struct sql_session *s)
     uint64_t              now_us;
     struct advisory_lock *l;
 
-    if (LIKELY(hmap_count(&s->advisory.by_key) == 0) || s->terminated || kv_is_alone(kv_of(s)))
+    if (LIKELY(hmap_count(&s->advisory.by_key) == 0) || s->terminated)
         return 0;
     now_us = env_mono_us(s->server->env);
     for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
@@ -277,6 +277,7 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
         l->held_us = env_mono_us(s->server->env);
         hmap_put(&s->advisory.by_key, key, l);
         s->advisory.has_acquired = true;
+        session_watch_by(s->server, l->held_us + WATCH_US);
         *out = l;
         return STATUS_OK;
     }

@@ -2,6 +2,7 @@
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/counter.h"
+#include "sql/types/array.h"
 #include "sql/types/network.h"
 
 status session_of_call(const struct fn_call *call, struct sql_session **out)
@@ -52,3 +53,27 @@ SOCKET_FUNCTION(inet_client_addr, inet_of_host(call->arena, s->client_address, o
 SOCKET_FUNCTION(inet_server_addr, inet_of_host(call->arena, s->socket.server_address, out))
 SOCKET_FUNCTION(inet_client_port, out->i = s->socket.client_port)
 SOCKET_FUNCTION(inet_server_port, out->i = s->socket.server_port)
+
+/* The flags follow from what is known of a setting here; there is no configuration file. */
+FN(pg_settings_get_flags)
+{
+    int                       id = setting_find(args[0].s);
+    const struct setting_def *d = id >= 0 ? setting_def_at((size_t)id) : NULL;
+    datum                     flags[4];
+    size_t                    count = 0;
+
+    *null = d == NULL;
+    if (d == NULL)
+        return STATUS_OK;
+    if (strstr(d->category, "Query Tuning") == d->category &&
+        id != SETTING_DEFAULT_STATISTICS_TARGET)
+        flags[count++].s = SLICE_LIT("EXPLAIN");
+    if (transaction_owns(id) || (d->flags & SETTING_IDENTITY))
+        flags[count++].s = SLICE_LIT("NO_RESET_ALL");
+    if (d->flags & SETTING_UNLISTED)
+        flags[count++].s = SLICE_LIT("NO_SHOW_ALL");
+    if (transaction_owns(id) || (d->flags & (SETTING_UNLISTED | SETTING_READ_ONLY)) ||
+        strcmp(d->category, "Developer Options") == 0)
+        flags[count++].s = SLICE_LIT("NOT_IN_SAMPLE");
+    return array_build(call->arena, type_by_oid(OID_TEXT), flags, NULL, count, &out->s);
+}

@@ -63,6 +63,14 @@ status session_watch_start(struct sql_server *server)
     return env_spawn(server->env, "session watch", watch_main, server, &server->watch);
 }
 
+void session_watch_by(struct sql_server *server, uint64_t at_us)
+{
+    if (server->watch_until_us != 0 && (at_us == 0 || at_us >= server->watch_until_us))
+        return;
+    server->watch_until_us = at_us;
+    env_signal(server->env, &server->watch_changed);
+}
+
 void session_watch_stop(struct sql_server *server)
 {
     if (server->watch == NULL)
@@ -93,11 +101,7 @@ void interruptible_begin(struct sql_session *s)
     }
     if (timeout_ms > 0)
         s->deadline_us = env_deadline(server->env, timeout_ms * 1000);
-    if (server->watch_until_us == 0 ||
-        (s->deadline_us != 0 && s->deadline_us < server->watch_until_us)) {
-        server->watch_until_us = s->deadline_us;
-        env_signal(server->env, &server->watch_changed);
-    }
+    session_watch_by(server, s->deadline_us);
 }
 
 static status interrupted(const struct sql_session *s, enum interrupt why)

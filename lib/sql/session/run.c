@@ -336,6 +336,10 @@ static status run_in_transaction(struct sql_session *s, struct portal *x, uint32
                         .rows_max = rows_max};
 
     TRY_RETURN(pay(s, q.node));
+    if (x->cursor != NULL && s->txn == NULL) /* it is held, and no Bind has begun one */
+        TRY_RETURN(transaction_begin_statement(s));
+    if (x->cursor != NULL)
+        replay_off(s);
     TRY_RETURN(run_request(s, &q));
     *suspended = q.suspended;
     if (q.suspended)
@@ -384,7 +388,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         x->elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us;
     else if (p->node != NULL)
         note_statement(s, p, p->text, !st_ok(st), before_us);
-    if (*suspended)
+    if (*suspended || x->cursor != NULL)
         x->references--; /* it goes on in the next call */
     else
         portal_free(s, x);

@@ -315,6 +315,8 @@ static inline void audit_plan(struct sql_session *s, const struct prepared *p)
 /* The fiber that keeps time limits. */
 status session_watch_start(struct sql_server *server) MUST_CHECK;
 void   session_watch_stop(struct sql_server *server);
+/* Let it look at the sessions at that time, or earlier. */
+void   session_watch_by(struct sql_server *server, uint64_t at_us);
 /* Of the server's account: end the statement of the session that `member` is the account of. */
 void   session_chosen_to_fail(struct mem_account *member);
 /* Between these two, cancellation has a target and statement_timeout runs. The end
