@@ -19,13 +19,14 @@ void wire_put_row_description(struct wire *w, const struct result_column *column
     wire_put_i16(w, (int)count);
     for (size_t i = 0; i < count; i++) {
         const struct type *t = type_by_oid(columns[i].type);
+        bool is_domain = t != NULL && t->kind == TYPE_DOMAIN; /* clients are told its base */
 
         wire_put_cstr(w, columns[i].name);
         wire_put_i32(w, columns[i].origin_table);
         wire_put_i16(w, columns[i].origin_column);
-        wire_put_i32(w, columns[i].type);
+        wire_put_i32(w, is_domain ? t->base_oid : columns[i].type);
         wire_put_i16(w, t != NULL ? t->size : -1);
-        wire_put_i32(w, columns[i].typmod);
+        wire_put_i32(w, is_domain ? t->base_typmod : columns[i].typmod);
         wire_put_i16(w, formats != NULL ? formats[i] : 0);
     }
     wire_end(w);

@@ -8,6 +8,7 @@
 #include "sql/session/copy_internal.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
+#include "sql/types/user.h"
 
 enum { CONTEXT_TEXT_MAX = 100 };
 
@@ -133,8 +134,10 @@ static status decode_fields(struct source *f, const struct copy_field *fields, s
         status                    st;
 
         f->nulls[i] = fields[i].is_null;
-        if (f->nulls[i])
+        if (f->nulls[i]) {
+            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
             continue;
+        }
         st = t->input(&f->c->s->context, f->row, t, fields[i].text, column->typmod, &f->values[i]);
         if (!st_ok(st))
             return with_text(st, arena_printf(f->row, ", column %s", column->name), fields[i].text);
@@ -221,8 +224,10 @@ static status receive_fields(struct source *f)
         status                    st;
 
         f->nulls[i] = f->fields[i].is_null;
-        if (f->nulls[i])
+        if (f->nulls[i]) {
+            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
             continue;
+        }
         st = recoder_is_on(&f->c->recoder) ? convert_field(f, t->oid, &f->fields[i].text)
                                            : STATUS_OK;
         if (st_ok(st))

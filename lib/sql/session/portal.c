@@ -9,6 +9,7 @@
 #include "sql/session/session_internal.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
+#include "sql/types/user.h"
 
 /* ---- life ---- */
 
@@ -225,7 +226,7 @@ static status decode_param(struct sql_session *s, struct portal *x, const struct
                           x->run.statement->param_types[i]);
     x->run.param_nulls[i] = v->nulls[i];
     if (v->nulls[i])
-        return STATUS_OK;
+        return domain_check(&s->context, t, (datum){0}, true);
     /* Values may point into the message, which is gone before the portal is: copy first. */
     st = copy_param(s, x, format == 1 ? t->oid : 0, v, i, &value);
     if (!st_ok(st))
