@@ -272,6 +272,7 @@ struct view_source {
 enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
 
 struct policy_desc;   /* catalog/policy.h */
+struct rule_desc;     /* catalog/rule.h */
 struct virtual_table; /* catalog/virtual.h: rows made up on demand */
 
 struct table_desc {
@@ -316,14 +317,16 @@ struct table_desc {
     struct relation_dependency *depends; /* views: what they read, for DROP ... CASCADE */
     const struct acl           *acl;
     const struct acl           *type_acl; /* of its row type */
-    uint32_t             of_type; /* CREATE TABLE ... OF: the relation of that type; 0: none */
-    bool                 row_security, forces_row_security;
-    size_t               policy_count;
-    struct policy_desc  *policies; /* sorted by name */
-    size_t               option_count;
-    const char         **options; /* views: name=value, as in pg_class.reloptions */
+    uint32_t                of_type; /* CREATE TABLE ... OF: the relation of that type; 0: none */
+    bool                    row_security, forces_row_security;
+    size_t                  policy_count;
+    struct policy_desc     *policies; /* sorted by name */
+    size_t                  rule_count;
+    const struct rule_desc *rules; /* sorted by name */
+    size_t                  option_count;
+    const char            **options; /* views: name=value, as in pg_class.reloptions */
     /* Sequences: their value lives under their storage_id. */
-    struct sequence_desc sequence;
+    struct sequence_desc    sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
      * stored. */
     const struct virtual_table  *virtual_table;
