@@ -6,6 +6,7 @@
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/type_rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
 #include "sql/bind/policy.h"
@@ -108,11 +109,13 @@ FN(pg_get_expr)
     TRY_RETURN(bind_expression_text(call->context, call->arena, arena_cstr(call->arena, args[0].s),
                                     t, 0, -1, &e));
     /* pg_index.indexprs is a list, which reads as a row. */
-    for (size_t i = 0; e->kind == EXPR_ROW && i < e->list.count; i++) {
+    bool is_list = e->kind == EXPR_ROW && e->type == OID_RECORD;
+
+    for (size_t i = 0; is_list && i < e->list.count; i++) {
         buf_append_cstr(&text, i > 0 ? ", " : "");
         TRY_RETURN(print_bound(call, e->list.args[i], t, is_pretty(call, args, 2), &text));
     }
-    if (e->kind != EXPR_ROW)
+    if (!is_list)
         TRY_RETURN(print_bound(call, e, t, is_pretty(call, args, 2), &text));
     put_text(call, out, null, &text);
     return STATUS_OK;
@@ -405,6 +408,10 @@ FN(pg_get_constraintdef)
         put_text(call, out, null, &text);
         return STATUS_OK;
     }
+    TRY_RETURN(domain_check_print(call->context, call->arena, (uint32_t)args[0].i,
+                                  is_pretty(call, args, 1), &text));
+    if (text.size > 0)
+        put_text(call, out, null, &text);
     return STATUS_OK;
 }
 

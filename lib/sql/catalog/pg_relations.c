@@ -4,6 +4,7 @@
 #include "sql/catalog/aclitem.h"
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/type_rows.h"
 #include "sql/func/function.h"
 
 enum { AM_HEAP = 2 };
@@ -127,6 +128,9 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_begin(r);
     class_common(r);
     row_int(r, COLUMN_AT(pg_class, oid), t->oid);
+    row_int(r, COLUMN_AT(pg_class, reltype), listed_row_type(t));
+    row_int(r, COLUMN_AT(pg_class, reloftype),
+            t->of_type != 0 ? t->of_type + OID_ROW_TYPE_OFFSET : 0);
     row_text(r, COLUMN_AT(pg_class, relname), t->name);
     row_int(r, COLUMN_AT(pg_class, relnamespace), t->schema_oid);
     row_int(r, COLUMN_AT(pg_class, relowner), t->owner_oid);
@@ -492,7 +496,7 @@ status scan_pg_constraint(struct rows *r)
             if (!list[i]->constraints[j].is_unfinished &&
                 rows_want_int(r, COLUMN_AT(pg_constraint, oid), list[i]->constraints[j].oid))
                 TRY_RETURN(constraint_row(r, list[i], &list[i]->constraints[j]));
-    return STATUS_OK;
+    return domain_constraint_rows(r);
 }
 
 /* ---- sequences, rules, dependencies, comments ---- */
@@ -662,6 +666,7 @@ status scan_pg_depend(struct rows *r)
     const struct table_desc **list;
     size_t                    count;
 
+    TRY_RETURN(named_depend_rows(r));
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
         if (list[i]->oid < OID_FIRST_USER)
@@ -720,5 +725,5 @@ status scan_pg_description(struct rows *r)
     TRY_RETURN(catalog_list_schemas(r->v, r->a, &schemas, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(description_row(r, schemas[i]->oid, CLASS_PG_NAMESPACE, 0, schemas[i]->comment));
-    return STATUS_OK;
+    return named_description_rows(r);
 }
