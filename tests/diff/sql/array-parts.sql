@@ -1,0 +1,26 @@
+-- Slices of arrays, and assignment to elements and slices.
+create table grids (id int, a int[]);
+insert into grids values (1, null), (2, '{}'), (3, '{1,2,3}'), (4, '[-1:1]={1,NULL,3}'), (5, '{{1,2,3},{4,5,6}}'), (6, '[0:1][2:3][1:2]={{{1,2},{3,4}},{{5,6},{7,8}}}');
+select id, l, u, a[l:u], a[:u], a[l:], a[l:u][2:], a[:][l:u][u], a[l][u] from grids, generate_series(-1, 3) l, generate_series(0, 3) u;
+select a[null:1], a[:] from grids;
+update grids set a[5] = 9, a[-3] = null where id <= 4 returning id, a;
+update grids set a[7:8] = '{{7},{8},{9}}' where id <= 4 returning id, a;
+update grids set a[:0] = '{0,0,0,0}' where id <= 4 returning id, a;
+update grids set a[2][2] = 0, a[1:1][2:] = '{8,9}' where id = 5 returning a;
+update grids set a[1:1] = '{-1,-2,-3,-4}', a[0][3][1] = null where id = 6 returning a;
+update grids set a[1:2] = null where id = 3 returning a;
+update grids set a[3][1] = 0 where id = 5;
+update grids set a[1] = 0 where id = 5;
+update grids set a[1:3] = '{1}' where id = 3;
+update grids set a[3:1] = '{1}' where id = 3;
+update grids set a[null] = 1;
+update grids set a[2147483647] = 1 where id = 3;
+insert into grids (a[2:3][0:0]) values ('{1,2}') returning a;
+insert into grids (a[2][3]) values (1) returning a;
+insert into grids (a[:2]) values ('{1,2}');
+insert into grids (a[2147483647]) values (1);
+select trim_array(a, 1) from grids where cardinality(a) > 0;
+create table marks (p point, b box);
+insert into marks values ('1,2', '0,0,3,4');
+update marks set p[1] = 7, b[0] = '5,5' returning p[0], p[1], p[2], b[0], (b[1])[0];
+update marks set p[2] = 1;
