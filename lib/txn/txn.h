@@ -39,6 +39,7 @@ struct txn_cursor;
 struct txn_system;
 
 enum { TXN_KEY_SIZE_MAX = 8192, TXN_VALUE_SIZE_MAX = 64 << 20 };
+enum { TXN_NO_WAIT_US = 1 }; /* as a lock time-out: LOCK_WAIT acts as LOCK_NOWAIT */
 
 /* ---- the node's part ---- */
 

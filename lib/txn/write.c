@@ -16,6 +16,10 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
                             .note = q->note,
                             .read_ts = t->read_ts,
                             .was_seen = q->was_seen && t->read_ts != 0};
+    if (UNLIKELY(t->lock_timeout_us == TXN_NO_WAIT_US) && q->wait == LOCK_WAIT) {
+        out->wait = LOCK_NOWAIT;
+        out->timeout_us = 0;
+    }
     st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
     if (st_ok(st) && out->granted && q->read && out->newest.found)
