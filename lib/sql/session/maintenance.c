@@ -171,31 +171,43 @@ static status hold_sources(struct sql_session *s, const struct table_desc *view,
     return STATUS_OK;
 }
 
+static status lock_table(struct sql_session *s, const PgQuery__RangeVar *r, struct lock_mode mode)
+{
+    const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
+    const struct table_desc *t;
+    struct umap              seen;
+    size_t                   index;
+    status                   st;
+
+    TRY_RETURN(
+        catalog_hold_guarded(s->view, schema, r->relname, mode.hold, mode.guard, &t, &index));
+    if (t == NULL)
+        return catalog_relation_missing(s->view, schema, r->relname);
+    umap_init(&seen, s->heap);
+    st = hold_sources(s, t, mode, &seen);
+    umap_deinit(&seen);
+    return st;
+}
+
 status maintenance_lock(struct sql_session *s, const PgQuery__LockStmt *stmt)
 {
-    struct lock_mode mode = lock_mode_of(stmt->mode);
+    uint64_t timeout_us = txn_lock_timeout(s->txn);
+    status   st = STATUS_OK;
 
     if (!transaction_is_block(s))
         return status_new(ST_NO_ACTIVE_TRANSACTION,
                           "LOCK TABLE can only be used in transaction blocks");
-    if (stmt->nowait)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "LOCK TABLE ... NOWAIT is not supported");
-    for (size_t i = 0; i < stmt->n_relations; i++) {
+    txn_set_lock_timeout(s->txn, stmt->nowait ? TXN_NO_WAIT_US : timeout_us);
+    for (size_t i = 0; i < stmt->n_relations && st_ok(st); i++) {
         const PgQuery__RangeVar *r = stmt->relations[i]->range_var;
-        const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-        const struct table_desc *t;
-        struct umap              seen;
-        size_t                   index;
-        status                   st;
 
-        TRY_RETURN(
-            catalog_hold_guarded(s->view, schema, r->relname, mode.hold, mode.guard, &t, &index));
-        if (t == NULL)
-            return catalog_relation_missing(s->view, schema, r->relname);
-        umap_init(&seen, s->heap);
-        st = hold_sources(s, t, mode, &seen);
-        umap_deinit(&seen);
-        TRY_RETURN(st);
+        st = lock_table(s, r, lock_mode_of(stmt->mode));
+        if (stmt->nowait && status_code(st) == ST_LOCK_NOT_AVAILABLE) {
+            st_clear(st);
+            st = status_new(ST_LOCK_NOT_AVAILABLE, "could not obtain lock on relation \"%s\"",
+                            r->relname);
+        }
     }
-    return STATUS_OK;
+    txn_set_lock_timeout(s->txn, timeout_us);
+    return st;
 }
