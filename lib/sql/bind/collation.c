@@ -1,7 +1,8 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/collation/collation.h"
 
-/* Which collation a comparison uses: PostgreSQL 15 section 24.2.1. All collations here order alike, so
- * that only their conflicts matter, which are errors. They are looked for where a query names a
+/* Which collation a comparison uses: PostgreSQL 15 section 24.2.1. This file finds the conflicts,
+ * which are errors; collation/apply.h does the rest. They are looked for where a query names a
  * collation, or reads a column that has one other than the usual. */
 
 enum strength { COLLATION_NONE, COLLATION_IMPLICIT, COLLATION_CONFLICT, COLLATION_EXPLICIT };
@@ -31,7 +32,8 @@ static status mismatch(struct binder *b, const char *kind, const struct derived 
     return binder_at(b, location,
                      status_new(ST_COLLATION_MISMATCH,
                                 "collation mismatch between %s collations \"%s\" and \"%s\"", kind,
-                                collation_name(d->collation), collation_name(other)));
+                                collation_label(b->c->catalog, b->a, d->collation),
+                                collation_label(b->c->catalog, b->a, other)));
 }
 
 static status implicit_mismatch(struct binder *b, const struct derived *d)
@@ -221,7 +223,7 @@ static bool may_conflict(const struct scope *s)
         return true;
     for (size_t i = 0; i < s->q->table_count; i++)
         for (size_t c = 0; c < s->q->tables[i]->column_count; c++)
-            if (s->q->tables[i]->column_collations[c] == OID_COLLATION_POSIX)
+            if (s->q->tables[i]->column_collations[c] >= OID_COLLATION_POSIX)
                 return true;
     return false;
 }
@@ -274,7 +276,7 @@ status common_collation(struct binder *b, struct expr *const *list, size_t count
     bool              needed = b->collates;
 
     for (size_t i = 0; i < count && !needed; i++)
-        needed = list[i]->collation == OID_COLLATION_POSIX;
+        needed = list[i]->collation >= OID_COLLATION_POSIX;
     if (!needed)
         return STATUS_OK;
     for (size_t i = 0; i < count; i++) {

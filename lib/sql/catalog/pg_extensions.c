@@ -1,6 +1,7 @@
 /* The rows of pg_extension and its kin. */
 #include "sql/catalog/pg_extensions.h"
 
+#include "sql/catalog/index_class.h"
 #include "sql/extension/members.h"
 #include "sql/func/function.h"
 #include "sql/search/objects.h"
@@ -133,6 +134,10 @@ status depends_of_extensions(struct rows *r)
         TRY_RETURN(builtin_row(r, IN_PG_OPERATOR, operator_at(i)->oid));
     for (size_t i = 0; cast_at(i) != NULL; i++)
         TRY_RETURN(builtin_row(r, IN_PG_CAST, cast_at(i)->oid));
+    for (size_t i = 0; index_class_at(i) != NULL; i++) {
+        TRY_RETURN(builtin_row(r, IN_PG_OPCLASS, index_class_at(i)->oid));
+        TRY_RETURN(builtin_row(r, IN_PG_OPFAMILY, index_class_at(i)->family));
+    }
     TRY_RETURN(builtin_row(r, IN_PG_TS_TEMPLATE, OID_TS_TEMPLATE_UNACCENT));
     return builtin_row(r, IN_PG_TS_DICT, OID_DICTIONARY_UNACCENT);
 }

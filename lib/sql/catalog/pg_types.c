@@ -238,24 +238,6 @@ static status amop_row(struct rows *r, const struct amop *o)
     return row_end(r);
 }
 
-static status collation_row(struct rows *r, uint32_t oid, const char *name, const char *collate,
-                            char provider)
-{
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_collation, oid), oid);
-    row_text(r, COLUMN_AT(pg_collation, collname), name);
-    row_int(r, COLUMN_AT(pg_collation, collnamespace), OID_SCHEMA_PG_CATALOG);
-    row_int(r, COLUMN_AT(pg_collation, collowner), OID_ROLE_BOOTSTRAP);
-    row_char(r, COLUMN_AT(pg_collation, collprovider), provider);
-    row_bool(r, COLUMN_AT(pg_collation, collisdeterministic), true);
-    row_int(r, COLUMN_AT(pg_collation, collencoding), -1);
-    if (collate[0] != '\0') {
-        row_text(r, COLUMN_AT(pg_collation, collcollate), collate);
-        row_text(r, COLUMN_AT(pg_collation, collctype), collate);
-    }
-    return row_end(r);
-}
-
 status scan_pg_am(struct rows *r)
 {
 #define AM(oid, name, handler, type) TRY_RETURN(am_row(r, oid, #name, handler, type));
@@ -333,15 +315,5 @@ status scan_pg_amop(struct rows *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(amops); i++)
         TRY_RETURN(amop_row(r, &amops[i]));
-    return STATUS_OK;
-}
-
-status scan_pg_collation(struct rows *r)
-{
-#define AMOP(oid, family, left, right, strategy, op, am)
-#define COLLATION(oid, name, collate, provider)                                                    \
-    TRY_RETURN(collation_row(r, oid, #name, collate, provider));
-#include "sql/catalog/rows.def"
-#undef COLLATION
     return STATUS_OK;
 }

@@ -1,0 +1,537 @@
+#include "sql/collation/apply.h"
+
+#include "sql/bind/bind_internal.h"
+#include "sql/collation/collated.h"
+#include "sql/collation/collation.h"
+
+struct collating {
+    struct sql_context *c;
+    struct arena       *a;
+    status              st;
+};
+
+/* The collation of an expression. The binder has refused conflicts. */
+struct choice {
+    uint32_t oid;
+    bool     is_explicit;
+};
+
+/* How strings are compared. */
+struct rule {
+    const char *locale; /* NULL: by bytes */
+    uint32_t    oid;
+    bool        is_deterministic, is_padded;
+};
+
+static void refuse(struct collating *g, const char *what)
+{
+    if (st_ok(g->st))
+        g->st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "nondeterministic collations are not supported for %s", what);
+}
+
+/* ---- which collation ---- */
+
+static bool choose(struct expr **child, void *ctx)
+{
+    struct choice *around = ctx, own = {0};
+    struct expr   *e = *child;
+
+    if (e->collation == 0)
+        return true;
+    if (e->kind == EXPR_AGGREGATE)
+        for (size_t i = 0; i < e->aggregate.arg_count; i++)
+            choose(&e->aggregate.args[i], &own);
+    else if (e->kind != EXPR_SUBQUERY && e->kind != EXPR_WINDOW && !expr_is_collate(e))
+        expr_walk_children(e, choose, &own);
+    if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT))
+        own = (struct choice){e->collation, expr_is_collate(e)};
+    if (!around->is_explicit &&
+        (own.is_explicit || around->oid == 0 || around->oid == OID_COLLATION_DEFAULT))
+        *around = own;
+    return true;
+}
+
+static bool is_string(uint32_t type)
+{
+    type = type_base_oid(type);
+    return type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME;
+}
+
+static struct rule rule_of(const struct collating *g, uint32_t oid, uint32_t type)
+{
+    struct collation c;
+
+    if (!collation_may_be_icu(oid) || !is_string(type) ||
+        !collation_by_oid(g->c->catalog, g->a, oid, &c) || c.provider != PROVIDER_ICU)
+        return (struct rule){.is_deterministic = true};
+    return (struct rule){c.locale, oid, c.is_deterministic, type_base_oid(type) == OID_BPCHAR};
+}
+
+/* For values of the first one's type. */
+static struct rule rule_for(const struct collating *g, struct expr **list, size_t count)
+{
+    struct choice all = {0};
+
+    for (size_t i = 0; i < count; i++)
+        choose(&list[i], &all);
+    return rule_of(g, all.oid, count > 0 ? list[0]->type : 0);
+}
+
+/* ---- to `collated` and back ---- */
+
+static struct expr *new_call(const struct collating *g, uint32_t oid, struct expr *arg)
+{
+    const struct function *fn = function_by_oid(oid);
+    struct expr           *e = expr_new(g->a, EXPR_CALL, fn->result_type, -1, arg->location);
+
+    e->call.fn = fn;
+    e->call.arg_count = fn->arg_count;
+    e->call.args = ARENA_ARRAY(g->a, struct expr *, fn->arg_count);
+    e->call.args[0] = arg;
+    return e;
+}
+
+static struct expr *with_locale(const struct collating *g, uint32_t oid, struct expr *arg,
+                                const char *locale, int64_t flags)
+{
+    struct expr *e;
+
+    /* The same call for a query and for an index, however they came to the type and the collation. */
+    while (arg->kind == EXPR_CAST && arg->cast.method == CAST_RELABEL &&
+           arg->cast.element_cast == NULL)
+        arg = arg->cast.arg;
+    e = new_call(g, oid, arg);
+    e->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(locale)}, -1);
+    e->call.args[2] = expr_const(g->a, OID_INT4, (datum){.i = flags}, -1);
+    return e;
+}
+
+static struct expr *wrap(const struct collating *g, struct rule r, struct expr *e)
+{
+    return with_locale(g, is_string(e->type) ? FN_COLLATED : FN_COLLATED_ARRAY, e, r.locale,
+                       (r.is_deterministic ? COLLATED_DETERMINISTIC : 0) |
+                           (r.is_padded ? COLLATED_PADDED : 0));
+}
+
+/* Put another node in the place of `e`, for all that point to it. It keeps what those rely on. */
+static void replace(struct expr *e, const struct expr *by)
+{
+    struct expr old = *e;
+
+    *e = *by;
+    e->type = old.type;
+    e->typmod = old.typmod;
+    e->collation = old.collation;
+    e->guard = old.guard;
+}
+
+/* `e` returns one of its operands, which have been wrapped. */
+static void unwrap_result(const struct collating *g, struct expr *e)
+{
+    struct expr *inner = ARENA_NEW(g->a, struct expr);
+
+    *inner = *e;
+    inner->type = OID_COLLATED;
+    inner->typmod = -1;
+    inner->collation = 0;
+    replace(e, new_call(g, FN_COLLATED_TEXT, inner));
+}
+
+/* ---- expressions ---- */
+
+/* Wrap the operands of a comparison and exchange its operator, if the collation asks for that. */
+static bool compare(struct collating *g, const struct operator_def **op, struct expr **left,
+                    struct expr **right)
+{
+    struct rule                       r = rule_for(g, (struct expr *[]){*left, *right}, 2);
+    const char                       *name = (*op)->name;
+    size_t                            count;
+    const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
+
+    if (r.locale == NULL || !is_string((*op)->left_type) || !is_string((*op)->right_type) ||
+        (*op)->oid >= OID_FIRST_EXTENSION)
+        return false;
+    if (named[count - 1]->left_type != OID_COLLATED) {
+        if (!r.is_deterministic && strchr(name, '~') != NULL && strpbrk(name, "<>") == NULL)
+            refuse(g, strstr(name, "~~") != NULL ? "LIKE" : "regular expressions");
+        return false;
+    }
+    if (r.is_deterministic && (strcmp(name, "=") == 0 || strcmp(name, "<>") == 0))
+        return false;
+    *op = named[count - 1];
+    *left = wrap(g, r, *left);
+    *right = wrap(g, r, *right);
+    return true;
+}
+
+static bool is_one_of(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(*names, name) != 0)
+        names++;
+    return *names != NULL;
+}
+
+static void apply_to_call(struct collating *g, struct expr *e)
+{
+    static const char *const cases[] = {"lower", "upper", "initcap", NULL};
+    static const char *const searches[] = {"strpos",          "position",    "replace",
+                                           "split_part",      "starts_with", "string_to_array",
+                                           "string_to_table", NULL};
+    const char              *name = e->call.fn->name;
+    struct rule              r;
+
+    if (e->call.op != NULL) {
+        if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))
+            e->call.fn = e->call.op->fn;
+        return;
+    }
+    if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
+        return;
+    r = rule_for(g, e->call.args, e->call.arg_count);
+    if (r.locale != NULL && is_one_of(name, cases)) {
+        struct expr *by = with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale,
+                                      name[0] == 'u'   ? COLLATED_UPPER
+                                      : name[0] == 'i' ? COLLATED_TITLE
+                                                       : 0);
+
+        replace(e, by);
+    } else if (!r.is_deterministic) {
+        refuse(g, name[1] == 'e' && name[2] == 'g' ? "regular expressions" : "substring searches");
+    }
+}
+
+/* GREATEST, min() and their kin. */
+static void apply_to_extreme(struct collating *g, struct expr *e, struct expr **args, size_t count)
+{
+    struct rule r = rule_for(g, args, count);
+
+    if (r.locale == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        args[i] = wrap(g, r, args[i]);
+    unwrap_result(g, e);
+}
+
+static bool is_extreme(const struct function *fn)
+{
+    return fn != NULL && fn->kind == FUNCTION_AGGREGATE &&
+           (strcmp(fn->name, "min") == 0 || strcmp(fn->name, "max") == 0);
+}
+
+static void apply_to_aggregate(struct collating *g, struct expr *e)
+{
+    size_t        total = e->aggregate.arg_count + e->aggregate.sort_arg_count;
+    struct expr **args = ARENA_ARRAY(g->a, struct expr *, total + e->aggregate.order_count + 1);
+    bool          counts = strcmp(e->aggregate.fn->name, "count") == 0;
+
+    if (is_extreme(e->aggregate.fn)) {
+        apply_to_extreme(g, e, e->aggregate.args, 1);
+        return;
+    }
+    for (size_t i = 0; i < total; i++) {
+        struct rule r = rule_for(g, &e->aggregate.args[i], 1);
+
+        args[i] = e->aggregate.args[i];
+        if (e->aggregate.distinct && !r.is_deterministic && counts)
+            args[i] = wrap(g, r, args[i]);
+        else if (e->aggregate.distinct && !r.is_deterministic)
+            refuse(g, "DISTINCT in aggregates other than count");
+    }
+    for (size_t i = 0; i < e->aggregate.order_count; i++) {
+        struct sort_key *key = &e->aggregate.order[i];
+        struct rule      r = rule_for(g, &args[key->target], 1);
+
+        if (r.locale == NULL)
+            continue;
+        args[total] = wrap(g, r, expr_copy(g->a, args[key->target]));
+        key->target = (int)total++;
+        key->op = operator_for_order(OID_COLLATED, key->descending ? '>' : '<');
+    }
+    e->aggregate.args = args;
+    e->aggregate.sort_arg_count = total - e->aggregate.arg_count;
+}
+
+static void apply_to_window(struct collating *g, struct expr *e)
+{
+    for (size_t i = 0; i < e->window.key_count; i++) {
+        struct rule r = rule_for(g, &e->window.keys[i], 1);
+
+        if (r.locale != NULL)
+            e->window.keys[i] = wrap(g, r, e->window.keys[i]);
+    }
+    if (is_extreme(e->window.fn))
+        apply_to_extreme(g, e, e->window.args, 1);
+}
+
+static int add_hidden(const struct collating *g, struct query *q, struct expr *e)
+{
+    struct target *targets = ARENA_ARRAY(g->a, struct target, q->target_count + 1);
+
+    memcpy(targets, q->targets, q->target_count * sizeof *targets);
+    targets[q->target_count] = (struct target){.expr = e, .name = "?column?", .hidden = true};
+    q->targets = targets;
+    q->target_capacity = ++q->target_count;
+    return (int)q->target_count - 1;
+}
+
+static void move_positions(int *positions, size_t count, int from, int to)
+{
+    for (size_t i = 0; i < count; i++)
+        if (positions[i] == from)
+            positions[i] = to;
+}
+
+/* Let ORDER BY and DISTINCT ON use target `to` in place of `from`. */
+static void move_order(struct query *q, int from, int to)
+{
+    move_positions(q->distinct_on, q->distinct_on_count, from, to);
+    for (struct sort_key *key = q->sort; key != NULL && key < q->sort + q->sort_count; key++) {
+        if (key->target == from && q->targets[to].expr->type == OID_COLLATED)
+            key->op = operator_for_order(OID_COLLATED, key->descending ? '>' : '<');
+        move_positions(&key->target, 1, from, to);
+    }
+}
+
+static void apply_to_query(struct collating *g, struct query *q);
+
+/* x op ANY (SELECT y ...): the subquery returns y wrapped, and keeps y for its own clauses. */
+static void apply_to_subquery(struct collating *g, struct expr *e)
+{
+    struct query *q = e->subquery.query;
+
+    apply_to_query(g, q);
+    for (size_t i = 0; i < e->subquery.left_count; i++) {
+        struct expr *plain = q->targets[i].expr;
+        int          kept;
+
+        if (!compare(g, &e->subquery.ops[i], &e->subquery.left[i], &q->targets[i].expr))
+            continue;
+        if ((q->set_op != NULL || (q->distinct && q->sort_count > 0)) && st_ok(g->st))
+            g->st = status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                           "cannot compare with this subquery by an ICU collation"),
+                                "Put the subquery into the FROM clause of another one.");
+        kept = add_hidden(g, q, expr_copy(g->a, plain));
+        move_positions(q->group, q->group_count, (int)i, kept);
+        move_order(q, (int)i, kept);
+    }
+}
+
+/* A node is done before its operands, whose explicit collations it must see. */
+static bool apply(struct expr **child, void *ctx)
+{
+    struct collating *g = ctx;
+    struct expr      *e = *child;
+
+    if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) {
+        apply_to_call(g, e);
+    } else if (e->kind == EXPR_DISTINCT || e->kind == EXPR_ARRAY_OP || e->kind == EXPR_NULLIF) {
+        if (e->binary.op != NULL && compare(g, &e->binary.op, &e->binary.left, &e->binary.right) &&
+            e->kind == EXPR_NULLIF)
+            unwrap_result(g, e);
+    } else if (e->kind == EXPR_ROW_COMPARE) {
+        for (size_t i = 0; i < e->row_compare.count; i++)
+            compare(g, &e->row_compare.ops[i], &e->row_compare.left[i], &e->row_compare.right[i]);
+    } else if (e->kind == EXPR_MINMAX) {
+        apply_to_extreme(g, e, e->list.args, e->list.count);
+    } else if (e->kind == EXPR_AGGREGATE) {
+        apply_to_aggregate(g, e);
+    } else if (e->kind == EXPR_WINDOW) {
+        apply_to_window(g, e);
+    } else if (e->kind == EXPR_SUBQUERY) {
+        apply_to_subquery(g, e);
+    }
+    if (st_ok(g->st))
+        g->st = sql_check_stack(g->c);
+    return st_ok(g->st) && expr_walk_children(e, apply, g);
+}
+
+/* ---- queries ---- */
+
+/* A key of GROUP BY, and what stands for it above the grouping. */
+struct regrouping {
+    struct collating *g;
+    struct expr      *key, *from_group;
+};
+
+static bool is_not_key(struct expr **column, void *ctx)
+{
+    const struct expr *key = ((const struct regrouping *)ctx)->key;
+
+    return key->kind != EXPR_COLUMN || (*column)->column.table != key->column.table ||
+           (*column)->column.column != key->column.column;
+}
+
+static bool regroup(struct expr **child, void *ctx)
+{
+    struct regrouping *r = ctx;
+
+    if (*child == NULL || (*child)->kind == EXPR_AGGREGATE)
+        return true;
+    if (expr_equal(*child, r->key)) {
+        *child = expr_copy(r->g->a, r->from_group);
+        return true;
+    }
+    if ((*child)->kind == EXPR_SUBQUERY) {
+        struct expr *inner = ARENA_NEW(r->g->a, struct expr);
+
+        *inner = **child;
+        inner->subquery.left_count = 0;
+        if (!expr_walk_columns(&inner, is_not_key, r))
+            refuse(r->g, "a key of GROUP BY that a subquery uses");
+    }
+    expr_walk_children(*child, regroup, r);
+    return true;
+}
+
+static void group_by_rule(struct collating *g, struct query *q, size_t position, struct rule rule)
+{
+    struct expr      *key = expr_copy(g->a, q->targets[q->group[position]].expr);
+    struct expr      *wrapped = wrap(g, rule, expr_copy(g->a, key));
+    struct regrouping r = {g, key, expr_copy(g->a, key)};
+
+    if (q->grouping != NULL)
+        refuse(g, "grouping sets");
+    replace(r.from_group, new_call(g, FN_COLLATED_TEXT, wrapped));
+    for (size_t i = 0; i < q->target_count; i++) {
+        bool is_other_key = false;
+
+        for (size_t k = 0; k < q->group_count; k++)
+            is_other_key |= k != position && q->group[k] == (int)i;
+        if (!is_other_key)
+            regroup(&q->targets[i].expr, &r);
+    }
+    regroup(&q->having, &r);
+    q->group[position] = add_hidden(g, q, wrapped);
+}
+
+static bool removes_duplicates(const struct set_op *op)
+{
+    return op != NULL && (op->kind != SET_OP_UNION || !op->all || removes_duplicates(op->left_op) ||
+                          removes_duplicates(op->right_op));
+}
+
+static bool is_ordered_by(const struct query *q, int target)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < q->sort_count; i++)
+        found |= q->sort[i].target == target;
+    for (size_t i = 0; i < q->distinct_on_count; i++)
+        found |= q->distinct_on[i] == target;
+    return found;
+}
+
+static void distinct_on_all(const struct collating *g, struct query *q)
+{
+    q->distinct = false;
+    q->distinct_on = ARENA_ARRAY(g->a, int, q->target_count);
+    for (size_t i = 0; i < q->target_count && !q->targets[i].hidden; i++)
+        q->distinct_on[q->distinct_on_count++] = (int)i;
+}
+
+static bool apply_to_clause(struct expr **e, UNUSED int levels, void *ctx)
+{
+    return apply(e, ctx);
+}
+
+static bool apply_to_inner(struct query *q, UNUSED struct table_ref *t, void *ctx)
+{
+    apply_to_query(ctx, q);
+    return st_ok(((struct collating *)ctx)->st);
+}
+
+static void apply_to_query(struct collating *g, struct query *q)
+{
+    size_t       count = q->target_count;
+    struct rule *rules = ARENA_ARRAY(g->a, struct rule, count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        rules[i] = rule_for(g, &q->targets[i].expr, 1);
+    if (!query_walk_level(q, apply_to_clause, apply_to_inner, g))
+        return;
+    for (size_t i = 0; i < q->group_written_count; i++)
+        if ((size_t)q->group[i] < count && !rules[q->group[i]].is_deterministic)
+            group_by_rule(g, q, i, rules[q->group[i]]);
+    for (size_t i = 0; i < count; i++) {
+        if (!rules[i].is_deterministic && removes_duplicates(q->set_op))
+            refuse(g, "UNION, INTERSECT and EXCEPT, other than UNION ALL");
+        if (!rules[i].is_deterministic && q->distinct && !q->targets[i].hidden)
+            distinct_on_all(g, q);
+    }
+    for (size_t i = 0; i < count; i++)
+        if (rules[i].locale != NULL && is_ordered_by(q, (int)i))
+            move_order(q, (int)i,
+                       add_hidden(g, q, wrap(g, rules[i], expr_copy(g->a, q->targets[i].expr))));
+}
+
+/* ---- entry points ---- */
+
+static bool clause_lacks_icu(struct expr **e, int levels, void *ctx);
+
+static bool lacks_icu(struct expr **e, void *ctx)
+{
+    return !collation_may_be_icu((*e)->collation) && expr_walk_children(*e, lacks_icu, ctx) &&
+           ((*e)->kind != EXPR_SUBQUERY ||
+            query_walk((*e)->subquery.query, 0, clause_lacks_icu, ctx));
+}
+
+static bool clause_lacks_icu(struct expr **e, UNUSED int levels, void *ctx)
+{
+    return lacks_icu(e, ctx);
+}
+
+status collate_query(struct sql_context *c, struct arena *a, struct query *q)
+{
+    struct collating g = {.c = c, .a = a};
+
+    if (!query_walk(q, 0, clause_lacks_icu, NULL))
+        apply_to_query(&g, q);
+    return g.st;
+}
+
+status collate_expression(struct sql_context *c, struct arena *a, struct expr *e)
+{
+    struct collating g = {.c = c, .a = a};
+
+    if (!lacks_icu(&e, NULL))
+        apply(&e, &g);
+    return g.st;
+}
+
+status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          const struct index_desc *x, const struct index_part *part,
+                          struct expr **e)
+{
+    struct collating g = {.c = c, .a = a};
+    struct expr     *key = *e;
+    struct rule      r;
+    struct collation stored;
+    const char      *version;
+
+    if (key != NULL) {
+        r = part->collation != 0 ? rule_of(&g, part->collation, key->type) : rule_for(&g, &key, 1);
+        TRY_RETURN(collate_expression(c, a, key));
+    } else {
+        const struct column_desc *column = &t->columns[part->column - 1];
+
+        r = rule_of(&g, part->collation != 0 ? part->collation : column->collation, column->type);
+    }
+    if (r.oid < OID_FIRST_USER || x == t->indexes || part->terms != TERMS_ORDERED ||
+        part->exclusion_operator != 0 ||
+        (r.is_deterministic && (x->unique || part->collation == 0 || part->operator_class != NULL)))
+        return STATUS_OK;
+    if (key == NULL) {
+        const struct column_desc *column = &t->columns[part->column - 1];
+
+        key = expr_new(a, EXPR_COLUMN, column->type, column->typmod, -1);
+        key->collation = column->collation;
+        key->column.column = part->column;
+    }
+    *e = wrap(&g, r, key);
+    collation_by_oid(c->catalog, a, r.oid, &stored);
+    TRY_RETURN(collator_version(a, r.locale, &version));
+    if (strcmp(version, stored.version) != 0)
+        (*e)->call.args[2]->constant.value.i |= COLLATED_STALE;
+    return STATUS_OK;
+}

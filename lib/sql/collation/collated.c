@@ -1,0 +1,221 @@
+#include "sql/collation/collated.h"
+
+#include <unicode/ucasemap.h>
+#include <unicode/ucol.h>
+#include <unicode/ustring.h>
+
+#include "base/keyenc.h"
+#include "sql/func/compare.h"
+#include "sql/func/text.h"
+#include "sql/types/array.h"
+#include "sql/types/string.h"
+
+/* ICU works on a text in one go, without giving up the turn. */
+enum { COLLATED_SIZE_MAX = 16 << 20 };
+
+/* ---- the type ---- */
+
+static datum compared(datum v)
+{
+    slice rest = slice_from(v.s, 4);
+
+    return (datum){
+        .s = slice_make(rest.data, v.s.size < 4 ? 0 : MIN(get_u32le(v.s.data), rest.size))};
+}
+
+static slice text_of(datum v)
+{
+    slice rest = slice_from(v.s, 4);
+
+    return rest.size > 0 ? slice_from(rest, strnlen(rest.data, rest.size) + 1) : rest;
+}
+
+status collated_output(UNUSED struct sql_context *c, UNUSED const struct type *t, datum v,
+                       struct buf *out)
+{
+    buf_append_slice(out, text_of(v));
+    return STATUS_OK;
+}
+
+int collated_compare(datum a, datum b)
+{
+    return text_compare(compared(a), compared(b));
+}
+
+uint64_t collated_hash(datum v)
+{
+    return text_hash(compared(v));
+}
+
+void collated_key_encode(datum v, struct buf *out, bool *exact)
+{
+    keyenc_put_bytes(out, compared(v).s, KEY_ASC);
+    *exact = false;
+}
+
+status collated_key_decode(struct arena *a, slice *key, datum *out)
+{
+    struct buf value SCOPED(buf);
+
+    buf_init_in(&value, a);
+    buf_put_u32le(&value, UINT32_MAX);
+    if (!keyenc_take_bytes(key, &value))
+        return key_corrupt("collated text");
+    return arena_try_copy(a, buf_slice(&value), &out->s);
+}
+
+FN_ORDER(collated)
+
+FN(collated_text)
+{
+    out->s = text_of(args[0]);
+    return STATUS_OK;
+}
+
+/* ---- collators ---- */
+
+struct collator {
+    UCollator *icu;
+    int64_t    flags;
+};
+
+static void collator_scoped_end(struct collator *c)
+{
+    ucol_close(c->icu);
+}
+
+/* ICU keeps the rules of a locale once it has read them, so this is cheap enough for each batch. */
+static status collator_open(const char *locale, int64_t flags, struct collator *out)
+{
+    UErrorCode error = U_ZERO_ERROR;
+
+    if (flags & COLLATED_STALE)
+        return status_hint(
+            status_new(ST_WRONG_STATE,
+                       "an index was built with another version of the collator for locale \"%s\"",
+                       locale),
+            "Run ALTER COLLATION ... REFRESH VERSION and REINDEX in one transaction.");
+    *out = (struct collator){ucol_open(locale, &error), flags};
+    if (U_SUCCESS(error))
+        return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE, "could not open collator for locale \"%s\": %s",
+                      locale, u_errorName(error));
+}
+
+status collator_version(struct arena *a, const char *locale, const char **out)
+{
+    struct collator c SCOPED(collator) = {0};
+    UVersionInfo      version;
+    char              text[U_MAX_VERSION_STRING_LENGTH];
+
+    TRY_RETURN(collator_open(locale, 0, &c));
+    ucol_getVersion(c.icu, version);
+    u_versionToString(version, text);
+    *out = arena_strdup(a, text);
+    return STATUS_OK;
+}
+
+static status check_size(slice text)
+{
+    return text.size > COLLATED_SIZE_MAX
+               ? status_too_large("a text with an ICU collation", text.size, COLLATED_SIZE_MAX)
+               : STATUS_OK;
+}
+
+static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
+{
+    slice      counted = c->flags & COLLATED_PADDED ? bpchar_trim(text) : text;
+    UErrorCode error = U_ZERO_ERROR;
+    UChar      near[256];
+    void      *wide = near;
+    uint8_t    key[512];
+    int32_t    length = 0;
+    size_t     size;
+    char      *value;
+
+    TRY_RETURN(check_size(text));
+    if (text.size >= ARRAY_LEN(near))
+        TRY_RETURN(arena_try_alloc(call->arena, (text.size + 1) * sizeof(UChar), &wide));
+    u_strFromUTF8WithSub(wide, (int32_t)text.size + 1, &length, counted.data, (int32_t)counted.size,
+                         0xfffd, NULL, &error);
+    size = (size_t)ucol_getSortKey(c->icu, wide, length, key, sizeof key); /* with its zero byte */
+    if (U_FAILURE(error) || size == 0)
+        return STATUS_OOM;
+    TRY_RETURN(text_alloc(call, 4 + size + text.size, &value));
+    put_u32le(value, (uint32_t)(size + (c->flags & COLLATED_DETERMINISTIC ? counted.size : 0)));
+    if (size <= sizeof key)
+        memcpy(value + 4, key, size);
+    else
+        ucol_getSortKey(c->icu, wide, length, (uint8_t *)value + 4, (int32_t)size);
+    if (text.size > 0)
+        memcpy(value + 4 + size, text.data, text.size);
+    out->s = slice_make(value, 4 + size + text.size);
+    return fn_work(call, 16 + text.size);
+}
+
+FN(collated)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    TRY_RETURN(collator_open(arena_cstr(call->arena, args[1].s), args[2].i, &c));
+    return collate(call, &c, args[0].s, out);
+}
+
+FN_BATCH(collated)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    for (size_t k = 0; k < count; k++) {
+        size_t row = selected != NULL ? selected[k] : k;
+
+        if (out->nulls[row])
+            continue;
+        if (c.icu == NULL)
+            TRY_RETURN(collator_open(arena_cstr(call->arena, args[1]->values[row].s),
+                                     args[2]->values[row].i, &c));
+        TRY_RETURN(collate(call, &c, args[0]->values[row].s, &out->values[row]));
+    }
+    return STATUS_OK;
+}
+
+FN(collated_array)
+{
+    struct collator c SCOPED(collator) = {0};
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(collator_open(arena_cstr(call->arena, args[1].s), args[2].i, &c));
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate(call, &c, values[i].s, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(OID_COLLATED), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &out->s);
+}
+
+/* lower(), upper() and initcap() by the rules of a language. */
+FN(collated_case)
+{
+    slice      text = args[0].s;
+    size_t     room = 3 * text.size + 1; /* no character grows by more */
+    UErrorCode error = U_ZERO_ERROR;
+    UCaseMap  *map;
+    char      *result;
+    int32_t    size;
+
+    TRY_RETURN(check_size(text));
+    TRY_RETURN(text_alloc(call, room, &result));
+    map = ucasemap_open(arena_cstr(call->arena, args[1].s), 0, &error);
+    if (args[2].i & COLLATED_TITLE)
+        size =
+            ucasemap_utf8ToTitle(map, result, (int32_t)room, text.data, (int32_t)text.size, &error);
+    else
+        size = (args[2].i & COLLATED_UPPER ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
+            map, result, (int32_t)room, text.data, (int32_t)text.size, &error);
+    ucasemap_close(map);
+    if (U_FAILURE(error))
+        return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(error));
+    out->s = slice_make(result, (size_t)size);
+    return fn_work(call, 64 + text.size);
+}

@@ -1,0 +1,65 @@
+-- Collations of ICU.
+create collation ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create collation natural_order (provider = icu, locale = 'en-u-kn');
+create collation plain from "C";
+create collation ci from "C";
+create collation x (provider = icu);
+create collation x (locale = 'C', deterministic = false);
+select collname, collprovider, collisdeterministic, collcollate, colliculocale, collversion = pg_collation_actual_version(oid)
+from pg_collation where collnamespace = 'public'::regnamespace;
+select 'ci'::regcollation, '"de-x-icu"'::regcollation;
+select 'a' collate nosuch;
+
+create table word (id int primary key, de text collate "de-x-icu" check (de < 'Zz'), sv varchar(9) collate "sv-x-icu", any_case text collate ci, pad char(4) collate "en-x-icu");
+insert into word select n, w, w, w, w from unnest('{a,B,ä,A,z,b,Äb,a10,a2,NULL}'::text[]) with ordinality u (w, n);
+insert into word (id, de) values (20, 'Zzz');
+select de from word order by de;
+select sv from word order by 1 desc nulls last limit 4;
+select pad from word where pad >= 'A' order by pad;
+select de from word order by de collate "C";
+select de from word order by de collate natural_order;
+select id from word where de between 'a' and 'b' and (sv, id) < ('z', 0);
+select de < sv from word;
+select min(de), max(de), max(sv), max(sv collate plain), string_agg(sv, ',' order by sv), array_agg(distinct de order by de) from word;
+select greatest(de, 'b'), least(sv, 'b'), rank() over (order by de), max(sv) over (order by id) from word;
+select distinct left(de, 1) from word order by 1;
+select distinct on (de) de, id from word order by de desc, id;
+select de from word union select de || '!' from word order by 1 limit 5;
+select de, count(*) from word group by de having de > 'b' order by de;
+select id from word where de > all (select de from word where id < 3) and sv < any (array['c']);
+select upper('straße' collate "de-x-icu"), lower('I' collate "tr-x-icu"), initcap('ijs vrij' collate "nl-x-icu");
+create view late as select de from word where de > 'b' collate natural_order order by de;
+select * from late;
+select pg_get_viewdef('late');
+drop collation natural_order;
+
+select id from word where any_case = 'a' or any_case in ('b', 'ÄB');
+select id, any_case is distinct from 'A', nullif(any_case, 'b'), case any_case when 'A' then 1 end from word;
+select a.id, b.id from word a join word b using (any_case);
+select id from word where any_case in (select upper(any_case) from word where id = 1);
+select lower(any_case), count(*), count(distinct any_case) from word group by any_case order by any_case;
+select count(*) from (select distinct any_case from word) s;
+select count(*) over (partition by any_case), id from word;
+select id from word where any_case like 'a%';
+create unique index on word (any_case);
+
+create table member (id int primary key, mail text collate ci unique, name text);
+create index by_name on member (name collate natural_order);
+insert into member values (1, 'Ann@x', 'n10'), (2, 'bob@x', 'n9');
+insert into member values (3, 'ANN@X', '');
+insert into member values (3, 'BOB@X', 'n09') on conflict (mail) do update set name = excluded.name;
+update member set mail = 'ann@x' where mail = 'ANN@x';
+set enable_seqscan = off;
+select * from member where mail = 'Bob@X';
+select mail from member where mail > 'ANN@X';
+select name from member where name > 'n9' collate natural_order order by name collate natural_order;
+select pg_get_indexdef('by_name'::regclass);
+alter table member alter mail type text collate "C";
+insert into member values (3, 'ANN@X', '');
+select id from member where mail = 'ann@x';
+alter table member alter mail type text collate ci;
+alter collation natural_order rename to numbers;
+select pg_get_indexdef('by_name'::regclass), * from late;
+alter collation numbers refresh version;
+drop collation numbers cascade;
+select count(*) from pg_class where relname in ('late', 'by_name');
