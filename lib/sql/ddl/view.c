@@ -5,6 +5,7 @@
 
 #include "cluster/version.h"
 #include "sql/bind/view_write.h"
+#include "sql/collation/collation.h"
 #include "sql/ddl/privileges.h"
 
 /* ---- what a query reads ---- */
@@ -272,8 +273,8 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
         if (old->collation != new_->collation)
             return status_new(ST_INVALID_TABLE_DEFINITION,
                               "cannot change collation of view column \"%s\" from \"%s\" to \"%s\"",
-                              old->name, collation_name(old->collation),
-                              collation_name(new_->collation));
+                              old->name, collation_label(d->v, d->a, old->collation),
+                              collation_label(d->v, d->a, new_->collation));
     }
     return STATUS_OK;
 }
