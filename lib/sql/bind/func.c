@@ -1,4 +1,5 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
+#include "sql/catalog/named.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/func/aggregate_hypothetical.h"
 
@@ -14,8 +15,9 @@ struct match {
 
 struct call {
     const PgQuery__FuncCall *n;
-    const char              *name;  /* last part */
-    const char              *shown; /* all parts */
+    const char              *name;   /* last part */
+    const char              *schema; /* NULL: none was written */
+    const char              *shown;  /* all parts */
     size_t                   count;
     struct expr            **args;
     const char             **names; /* NULL: positional */
@@ -106,11 +108,11 @@ static bool is_shadowed(const struct match *m, size_t count, const struct match 
     return false;
 }
 
-static size_t gather_matches(struct binder *b, const struct call *c, struct match **out)
+static size_t gather_matches(struct binder *b, const struct call *c,
+                             const struct function *const *fns, size_t fn_count, struct match **out)
 {
-    size_t                        fn_count, count = 0;
-    const struct function *const *fns = functions_by_name(slice_cstr(c->name), &fn_count);
-    struct match                 *m = ARENA_ARRAY(b->a, struct match, fn_count * 2 + 1);
+    size_t        count = 0;
+    struct match *m = ARENA_ARRAY(b->a, struct match, fn_count * 2 + 1);
 
     for (size_t i = 0; i < fn_count * 2; i++) {
         const struct function *f = fns[i % fn_count];
@@ -171,14 +173,15 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
     enum coercion          found;
 
     *out = NULL;
-    if (c->count != 1 || c->named_count > 0 || t == NULL || t->kind != 'b' || c->n->agg_star)
+    if (c->count != 1 || c->named_count > 0 || t == NULL || t->kind != 'b' || c->n->agg_star ||
+        !catalog_builtin_is_in(b->c->catalog, t->oid, c->schema))
         return STATUS_OK;
     if (c->types[0] == OID_UNKNOWN)
         found = COERCION_RELABEL;
     else
         found = coercion_find(t->oid, c->types[0], CAST_EXPLICIT, &def);
     if (found != COERCION_RELABEL &&
-        !(found == COERCION_IO && !(c->types[0] == OID_RECORD && t->category == 'S')))
+        !(found == COERCION_IO && !(type_is_record(c->types[0]) && t->category == 'S')))
         return STATUS_OK;
     return coerce_to_target(b, c->args[0], t->oid, -1, CAST_EXPLICIT, false, c->n->location, out);
 }
@@ -186,13 +189,17 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
 static status choose(struct scope *s, const struct call *c, const struct match **out,
                      struct expr **as_cast)
 {
-    struct binder          *b = s->b;
-    struct match           *m;
-    size_t                  count = gather_matches(b, c, &m), left;
-    struct candidate       *candidates = ARENA_ARRAY(b->a, struct candidate, count + 1);
-    const struct candidate *best;
+    struct binder                *b = s->b;
+    struct match                 *m;
+    const struct function *const *fns;
+    size_t                        count, left;
+    struct candidate             *candidates;
+    const struct candidate       *best;
 
     *out = NULL;
+    TRY_RETURN(functions_in_scope(b, c->schema, c->name, &fns, &count));
+    count = gather_matches(b, c, fns, count, &m);
+    candidates = ARENA_ARRAY(b->a, struct candidate, count + 1);
     for (size_t i = 0; i < count; i++) {
         if (memcmp(m[i].types, c->types, c->count * sizeof *m->types) == 0) {
             *out = &m[i];
@@ -705,23 +712,17 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     return STATUS_OK;
 }
 
-/* Functions live in pg_catalog and, some, in information_schema; no schema means the path. */
-static bool schema_has_functions(const char *schema)
-{
-    return strcmp(schema, "pg_catalog") == 0 || strcmp(schema, "information_schema") == 0;
-}
-
-static status check_schema(struct scope *s, const struct call *c, const char *schema)
+static status check_schema(struct scope *s, const char *schema)
 {
     const struct schema_desc *d = NULL;
 
-    if (schema_has_functions(schema))
+    if (strcmp(schema, "pg_catalog") == 0 || strcmp(schema, "information_schema") == 0 ||
+        stored_object_oid(schema) != 0)
         return STATUS_OK;
     if (s->b->c->catalog != NULL)
         TRY_RETURN(catalog_schema_by_name(s->b->c->catalog, schema, &d));
-    if (d == NULL)
-        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", schema);
-    return no_such_function(s->b, c, false);
+    return d != NULL ? STATUS_OK
+                     : status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", schema);
 }
 
 status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
@@ -735,16 +736,15 @@ status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr *
 
     c.name = node_string(n->funcname[n->n_funcname - 1]);
     c.shown = names_join(s->b->a, n->funcname, n->n_funcname);
-    if (n->n_funcname == 1 || schema_has_functions(node_string(n->funcname[n->n_funcname - 2]))) {
-        const struct function *const *fns = functions_by_name(slice_cstr(c.name), &fn_count);
+    c.schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
+    const struct function *const *fns = functions_by_name(slice_cstr(c.name), &fn_count);
 
-        is_aggregate = n->over == NULL && fn_count > 0 &&
-                       (n->agg_within_group || fns[0]->kind == FUNCTION_AGGREGATE);
-    }
+    is_aggregate = n->over == NULL && fn_count > 0 &&
+                   (n->agg_within_group || fns[0]->kind == FUNCTION_AGGREGATE);
     s->in_aggregate = was_in_aggregate || is_aggregate;
     st = bind_arguments(s, &c);
     if (st_ok(st) && n->n_funcname > 1)
-        st = check_schema(s, &c, node_string(n->funcname[n->n_funcname - 2]));
+        st = check_schema(s, c.schema);
     if (st_ok(st))
         st = choose(s, &c, &m, &as_cast);
     if (!is_aggregate)

@@ -1,4 +1,4 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
 
 #include "base/codec.h"
 
@@ -462,6 +462,7 @@ static struct expr *row_of_join(struct scope *s, const struct scope_item *item,
     e->list.count = t->column_count;
     for (size_t i = 0; i < t->column_count; i++)
         e->list.args[i] = scope_item_column(s, item, (int)i + 1, levels, location);
+    describe_whole_row(s->b, t, e);
     return e;
 }
 
@@ -483,6 +484,7 @@ static status whole_row(struct scope *s, const struct scope_item *item, struct s
     e = expr_new(s->b->a, EXPR_COLUMN, OID_RECORD, -1, location);
     e->column.table = item->table;
     e->column.levels_up = levels;
+    describe_whole_row(s->b, t, e);
     *out = e;
     return STATUS_OK;
 }

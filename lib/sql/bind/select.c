@@ -1,4 +1,4 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/parts.h"
 
 /* ---- target lists ---- */
 
@@ -243,8 +243,22 @@ static status expand_table_star(struct scope *s, const PgQuery__ColumnRef *r, st
 
 bool is_star(const PgQuery__Node *n)
 {
+    if (is_field_star(n))
+        return true;
     return n != NULL && n->node_case == NODE(COLUMN_REF) &&
            n->column_ref->fields[n->column_ref->n_fields - 1]->node_case == NODE(A_STAR);
+}
+
+static status expand_field_star(struct scope *s, const PgQuery__Node *n, struct target_list *l)
+{
+    struct expr **fields;
+    const char  **names;
+    size_t        count;
+
+    TRY_RETURN(bind_field_star(s, n, &fields, &names, &count));
+    for (size_t i = 0; i < count; i++)
+        *append_target(s->b->a, l) = (struct target){.expr = fields[i], .name = names[i]};
+    return STATUS_OK;
 }
 
 static status bind_one_target(struct scope *s, const PgQuery__ResTarget *r, struct target_list *l)
@@ -252,6 +266,8 @@ static status bind_one_target(struct scope *s, const PgQuery__ResTarget *r, stru
     struct target *t;
     struct expr   *e;
 
+    if (is_field_star(r->val))
+        return expand_field_star(s, r->val, l);
     if (is_star(r->val)) {
         const PgQuery__ColumnRef *c = r->val->column_ref;
 
@@ -300,7 +316,9 @@ status bind_row_entries(struct scope *s, PgQuery__Node *const *nodes, size_t cou
     if (!stars)
         return bind_exprs(s, nodes, count, out);
     for (size_t i = 0; i < count; i++) {
-        if (is_star(nodes[i]))
+        if (is_field_star(nodes[i]))
+            TRY_RETURN(expand_field_star(s, nodes[i], &l));
+        else if (is_star(nodes[i]))
             TRY_RETURN(expand_table_star(s, nodes[i]->column_ref, &l));
         else
             TRY_RETURN(bind_expr(s, nodes[i], &append_target(s->b->a, &l)->expr));

@@ -147,6 +147,7 @@ static struct expr *whole_row(struct substitute *s, struct expr *e, int depth)
     for (size_t i = 0; i < n; i++)
         row->list.args[i] = copy_raised(s->a, s->targets[i].expr, depth);
     row->list.count = n;
+    row->list.names = e->column.names;
     if (!s->nullable)
         return row;
     return row_if_present(s->a, row, copy_raised(s->a, from_presence(s->a, s->from), depth));

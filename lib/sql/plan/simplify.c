@@ -153,7 +153,7 @@ static void simplify_not(struct level *lv, struct expr **e)
         x->call.fn = op->fn;
         *e = x;
     } else if (arg->kind == EXPR_NULL_TEST && arg->unary.arg->kind != EXPR_ROW &&
-               arg->unary.arg->type != OID_RECORD) {
+               !type_is_record(arg->unary.arg->type)) {
         x = expr_copy(a, arg);
         x->unary.negated = !x->unary.negated;
         *e = x;
@@ -221,7 +221,7 @@ static void simplify_null_test(struct level *lv, struct expr **e)
 {
     struct expr *x = *e;
 
-    if (is_const(x->unary.arg) && x->unary.arg->type != OID_RECORD)
+    if (is_const(x->unary.arg) && !type_is_record(x->unary.arg->type))
         *e = bool_const(lv->p->a, x->unary.arg->constant.is_null != x->unary.negated);
 }
 

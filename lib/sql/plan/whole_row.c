@@ -57,9 +57,10 @@ static bool is_nullable(const struct from_node *f, int table, bool nullable)
 struct expr *whole_row_expr(struct arena *a, const struct query *q, const struct expr *e)
 {
     const struct table_ref *ref = q->tables[e->column.table];
-    struct expr            *row = expr_new(a, EXPR_ROW, OID_RECORD, -1, e->location);
+    struct expr            *row = expr_new(a, EXPR_ROW, e->type, -1, e->location);
 
     ASSERT(e->column.column == 0);
+    row->list.names = e->column.names;
     row->list.args = ARENA_ARRAY(a, struct expr *, ref->column_count);
     for (size_t i = 0; i < ref->column_count; i++) {
         if (ref->table != NULL && ref->kind == TABLE_REF_RELATION && ref->table->columns[i].dropped)
