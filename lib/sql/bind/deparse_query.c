@@ -1,5 +1,6 @@
 #include "sql/bind/deparse.h"
 #include "sql/bind/search_cycle.h"
+#include "sql/collation/collation.h"
 #include "sql/types/record.h"
 
 /* Queries as pg_get_viewdef() lays them out: a clause per line, keywords flush right of column 8.
@@ -232,7 +233,7 @@ static void put_definitions(struct deparse *d, const struct record_shape *shape,
         deparse_put_type(d, shape->types[i], shape->typmods[i]);
         if (shape->collations[i] != 0) {
             put(d, " COLLATE ");
-            deparse_put_name(d, collation_name(shape->collations[i]));
+            collation_put_name(d->c->catalog, d->a, shape->collations[i], d->qualify, d->out);
         }
     }
     put(d, ")");

@@ -1,5 +1,6 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/search_cycle.h"
+#include "sql/collation/collation.h"
 
 /* UNION, INTERSECT, EXCEPT and VALUES: rows from several sources under one set of columns. */
 
@@ -303,8 +304,9 @@ static status check_recursive_column(struct scope *s, const struct operand *l,
             status_hint(status_new(ST_COLLATION_MISMATCH,
                                    "recursive query \"%s\" column %zu has collation \"%s\" in "
                                    "non-recursive term but collation \"%s\" overall",
-                                   name, i + 1, collation_name(first->collation),
-                                   collation_name(op->collations[i])),
+                                   name, i + 1,
+                                   collation_label(s->b->c->catalog, s->b->a, first->collation),
+                                   collation_label(s->b->c->catalog, s->b->a, op->collations[i])),
                         "Use the COLLATE clause to set the collation of the non-recursive term."));
     return binder_at(
         s->b, first->location,

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/collation/apply.h"
 #include "sql/plan/planner_internal.h"
 
 struct level *level_new(struct planner *p, struct level *parent, struct query *q)
@@ -402,6 +403,7 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
     p->plan = ARENA_NEW(a, struct plan);
     p->plan->query = q;
     set_columns(p, q);
+    TRY_RETURN(collate_query(c, a, q));
     lv = level_new(p, NULL, q);
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));
