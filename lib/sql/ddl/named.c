@@ -68,7 +68,7 @@ static const char *type_name(const struct ddl *d, uint32_t oid)
 
 const char *named_describe(const struct ddl *d, const struct named_desc *n)
 {
-    struct buf text SCOPED(buf);
+    SCOPED(buf) struct buf text = {0};
 
     if (n->kind == OBJECT_TYPE)
         return arena_printf(d->a, "type %s", type_name(d, n->oid));
