@@ -10,6 +10,7 @@
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
 #include "sql/bind/policy.h"
+#include "sql/collation/collation.h"
 
 /* ---- texts ---- */
 
@@ -219,7 +220,7 @@ static void put_order(struct fn_call *call, struct buf *out, const struct index_
 {
     if (p->collation != 0) {
         buf_append_cstr(out, " COLLATE ");
-        put_name(out, collation_name(p->collation));
+        collation_put_name(call->context->catalog, call->arena, p->collation, false, out);
     }
     if (p->operator_class != NULL || p->class_options != NULL)
         put_class(call, out, x, p);

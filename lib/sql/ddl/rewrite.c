@@ -4,6 +4,7 @@
  * what they give is stored in the row and all its index entries by the one insert. */
 #include "sql/ddl/internal.h"
 
+#include "sql/collation/apply.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
@@ -36,6 +37,8 @@ static status for_rows(const struct ddl *d, const struct table_desc *t, struct t
 static status compile(struct eval_context *ec, const struct table_desc *t, struct expr *e,
                       struct eval **out)
 {
+    e = expr_copy(ec->arena, e);
+    TRY_RETURN(collate_expression(ec->c, ec->arena, e));
     expr_over_row(ec->arena, t, &e);
     return eval_compile(ec, e, out);
 }

@@ -6,6 +6,8 @@
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/types.h"
+#include "sql/collation/apply.h"
+#include "sql/collation/collated.h"
 #include "sql/exec/table_internal.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
@@ -31,7 +33,8 @@ static status layout_columns(struct sql_context *c, struct arena *a, struct tabl
 }
 
 static status layout_part(struct sql_context *c, struct arena *a, const struct table_layout *l,
-                          const struct index_part *in, struct layout_part *out)
+                          const struct index_desc *x, const struct index_part *in,
+                          struct layout_part *out)
 {
     out->column = in->column;
     out->descending = in->descending;
@@ -41,6 +44,11 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
     if (in->column == 0)
         TRY_RETURN(bind_expression_text(c, a, in->expression_text, l->desc, in->type, -1,
                                         &out->expression));
+    TRY_RETURN(collate_index_part(c, a, l->desc, x, in, &out->expression));
+    if (out->expression != NULL && out->expression->type == OID_COLLATED) {
+        out->column = 0;
+        out->type = type_by_oid(OID_COLLATED);
+    }
     if (out->type == NULL)
         return status_new(ST_INTERNAL, "an index of relation \"%s\" has a part without a type",
                           l->desc->name);
@@ -92,12 +100,13 @@ static status layout_index(struct sql_context *c, struct arena *a, struct table_
     ix->part_count = d->part_count;
     ix->parts = ARENA_ARRAY(a, struct layout_part, d->part_count);
     for (size_t i = 0; i < d->part_count; i++) {
-        TRY_RETURN(layout_part(c, a, l, &d->parts[i], &ix->parts[i]));
+        TRY_RETURN(layout_part(c, a, l, d, &d->parts[i], &ix->parts[i]));
         l->has_expressions |= ix->parts[i].expression != NULL;
     }
     if (d->predicate_text != NULL) {
         TRY_RETURN(
             bind_expression_text(c, a, d->predicate_text, l->desc, OID_BOOL, -1, &ix->predicate));
+        TRY_RETURN(collate_expression(c, a, ix->predicate));
         l->has_expressions = true;
     }
     l->has_expressions |= d->enforces == CONSTRAINT_EXCLUSION;

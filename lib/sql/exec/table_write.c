@@ -37,11 +37,11 @@ void table_describe_key(struct sql_context *c, const struct table_layout *l,
 {
     buf_put_u8(out, '(');
     for (size_t i = 0; i < ix->part_count; i++) {
-        const struct layout_part *p = &ix->parts[i];
+        const struct index_part *p = &ix->desc->parts[i];
 
         buf_append_cstr(out, i > 0 ? ", " : "");
-        buf_append_cstr(out, p->column != 0 ? l->desc->columns[p->column - 1].name
-                                            : ix->desc->parts[i].expression_text);
+        buf_append_cstr(out,
+                        p->column != 0 ? l->desc->columns[p->column - 1].name : p->expression_text);
     }
     buf_append_cstr(out, ")=(");
     for (size_t i = 0; i < ix->part_count; i++) {

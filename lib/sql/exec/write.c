@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/collation/apply.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
@@ -15,6 +16,7 @@ static status bind_over_row(struct sql_context *c, struct arena *a, const char *
                             struct expr **out)
 {
     TRY_RETURN(bind_expression_text(c, a, text, t, type, typmod, out));
+    TRY_RETURN(collate_expression(c, a, *out));
     expr_over_row(a, t, out);
     return STATUS_OK;
 }
