@@ -121,7 +121,7 @@ static bool send_call(struct session *s, const struct call *c)
         /* A text's binary form is its bytes, and needs no zero behind them. */
         values[i] = p->is_number ? p->digits : p->text.data;
         sizes[i] = (int)p->text.size;
-        formats[i] = p->is_number ? 0 : 1;
+        formats[i] = p->is_binary;
     }
     if (c->statement->name == NULL || s->bench->options->protocol == PROTOCOL_EXTENDED)
         return PQsendQueryParams(s->conn, c->statement->sql, c->count, NULL, values, sizes, formats,

@@ -65,13 +65,20 @@ void call_number(struct call *c, int64_t value)
     n = snprintf(p->digits, sizeof p->digits, "%" PRId64, value);
     p->text = slice_make(p->digits, (size_t)n);
     p->is_number = true;
+    p->is_binary = false;
     c->count++;
 }
 
 void call_text(struct call *c, slice text)
 {
     ASSERT(c->count < PARAMS_MAX);
-    c->parameters[c->count++] = (struct parameter){.text = text};
+    c->parameters[c->count++] = (struct parameter){.text = text, .is_binary = true};
+}
+
+void call_literal(struct call *c, const char *text)
+{
+    ASSERT(c->count < PARAMS_MAX);
+    c->parameters[c->count++] = (struct parameter){.text = slice_cstr(text)};
 }
 
 /* ---- queries ---- */

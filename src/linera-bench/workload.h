@@ -20,7 +20,7 @@ struct statement {
 struct parameter {
     slice text;
     char  digits[24]; /* where a number's text stands */
-    bool  is_number;
+    bool  is_number, is_binary;
 };
 
 struct call {
@@ -39,6 +39,8 @@ struct call *batch_call(struct batch *b, const struct statement *statement);
 void         call_number(struct call *c, int64_t value);
 /* `text` is borrowed until the batch is sent. */
 void         call_text(struct call *c, slice text);
+/* The same for a value of any type, in its text form. */
+void         call_literal(struct call *c, const char *text);
 
 /* One operation of one client, with the random choices it was born with: a retry repeats them. */
 struct operation {

@@ -16,15 +16,15 @@ struct documents {
     unsigned    action;
     uint64_t    count;
     uint64_t    wrong_answers;
-    struct prng prng; /* of init */
+    struct prng prng;       /* of init */
+    char        filter[48]; /* of the batch that is about to be sent */
 };
 
 /* In the order of the actions. */
 static const struct statement statements[] = {
     {"jsonb_update",
      "update bench_jsonb set doc = jsonb_set(doc, '{visits}', to_jsonb($2::int)) where id = $1"},
-    {"jsonb_contains", "select id, doc ->> 'status' from bench_jsonb "
-                       "where doc @> jsonb_build_object('customer', $1::bigint)"},
+    {"jsonb_contains", "select id, doc ->> 'status' from bench_jsonb where doc @> $1::jsonb"},
     {"jsonb_extract", "select sum((doc #>> '{address,zip}')::int) from bench_jsonb"},
 };
 
@@ -149,8 +149,11 @@ static bool documents_next(struct bench *b, struct operation *op, const PGresult
         return false;
     }
     c = batch_call(out, &statements[op->kind]);
-    if (op->kind == CONTAINS)
-        call_number(c, op->arguments[0] / PER_CUSTOMER);
+    if (op->kind == CONTAINS) {
+        snprintf(d->filter, sizeof d->filter, "{\"customer\": %" PRId64 "}",
+                 op->arguments[0] / PER_CUSTOMER);
+        call_literal(c, d->filter);
+    }
     if (op->kind == UPDATE) {
         call_number(c, op->arguments[0]);
         call_number(c, op->arguments[1]);
