@@ -56,19 +56,38 @@ static bool take_step(slice *v, slice step)
     return json_step_position(step, &position) && get_element(*v, position, v);
 }
 
+struct unpacked_path {
+    slice             packed;
+    struct array_view view;
+    datum            *steps;
+    bool             *nulls;
+};
+
+/* The call keeps the path of its first row: it is nearly always a constant. */
+static status path_of_call(struct fn_call *call, slice packed, const struct unpacked_path **out)
+{
+    struct unpacked_path *p = call->state;
+    struct arena         *a = p == NULL ? call->call_arena : call->arena;
+
+    if (p == NULL || !slice_eq(p->packed, packed)) {
+        p = ARENA_NEW(a, struct unpacked_path);
+        TRY_RETURN(arena_try_copy(a, packed, &p->packed));
+        TRY_RETURN(array_unpack(a, p->packed, &p->view, &p->steps, &p->nulls));
+        call->state = call->state != NULL ? call->state : p;
+    }
+    *out = p;
+    return STATUS_OK;
+}
+
 FN(jsonb_extract_path)
 {
-    struct array_view path;
-    slice             part = args[0].s;
-    datum             step;
+    const struct unpacked_path *path;
+    slice                       part = args[0].s;
 
-    TRY_RETURN(array_open(args[1].s, &path));
-    while (array_next(&path, &step, null)) {
-        *null = *null || !take_step(&part, step.s);
-        if (*null)
-            return STATUS_OK;
-    }
-    return return_part(call, call->fn->result_type, part, out, null);
+    TRY_RETURN(path_of_call(call, args[1].s, &path));
+    for (size_t i = 0; i < path->view.count && !*null; i++)
+        *null = path->nulls[i] || !take_step(&part, path->steps[i].s);
+    return *null ? STATUS_OK : return_part(call, call->fn->result_type, part, out, null);
 }
 
 FN(jsonb_typeof)

@@ -66,6 +66,31 @@ status jsonb_print(struct sql_context *c, slice v, bool pretty, struct buf *out)
     return STATUS_OK;
 }
 
+/* Most numbers that ->> gives: without a buffer on the heap. */
+static bool print_small_number(struct arena *a, slice numeric, slice *out)
+{
+    enum { SCALE_MAX = 20, ROOM = 32 };
+    int128_t coefficient;
+    unsigned scale;
+    uint64_t rest;
+    char    *end, *at;
+
+    if (!numeric_is_small(numeric, &coefficient, &scale) || scale > SCALE_MAX)
+        return false;
+    at = end = (char *)arena_alloc(a, ROOM) + ROOM - 1;
+    *end = '\0';
+    rest = (uint64_t)(coefficient < 0 ? -coefficient : coefficient);
+    for (unsigned digits = 0; rest > 0 || digits <= scale; digits++, rest /= 10) {
+        if (digits == scale && scale > 0)
+            *--at = '.';
+        *--at = (char)('0' + rest % 10);
+    }
+    if (coefficient < 0)
+        *--at = '-';
+    *out = slice_make(at, (size_t)(end - at));
+    return true;
+}
+
 status jsonb_to_text(struct sql_context *c, struct arena *a, slice v, slice *out)
 {
     struct buf text SCOPED(buf) = {0};
@@ -74,6 +99,8 @@ status jsonb_to_text(struct sql_context *c, struct arena *a, slice v, slice *out
         *out = jsonb_string(v);
         return STATUS_OK;
     }
+    if (jsonb_kind(v) == JSONB_NUMBER && print_small_number(a, jsonb_number(v), out))
+        return STATUS_OK;
     buf_init_in(&text, a);
     TRY_RETURN(jsonb_print(c, v, false, &text));
     return arena_try_copy(a, buf_slice(&text), out);

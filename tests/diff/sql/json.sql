@@ -19,6 +19,7 @@ select x.n, array_agg(jsonb_cmp(x.b, y.b) < 0 order by y.n), array_agg(x.b @> y.
     from docs x, docs y group by x.n;
 select x.n, y.n, x.b || y.b from small x, small y;
 select n, k, j -> k, j ->> k, b -> k, b ->> k, b ? k from small, unnest('{a,b,"",0,zz}'::text[]) k;
+select jsonb_array_elements_text('[0, 0.0, -0.05, 10, 18446744073709551615, -18446744073709551616, 1e-20, -1e-21, 1.8446744073709551615]');
 select n, b -> 'b', b #> '{a,1}', b -> 1, j -> -1 from docs where n > 44;
 select n, i, j -> i, j ->> i, b -> i, b ->> i from small, generate_series(-4, 3) i;
 create table paths as select p::text[] from unnest(array['{}', '{a}', '{0}', '{-1}', '{5}', '{-5}', '{a,b}', '{a,b,2,c}', '{a,-1}', '{0,1}', '{2,a}',
