@@ -134,40 +134,40 @@ static status find(struct fn_call *call, datum oid, const struct named_desc **n,
     return *n != NULL ? statistics_object_read(call->context, call->arena, *n, out) : STATUS_OK;
 }
 
-FN(pg_get_statisticsobjdef)
+static status print_object(struct fn_call *call, datum oid, bool is_whole, datum *out, bool *null)
 {
     struct catalog_view     *v = call->context->catalog;
     SCOPED(buf) struct buf   text = {0};
     const struct named_desc *n;
     struct statistics_object s;
 
-    TRY_RETURN(find(call, args[0], &n, &s));
+    TRY_RETURN(find(call, oid, &n, &s));
     *null = n == NULL;
     if (*null)
         return STATUS_OK;
-    buf_append_cstr(&text, "CREATE STATISTICS ");
-    print_name(v, n->schema_oid, n->name, &text);
-    print_kinds(&s, &text);
-    buf_append_cstr(&text, " ON ");
+    if (is_whole) {
+        buf_append_cstr(&text, "CREATE STATISTICS ");
+        print_name(v, n->schema_oid, n->name, &text);
+        print_kinds(&s, &text);
+        buf_append_cstr(&text, " ON ");
+    }
     TRY_RETURN(print_parts(call->context, call->arena, &s, 0, DEPARSE_PRETTY, &text));
-    buf_append_cstr(&text, " FROM ");
-    print_name(v, catalog_table_is_visible(v, s.table) ? 0 : s.table->schema_oid, s.table->name,
-               &text);
+    if (is_whole) {
+        buf_append_cstr(&text, " FROM ");
+        print_name(v, catalog_table_is_visible(v, s.table) ? 0 : s.table->schema_oid, s.table->name,
+                   &text);
+    }
     return fn_return_text(call, buf_slice(&text), out);
+}
+
+FN(pg_get_statisticsobjdef)
+{
+    return print_object(call, args[0], true, out, null);
 }
 
 FN(pg_get_statisticsobjdef_columns)
 {
-    SCOPED(buf) struct buf   text = {0};
-    const struct named_desc *n;
-    struct statistics_object s;
-
-    TRY_RETURN(find(call, args[0], &n, &s));
-    *null = n == NULL;
-    if (*null)
-        return STATUS_OK;
-    TRY_RETURN(print_parts(call->context, call->arena, &s, 0, DEPARSE_PRETTY, &text));
-    return fn_return_text(call, buf_slice(&text), out);
+    return print_object(call, args[0], false, out, null);
 }
 
 /* ---- pg_statistic_ext ---- */

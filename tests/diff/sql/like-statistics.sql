@@ -24,3 +24,11 @@ create table silent (like t including all excluding comments excluding statistic
 select stxname, stxkeys::text, stxkind, stxstattarget, pg_get_statisticsobjdef(oid) from pg_statistic_ext order by 1;
 select conname, obj_description(oid, 'pg_constraint'), obj_description(conindid, 'pg_class') from pg_constraint
   where conrelid in ('everything'::regclass, 'silent'::regclass) order by 1;
+comment on statistics mixed is 'three parts';
+alter statistics mixed rename to renamed;
+alter table t alter a type bigint;
+select stxname, obj_description(oid, 'pg_statistic_ext'), pg_statistics_obj_is_visible(oid) from pg_statistic_ext order by 1;
+drop statistics single;
+alter table t drop b;
+drop table everything;
+select stxname from pg_statistic_ext;
