@@ -41,6 +41,7 @@ static const PgQuery__RangeVar *candidate(const PgQuery__Node *n)
     if (n->node_case == PG_QUERY__NODE__NODE_INDEX_STMT)
         return n->index_stmt->relation;
     if (n->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT && n->alter_table_stmt->n_cmds == 1 &&
+        n->alter_table_stmt->objtype != PG_QUERY__OBJECT_TYPE__OBJECT_TYPE &&
         command_suits(n->alter_table_stmt->cmds[0]->alter_table_cmd))
         return n->alter_table_stmt->relation;
     return NULL;
