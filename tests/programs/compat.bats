@@ -47,6 +47,35 @@ SQL
     [[ "$(q "select definition from pg_views where viewname = 'best'")" == *'FROM (shop.clients c'* ]]
 }
 
+@test "a store of febc419 takes the new types once its upgrade is finalized, and keeps their values" {
+    local store=$BATS_TEST_TMPDIR/old/store type
+    local read="select doc #>> '{a,0}', raw, doc @? path, state, size, (place).y, during, host, flags, words
+        from modern where doc @> '{\"a\": [1.5]}'"
+    unpack febc419-clean
+    start_node "$store"
+    for type in jsonb json jsonpath 'jsonb[]' inet int4range tsvector; do
+        [[ $(psql -X -v VERBOSITY=sqlstate -c "create table early (v $type)" 2>&1) == *55000 ]]
+    done
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    psql -X -q -v ON_ERROR_STOP=1 <<'SQL'
+create type state as enum ('new', 'done');
+create domain size as int check (value > 0);
+create type place as (x int, y int);
+create table modern (doc jsonb primary key, raw json, path jsonpath, state state, size size, place place, during int4range, host inet,
+    flags varbit, words tsvector);
+create index on modern using gin (doc);
+insert into modern values ('{"a": [1.50]}', '[1,  2]', '$.a[*] ? (@ > 1)', 'done', 3, '(4,5)', '[1,2]', '10.0.0.1/8', '101', 'b a');
+alter table sales.customers add column notes jsonb not null default '{"seen": false}';
+update sales.customers set notes['seen'] = 'true' where id = (select min(id) from sales.customers);
+SQL
+    end_node
+    start_node "$store"
+    [ "$(q "$read")" = "1.50|[1,  2]|t|done|3|5|[1,3)|10.0.0.1/8|101|'a' 'b'" ]
+    [ "$(q "select count(*) from sales.customers where (notes -> 'seen')::bool")" = 1 ]
+    end_node
+    linera-dump store "$store" --verify
+}
+
 @test "a store whose febc419 was killed opens with what was committed" { opens febc419-killed; }
 
 @test "an encrypted store of febc419 opens with its key" {
