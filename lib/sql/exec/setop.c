@@ -295,16 +295,16 @@ const struct op_class op_set_op = {.size = sizeof(struct hashed_set_op),
 /* Several in one list run side by side; the shorter ones give nulls until the longest has ended. */
 
 struct set_call {
-    struct fn_call call;
-    struct eval  **args;
-    datum         *values;
-    bool          *nulls;
-    void          *cursor;
-    bool           done;
-    size_t         field_count; /* 0: one value, no record */
-    datum         *fields;
-    bool          *field_nulls;
-    uint32_t      *field_types;
+    struct fn_call      call;
+    struct eval       **args;
+    datum              *values;
+    bool               *nulls;
+    void               *cursor;
+    bool                done;
+    size_t              field_count; /* 0: one value, no record */
+    datum              *fields;
+    bool               *field_nulls;
+    struct record_shape shape;
 };
 
 struct project_set_op {
@@ -322,9 +322,14 @@ static void fields_init(struct execution *x, const struct expr *e, struct set_ca
     s->field_count = e->call.fn->column_count > 1 ? e->call.fn->column_count : 0;
     s->fields = ARENA_ARRAY(x->arena, datum, s->field_count);
     s->field_nulls = ARENA_ARRAY(x->arena, bool, s->field_count);
-    s->field_types = ARENA_ARRAY(x->arena, uint32_t, s->field_count);
-    for (size_t i = 0; i < s->field_count; i++)
-        s->field_types[i] = set_call_column_type(e, i);
+    s->shape = (struct record_shape){.type = OID_RECORD,
+                                     .count = s->field_count,
+                                     .names = ARENA_ARRAY(x->arena, const char *, s->field_count),
+                                     .types = ARENA_ARRAY(x->arena, uint32_t, s->field_count)};
+    for (size_t i = 0; i < s->field_count; i++) {
+        s->shape.names[i] = e->call.fn->column_names[i];
+        s->shape.types[i] = set_call_column_type(e, i);
+    }
 }
 
 static status next_value(struct set_call *s, datum *out, bool *null)
@@ -334,8 +339,7 @@ static status next_value(struct set_call *s, datum *out, bool *null)
     memset(s->field_nulls, 0, s->field_count);
     TRY_RETURN(
         s->call.fn->set(&s->call, &s->cursor, s->values, s->nulls, s->fields, s->field_nulls));
-    return record_build(s->call.arena, s->field_types, s->fields, s->field_nulls, s->field_count,
-                        &out->s);
+    return record_build_shaped(s->call.arena, &s->shape, s->fields, s->field_nulls, &out->s);
 }
 
 static status project_set_open(struct op *op)

@@ -26,6 +26,7 @@ select coalesce(json_agg(o), '[]') from (select id as "Id", (select json_agg(k) 
     from things x order by id) o;
 with s as (select id, t from things) select json_agg(z.r order by z.id) from (select s as r, id from s order by id offset 1) z;
 select to_jsonb(r) from things x left join lateral (select x.id + 1 as next where x.id < 2) r on true order by x.id;
+select to_json(jsonb_each('{"a": 1}'));
 select json_agg(x.*) from (values (1, 'a')) x(one, "two words");
 update things set b = b where id = 3 returning to_jsonb(things) - 'tz';
 select json_build_object('a');
