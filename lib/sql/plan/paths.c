@@ -353,6 +353,9 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
 
 /* ---- inverted indexes ---- */
 
+/* There are no statistics of terms. People search for few rows, however large the table is. */
+#define SEARCH_ROWS 50.0
+
 /* `part op value` in either writing, for an operator that the part's terms serve. */
 static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
                            struct expr *e, uint64_t outer_rels, struct part_bound *b)
@@ -389,6 +392,8 @@ static bool match_list(struct level *lv, const struct rel *r, const struct layou
 static void match_terms(struct level *lv, const struct rel *r, const struct index_layout *ix,
                         const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
 {
+    size_t searches = 0;
+
     m->all_equal = false;
     for (size_t i = 0; i < conds->count && m->bound_count < ARRAY_LEN(m->bounds); i++) {
         struct expr *e = conds->items[i];
@@ -402,7 +407,10 @@ static void match_terms(struct level *lv, const struct rel *r, const struct inde
             b.kind = PART_TERMS;
             b.part = part;
             m->bounds[m->bound_count++] = b;
-            m->selectivity *= ix->parts[part].terms == TERMS_SCALAR ? selectivity(lv, e) : 0.005;
+            if (ix->parts[part].terms == TERMS_SCALAR)
+                m->selectivity *= selectivity(lv, e);
+            else
+                m->selectivity *= searches++ == 0 ? MIN(0.005, SEARCH_ROWS / r->raw_rows) : 0.5;
             m->seeks++;
             exprs_add(lv->p->a, &m->used, e);
             exprs_add(lv->p->a, &m->loose, e);
