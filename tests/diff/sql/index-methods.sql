@@ -55,3 +55,19 @@ select id from t where a @> '{3}';
 drop extension pg_trgm;
 drop extension pg_trgm cascade;
 select indexname from pg_indexes where tablename = 't';
+
+-- Types that users define.
+create type mood as enum ('low', 'high');
+create domain labels as text[];
+create type floats as range (subtype = float8);
+create table u (m mood, ms mood[], l labels, f floats, mr int4multirange, exclude using gist (f with &&));
+create index on u using gin (m, ms, l);
+create index on u using hash (m);
+create index on u using gist (mr);
+insert into u values ('low', '{low,high}', '{a}', '[-0.5,0)', '{[1,3),[7,9)}'), ('high', '{}', '{b}', '[0,Infinity]', '{}');
+alter type mood add value 'middle' before 'high';
+insert into u values ('middle', '{middle}', '{a,b}', '(,-1)', '{[4,5)}');
+insert into u (f) values ('[-0,-0]');
+select m from u where m > 'low';
+select m from u where m in ('low', 'middle') and ms && '{middle,high}' and l @> '{a}';
+select m from u where f @> -0.25::float8 or mr && int4range(3, 7) or mr <@ '{}'::int4multirange;
