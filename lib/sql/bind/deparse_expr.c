@@ -1,6 +1,7 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
 #include "sql/catalog/types.h"
+#include "sql/collation/collation.h"
 #include "sql/types/regtypes.h"
 
 /* Expressions as PostgreSQL's ruleutils.c prints them: parentheses around every operator, casts as
@@ -514,7 +515,7 @@ static void put_collate(struct deparse *d, const struct expr *e)
     put_open(d);
     deparse_put_operand(d, e, e->cast.arg, true, true);
     put(d, " COLLATE ");
-    deparse_put_name(d, collation_name(e->collation));
+    collation_put_name(d->c->catalog, d->a, e->collation, d->qualify, d->out);
     put_close(d);
 }
 

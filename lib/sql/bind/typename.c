@@ -1,5 +1,6 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/catalog/types.h"
+#include "sql/collation/collation.h"
 
 /* Names as the grammar hands them over: it has turned "integer" into pg_catalog.int4 already. */
 
@@ -104,18 +105,7 @@ status bind_type(struct binder *b, const PgQuery__TypeName *n, uint32_t *type, i
 status bind_collation(struct binder *b, PgQuery__Node *const *names, size_t count, int location,
                       uint32_t *out)
 {
-    const char *name = count > 0 ? node_string(names[count - 1]) : "";
-    bool        builtin = count == 1 || strcmp(node_string(names[0]), "pg_catalog") == 0;
-
-    if (builtin && strcmp(name, "default") == 0)
-        *out = OID_COLLATION_DEFAULT;
-    else if (builtin && (strcmp(name, "C") == 0 || strcmp(name, "ucs_basic") == 0))
-        *out = OID_COLLATION_C;
-    else if (builtin && strcmp(name, "POSIX") == 0)
-        *out = OID_COLLATION_POSIX;
-    else
-        return binder_at(b, location,
-                         status_new(ST_FEATURE_NOT_SUPPORTED, "collation \"%s\" is not supported",
-                                    names_join(b->a, names, count)));
-    return STATUS_OK;
+    return binder_at(b, location,
+                     collation_find(b->c->catalog, count > 1 ? node_string(names[count - 2]) : NULL,
+                                    node_string(names[count - 1]), out));
 }

@@ -7,6 +7,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
+#include "sql/collation/collation.h"
 
 /* ---- the transaction's events ---- */
 
@@ -204,6 +205,7 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
             return catalog_concurrent_change(t);
     TRY_RETURN(refuse_name_of_type(v, t));
     TRY_RETURN(view_hold_used_by_table(v, t));
+    TRY_RETURN(collation_check_keys(v, t));
     return put(v, OBJECT_TABLE, t->oid, t);
 }
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "sql/bind/bind.h"
+#include "sql/catalog/pg_extensions.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/catalog/uses.h"
 
@@ -237,7 +238,7 @@ status named_depend_rows(struct rows *r)
     TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(depends_of_table(r, tables[i]));
-    return STATUS_OK;
+    return depends_of_extensions(r);
 }
 
 /* ---- comments ---- */

@@ -3,6 +3,7 @@
 #include "sql/types/regtypes.h"
 
 #include "sql/catalog/types.h"
+#include "sql/collation/collation.h"
 
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
                         uint32_t *oid)
@@ -21,6 +22,8 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
         TRY_RETURN(catalog_check_usage(c->catalog, schema));
         *oid = catalog_relation_oid(c->catalog, schema, name);
         return STATUS_OK;
+    case OID_REGCOLLATION:
+        return collation_find(c->catalog, schema, name, oid);
     case OID_REGNAMESPACE:
         TRY_RETURN(catalog_schema_by_name(c->catalog, name, &namespace));
         *oid = namespace != NULL ? namespace->oid : 0;
@@ -80,6 +83,10 @@ status reg_catalog_name(struct sql_context *c, uint32_t type, uint32_t oid, stru
         return STATUS_OK;
     if (type == OID_REGTYPE) {
         put_type(c->catalog, oid, out, found);
+        return STATUS_OK;
+    }
+    if (type == OID_REGCOLLATION) {
+        *found = collation_put_known_name(c->catalog, oid, out);
         return STATUS_OK;
     }
     if (type == OID_REGCLASS)

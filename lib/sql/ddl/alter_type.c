@@ -142,6 +142,8 @@ static bool is_relabel(const struct column_desc *from, const struct column_desc 
     bool strings = (from->type == OID_TEXT || from->type == OID_VARCHAR) &&
                    (to->type == OID_TEXT || to->type == OID_VARCHAR);
 
+    if (from->collation != to->collation && MAX(from->collation, to->collation) >= OID_FIRST_USER)
+        return false; /* indexes may keep sort keys */
     if (from->type == to->type && from->typmod == to->typmod)
         return true;
     if (!strings)

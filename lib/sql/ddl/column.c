@@ -1,6 +1,8 @@
 /* Column definitions: types, defaults, serial, identity, generated columns. */
 #include "sql/ddl/internal.h"
 #include "sql/access/securable.h"
+#include "sql/collation/collation.h"
+#include "sql/ddl/named.h"
 #include "sql/types/ops.h"
 
 /* ---- types ---- */
@@ -54,8 +56,8 @@ status column_type(const struct ddl *d, const PgQuery__TypeName *name, uint32_t 
 status column_collation(const struct ddl *d, const PgQuery__CollateClause *clause, uint32_t type,
                         uint32_t *out)
 {
-    const struct type *t = type_by_oid(type);
-    const char        *name;
+    const struct type  *t = type_by_oid(type);
+    struct written_name name;
 
     *out = t->collation;
     if (clause == NULL || clause->n_collname == 0)
@@ -65,19 +67,8 @@ status column_collation(const struct ddl *d, const PgQuery__CollateClause *claus
                       status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
                                  type_format(d->a, type, -1)),
                       clause->location);
-    name = ddl_node_string(clause->collname[clause->n_collname - 1]);
-    if (ddl_equal(name, "default")) {
-        *out = OID_COLLATION_DEFAULT;
-        return STATUS_OK;
-    }
-    if (ddl_equal(name, "C") || ddl_equal(name, "POSIX") || ddl_equal(name, "ucs_basic")) {
-        *out = ddl_equal(name, "POSIX") ? OID_COLLATION_POSIX : OID_COLLATION_C;
-        return STATUS_OK;
-    }
-    return ddl_at(d,
-                  status_new(ST_UNDEFINED_OBJECT,
-                             "collation \"%s\" for encoding \"UTF8\" does not exist", name),
-                  clause->location);
+    name = name_of_parts(clause->collname, clause->n_collname);
+    return ddl_at(d, collation_find(d->v, name.schema, name.name, out), clause->location);
 }
 
 /* ---- constraints written at the column ---- */

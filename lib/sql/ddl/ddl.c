@@ -1,4 +1,5 @@
 /* Which function takes which statement. */
+#include "sql/ddl/extension.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/named.h"
@@ -16,6 +17,12 @@ bool ddl_handles(const PgQuery__Node *node)
     switch (node->node_case) {
     case PG_QUERY__NODE__NODE_CREATE_STMT:
     case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
+    case PG_QUERY__NODE__NODE_CREATE_EXTENSION_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_EXTENSION_STMT:
+    case PG_QUERY__NODE__NODE_DEFINE_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_COLLATION_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_TSCONFIGURATION_STMT:
+    case PG_QUERY__NODE__NODE_ALTER_TSDICTIONARY_STMT:
     case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
     case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
     case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
@@ -98,10 +105,15 @@ const char *ddl_block_name(const PgQuery__Node *node)
 
 static status run(const struct ddl *d, const PgQuery__Node *n)
 {
-    status st = named_statement(d, n);
+    static status (*const families[])(const struct ddl *, const PgQuery__Node *) = {
+        extension_statement, search_statement, collation_statement, named_statement};
 
-    if (st != STATUS_NO_DATA)
-        return st;
+    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+        status st = families[i](d, n);
+
+        if (st != STATUS_NO_DATA)
+            return st;
+    }
     switch (n->node_case) {
     case PG_QUERY__NODE__NODE_CREATE_ENUM_STMT:
         return ddl_create_enum(d, n->create_enum_stmt);

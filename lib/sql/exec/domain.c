@@ -4,6 +4,7 @@
 #include "env/env.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/types.h"
+#include "sql/collation/apply.h"
 #include "sql/exec/eval.h"
 
 struct rule {
@@ -47,6 +48,7 @@ static status add_rules(struct rules *r, uint32_t type)
 
         TRY_RETURN(bind_expression_text(c, a, domain->type.checks[i].text,
                                         domain_as_table(a, domain), OID_BOOL, -1, &e));
+        TRY_RETURN(collate_expression(c, a, e));
         (void)value_to_slot(&e, NULL);
         TRY_RETURN(eval_compile(&r->context, e, &rule.condition));
         ARENA_GROW(a, r->items, r->count, r->capacity);

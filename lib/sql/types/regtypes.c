@@ -322,42 +322,6 @@ static status find_operator(struct sql_context *c, struct arena *a, slice text, 
     return status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: %.*s", SLICE_FMT(text));
 }
 
-/* ---- collations ---- */
-
-static const struct {
-    uint32_t    oid;
-    const char *name;
-} collations[] = {{100, "default"}, {950, "C"}, {951, "POSIX"}};
-
-static status find_collation(struct arena *a, slice text, uint32_t *oid)
-{
-    struct reg_name name;
-
-    TRY_RETURN(reg_name_parse(a, text, &name));
-    if (name.count > 1 && strcmp(name.parts[name.count - 2], "pg_catalog") != 0)
-        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist",
-                          name.parts[name.count - 2]);
-    for (size_t i = 0; i < ARRAY_LEN(collations); i++) {
-        if (strcmp(collations[i].name, name.parts[name.count - 1]) == 0) {
-            *oid = collations[i].oid;
-            return STATUS_OK;
-        }
-    }
-    return status_new(ST_UNDEFINED_OBJECT,
-                      "collation \"%.*s\" for encoding \"UTF8\" does not exist", SLICE_FMT(text));
-}
-
-static bool output_collation(uint32_t oid, struct buf *out)
-{
-    for (size_t i = 0; i < ARRAY_LEN(collations); i++) {
-        if (collations[i].oid == oid) {
-            reg_quote_identifier(slice_cstr(collations[i].name), out);
-            return true;
-        }
-    }
-    return false;
-}
-
 /* ---- relations, schemas, roles ---- */
 
 static status not_found(uint32_t type, slice text)
@@ -378,7 +342,7 @@ static status find_in_catalog(struct sql_context *c, struct arena *a, uint32_t t
     struct reg_name name;
 
     TRY_RETURN(reg_name_parse(a, text, &name));
-    if (name.count > (type == OID_REGCLASS ? 3 : 1))
+    if (name.count > (type == OID_REGCLASS || type == OID_REGCOLLATION ? 3 : 1))
         return name_error();
     /* database.schema.relation, the database being this one */
     if (name.count == 3 && c != NULL && c->database != NULL &&
@@ -417,8 +381,6 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
         return find_operator_name(text, oid);
     case OID_REGOPERATOR:
         return find_operator(c, a, text, oid);
-    case OID_REGCOLLATION:
-        return find_collation(a, text, oid);
     default:
         return find_in_catalog(c, a, type, text, oid);
     }
@@ -498,9 +460,6 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
     case OID_REGOPER:
     case OID_REGOPERATOR:
         *found = output_operator(oid, type == OID_REGOPERATOR, out);
-        return STATUS_OK;
-    case OID_REGCOLLATION:
-        *found = output_collation(oid, out);
         return STATUS_OK;
     default:
         return reg_catalog_name(c, type, oid, out, found);
