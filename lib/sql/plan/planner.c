@@ -349,6 +349,9 @@ static double rows_max(const struct plan_node *n)
 
     if (n == NULL)
         return 0;
+    /* Each row of an inverted index costs a look-up, so large batches gain nothing there. */
+    if (n->kind == PLAN_SCAN && index_is_inverted(n->scan.index->desc))
+        return MIN(n->rows, 64.0);
     /* MAX() computes the larger side twice, so no call stands inside of it. */
     below = rows_max(n->left);
     rows = MAX(n->rows, below);
