@@ -195,6 +195,15 @@ status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *
         if (before == NULL || i >= before->column_count ||
             before->columns[i].type != t->columns[i].type)
             TRY_RETURN(admit_type(v, t->columns[i].type));
+    /* The first release took columns of such types, but cannot make their keys. */
+    for (size_t i = 0; before != NULL && i < t->index_count; i++) {
+        const struct index_desc *x = &t->indexes[i];
+
+        for (size_t k = 0; k < x->part_count; k++)
+            if (is_new_type(x->parts[k].type) &&
+                table_index_position(before, x->oid) == before->index_count)
+                TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
+    }
     return hold_new(v, table_uses(v, a, t),
                     before != NULL ? table_uses(v, a, before) : (struct uses){0});
 }
