@@ -83,6 +83,14 @@ static void merge_implicit(struct derivation *into, uint32_t collation, int loca
                                      .location = location});
 }
 
+/* Many kinds of expressions are made with the default collation. The columns of a subquery or a view
+ * take theirs from the expression, so one that changes the order is written into it. */
+static void note_derived(struct expr *e, uint32_t collation)
+{
+    if (e->collation == OID_COLLATION_DEFAULT && collation_may_be_icu(collation))
+        e->collation = collation;
+}
+
 static bool derive_child(struct expr **child, void *ctx);
 
 /* An expression whose collation does not reach what is around it. */
@@ -118,7 +126,7 @@ static void derive_pair(struct derivation *around, struct expr *left, struct exp
         st_clear(pair.st);
 }
 
-static void derive_subquery(struct derivation *around, const struct expr *e)
+static void derive_subquery(struct derivation *around, struct expr *e)
 {
     const struct target *targets = e->subquery.query->targets;
 
@@ -128,8 +136,10 @@ static void derive_subquery(struct derivation *around, const struct expr *e)
                             !e->subquery.correlated
                         ? "hashing"
                         : "comparison");
-    if (e->subquery.kind == SUBQUERY_SCALAR)
-        merge_implicit(around, targets[0].expr->collation, e->location);
+    if (e->subquery.kind != SUBQUERY_SCALAR && e->subquery.kind != SUBQUERY_ARRAY)
+        return;
+    merge_implicit(around, targets[0].expr->collation, e->location);
+    note_derived(e, targets[0].expr->collation);
 }
 
 /* What rows are ordered by has a collation of its own. */
@@ -203,6 +213,8 @@ static bool derive_child(struct expr **child, void *ctx)
             st_clear(inner.st);
         return false;
     }
+    if (!expr_is_collate(e) && e->kind != EXPR_WINDOW)
+        note_derived(e, inner.d.collation);
     if (expr_is_collate(e))
         merge(around, (struct derived){.strength = COLLATION_EXPLICIT,
                                        .collation = e->collation,
@@ -257,6 +269,7 @@ status check_collations(struct scope *s)
 
     if (!may_conflict(s))
         return STATUS_OK;
+    s->b->collates = true; /* it may reach the queries around this one */
     for (size_t i = 0; i < q->target_count && st_ok(all.st); i++) {
         struct derived d = derive_alone(&all, q->targets[i].expr);
 

@@ -4,6 +4,8 @@
 #include "sql/collation/collated.h"
 #include "sql/collation/collation.h"
 
+enum { FN_COLLATION_FOR = 3162 };
+
 struct collating {
     struct sql_context *c;
     struct arena       *a;
@@ -20,7 +22,7 @@ struct choice {
 struct rule {
     const char *locale; /* NULL: by bytes */
     uint32_t    oid;
-    bool        is_deterministic, is_padded;
+    bool        is_deterministic, is_padded, is_array;
 };
 
 static void refuse(struct collating *g, const char *what)
@@ -42,7 +44,9 @@ static bool choose(struct expr **child, void *ctx)
     if (e->kind == EXPR_AGGREGATE)
         for (size_t i = 0; i < e->aggregate.arg_count; i++)
             choose(&e->aggregate.args[i], &own);
-    else if (e->kind != EXPR_SUBQUERY && e->kind != EXPR_WINDOW && !expr_is_collate(e))
+    else if (e->kind == EXPR_SUBQUERY)
+        own.oid = e->subquery.query->targets[0].expr->collation;
+    else if (e->kind != EXPR_WINDOW && !expr_is_collate(e))
         expr_walk_children(e, choose, &own);
     if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT))
         own = (struct choice){e->collation, expr_is_collate(e)};
@@ -60,12 +64,16 @@ static bool is_string(uint32_t type)
 
 static struct rule rule_of(const struct collating *g, uint32_t oid, uint32_t type)
 {
-    struct collation c;
+    struct collation   c;
+    const struct type *t = type_by_oid(type_base_oid(type));
+    bool               is_array = t != NULL && t->category == 'A';
 
+    type = is_array ? t->element_oid : type;
     if (!collation_may_be_icu(oid) || !is_string(type) ||
         !collation_by_oid(g->c->catalog, g->a, oid, &c) || c.provider != PROVIDER_ICU)
         return (struct rule){.is_deterministic = true};
-    return (struct rule){c.locale, oid, c.is_deterministic, type_base_oid(type) == OID_BPCHAR};
+    return (struct rule){c.locale, oid, c.is_deterministic, type_base_oid(type) == OID_BPCHAR,
+                         is_array};
 }
 
 /* For values of the first one's type. */
@@ -114,6 +122,11 @@ static struct expr *wrap(const struct collating *g, struct rule r, struct expr *
                            (r.is_padded ? COLLATED_PADDED : 0));
 }
 
+static struct expr *unwrap(const struct collating *g, struct expr *e)
+{
+    return new_call(g, e->type == OID_COLLATED ? FN_COLLATED_TEXT : FN_COLLATED_TEXTS, e);
+}
+
 /* Put another node in the place of `e`, for all that point to it. It keeps what those rely on. */
 static void replace(struct expr *e, const struct expr *by)
 {
@@ -132,10 +145,10 @@ static void unwrap_result(const struct collating *g, struct expr *e)
     struct expr *inner = ARENA_NEW(g->a, struct expr);
 
     *inner = *e;
-    inner->type = OID_COLLATED;
+    inner->type = is_string(e->type) ? OID_COLLATED : OID_COLLATED_ARRAY;
     inner->typmod = -1;
     inner->collation = 0;
-    replace(e, new_call(g, FN_COLLATED_TEXT, inner));
+    replace(e, unwrap(g, inner));
 }
 
 /* ---- expressions ---- */
@@ -149,17 +162,19 @@ static bool compare(struct collating *g, const struct operator_def **op, struct 
     size_t                            count;
     const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
 
-    if (r.locale == NULL || !is_string((*op)->left_type) || !is_string((*op)->right_type) ||
-        (*op)->oid >= OID_FIRST_EXTENSION)
+    if (r.locale == NULL || (*op)->oid >= OID_FIRST_EXTENSION || (*op)->result_type != OID_BOOL ||
+        !(is_string((*op)->right_type) || (*op)->right_type == OID_ANYARRAY))
         return false;
-    if (named[count - 1]->left_type != OID_COLLATED) {
+    if (!r.is_array && named[count - 1]->left_type != OID_COLLATED) {
         if (!r.is_deterministic && strchr(name, '~') != NULL && strpbrk(name, "<>") == NULL)
             refuse(g, strstr(name, "~~") != NULL ? "LIKE" : "regular expressions");
         return false;
     }
-    if (r.is_deterministic && (strcmp(name, "=") == 0 || strcmp(name, "<>") == 0))
+    if (r.is_deterministic && ((*op)->order == 0 || (*op)->order == '=') &&
+        (r.is_array || strcmp(name, "=") == 0 || strcmp(name, "<>") == 0))
         return false;
-    *op = named[count - 1];
+    if (!r.is_array) /* the operators of arrays take any elements */
+        *op = named[count - 1];
     *left = wrap(g, r, *left);
     *right = wrap(g, r, *right);
     return true;
@@ -172,6 +187,20 @@ static bool is_one_of(const char *name, const char *const *names)
     return *names != NULL;
 }
 
+/* ILIKE is LIKE on what lower() makes of both sides. */
+static void apply_to_ilike(const struct collating *g, struct expr *e)
+{
+    enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
+    struct rule r = rule_for(g, e->call.args, 2);
+
+    if (r.locale == NULL || !r.is_deterministic)
+        return;
+    e->call.op = operator_by_oid(e->call.op->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
+    e->call.fn = e->call.op->fn;
+    for (size_t i = 0; i < 2; i++)
+        e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale, 0);
+}
+
 static void apply_to_call(struct collating *g, struct expr *e)
 {
     static const char *const cases[] = {"lower", "upper", "initcap", NULL};
@@ -181,7 +210,16 @@ static void apply_to_call(struct collating *g, struct expr *e)
     const char              *name = e->call.fn->name;
     struct rule              r;
 
+    if (e->call.fn->oid == FN_COLLATION_FOR) {
+        struct choice of_argument = {0};
+
+        choose(&e->call.args[0], &of_argument);
+        e->collation = of_argument.oid;
+        return;
+    }
     if (e->call.op != NULL) {
+        if (strstr(e->call.op->name, "~~*") != NULL)
+            apply_to_ilike(g, e);
         if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))
             e->call.fn = e->call.op->fn;
         return;
@@ -245,8 +283,8 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         if (r.locale == NULL)
             continue;
         args[total] = wrap(g, r, expr_copy(g->a, args[key->target]));
+        key->op = operator_for_order(args[total]->type, key->descending ? '>' : '<');
         key->target = (int)total++;
-        key->op = operator_for_order(OID_COLLATED, key->descending ? '>' : '<');
     }
     e->aggregate.args = args;
     e->aggregate.sort_arg_count = total - e->aggregate.arg_count;
@@ -287,33 +325,49 @@ static void move_order(struct query *q, int from, int to)
 {
     move_positions(q->distinct_on, q->distinct_on_count, from, to);
     for (struct sort_key *key = q->sort; key != NULL && key < q->sort + q->sort_count; key++) {
-        if (key->target == from && q->targets[to].expr->type == OID_COLLATED)
-            key->op = operator_for_order(OID_COLLATED, key->descending ? '>' : '<');
+        if (key->target == from)
+            key->op = operator_for_order(q->targets[to].expr->type, key->descending ? '>' : '<');
         move_positions(&key->target, 1, from, to);
     }
 }
 
 static void apply_to_query(struct collating *g, struct query *q);
 
-/* x op ANY (SELECT y ...): the subquery returns y wrapped, and keeps y for its own clauses. */
+static void distinct_on_all(const struct collating *g, struct query *q)
+{
+    q->distinct = false;
+    q->distinct_on = ARENA_ARRAY(g->a, int, q->target_count);
+    for (size_t i = 0; i < q->target_count && !q->targets[i].hidden; i++)
+        q->distinct_on[q->distinct_on_count++] = (int)i;
+}
+
+/* The query returns `by` in that column, and keeps what it had there for its own clauses. */
+static void return_instead(const struct collating *g, struct query *q, size_t column,
+                           struct expr *by)
+{
+    int kept;
+
+    if (q->distinct)
+        distinct_on_all(g, q);
+    if (q->group_count + q->distinct_on_count + q->sort_count > 0) {
+        kept = add_hidden(g, q, expr_copy(g->a, q->targets[column].expr));
+        move_positions(q->group, q->group_count, (int)column, kept);
+        move_order(q, (int)column, kept);
+    }
+    q->targets[column].expr = by;
+}
+
+/* x op ANY (SELECT y ...) */
 static void apply_to_subquery(struct collating *g, struct expr *e)
 {
     struct query *q = e->subquery.query;
 
     apply_to_query(g, q);
     for (size_t i = 0; i < e->subquery.left_count; i++) {
-        struct expr *plain = q->targets[i].expr;
-        int          kept;
+        struct expr *right = q->targets[i].expr;
 
-        if (!compare(g, &e->subquery.ops[i], &e->subquery.left[i], &q->targets[i].expr))
-            continue;
-        if ((q->set_op != NULL || (q->distinct && q->sort_count > 0)) && st_ok(g->st))
-            g->st = status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                           "cannot compare with this subquery by an ICU collation"),
-                                "Put the subquery into the FROM clause of another one.");
-        kept = add_hidden(g, q, expr_copy(g->a, plain));
-        move_positions(q->group, q->group_count, (int)i, kept);
-        move_order(q, (int)i, kept);
+        if (compare(g, &e->subquery.ops[i], &e->subquery.left[i], &right))
+            return_instead(g, q, i, right);
     }
 }
 
@@ -392,7 +446,7 @@ static void group_by_rule(struct collating *g, struct query *q, size_t position,
 
     if (q->grouping != NULL)
         refuse(g, "grouping sets");
-    replace(r.from_group, new_call(g, FN_COLLATED_TEXT, wrapped));
+    replace(r.from_group, unwrap(g, wrapped));
     for (size_t i = 0; i < q->target_count; i++) {
         bool is_other_key = false;
 
@@ -422,12 +476,31 @@ static bool is_ordered_by(const struct query *q, int target)
     return found;
 }
 
-static void distinct_on_all(const struct collating *g, struct query *q)
+static void wrap_operands(struct collating *g, struct set_op *op, struct query *q, size_t column,
+                          struct rule r)
 {
-    q->distinct = false;
-    q->distinct_on = ARENA_ARRAY(g->a, int, q->target_count);
-    for (size_t i = 0; i < q->target_count && !q->targets[i].hidden; i++)
-        q->distinct_on[q->distinct_on_count++] = (int)i;
+    if (op == NULL) {
+        return_instead(g, q, column, wrap(g, r, q->targets[column].expr));
+        return;
+    }
+    op->types[column] = r.is_array ? OID_COLLATED_ARRAY : OID_COLLATED;
+    wrap_operands(g, op->left_op, op->left_query, column, r);
+    wrap_operands(g, op->right_op, op->right_query, column, r);
+}
+
+/* UNION and its kin work on wrapped values, and the query's target takes the text out again. */
+static void combine_by_rule(struct collating *g, struct query *q, size_t column, struct rule r)
+{
+    struct expr *target = q->targets[column].expr, *combined = expr_copy(g->a, target);
+
+    wrap_operands(g, q->set_op, NULL, column, r);
+    combined->type = q->tables[0]->column_types[column] = q->set_op->types[column];
+    combined->typmod = q->tables[0]->column_typmods[column] = -1;
+    combined->collation = q->tables[0]->column_collations[column] = 0;
+    replace(target, unwrap(g, combined));
+    /* OFFSET 0 keeps conditions on the text from moving into the operands. */
+    if (q->offset == NULL)
+        q->offset = expr_const(g->a, OID_INT8, (datum){.i = 0}, -1);
 }
 
 static bool apply_to_clause(struct expr **e, UNUSED int levels, void *ctx)
@@ -455,7 +528,7 @@ static void apply_to_query(struct collating *g, struct query *q)
             group_by_rule(g, q, i, rules[q->group[i]]);
     for (size_t i = 0; i < count; i++) {
         if (!rules[i].is_deterministic && removes_duplicates(q->set_op))
-            refuse(g, "UNION, INTERSECT and EXCEPT, other than UNION ALL");
+            combine_by_rule(g, q, i, rules[i]);
         if (!rules[i].is_deterministic && q->distinct && !q->targets[i].hidden)
             distinct_on_all(g, q);
     }
@@ -471,7 +544,9 @@ static bool clause_lacks_icu(struct expr **e, int levels, void *ctx);
 
 static bool lacks_icu(struct expr **e, void *ctx)
 {
-    return !collation_may_be_icu((*e)->collation) && expr_walk_children(*e, lacks_icu, ctx) &&
+    return !collation_may_be_icu((*e)->collation) &&
+           ((*e)->kind != EXPR_CALL || (*e)->call.fn->oid != FN_COLLATION_FOR) &&
+           expr_walk_children(*e, lacks_icu, ctx) &&
            ((*e)->kind != EXPR_SUBQUERY ||
             query_walk((*e)->subquery.query, 0, clause_lacks_icu, ctx));
 }
@@ -508,16 +583,20 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
     struct rule      r;
     struct collation stored;
     const char      *version;
+    uint32_t         named = part->collation != 0 || key != NULL ? part->collation
+                                                                 : t->columns[part->column - 1].collation;
 
+    /* Keys of bytes in an index of sort keys would be lost rows. */
+    if (named >= OID_FIRST_USER && !collation_by_oid(c->catalog, a, named, &stored))
+        return status_new(ST_INTERNAL, "the collation of index \"%s\" is not in this catalog",
+                          x->name);
     if (key != NULL) {
         r = part->collation != 0 ? rule_of(&g, part->collation, key->type) : rule_for(&g, &key, 1);
         TRY_RETURN(collate_expression(c, a, key));
     } else {
-        const struct column_desc *column = &t->columns[part->column - 1];
-
-        r = rule_of(&g, part->collation != 0 ? part->collation : column->collation, column->type);
+        r = rule_of(&g, named, t->columns[part->column - 1].type);
     }
-    if (r.oid < OID_FIRST_USER || x == t->indexes || part->terms != TERMS_ORDERED ||
+    if (r.oid < OID_FIRST_USER || r.is_array || x == t->indexes || part->terms != TERMS_ORDERED ||
         part->exclusion_operator != 0 ||
         (r.is_deterministic && (x->unique || part->collation == 0 || part->operator_class != NULL)))
         return STATUS_OK;

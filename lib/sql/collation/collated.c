@@ -72,6 +72,21 @@ FN(collated_text)
     return STATUS_OK;
 }
 
+FN(collated_texts)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            values[i].s = text_of(values[i]);
+    return array_build_shaped(call->arena,
+                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+}
+
 /* ---- collators ---- */
 
 struct collator {

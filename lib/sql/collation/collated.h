@@ -17,6 +17,7 @@ enum {
     FN_COLLATED = OID_COLLATED + 100, /* (text, locale, flags) */
     FN_COLLATED_ARRAY,                /* the same for each element */
     FN_COLLATED_TEXT,                 /* back */
+    FN_COLLATED_TEXTS,                /* back, for each element */
     FN_COLLATED_CASE,                 /* (text, locale, flags) */
 };
 

@@ -170,11 +170,23 @@ static bool is_nondeterministic(const struct catalog_view *v, uint32_t oid)
     return n != NULL && n->data.size >= 2 && n->data.data[1] == 0;
 }
 
+/* Only plain strings in plain indexes are kept as sort keys. */
+static bool needs_bytes(const struct table_desc *t, const struct index_desc *x,
+                        const struct index_part *p)
+{
+    const struct type *type =
+        type_by_oid(p->column != 0 ? t->columns[p->column - 1].type : p->type);
+
+    return x == t->indexes || p->exclusion_operator != 0 ||
+           (x->unique && type != NULL && type->category == 'A');
+}
+
 static bool has_nondeterministic_part(const struct catalog_view *v, const struct table_desc *t,
                                       const struct index_desc *x)
 {
     for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
-        if (is_nondeterministic(v, p->collation != 0 || p->column == 0
+        if (needs_bytes(t, x, p) &&
+            is_nondeterministic(v, p->collation != 0 || p->column == 0
                                        ? p->collation
                                        : t->columns[p->column - 1].collation))
             return true;
@@ -214,9 +226,7 @@ status collation_check_keys(const struct catalog_view *v, const struct table_des
     bool found = has_nondeterministic_reference(v, t, t);
 
     for (size_t i = 0; i < t->index_count; i++)
-        if (t->indexes[i].part_count > 0 &&
-            (i == 0 || t->indexes[i].parts[0].exclusion_operator != 0))
-            found |= has_nondeterministic_part(v, t, &t->indexes[i]);
+        found |= has_nondeterministic_part(v, t, &t->indexes[i]);
     for (size_t i = 0; i < t->inbound_count; i++)
         if (t->inbound[i].table_oid != t->oid)
             found |= has_nondeterministic_reference(
@@ -225,7 +235,7 @@ status collation_check_keys(const struct catalog_view *v, const struct table_des
         return STATUS_OK;
     return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                   "nondeterministic collations are not supported in primary keys, "
-                                  "foreign keys and exclusion constraints"),
+                                  "foreign keys, exclusion constraints and unique arrays"),
                        "Use a unique constraint, or the type citext.");
 }
 
@@ -255,19 +265,48 @@ static status collation_row(struct rows *r, uint32_t oid)
     return row_end(r);
 }
 
-status scan_pg_collation(struct rows *r)
+static status each_collation(struct rows *r, status (*row)(struct rows *r, uint32_t oid))
 {
     const struct named_desc **stored;
     size_t                    count;
 
     TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_COLLATION, &stored, &count));
     for (size_t i = 0; i < ARRAY_LEN(by_bytes); i++)
-        TRY_RETURN(collation_row(r, by_bytes[i].oid));
+        TRY_RETURN(row(r, by_bytes[i].oid));
     for (uint32_t i = 0; i < ARRAY_LEN(locales); i++)
-        TRY_RETURN(collation_row(r, OID_FIRST_ICU + i));
+        TRY_RETURN(row(r, OID_FIRST_ICU + i));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(collation_row(r, stored[i]->oid));
+        TRY_RETURN(row(r, stored[i]->oid));
     return STATUS_OK;
+}
+
+status scan_pg_collation(struct rows *r)
+{
+    return each_collation(r, collation_row);
+}
+
+void row_collation_name(struct rows *r, size_t at, uint32_t oid)
+{
+    struct collation c;
+
+    if (!collation_by_oid(r->v, r->a, oid, &c))
+        return;
+    row_text(r, at, r->c->database);
+    row_text(r, at + 1, row_schema_name(r, c.schema_oid));
+    row_text(r, at + 2, c.name);
+}
+
+static status standard_row(struct rows *r, uint32_t oid)
+{
+    row_begin(r);
+    row_collation_name(r, COLUMN_AT(collations, collation_catalog), oid);
+    row_text(r, COLUMN_AT(collations, pad_attribute), "NO PAD");
+    return row_end(r);
+}
+
+status scan_collations(struct rows *r)
+{
+    return each_collation(r, standard_row);
 }
 
 FN(pg_collation_is_visible)
@@ -279,6 +318,22 @@ FN(pg_collation_is_visible)
     *null = !collation_by_oid(v, call->arena, (uint32_t)args[0].i, &c);
     out->b = !*null && is_visible(v, &c);
     return STATUS_OK;
+}
+
+/* collate_query() has given the call the collation of its argument. */
+FN(pg_collation_for)
+{
+    const struct type *t = type_by_oid(call->arg_types[0]);
+    struct buf name    SCOPED(buf);
+
+    buf_init_in(&name, call->arena);
+    if (!t->collatable && t->oid != OID_UNKNOWN)
+        return status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                          t->sql_name);
+    *null = !t->collatable || call->collation == 0;
+    if (!*null)
+        collation_put_name(call->context->catalog, call->arena, call->collation, false, &name);
+    return fn_return_text(call, buf_slice(&name), out);
 }
 
 FN(pg_collation_actual_version)

@@ -45,4 +45,8 @@ slice            collation_data(struct arena *a, const struct collation *c);
  * nondeterministic collation. These compare the bytes of columns. */
 status collation_check_keys(const struct catalog_view *v, const struct table_desc *t) MUST_CHECK;
 
+/* Fill in catalog, schema and name of a row of information_schema, from position `at` on. */
+struct rows;
+void row_collation_name(struct rows *r, size_t at, uint32_t oid);
+
 #endif

@@ -63,3 +63,32 @@ select pg_get_indexdef('by_name'::regclass), * from late;
 alter collation numbers refresh version;
 drop collation numbers cascade;
 select count(*) from pg_class where relname in ('late', 'by_name');
+
+select count(*) from (select any_case from word union select 'ZZ' union select distinct 'zz') s;
+select lower(x) from (select any_case x from word intersect select 'äB' except select 'q') s where x > 'b' collate "C";
+select id from word where any_case in (select 'B' collate ci union select 'b' order by 1);
+select id from word where array[any_case] = array['A'] or array[de] > array['y'];
+select array[sv] from word order by 1;
+select 'bıt' ilike 'BIT' collate "tr-x-icu", collation for (de || 'x'), collation for ('x'::text), collation for ('x') from word where id = 1;
+select column_name, collation_schema, collation_name from information_schema.columns where table_name = 'word';
+create table late_key (id int primary key, x text collate ci);
+insert into late_key values (1, 'a');
+create unique index concurrently on late_key (x);
+insert into late_key values (2, 'A');
+create domain loose as text collate ci check (value <> 'no');
+select 'NO'::loose;
+create view of_collation as select text 'x' collate ci as x;
+create type with_collation as (x text collate ci);
+create index on late_key ((id::text) collate ci);
+drop collation ci;
+drop collation ci cascade;
+select * from late_key;
+
+-- A collation reaches the columns of a subquery through each kind of expression.
+create table carrier (t text collate "de-x-icu", a text[] collate "de-x-icu", v varchar collate "de-x-icu");
+insert into carrier values ('x', '{x}', 'x');
+select collation for (c1), collation for (c2), collation for (c3), collation for (c4), collation for (c5), collation for (c6), collation for (c7),
+       collation for (c8), collation for (c9), collation for (c10), collation for (c11), collation for (c12), collation for (c13)
+from (select (select t from carrier), case when t = '' then 'a' else t end, coalesce(null, t), a[1], array[t], v::varchar(3), nullif(t, ''), max(t) over (),
+             unnest(a), array(select t from carrier), t::char(2), concat('a', t), greatest('a', t) from carrier) s (c1, c2, c3, c4, c5, c6, c7, c8, c9, c10, c11, c12, c13);
+select collation for (u) from carrier, unnest(a) u;
