@@ -56,6 +56,9 @@ static void describe_column(struct binder *b, const struct from_function *f, siz
         f->shape != NULL && f->shape->collations != NULL && f->shape->collations[i] != 0
             ? f->shape->collations[i]
             : expr_new(b->a, EXPR_CONST, t->column_types[at], -1, -1)->collation;
+    if (t->column_collations[at] != 0 && f->shape == NULL &&
+        f->call->collation > OID_COLLATION_POSIX)
+        t->column_collations[at] = f->call->collation;
 }
 
 /* The columns of all functions in turn, then the ordinality. */
