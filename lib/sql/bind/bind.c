@@ -255,6 +255,7 @@ status bind_statement(struct sql_context *c, struct arena *a, const PgQuery__Nod
     struct query *q;
 
     TRY_RETURN(bind_query_node(&b, NULL, node, false, CLAUSE_OTHER, &q));
+    TRY_RETURN(apply_rules(&b, node, &q));
     TRY_RETURN(params_check(&b));
     if (params != NULL) {
         q->param_count = params->count;

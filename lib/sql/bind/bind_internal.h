@@ -395,6 +395,34 @@ status bind_type(struct binder *b, const PgQuery__TypeName *n, uint32_t *type, i
 status bind_collation(struct binder *b, PgQuery__Node *const *names, size_t count, int location,
                       uint32_t *out) MUST_CHECK;
 
+/* ---- copy.c ---- */
+struct query *query_copy(struct arena *a, const struct query *q);
+struct expr  *expr_copy_deep(struct arena *a, const struct expr *e); /* with its subqueries */
+
+/* ---- rule.c, rule_action.c, rule_apply.c ---- */
+/* `view_passes`: through how many views with rules the targets of its actions are written. */
+status bind_stored_rule(const struct binder *outer, const struct table_desc *t,
+                        const struct rule_desc *r, int view_passes, struct scope **out) MUST_CHECK;
+/* For each statement in the text of a rule, once it is bound. */
+status rule_finish_statement(struct binder *b, const PgQuery__Node *n, struct query *q) MUST_CHECK;
+bool   query_reads_level(struct query *q, int levels);
+bool   join_conditions_read_level(const struct from_node *f, int levels);
+/* An action as a statement of its own. It is taken out of the bound rule. */
+status rule_action(struct scope *rule, size_t position, const struct query *fired_by,
+                   struct query **out) MUST_CHECK;
+/* Let `q` skip the rows for which the rule's condition holds. */
+void   rule_exclude_rows(const struct scope *rule, struct query *q);
+/* A query that does nothing, but needs the privileges of the one that it replaces. */
+struct query *rule_nothing(struct binder *b, const struct query *replaced);
+/* Whether the view stays the target of the statement, for its rules to deal with. */
+bool          rules_take_over(const struct scope *s, const struct table_desc *view);
+/* Replace the statement by what the rules of its targets make of it. */
+status        apply_rules(struct binder *b, const PgQuery__Node *node, struct query **statement)
+    MUST_CHECK;
+/* from.c: in a stored text, columns are called as they were until the whole text is bound. */
+void use_old_names(struct binder *b, const PgQuery__RangeVar *r, struct table_ref *t);
+void use_names_of_now(struct binder *b);
+
 /* ---- walk.c: over whole queries ---- */
 /* Call `visit` for each expression that stands at the top of a clause of `q` (targets, where, on,
  * sub-selects in FROM and their own clauses with `levels` + 1). False stops. */

@@ -96,6 +96,15 @@ void deparse_put_clause(struct deparse *d, const char *word, int further);
 void deparse_put_by_target(struct deparse *d, int target);
 void deparse_put_relation(struct deparse *d, const struct table_desc *t);
 void deparse_put_name(struct deparse *d, const char *name);
+void deparse_begin_statement(struct deparse *d);
+void deparse_put_from(struct deparse *d, const char *word);
+void deparse_put_targets(struct deparse *d, const struct target *targets, size_t count,
+                         struct deparse_names names);
+
+/* ---- deparse_rule.c: the query at hand ---- */
+
+void deparse_put_rule(struct deparse *d);
+void deparse_put_modification(struct deparse *d);
 
 /* ---- deparse_window.c ---- */
 

@@ -47,7 +47,7 @@ static bool is_rule_alias(const struct deparse *d, const char *alias)
 
 static bool alias_is_taken(const struct naming *n, size_t count, const char *alias)
 {
-    if (is_rule_alias(n->d, alias))
+    if (n->q->rule == NULL && is_rule_alias(n->d, alias))
         return true;
     for (size_t i = 0; i < count; i++)
         if (equal(n->tables[i].alias, alias))

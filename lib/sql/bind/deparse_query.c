@@ -53,6 +53,14 @@ void deparse_put_clause(struct deparse *d, const char *word, int further)
     deparse_put_keyword(d, word, -INDENT_CLAUSE, INDENT_CLAUSE, further);
 }
 
+void deparse_begin_statement(struct deparse *d)
+{
+    if (!d->breaks)
+        return;
+    d->indent += INDENT_CLAUSE;
+    put(d, " ");
+}
+
 /* An entry of a list, printed aside to see whether the line has room for it. */
 struct entry {
     struct buf  text;
@@ -112,8 +120,8 @@ static void put_target(struct deparse *d, const struct target *t, const char *na
     deparse_put_name(d, name);
 }
 
-static void put_targets(struct deparse *d, const struct target *targets, size_t count,
-                        struct deparse_names names)
+void deparse_put_targets(struct deparse *d, const struct target *targets, size_t count,
+                         struct deparse_names names)
 {
     size_t visible = 0;
     bool   several = false;
@@ -489,6 +497,14 @@ static void put_from_list(struct deparse *d, const struct from_node *f)
     end_entry(d, &e, false, false);
 }
 
+void deparse_put_from(struct deparse *d, const char *word)
+{
+    if (this_query(d)->from == NULL)
+        return;
+    deparse_put_clause(d, word, 2);
+    put_from_list(d, this_query(d)->from);
+}
+
 /* ---- the other clauses ---- */
 
 static void put_sort(struct deparse *d)
@@ -637,10 +653,7 @@ static void put_ctes(struct deparse *d)
 
     if (q->cte_count == 0)
         return;
-    if (d->breaks) {
-        d->indent += INDENT_CLAUSE;
-        put(d, " ");
-    }
+    deparse_begin_statement(d);
     put(d, q->with_recursive ? "WITH RECURSIVE " : "WITH ");
     for (size_t i = 0; i < q->cte_count; i++) {
         put(d, i > 0 ? ", " : "");
@@ -676,21 +689,15 @@ static void put_select(struct deparse *d, struct deparse_names names)
 {
     const struct query *q = this_query(d);
 
-    if (d->breaks) {
-        d->indent += INDENT_CLAUSE;
-        put(d, " ");
-    }
+    deparse_begin_statement(d);
     if (is_values_query(d, names)) {
         put_value_rows(d, q->tables[0]);
         return;
     }
     put(d, "SELECT");
     put_distinct(d);
-    put_targets(d, q->targets, q->target_count, names);
-    if (q->from != NULL) {
-        deparse_put_clause(d, " FROM ", 2);
-        put_from_list(d, q->from);
-    }
+    deparse_put_targets(d, q->targets, q->target_count, names);
+    deparse_put_from(d, " FROM ");
     if (q->where != NULL) {
         deparse_put_clause(d, " WHERE ", 1);
         deparse_put_shown(d, q->where, false);
@@ -784,7 +791,11 @@ static void put_whole(struct deparse *d)
 
     d->names = (struct deparse_names){0};
     put_ctes(d);
-    if (q->set_op != NULL)
+    if (q->rule != NULL)
+        deparse_put_rule(d);
+    else if (q->kind != QUERY_SELECT)
+        deparse_put_modification(d);
+    else if (q->set_op != NULL)
         put_set_op(d, q->set_op, names);
     else
         put_select(d, names);
@@ -800,8 +811,8 @@ void deparse_put_query(struct deparse *d, const struct query *q)
 
     if (!st_ok(d->st))
         return;
-    if (q->kind != QUERY_SELECT) {
-        d->st = status_new(ST_FEATURE_NOT_SUPPORTED, "only SELECT can be printed");
+    if (q->kind == QUERY_MERGE) {
+        d->st = status_new(ST_FEATURE_NOT_SUPPORTED, "MERGE cannot be printed");
         return;
     }
     deparse_name_tables(d, &level);

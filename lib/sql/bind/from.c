@@ -238,7 +238,7 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum ta
 
 /* Call the columns as the text of the view does, also those that have been dropped since; those that
  * have come since have no name there. */
-static void use_old_names(struct binder *b, const PgQuery__RangeVar *r, struct table_ref *t)
+void use_old_names(struct binder *b, const PgQuery__RangeVar *r, struct table_ref *t)
 {
     const struct view_source *source = source_called(b, r);
 
@@ -252,7 +252,7 @@ static void use_old_names(struct binder *b, const PgQuery__RangeVar *r, struct t
 }
 
 /* The text is bound: everything is called as it is now, but for what the text itself names. */
-static void use_names_of_now(struct table_ref *t)
+static void rename_to_now(struct table_ref *t)
 {
     const struct table_desc *d = t->table;
 
@@ -267,6 +267,12 @@ static void use_names_of_now(struct table_ref *t)
     }
 }
 
+void use_names_of_now(struct binder *b)
+{
+    for (size_t i = 0; i < b->old_name_count; i++)
+        rename_to_now(b->old_names[i]);
+}
+
 status bind_view_query(struct binder *b, struct query **out)
 {
     const struct table_desc *view = b->view;
@@ -276,8 +282,7 @@ status bind_view_query(struct binder *b, struct query **out)
     if (parsed.count != 1)
         return status_new(ST_CORRUPT, "the text of view \"%s\" cannot be read", view->name);
     TRY_RETURN(bind_query_node(b, NULL, parsed.statements[0].node, false, CLAUSE_OTHER, out));
-    for (size_t i = 0; i < b->old_name_count; i++)
-        use_names_of_now(b->old_names[i]);
+    use_names_of_now(b);
     return STATUS_OK;
 }
 
@@ -395,19 +400,42 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
     return add_to_from(s, t, out);
 }
 
+/* The target of a rule's action, with the names that the stored text uses. */
+static const struct table_desc *with_old_names(struct binder *b, const PgQuery__RangeVar *r,
+                                               const struct table_desc *d)
+{
+    const struct view_source *source = source_called(b, r);
+    struct table_desc        *then;
+
+    if (source == NULL)
+        return d;
+    then = ARENA_NEW(b->a, struct table_desc);
+    *then = *d;
+    then->name = source->name;
+    then->columns = ARENA_ARRAY(b->a, struct column_desc, d->column_count + 1);
+    for (size_t i = 0; i < d->column_count; i++) {
+        bool was_there = i < source->column_count && source->columns[i] != NULL;
+
+        then->columns[i] = d->columns[i];
+        then->columns[i].name = was_there ? source->columns[i] : "";
+    }
+    return then;
+}
+
 status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
 {
     const struct table_desc *d;
     struct table_ref        *t;
 
     TRY_RETURN(find_relation(s, r, HOLD_WRITE, &d));
+    d = with_old_names(s->b, r, d);
     TRY_RETURN(view_chain_find(s, &d));
     if (d->kind == RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", d->name);
     if (d->virtual_table != NULL)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", d->name);
-    if (d->kind != RELATION_TABLE)
+    if (d->kind != RELATION_TABLE && d->view_text == NULL)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change %s \"%s\"",
                           d->kind == RELATION_SEQUENCE ? "sequence" : "relation", d->name);
     t = table_ref_of_relation(s->b, d, d->name, false);

@@ -160,8 +160,8 @@ static status add_filters(const struct policy_use *u)
         TRY_RETURN(add_filter(u, POLICY_DELETE, &all));
     if ((t->privileges & ACL_SELECT) != 0)
         TRY_RETURN(add_filter(u, POLICY_SELECT, &all));
-    ASSERT(all.count > 0);
-    t->visible = combine(u->a, EXPR_AND, &all);
+    if (all.count > 0) /* else a rule has replaced the INSERT */
+        t->visible = combine(u->a, EXPR_AND, &all);
     return STATUS_OK;
 }
 

@@ -274,7 +274,7 @@ static status check_term(const PgQuery__SelectStmt *n, const char *side)
 {
     if (n->op == PG_QUERY__SET_OPERATION__SETOP_NONE)
         return STATUS_OK;
-    return status_new(ST_FEATURE_NOT_SUPPORTED,
+    return status_new(strcmp(side, "left") == 0 ? ST_FEATURE_NOT_SUPPORTED : ST_SYNTAX_ERROR,
                       "with a SEARCH or CYCLE clause, the %s side of the UNION must be a SELECT",
                       side);
 }

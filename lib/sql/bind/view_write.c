@@ -5,6 +5,7 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/rule.h"
 
 enum { CHAIN_DEPTH_MAX = 1000 };
 
@@ -65,12 +66,16 @@ const char *view_write_obstacle(const struct query *q, bool needs_column)
                         : NULL;
 }
 
-static status writable_at(struct binder b, const struct table_desc *t, struct writable *out)
+static status writable_at(struct binder b, const struct table_desc *t, struct writable *out);
+
+static status writable_without_rules(struct binder b, const struct table_desc *t,
+                                     struct writable *out)
 {
     struct writable below;
     struct query   *q;
 
-    out->deletes = out->inserts = t->kind == RELATION_TABLE && !relation_is_materialized(t);
+    out->deletes = out->inserts = out->updates =
+        t->kind == RELATION_TABLE && !relation_is_materialized(t);
     out->columns = ARENA_ARRAY(b.a, bool, t->column_count + 1);
     memset(out->columns, out->inserts && t->virtual_table == NULL, t->column_count);
     if (t->view_text == NULL || relation_is_materialized(t) || ++b.view_depth > VIEW_DEPTH_MAX)
@@ -85,7 +90,21 @@ static status writable_at(struct binder b, const struct table_desc *t, struct wr
     out->deletes = below.deletes;
     for (size_t i = 0; i < t->column_count; i++) {
         out->columns[i] = plain_column(q, i) != 0 && below.columns[plain_column(q, i) - 1];
-        out->inserts |= out->columns[i];
+        out->updates |= out->columns[i];
+        out->inserts |=
+            out->columns[i] || (plain_column(q, i) != 0 && below.inserts && !below.updates);
+    }
+    return STATUS_OK;
+}
+
+static status writable_at(struct binder b, const struct table_desc *t, struct writable *out)
+{
+    TRY_RETURN(writable_without_rules(b, t, out));
+    out->inserts |= rules_replace(b.c, t, RULE_ON_INSERT);
+    out->deletes |= rules_replace(b.c, t, RULE_ON_DELETE);
+    if (rules_replace(b.c, t, RULE_ON_UPDATE)) {
+        out->updates = true;
+        memset(out->columns, true, t->column_count);
     }
     return STATUS_OK;
 }
@@ -193,7 +212,7 @@ status view_chain_find(struct scope *s, const struct table_desc **t)
     if (relation_is_materialized(*t))
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"",
                           (*t)->name);
-    while ((*t)->view_text != NULL) {
+    while ((*t)->view_text != NULL && !rules_take_over(s, *t)) {
         ARENA_GROW(s->b->a, s->steps, s->step_count, capacity);
         TRY_RETURN(read_step(s, *t, &s->steps[s->step_count]));
         *t = s->steps[s->step_count++].next;

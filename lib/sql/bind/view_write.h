@@ -10,7 +10,7 @@
 const char *view_write_obstacle(const struct query *q, bool needs_column);
 
 struct writable {
-    bool  deletes, inserts;
+    bool  deletes, inserts, updates;
     bool *columns; /* by position: it can be assigned */
 };
 

@@ -105,6 +105,9 @@ static bool walk_query(struct query *q, const struct walk *how)
     for (size_t i = 0; i < q->row_check_count; i++)
         if (!walk_one(&q->row_checks[i].condition, &w))
             return false;
+    for (size_t i = 0; i < q->companion_count; i++)
+        if (!walk_inner(q->companions[i], &w))
+            return false;
     return walk_clauses(q, &w);
 }
 

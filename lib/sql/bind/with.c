@@ -21,11 +21,11 @@ static status check_cte(struct scope *s, const PgQuery__CommonTableExpr *c)
 
     if (c->ctequery->node_case == NODE(MERGE_STMT))
         return binder_unsupported(s->b, c->location, "MERGE not supported in WITH query");
-    if (writes && s->parent != NULL)
+    if (writes && s->parent != s->b->rule_scope)
         return binder_unsupported(
             s->b, c->location,
             "WITH clause containing a data-modifying statement must be at the top level");
-    if (writes && s->b->views_closed)
+    if (writes && s->b->views_closed && s->b->rule_scope == NULL)
         return binder_unsupported(s->b, -1,
                                   "views must not contain data-modifying statements in WITH");
     return STATUS_OK;
@@ -60,6 +60,7 @@ static status bind_cte(struct scope *s, const PgQuery__CommonTableExpr *c, struc
         return binder_at(s->b, c->location,
                          status_new(ST_SYNTAX_ERROR, "WITH query is not recursive"));
     TRY_RETURN(bind_query_node(s->b, s, c->ctequery, false, CLAUSE_OTHER, &out->query));
+    TRY_RETURN(rule_finish_statement(s->b, c->ctequery, out->query));
     return name_cte(s, c, out);
 }
 

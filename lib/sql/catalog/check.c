@@ -3,6 +3,7 @@
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/rule.h"
 
 static status damaged(const struct table_desc *t, const char *what)
 {
@@ -153,5 +154,8 @@ status table_desc_check(const struct table_desc *t)
         if (p->name == NULL || p->role_count == 0 || policy_command_name(p->command) == NULL)
             return damaged(t, "a policy without its name, its roles or its command");
     }
+    for (const struct rule_desc *r = t->rules; r != NULL && r < t->rules + t->rule_count; r++)
+        if (r->name == NULL || r->definition.text == NULL || rule_event_name(r->event) == NULL)
+            return damaged(t, "a rule without its name, its text or its event");
     return STATUS_OK;
 }

@@ -1,6 +1,7 @@
 #include "sql/catalog/encode_query.h"
 
 #include "rpc/message.h"
+#include "sql/catalog/rule.h"
 
 /* The stored form has an empty text for none. */
 static char *encode_text(struct arena *a, const char *text)
@@ -157,6 +158,36 @@ static struct policy_desc decode_policy(struct arena *a, const Linera__Catalog__
                                 .comment = decode_text(m->comment)};
 }
 
+/* ---- rules ---- */
+
+static Linera__Catalog__Rule *encode_rule(struct arena *a, const struct rule_desc *d)
+{
+    Linera__Catalog__Rule *m = ARENA_NEW(a, Linera__Catalog__Rule);
+
+    linera__catalog__rule__init(m);
+    m->oid = d->oid;
+    m->name = encode_text(a, d->name);
+    m->event = d->event;
+    m->firing = d->firing;
+    m->is_instead = d->is_instead;
+    m->has_condition = d->has_condition;
+    m->definition = encode_clause(a, &d->definition);
+    m->comment = encode_text(a, d->comment);
+    return m;
+}
+
+static struct rule_desc decode_rule(struct arena *a, const Linera__Catalog__Rule *m)
+{
+    return (struct rule_desc){.oid = m->oid,
+                              .name = decode_text(m->name),
+                              .event = (enum rule_event)m->event,
+                              .firing = (enum rule_firing)m->firing,
+                              .is_instead = m->is_instead,
+                              .has_condition = m->has_condition,
+                              .definition = decode_clause(a, m->definition),
+                              .comment = decode_text(m->comment)};
+}
+
 /* ---- all ---- */
 
 void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__Catalog__Table *m)
@@ -171,10 +202,16 @@ void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__C
     m->policies = ARENA_ARRAY(a, Linera__Catalog__Policy *, d->policy_count + 1);
     for (size_t i = 0; i < d->policy_count; i++)
         m->policies[i] = encode_policy(a, &d->policies[i]);
+    m->n_rules = d->rule_count;
+    m->rules = ARENA_ARRAY(a, Linera__Catalog__Rule *, d->rule_count + 1);
+    for (size_t i = 0; i < d->rule_count; i++)
+        m->rules[i] = encode_rule(a, &d->rules[i]);
 }
 
 void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
 {
+    struct rule_desc *rules = ARENA_ARRAY(a, struct rule_desc, m->n_rules + 1);
+
     d->depends_count = m->n_depends;
     d->depends = decode_depends(a, m->depends, m->n_depends);
     d->source_count = m->n_view_sources;
@@ -187,4 +224,8 @@ void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, stru
     d->policies = ARENA_ARRAY(a, struct policy_desc, m->n_policies + 1);
     for (size_t i = 0; i < m->n_policies; i++)
         d->policies[i] = decode_policy(a, m->policies[i]);
+    d->rule_count = m->n_rules;
+    d->rules = rules;
+    for (size_t i = 0; i < m->n_rules; i++)
+        rules[i] = decode_rule(a, m->rules[i]);
 }

@@ -11,6 +11,7 @@
 #include "sql/types/regtypes.h"
 #include "sql/bind/policy.h"
 #include "sql/collation/collation.h"
+#include "sql/catalog/rule.h"
 
 /* ---- texts ---- */
 
@@ -472,7 +473,7 @@ FN(pg_get_viewdef_name)
 
 /* ---- pg_get_ruledef ---- */
 
-/* The only rules are those that views have in PostgreSQL. */
+/* The rule that a view has in PostgreSQL has a made-up OID. */
 FN(pg_get_ruledef)
 {
     uint32_t                 oid = (uint32_t)args[0].i;
@@ -481,9 +482,14 @@ FN(pg_get_ruledef)
     bool                   pretty = is_pretty(call, args, 1);
     SCOPED(buf) struct buf text = {0};
 
-    *null = true;
-    if (view == NULL)
+    if (view == NULL) {
+        const char *written;
+
+        TRY_RETURN(rule_definition(call->context, call->arena, oid, pretty, &written));
+        *null = written == NULL;
+        out->s = slice_cstr(*null ? "" : written);
         return STATUS_OK;
+    }
     buf_append_cstr(&text, "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO ");
     put_relation(call, &text, view, !pretty);
     buf_append_cstr(&text, " DO INSTEAD ");

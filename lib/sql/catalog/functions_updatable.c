@@ -32,7 +32,8 @@ FN(pg_relation_is_updatable)
     size_t          column_count;
 
     TRY_RETURN(find_writable(call, (uint32_t)args[0].i, &w, &column_count));
-    out->i = (w.inserts ? TAKES_INSERT | TAKES_UPDATE : 0) | (w.deletes ? TAKES_DELETE : 0);
+    out->i = (w.inserts ? TAKES_INSERT : 0) | (w.updates ? TAKES_UPDATE : 0) |
+             (w.deletes ? TAKES_DELETE : 0);
     return STATUS_OK;
 }
 

@@ -6,6 +6,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/func/function.h"
+#include "sql/catalog/rule.h"
 
 enum { AM_HEAP = 2 };
 
@@ -143,7 +144,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)t->column_count);
     row_int(r, COLUMN_AT(pg_class, relchecks), (int64_t)count_checks(t));
     row_bool(r, COLUMN_AT(pg_class, relhasrules),
-             t->kind == RELATION_VIEW || relation_is_materialized(t));
+             t->rule_count > 0 || t->kind == RELATION_VIEW || relation_is_materialized(t));
     row_bool(r, COLUMN_AT(pg_class, relhastriggers), has_foreign_keys(t));
     row_char(r, COLUMN_AT(pg_class, relreplident),
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
@@ -533,6 +534,7 @@ status scan_pg_rewrite(struct rows *r)
 
     TRY_RETURN(tables(r, COLUMN_AT(pg_rewrite, ev_class), &list, &count));
     for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(rule_rows(r, list[i]));
         if (list[i]->kind != RELATION_VIEW && !relation_is_materialized(list[i]))
             continue;
         row_begin(r);
@@ -637,16 +639,15 @@ static status depends_of_view(struct rows *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
-static status depends_of_policy(struct rows *r, const struct table_desc *t,
-                                const struct policy_desc *p)
+/* `d` is how the policy or rule that has the queries depends on its relation. */
+static status depends_of_queries(struct rows *r, struct depend d,
+                                 const struct stored_query *queries, size_t count)
 {
-    struct depend d = {CLASS_PG_POLICY, p->oid, 0, CLASS_PG_CLASS, t->oid, 0, 'a'};
+    int64_t own = d.ref_object;
 
     TRY_RETURN(depend_row(r, d));
     d.type = 'n';
-    for (int k = 0; k < POLICY_CLAUSES; k++) {
-        const struct stored_query *q = &p->clauses[k];
-
+    for (const struct stored_query *q = queries; q < queries + count; q++) {
         for (size_t i = 0; i < q->depends_count; i++) {
             bool has_column = false; /* which stands for its relation, too */
 
@@ -654,9 +655,24 @@ static status depends_of_policy(struct rows *r, const struct table_desc *t,
             d.ref_part = q->depends[i].column;
             for (size_t j = 0; j < q->depends_count; j++)
                 has_column |= q->depends[j].table_oid == d.ref_object && q->depends[j].column != 0;
-            if (d.ref_part != 0 || (!has_column && d.ref_object != t->oid))
+            if (d.ref_part != 0 || (!has_column && d.ref_object != own))
                 TRY_RETURN(depend_row(r, d));
         }
+    }
+    return STATUS_OK;
+}
+
+static status depends_of_policies_and_rules(struct rows *r, const struct table_desc *t)
+{
+    struct depend d = {CLASS_PG_POLICY, 0, 0, CLASS_PG_CLASS, t->oid, 0, 'a'};
+
+    for (size_t i = 0; i < t->policy_count; i++) {
+        d.object = t->policies[i].oid;
+        TRY_RETURN(depends_of_queries(r, d, t->policies[i].clauses, POLICY_CLAUSES));
+    }
+    for (size_t i = 0; i < t->rule_count; i++) {
+        d = (struct depend){CLASS_PG_REWRITE, t->rules[i].oid, 0, CLASS_PG_CLASS, t->oid, 0, 'a'};
+        TRY_RETURN(depends_of_queries(r, d, &t->rules[i].definition, 1));
     }
     return STATUS_OK;
 }
@@ -677,8 +693,7 @@ status scan_pg_depend(struct rows *r)
         TRY_RETURN(depends_of_columns(r, list[i]));
         TRY_RETURN(depends_of_constraints(r, list[i]));
         TRY_RETURN(depends_of_view(r, list[i]));
-        for (size_t k = 0; k < list[i]->policy_count; k++)
-            TRY_RETURN(depends_of_policy(r, list[i], &list[i]->policies[k]));
+        TRY_RETURN(depends_of_policies_and_rules(r, list[i]));
     }
     return STATUS_OK;
 }
@@ -710,6 +725,8 @@ static status descriptions_of_table(struct rows *r, const struct table_desc *t)
     for (size_t i = 0; i < t->policy_count; i++)
         TRY_RETURN(
             description_row(r, t->policies[i].oid, CLASS_PG_POLICY, 0, t->policies[i].comment));
+    for (size_t i = 0; i < t->rule_count; i++)
+        TRY_RETURN(description_row(r, t->rules[i].oid, CLASS_PG_REWRITE, 0, t->rules[i].comment));
     return STATUS_OK;
 }
 

@@ -2,6 +2,7 @@
 #include "sql/ddl/index.h"
 
 #include "sql/catalog/index_class.h"
+#include "sql/ddl/rule.h"
 
 #define AT(name) PG_QUERY__ALTER_TABLE_TYPE__AT_##name
 
@@ -154,8 +155,7 @@ static status mark(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
     case AT(EnableAlwaysRule):
     case AT(EnableReplicaRule):
     case AT(DisableRule):
-        return status_new(ST_UNDEFINED_OBJECT, "rule \"%s\" for relation \"%s\" does not exist",
-                          cmd->name, t->name);
+        return rule_switch(d, t, cmd);
     case AT(SetTableSpace):
         return ddl_check_tablespace(cmd->name);
     case AT(SetAccessMethod):

@@ -171,15 +171,14 @@ status ddl_rename_policy(const struct ddl *d, const PgQuery__RenameStmt *s)
     return put_with(d, rest, &p);
 }
 
-/* DROP and COMMENT have one list: the names of the table, then the policy's. */
-static status find_listed(const struct ddl *d, const PgQuery__List *names, bool missing_ok,
-                          const struct table_desc **t, const char **policy)
+status ddl_part_of_relation(const struct ddl *d, const PgQuery__List *names, bool missing_ok,
+                            const struct table_desc **t, const char **name)
 {
     PgQuery__RangeVar rv = PG_QUERY__RANGE_VAR__INIT;
     char            **parts[] = {&rv.relname, &rv.schemaname, &rv.catalogname};
 
     *t = NULL;
-    *policy = ddl_node_string(names->items[names->n_items - 1]);
+    *name = ddl_node_string(names->items[names->n_items - 1]);
     if (names->n_items > ARRAY_LEN(parts) + 1)
         return status_new(ST_SYNTAX_ERROR, "improper relation name (too many dotted names)");
     for (size_t i = 0; i + 1 < names->n_items; i++)
@@ -194,7 +193,7 @@ status ddl_drop_policy(const struct ddl *d, const PgQuery__DropStmt *s)
     const char               *name;
 
     d->result->tag = "DROP POLICY";
-    TRY_RETURN(find_listed(d, s->objects[0]->list, s->missing_ok, &t, &name));
+    TRY_RETURN(ddl_part_of_relation(d, s->objects[0]->list, s->missing_ok, &t, &name));
     if (t == NULL)
         return STATUS_OK;
     p = policy_by_name(t, name);
@@ -215,7 +214,7 @@ status ddl_comment_on_policy(const struct ddl *d, const PgQuery__CommentStmt *s)
     struct policy_desc       p = {0};
     const char              *name;
 
-    TRY_RETURN(find_listed(d, s->object->list, false, &t, &name));
+    TRY_RETURN(ddl_part_of_relation(d, s->object->list, false, &t, &name));
     TRY_RETURN(take_policy(d, t, name, &rest, &p));
     p.comment = given(s->comment) ? s->comment : NULL;
     return put_with(d, rest, &p);

@@ -14,6 +14,9 @@ status ddl_comment_on_policy(const struct ddl *d, const PgQuery__CommentStmt *s)
 /* ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY, for a table that is held. */
 status alter_row_security(const struct ddl *d, const struct table_desc *before,
                           PgQuery__AlterTableType change) MUST_CHECK;
+/* DROP and COMMENT have one list: the names of the table, then that of its policy or rule. */
+status ddl_part_of_relation(const struct ddl *d, const PgQuery__List *names, bool missing_ok,
+                            const struct table_desc **t, const char **name) MUST_CHECK;
 
 /* For CASCADE: remove a policy, whoever owns its table. */
 status policy_remove(const struct ddl *d, uint32_t table, uint32_t policy) MUST_CHECK;

@@ -4,6 +4,7 @@
 #include "sql/catalog/facts.h"
 #include "sql/exec/table.h"
 #include "sql/ddl/policy.h"
+#include "sql/ddl/rule.h"
 
 struct targets {
     const struct table_desc **items;
@@ -259,6 +260,8 @@ status ddl_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
         return comment_on_constraint(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_POLICY:
         return ddl_comment_on_policy(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_RULE:
+        return ddl_comment_on_rule(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         return comment_on_schema(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:

@@ -140,6 +140,30 @@ static void read_group(struct reads *r, const struct query *q)
     }
 }
 
+static void read_sets(struct walk *w, const struct assignment *sets, size_t count)
+{
+    const struct query *q = w->scope->query;
+
+    for (size_t i = 0; i < count; i++) {
+        add_dependency(w->reads, q->tables[q->target_table]->table->oid, sets[i].column);
+        read_expr(w, sets[i].value);
+    }
+}
+
+/* What only the text of a rule has. */
+static void read_writes(struct walk *w, const struct query *q)
+{
+    read_sets(w, q->assignments, q->assignment_count);
+    if (q->on_conflict != NULL) {
+        read_sets(w, q->on_conflict->sets, q->on_conflict->set_count);
+        read_expr(w, q->on_conflict->where);
+    }
+    for (size_t i = 0; i < q->returning_count; i++)
+        read_expr(w, q->returning[i].expr);
+    for (size_t i = 0; i < q->companion_count; i++)
+        read_query(w->reads, q->companions[i], w->scope);
+}
+
 static void read_query(struct reads *r, const struct query *q, const struct scope *outer)
 {
     struct scope scope = {.query = q, .outer = outer};
@@ -161,6 +185,7 @@ static void read_query(struct reads *r, const struct query *q, const struct scop
     read_expr(&w, q->limit);
     read_expr(&w, q->offset);
     read_set_op(r, q->set_op, &scope);
+    read_writes(&w, q);
 }
 
 /* ---- CREATE VIEW ---- */
@@ -478,6 +503,8 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
         t->owner_oid = before->owner_oid;
         t->comment = before->comment;
         t->acl = before->acl;
+        t->rule_count = before->rule_count;
+        t->rules = before->rules;
         keep_columns(before, t);
     } else {
         TRY_RETURN(catalog_new_oid(d->v, &t->oid));

@@ -142,6 +142,8 @@ static status next_batch(struct execution *x)
 {
     status st;
 
+    if (x->plan->query->companion_count > 0 && !x->has_run_companions)
+        return execution_with_companions(x, next_batch);
     TRY_RETURN(write_first(x));
     if (x->view == NULL)
         return op_next(x->root, &x->pending);

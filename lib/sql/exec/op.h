@@ -78,7 +78,7 @@ struct execution {
     struct eval_context    eval;
     struct op             *root;
     struct write_session  *writes; /* of all operators that write; NULL: none was opened */
-    bool                   has_written;
+    bool                   has_written, has_run_companions;
     struct txn_cursor     *view;  /* of execution_keep_view(); or NULL */
     struct op_stats      **stats; /* by node id; NULL: not instrumented */
     struct subplan_state **subplans;
@@ -93,6 +93,10 @@ struct execution {
 
 /* Run the WITH queries that write to their end, then check what the whole statement has written. */
 status execution_finish_writes(struct execution *x) MUST_CHECK;
+
+/* Get the first batch between the statements that rules run before and after this one. */
+status execution_with_companions(struct execution *x, status (*first_batch)(struct execution *x))
+    MUST_CHECK;
 
 status op_new(struct execution *x, const struct plan_node *n, struct op **out) MUST_CHECK;
 /* READ_ONLY_TRANSACTION (25006) naming the command, before anything is done. */

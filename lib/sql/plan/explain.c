@@ -491,6 +491,26 @@ static void put_node(struct explain *x, const struct plan_node *n, int indent)
         put_child(x, n->children[i], indent + 2);
 }
 
+/* With those that rules have added, in the order in which they run. These are not measured. */
+static void put_statements(struct explain *x)
+{
+    const struct query    *q = x->plan->query;
+    struct explain_options unmeasured = *x->o;
+
+    unmeasured.analyze = false;
+    for (size_t i = 0; i <= q->companion_count; i++) {
+        struct explain one = *x;
+
+        if (i != q->companions_before) {
+            one.plan = x->plan->companions[i - (i > q->companions_before)];
+            one.x = NULL;
+            one.o = &unmeasured;
+        }
+        buf_append_cstr(x->out, i > 0 ? "\n" : "");
+        put_node(&one, one.plan->root, 0);
+    }
+}
+
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *execution,
                     const struct explain_options *options, struct buf *out)
 {
@@ -501,7 +521,7 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
     if (options->format == EXPLAIN_JSON) {
         explain_json(&x);
     } else {
-        put_node(&x, p->root, 0);
+        put_statements(&x);
         if (options->summary)
             buf_printf(out, "Planning Time: %.3f ms\n", (double)options->planning_us / 1000);
         if (options->summary && options->analyze)

@@ -340,7 +340,8 @@ static void set_columns(struct planner *p, const struct query *q)
                                    .origin_table = t[i].origin_table,
                                    .origin_column = t[i].origin_column};
     }
-    plan->returns_rows = !dml || n > 0;
+    /* What stands for a statement that rules have replaced by nothing keeps its target. */
+    plan->returns_rows = n > 0 || !(dml || (q->table_count > 0 && q->tables[0]->used_for_write));
 }
 
 static double rows_max(const struct plan_node *n)
@@ -393,8 +394,8 @@ status plan_query(struct sql_context *c, struct arena *a, struct query *q, struc
     return plan_query_for(c, a, q, NULL, out);
 }
 
-status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
-                      const struct plan_values *v, struct plan **out)
+static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
+                       const struct plan_values *v, struct plan **out)
 {
     struct planner *p = ARENA_NEW(a, struct planner);
     size_t          bound_bytes = arena_size(a);
@@ -406,7 +407,6 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
     p->plan = ARENA_NEW(a, struct plan);
     p->plan->query = q;
     set_columns(p, q);
-    TRY_RETURN(collate_query(c, a, q));
     lv = level_new(p, NULL, q);
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));
@@ -425,6 +425,22 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
     p->plan->batch_rows =
         choose_batch_rows(p->plan, bound_bytes + p->copied_nodes * sizeof(struct expr));
     *out = p->plan;
+    return STATUS_OK;
+}
+
+/* Companions are planned without values, since nothing would plan them again for other ones. */
+status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
+                      const struct plan_values *v, struct plan **out)
+{
+    struct plan **companions = ARENA_ARRAY(a, struct plan *, q->companion_count);
+
+    TRY_RETURN(collate_query(c, a, q));
+    TRY_RETURN(plan_one(c, a, q, v, out));
+    (*out)->companions = companions;
+    for (size_t i = 0; i < q->companion_count; i++) {
+        q->companions[i]->access = q->access;
+        TRY_RETURN(plan_one(c, a, q->companions[i], NULL, &companions[i]));
+    }
     return STATUS_OK;
 }
 

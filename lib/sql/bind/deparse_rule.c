@@ -1,0 +1,201 @@
+/* Rules as pg_get_ruledef() lays them out, and the INSERT, UPDATE and DELETE in them. These have the
+ * assignments that were written, and no others (rule.c). */
+#include "sql/bind/deparse.h"
+#include "sql/bind/rule.h"
+
+static void put(struct deparse *d, const char *text)
+{
+    buf_append_cstr(d->out, text);
+}
+
+static const struct table_desc *target_of(const struct deparse *d)
+{
+    return d->level->q->tables[d->level->q->target_table]->table;
+}
+
+static void put_column(struct deparse *d, int16_t column)
+{
+    deparse_put_name(d, target_of(d)->columns[column - 1].name);
+}
+
+static void put_target(struct deparse *d, const char *verb, const char *before_alias)
+{
+    int         table = d->level->q->target_table;
+    const char *alias = d->level->tables[table].alias;
+
+    deparse_begin_statement(d);
+    put(d, verb);
+    deparse_put_relation(d, target_of(d));
+    if (d->level->q->tables[table]->alias_written || strcmp(alias, target_of(d)->name) != 0) {
+        put(d, before_alias);
+        deparse_put_name(d, alias);
+    }
+}
+
+static void put_sets(struct deparse *d, const struct assignment *sets, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        put(d, i > 0 ? ", " : " SET ");
+        put_column(d, sets[i].column);
+        put(d, " = ");
+        deparse_put_shown(d, sets[i].value, false);
+    }
+}
+
+static void put_where(struct deparse *d, const struct expr *e)
+{
+    if (e == NULL)
+        return;
+    deparse_put_clause(d, " WHERE ", 1);
+    deparse_put_shown(d, e, false);
+}
+
+/* ---- INSERT ---- */
+
+static void put_index_text(struct deparse *d, const char *text)
+{
+    enum deparse_form form = d->qualify  ? DEPARSE_STORED
+                             : d->pretty ? DEPARSE_PRETTY
+                                         : DEPARSE_PLAIN;
+    struct expr      *e;
+
+    if (st_ok(d->st))
+        d->st = bind_expression_text(d->c, d->a, text, target_of(d), 0, -1, &e);
+    if (st_ok(d->st))
+        d->st = deparse_expr(d->c, d->a, e, target_of(d), form, d->out);
+}
+
+/* Each of the arbiters stands for the same list of columns. */
+static void put_arbiter(struct deparse *d, const struct on_conflict *k)
+{
+    const struct table_desc *t = target_of(d);
+    const struct index_desc *x = t->indexes;
+
+    for (size_t i = 0; k->names_constraint && i < t->constraint_count; i++) {
+        if (t->constraints[i].index_oid == k->arbiters[0] &&
+            constraint_owns_index(t->constraints[i].kind)) {
+            put(d, " ON CONSTRAINT ");
+            deparse_put_name(d, t->constraints[i].name);
+            return;
+        }
+    }
+    while (x->oid != k->arbiters[0])
+        x++;
+    for (size_t i = 0; i < x->part_count; i++) {
+        put(d, i > 0 ? ", " : "(");
+        if (x->parts[i].column != 0) {
+            put_column(d, x->parts[i].column);
+            continue;
+        }
+        put(d, "(");
+        put_index_text(d, x->parts[i].expression_text);
+        put(d, ")");
+    }
+    put(d, ")");
+    if (x->predicate_text != NULL) {
+        deparse_put_clause(d, " WHERE ", 1);
+        put_index_text(d, x->predicate_text);
+    }
+}
+
+static void put_conflict(struct deparse *d, const struct on_conflict *k)
+{
+    put(d, " ON CONFLICT");
+    if (k->arbiter_count > 0)
+        put_arbiter(d, k);
+    put(d, k->action == CONFLICT_NOTHING ? " DO NOTHING" : " DO UPDATE");
+    put_sets(d, k->sets, k->set_count);
+    put_where(d, k->where);
+}
+
+static void put_insert(struct deparse *d, const struct query *q)
+{
+    put_target(d, "INSERT INTO ", " AS ");
+    for (size_t i = 0; i < q->assignment_count; i++) {
+        put(d, i > 0 ? ", " : " (");
+        put_column(d, q->assignments[i].column);
+    }
+    put(d, q->assignment_count > 0 ? ") " : " ");
+    if (q->overriding != NULL)
+        buf_printf(d->out, "OVERRIDING %s VALUE ", q->overriding);
+    if (q->source != NULL) {
+        d->names = (struct deparse_names){.ignored = true};
+        deparse_put_query(d, q->source);
+    } else if (q->assignment_count == 0) {
+        put(d, "DEFAULT VALUES");
+    } else {
+        deparse_put_clause(d, "VALUES (", 2);
+        for (size_t i = 0; i < q->assignment_count; i++) {
+            put(d, i > 0 ? ", " : "");
+            deparse_put_entry(d, q->assignments[i].value, false);
+        }
+        put(d, ")");
+    }
+    if (q->on_conflict != NULL)
+        put_conflict(d, q->on_conflict);
+}
+
+/* ---- statements ---- */
+
+void deparse_put_modification(struct deparse *d)
+{
+    const struct query *q = d->level->q;
+
+    if (q->kind == QUERY_INSERT) {
+        put_insert(d, q);
+    } else {
+        put_target(d, q->kind == QUERY_UPDATE ? "UPDATE " : "DELETE FROM ",
+                   d->qualify ? " AS " : " ");
+        put_sets(d, q->assignments, q->assignment_count);
+        deparse_put_from(d, q->kind == QUERY_UPDATE ? " FROM " : " USING ");
+        put_where(d, q->where);
+    }
+    if (q->returning_count == 0)
+        return;
+    deparse_put_clause(d, " RETURNING", 1);
+    deparse_put_targets(d, q->returning, q->returning_count, (struct deparse_names){0});
+}
+
+static void put_action(struct deparse *d, const struct query *q)
+{
+    if (q->channel == NULL) {
+        d->names = (struct deparse_names){0};
+        deparse_put_query(d, q);
+        return;
+    }
+    deparse_put_keyword(d, "NOTIFY ", 0, 0, 1);
+    deparse_put_name(d, q->channel);
+    if (q->payload[0] == '\0')
+        return;
+    put(d, ", '");
+    for (const char *c = q->payload; *c != '\0'; c++)
+        buf_printf(d->out, *c == '\'' ? "'%c" : "%c", *c);
+    put(d, "'");
+}
+
+void deparse_put_rule(struct deparse *d)
+{
+    const struct query *q = d->level->q;
+    struct deparse      qualified = *d;
+
+    put(d, "CREATE RULE ");
+    deparse_put_name(d, q->rule->name);
+    buf_printf(d->out, " AS%s ON %s TO ", d->breaks ? "\n   " : "",
+               rule_event_name(q->rule->event));
+    qualified.qualify = !d->pretty;
+    deparse_put_relation(&qualified, q->tables[RULE_OLD]->table);
+    d->st = qualified.st;
+    if (q->where != NULL) {
+        put(d, d->breaks ? "\n   WHERE " : " WHERE ");
+        d->indent += d->breaks ? 8 : 0;
+        deparse_put_shown(d, q->where, false);
+        d->indent = 0;
+    }
+    put(d, q->rule->is_instead ? " DO INSTEAD " : " DO ");
+    put(d, q->companion_count == 0 ? "NOTHING" : q->companion_count > 1 ? "(" : "");
+    for (size_t i = 0; i < q->companion_count; i++) {
+        put_action(d, q->companions[i]);
+        put(d, q->companion_count == 1 ? "" : d->breaks ? ";\n" : "; ");
+    }
+    put(d, q->companion_count > 1 ? ");" : ";");
+}

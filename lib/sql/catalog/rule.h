@@ -1,0 +1,47 @@
+/* lib/sql/catalog/rule.h: the rules of a table or view (docs/design/38-queries.md). The rule "_RETURN"
+ * that PostgreSQL gives each view is none of them. */
+#ifndef LINERA_SQL_CATALOG_RULE_H
+#define LINERA_SQL_CATALOG_RULE_H
+
+#include "sql/catalog/policy.h"
+
+struct rows;
+
+/* Both are stored; the letters are those of pg_rewrite. */
+enum rule_event { RULE_ON_UPDATE = '2', RULE_ON_INSERT = '3', RULE_ON_DELETE = '4' };
+enum rule_firing {
+    RULE_AT_ORIGIN = 'O',
+    RULE_AT_REPLICA = 'R',
+    RULE_ALWAYS = 'A',
+    RULE_NEVER = 'D'
+};
+
+struct rule_desc {
+    uint32_t            oid;
+    const char         *name;
+    enum rule_event     event;
+    enum rule_firing    firing;
+    bool                is_instead, has_condition;
+    struct stored_query definition; /* a CREATE RULE statement; the name in it does not count */
+    const char         *comment;
+};
+
+/* "INSERT" ...; NULL: `event` is none. */
+const char             *rule_event_name(enum rule_event event);
+/* NULL: the relation has no such rule. */
+const struct rule_desc *rule_by_name(const struct table_desc *t, const char *name);
+const struct rule_desc *rule_by_oid(const struct table_desc *t, uint32_t oid);
+/* Whether it uses the column of that relation; 0: the relation in any way. */
+bool                    rule_reads(const struct rule_desc *r, uint32_t relation, int16_t column);
+/* Whether it is for the event, and enabled in this session. */
+bool rule_fires(const struct sql_context *c, const struct rule_desc *r, enum rule_event event);
+/* Whether an INSTEAD rule without a condition fires. */
+bool rules_replace(const struct sql_context *c, const struct table_desc *t, enum rule_event event);
+
+/* pg_rules.c: the relation's rows of pg_rewrite. */
+status           rule_rows(struct rows *r, const struct table_desc *t) MUST_CHECK;
+/* pg_get_ruledef(), in `a`; *out is NULL when there is no such rule. */
+status MAY_YIELD rule_definition(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
+                                 const char **out) MUST_CHECK;
+
+#endif

@@ -1,0 +1,39 @@
+/* The statements that rules add to one. Each sees what those before it have written. */
+#include "sql/exec/op.h"
+
+static status run_to_end(struct execution *x, const struct plan *p)
+{
+    struct execution   *own;
+    const struct batch *rows;
+    status              st;
+
+    TRY_RETURN(execution_open(x->c, p, x->eval.params, x->eval.param_nulls, x->eval.param_count,
+                              &x->account, false, &own));
+    do
+        st = execution_next(own, 0, &rows);
+    while (st_ok(st));
+    execution_close(own);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status execution_with_companions(struct execution *x, status (*first_batch)(struct execution *x))
+{
+    const struct query *q = x->plan->query;
+    status              st;
+
+    x->has_run_companions = true;
+    for (size_t i = 0; i < q->companions_before; i++) {
+        TRY_RETURN(run_to_end(x, x->plan->companions[i]));
+        txn_step_within_statement(x->c->txn);
+    }
+    if (q->companions_before > 0)
+        TRY_RETURN(op_rewind(x->root));
+    st = first_batch(x);
+    if (!st_ok(st) && st != STATUS_NO_DATA)
+        return st;
+    for (size_t i = q->companions_before; i < q->companion_count; i++) {
+        txn_step_within_statement(x->c->txn);
+        TRY_RETURN(run_to_end(x, x->plan->companions[i]));
+    }
+    return st;
+}
