@@ -167,7 +167,5 @@ const struct constraint_desc *table_constraint_by_oid(const struct table_desc *t
 const char                   *relation_kind_name(enum relation_kind kind);
 /* The same, or "materialized view". */
 const char                   *relation_noun(const struct table_desc *t);
-/* "C", "POSIX" or "default". */
-const char                   *collation_name(uint32_t oid);
 
 #endif

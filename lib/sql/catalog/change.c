@@ -321,11 +321,6 @@ const struct constraint_desc *table_constraint_by_oid(const struct table_desc *t
     return NULL;
 }
 
-const char *collation_name(uint32_t oid)
-{
-    return oid == OID_COLLATION_C ? "C" : oid == OID_COLLATION_POSIX ? "POSIX" : "default";
-}
-
 const char *relation_noun(const struct table_desc *t)
 {
     return relation_is_materialized(t) ? "materialized view" : relation_kind_name(t->kind);

@@ -1,6 +1,7 @@
 /* information_schema: how it describes a data type, and its views of domains and composite types. */
 #include "sql/access/access.h"
 #include "sql/catalog/type_rows.h"
+#include "sql/collation/collation.h"
 #include "sql/types/bits.h"
 #include "sql/types/calendar.h"
 
@@ -133,6 +134,8 @@ void row_describe_column_type(struct rows *r, const struct column_desc *c)
 {
     const struct named_desc *domain = domain_of(r, c->type);
 
+    if (c->collation != OID_COLLATION_DEFAULT)
+        row_collation_name(r, at(r, "collation_catalog"), c->collation);
     if (domain == NULL) {
         put_data_type(r, "udt_catalog", c->type, c->typmod);
         return;

@@ -1,6 +1,7 @@
 #include "sql/catalog/types.h"
 
 #include "sql/catalog/internal.h"
+#include "sql/collation/collated.h"
 #include "sql/types/regtypes.h"
 #include "sql/types/string.h"
 
@@ -169,8 +170,8 @@ const char *catalog_type_format(struct catalog_view *v, struct arena *a, uint32_
     st_clear(catalog_view_prove(v));
     bool is_found = is_visible(v, a, oid);
 
-    if (!catalog_type_place(v, oid, &place))
-        return "???";
+    if (!catalog_type_place(v, oid, &place)) /* the internal type of collations has no place */
+        return oid == OID_COLLATED || oid == OID_COLLATED_ARRAY ? type_format(a, oid, -1) : "???";
     schema = is_found ? NULL : catalog_peek_schema(v, place.schema_oid);
     return qualified(a, schema != NULL ? schema->name : NULL, place.name, named_after(oid) != oid);
 }
@@ -255,7 +256,7 @@ const struct table_desc *domain_as_table(struct arena *a, const struct named_des
                                   .name = "value",
                                   .type = domain->type.over,
                                   .typmod = domain->type.typmod,
-                                  .collation = domain->type.collation};
+                                  .collation = type_by_oid(domain->type.over)->collation};
     *t = (struct table_desc){
         .kind = RELATION_COMPOSITE, .name = "........domain", .column_count = 1, .columns = value};
     return t;
