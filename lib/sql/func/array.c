@@ -462,7 +462,7 @@ FN(width_bucket_array)
     TRY_RETURN(array_unpack(call->arena, args[1].s, &v, &values, &value_nulls));
     if (v.dimensions > 1)
         return status_new(ST_ARRAY_SUBSCRIPT, "thresholds must be one-dimensional array");
-    if (memchr(value_nulls, true, v.count) != NULL)
+    if (memchr(value_nulls, 1, v.count) != NULL)
         return status_new(ST_NULL_NOT_ALLOWED, "thresholds array must not contain NULLs");
     TRY_RETURN(require_order(v.element, "a comparison function"));
     for (size_t high = v.count; low < high;) {

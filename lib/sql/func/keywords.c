@@ -32,6 +32,6 @@ FN_SET(pg_get_keywords)
     out[2].b = k->is_bare_label;
     out[3].s = slice_cstr(describe(k->category));
     out[4].s = slice_cstr(k->is_bare_label ? "can be bare label" : "requires AS");
-    memset(out_nulls, false, call->fn->column_count);
+    memset(out_nulls, 0, call->fn->column_count);
     return STATUS_OK;
 }

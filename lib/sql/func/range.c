@@ -118,27 +118,37 @@ FN_SET(multirange_unnest)
 
 /* ---- bounds ---- */
 
-#define BOUND(side, included, infinite)                                                            \
-    FN(range_##side)                                                                               \
-    {                                                                                              \
-        struct range_span s;                                                                       \
-                                                                                                   \
-        *null = !range_hull(range_open(args[0]), &s) || !cut_is_finite(&s.side);                   \
-        if (!*null)                                                                                \
-            *out = s.side.value;                                                                   \
-        return STATUS_OK;                                                                          \
-    }                                                                                              \
-    static bool side##_is(datum v, enum cut_place place)                                           \
-    {                                                                                              \
-        struct range_span s;                                                                       \
-                                                                                                   \
-        return range_hull(range_open(v), &s) && s.side.place == place;                             \
-    }                                                                                              \
-    FN_TEST(range_##side##_inc, side##_is(args[0], included))                                      \
-    FN_TEST(range_##side##_inf, side##_is(args[0], infinite))
+/* An empty value gets cuts that no bound has. */
+static struct range_span bounds_of(datum v)
+{
+    struct range_span s;
 
-BOUND(lower, CUT_BEFORE, CUT_BEFORE_ALL)
-BOUND(upper, CUT_AFTER, CUT_AFTER_ALL)
+    if (range_hull(range_open(v), &s))
+        return s;
+    return (struct range_span){.lower.place = CUT_AFTER_ALL, .upper.place = CUT_BEFORE_ALL};
+}
+
+static status return_bound(struct cut c, datum *out, bool *null)
+{
+    *out = c.value;
+    *null = !cut_is_finite(&c);
+    return STATUS_OK;
+}
+
+FN(range_lower)
+{
+    return return_bound(bounds_of(args[0]).lower, out, null);
+}
+
+FN(range_upper)
+{
+    return return_bound(bounds_of(args[0]).upper, out, null);
+}
+
+FN_TEST(range_lower_inc, bounds_of(args[0]).lower.place == CUT_BEFORE)
+FN_TEST(range_upper_inc, bounds_of(args[0]).upper.place == CUT_AFTER)
+FN_TEST(range_lower_inf, bounds_of(args[0]).lower.place == CUT_BEFORE_ALL)
+FN_TEST(range_upper_inf, bounds_of(args[0]).upper.place == CUT_AFTER_ALL)
 FN_TEST(range_empty, range_open(args[0]).rest.size == 0)
 
 /* ---- positions: only the outermost bounds count, and an empty range has no position ---- */

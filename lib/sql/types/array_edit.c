@@ -58,7 +58,7 @@ static status all_null(struct arena *a, const struct block *b, struct elements *
     TRY_RETURN(count_elements(b, &out->count));
     TRY_RETURN(arena_try_alloc(a, out->count * sizeof *out->values, (void **)&out->values));
     TRY_RETURN(arena_try_alloc(a, out->count, (void **)&out->nulls));
-    memset(out->nulls, true, out->count);
+    memset(out->nulls, 1, out->count);
     return STATUS_OK;
 }
 
@@ -170,8 +170,8 @@ static status assign(struct arena *a, slice packed, const struct array_bounds *b
     part = bounded(old, bounds);
     if (old.dimensions == 0) {
         part.dimensions = (unsigned)bounds->count;
-        if (memchr(bounds->has_lower, false, bounds->count) != NULL ||
-            memchr(bounds->has_upper, false, bounds->count) != NULL)
+        if (memchr(bounds->has_lower, 0, bounds->count) != NULL ||
+            memchr(bounds->has_upper, 0, bounds->count) != NULL)
             return status_detail(
                 bad_subscript("array slice subscript must provide both boundaries"), "%s",
                 "When assigning to a slice of an empty array value, slice boundaries must be "
