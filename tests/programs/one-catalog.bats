@@ -53,3 +53,29 @@ teardown() {
     say a 'commit; select count(*) from y where a in (7, -7)' 1
     linera-admin range check --table y --http "http://$(field_of 1 http)"
 }
+
+@test "a value added to an enum, and a check added to a domain, count on all nodes at once" {
+    three_nodes
+    on 1 "create type step as enum ('first', 'last'); create domain amount as int; create table s (s step primary key, n amount)"
+    connect a 3
+    say a "prepare put(text, int) as insert into s values (\$1::step, \$2) returning s; execute put('first', 0)" first
+    local i
+    for i in 1 2 3 4 5 6; do
+        on $((i % 2 + 1)) "alter type step add value 'v$i' after 'first'"
+        say a "execute put('v$i', $i)" "v$i"
+        [ "$(on $(((i + 1) % 2 + 1)) "select s from s where s > 'first' order by s limit 1")" = "v$i" ]
+    done
+
+    # A transaction that knew the type before meets a row with a newer value.
+    say a "begin isolation level read committed; select max(s) from s" v1
+    on 1 "alter type step add value 'beyond'"
+    on 2 "insert into s values ('beyond', 9)"
+    say a 'select max(s) from s; commit' beyond
+
+    on 1 "alter type step rename value 'v6' to 'second'; alter domain amount add check (value < 10)"
+    run ! on 2 "insert into s values ('last', 10)"
+    [[ $output == *'violates check constraint "amount_check"'* ]]
+    linera-cluster stop --dir "$LINERA_CLUSTER"
+    linera-cluster start --dir "$LINERA_CLUSTER" >/dev/null 3>&-
+    [ "$(on 3 'select array_agg(s order by s) from s' 30s)" = '{first,second,v5,v4,v3,v2,v1,beyond}' ]
+}

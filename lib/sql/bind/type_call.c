@@ -101,21 +101,25 @@ static status call_type(struct binder *b, const PgQuery__FuncCall *n, const stru
     return coerce_to_target(b, args[0], t->oid, -1, CAST_EXPLICIT, false, n->location, out);
 }
 
-/* *out stays NULL when the call has no such meaning either. */
+/* *out stays NULL when the call has no such meaning either. An argument is bound a second time only
+ * if it is a mere name, or on the way to an error: nested calls would double the work at each level. */
 static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
 {
     const char   *name = node_string(n->funcname[n->n_funcname - 1]);
     const char   *schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
+    bool          may_be_field = n->n_args == 1 && schema == NULL;
     struct expr **args;
     uint32_t      type;
 
     TRY_RETURN(catalog_find_type(s->b->c->catalog, schema, name, &type));
-    if (!type_oid_is_user(type) && (n->n_args != 1 || schema != NULL))
+    if (type != 0)
+        may_be_field = may_be_field && n->args[0]->node_case == NODE(COLUMN_REF);
+    if (!type_oid_is_user(type) && !may_be_field)
         return STATUS_OK;
     TRY_RETURN(bind_exprs(s, n->args, n->n_args, &args));
     if (type_oid_is_user(type))
         TRY_RETURN(call_type(s->b, n, type_by_oid(type), args, out));
-    if (*out == NULL && n->n_args == 1 && schema == NULL && type_is_record(args[0]->type))
+    if (*out == NULL && may_be_field && type_is_record(args[0]->type))
         st_clear(bind_field(s, args[0], name, out));
     return STATUS_OK;
 }
@@ -123,10 +127,22 @@ static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct
 status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
 {
     size_t functions;
+    status st;
 
     *out = NULL;
     (void)functions_by_name(slice_cstr(node_string(n->funcname[n->n_funcname - 1])), &functions);
     if (functions == 0 && is_plain(n))
         TRY_RETURN(bind_otherwise(s, n, out));
-    return *out != NULL ? STATUS_OK : bind_func_call(s, n, out);
+    if (*out != NULL)
+        return STATUS_OK;
+    st = bind_func_call(s, n, out);
+    if (status_code(st) != ST_UNDEFINED_FUNCTION || functions == 0 || !is_plain(n) ||
+        n->n_args != 1 || n->args[0]->node_case != NODE(COLUMN_REF))
+        return st;
+    *out = NULL;
+    st_clear(bind_otherwise(s, n, out));
+    if (*out == NULL)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
 }

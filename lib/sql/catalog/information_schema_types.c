@@ -183,6 +183,8 @@ static status domain_row(struct rows *r, const struct named_desc *n)
     row_begin(r);
     put_name(r, "domain_catalog", n->schema_oid, n->name);
     put_data_type(r, "udt_catalog", n->type.over, n->type.typmod);
+    if (n->type.over < OID_FIRST_USER) /* this view names an array type */
+        row_text(r, COLUMN_AT(domains, data_type), type_format(r->a, n->type.over, -1));
     row_text(r, COLUMN_AT(domains, domain_default), shown);
     row_text(r, COLUMN_AT(domains, dtd_identifier), "1");
     return row_end(r);
@@ -224,8 +226,6 @@ static status base_row(struct rows *r, const struct named_desc *n)
     put_name(r, "domain_catalog", n->schema_oid, n->name);
     return row_end(r);
 }
-
-scan_fn scan_domains, scan_domain_constraints, scan_domain_udt_usage;
 
 status scan_domains(struct rows *r)
 {
@@ -317,8 +317,6 @@ static status attribute_row(struct rows *r, const struct table_desc *t, const st
     row_text(r, COLUMN_AT(attributes, is_derived_reference_attribute), "NO");
     return row_end(r);
 }
-
-scan_fn scan_column_domain_usage, scan_column_udt_usage, scan_attributes, scan_user_defined_types;
 
 status scan_column_domain_usage(struct rows *r)
 {

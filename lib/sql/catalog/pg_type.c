@@ -120,8 +120,6 @@ status scan_pg_type(struct rows *r)
 
 /* ---- pg_enum, pg_range ---- */
 
-scan_fn scan_pg_enum, scan_pg_range;
-
 status scan_pg_enum(struct rows *r)
 {
     const struct named_desc **types;
