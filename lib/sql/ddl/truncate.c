@@ -122,15 +122,17 @@ static status find_part(const struct ddl *d, const PgQuery__Node *list,
     size_t                n = list->list->n_items;
     PgQuery__Node *const *items = list->list->items;
     const char           *schema, *name;
+    size_t                index;
 
     *part = ddl_node_string(items[n - 1]);
     if (n < 2)
         return status_new(ST_SYNTAX_ERROR, "column name must be qualified");
     schema = n > 2 ? ddl_node_string(items[n - 3]) : NULL;
     name = ddl_node_string(items[n - 2]);
-    TRY_RETURN(catalog_table_by_name_for_change(d->v, schema, name, out));
-    return *out != NULL ? ddl_check_kind(*out, WANT_ANY)
-                        : catalog_relation_missing(d->v, schema, name);
+    TRY_RETURN(
+        catalog_hold_guarded(d->v, schema, name, HOLD_CHANGE, catalog_guard_owner, out, &index));
+    return *out != NULL && index == SIZE_MAX ? ddl_check_kind(*out, WANT_ANY)
+                                             : catalog_relation_missing(d->v, schema, name);
 }
 
 static status comment_on_column(const struct ddl *d, const PgQuery__CommentStmt *s)
