@@ -1,4 +1,5 @@
 /* The WHERE of COPY FROM, computed on the values of a row before they are inserted. */
+#include "sql/collation/apply.h"
 #include "sql/exec/eval.h"
 #include "sql/session/copy_internal.h"
 
@@ -65,6 +66,7 @@ status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
                               0, -1, "check constraint", &e);
     if (!st_ok(st))
         return status_context(st, "the WHERE of COPY FROM has the limits of a check constraint");
+    TRY_RETURN(collate_expression(&c->s->context, c->arena, e));
     (void)to_slots(&e, f);
     return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;
 }
