@@ -69,6 +69,7 @@ status copy_plan(struct copy *c, const char *text, slice whole)
         p->text = whole;
         p->node = c->stmt->query;
     } else {
+        p->ignores_rules = true;
         TRY_RETURN(prepared_parse(&c->s->context, p, slice_cstr(text)));
     }
     if (!statement_is_plannable(p->node))

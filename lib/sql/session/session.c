@@ -571,6 +571,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         break;
     case SETTING_SESSION_REPLICATION_ROLE:
         s->context.settings.skips_foreign_keys = strcmp(value, "replica") == 0;
+        s->context.settings.generation++; /* it decides which rules fire */
         break;
     case SETTING_DEFAULT_TEXT_SEARCH_CONFIG:
     case SETTING_TRGM_SIMILARITY:
