@@ -167,8 +167,9 @@ static status confirm_type(const struct catalog_view *v, uint32_t type)
 /* Whether the first release knows the type by its name at most, and cannot read such values. */
 static bool is_new_type(uint32_t oid)
 {
-    static const char *const names[] = {"json",     "jsonb",    "jsonpath", "money",  "macaddr",
-                                        "macaddr8", "tsvector", "tsquery",  "pg_lsn", "xid8"};
+    static const char *const names[] = {"json",    "jsonb",    "jsonpath",    "money",
+                                        "macaddr", "macaddr8", "tsvector",    "tsquery",
+                                        "pg_lsn",  "xid8",     "pg_snapshot", "txid_snapshot"};
     const struct type       *t = type_by_oid(oid);
 
     if (t != NULL && t->element_oid != 0)
