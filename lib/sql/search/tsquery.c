@@ -344,9 +344,38 @@ void tsquery_key_encode(datum v, struct buf *out, bool *exact)
     *exact = false;
 }
 
-/* The key only orders: the row has the value. */
-status tsquery_key_decode(UNUSED struct arena *a, slice *key, datum *out)
+/* A node of put_order(), without its distance. */
+static bool take_ordered_node(slice *key, struct ts_node *out)
 {
-    out->s = SLICE_EMPTY;
-    return keyenc_skip(key) ? STATUS_OK : key_corrupt("tsquery");
+    slice field;
+
+    if (!take_bytes(key, 1, &field) || (uint8_t)field.data[0] > TS_PHRASE)
+        return false;
+    *out = (struct ts_node){.kind = (enum ts_kind)(TS_PHRASE - field.data[0])};
+    return out->kind != TS_LEXEME ||
+           (take_bytes(key, 4, &field) &&
+            take_bytes(key, strnlen(key->data, key->size), &out->lexeme) && ts_take(key, '\0'));
+}
+
+/* An equal query: the key has no weights and prefixes. */
+status tsquery_key_decode(struct arena *a, slice *key, datum *out)
+{
+    struct buf packed SCOPED(buf);
+    struct ts_node    n;
+    slice             head, distances, field;
+
+    buf_init_in(&packed, a);
+    TRY_RETURN(text_key_decode(a, key, out));
+    if (!take_bytes(&out->s, 8, &head))
+        return key_corrupt("tsquery");
+    distances = out->s;
+    for (uint32_t i = 0; i < get_u32be(head.data); i++)
+        if (!take_ordered_node(&distances, &n))
+            return key_corrupt("tsquery");
+    for (uint32_t i = 0; i < get_u32be(head.data) && take_ordered_node(&out->s, &n); i++) {
+        if (n.kind == TS_PHRASE && take_bytes(&distances, 2, &field))
+            n.distance = (uint16_t)~get_u16be(field.data);
+        put_node(&n, &packed);
+    }
+    return ts_keep(a, &packed, &out->s);
 }

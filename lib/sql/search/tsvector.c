@@ -341,7 +341,7 @@ uint64_t tsvector_hash(datum v)
     return type_hash_bytes(v.s);
 }
 
-void tsvector_key_encode(datum v, struct buf *out, bool *exact)
+void tsvector_key_encode(datum v, struct buf *out, UNUSED bool *exact)
 {
     struct buf key SCOPED(buf);
 
@@ -358,12 +358,37 @@ void tsvector_key_encode(datum v, struct buf *out, bool *exact)
             buf_put_u16be(&key, order_of_place(&e, k));
     }
     keyenc_put_bytes(out, buf_slice(&key), KEY_ASC);
-    *exact = false;
 }
 
-/* The key only orders: the row has the value. */
-status tsvector_key_decode(UNUSED struct arena *a, slice *key, datum *out)
+static status decode_entry(struct tsvector_builder *b, slice *key)
 {
-    out->s = SLICE_EMPTY;
-    return keyenc_skip(key) ? STATUS_OK : key_corrupt("tsvector");
+    slice    lexeme;
+    uint32_t count, order;
+
+    *key = slice_from(*key, 1);
+    TRY_RETURN(ts_take_string(key, &lexeme));
+    TRY_RETURN(ts_take_unsigned(key, 2, &count));
+    for (count ^= UINT16_MAX; count > 0; count--) {
+        TRY_RETURN(ts_take_unsigned(key, 2, &order));
+        order ^= UINT16_MAX;
+        TRY_RETURN(tsvector_add(b, lexeme, TS_PLACE(order >> 2, order & 3)));
+    }
+    return tsvector_add(b, lexeme, 0);
+}
+
+status tsvector_key_decode(struct arena *a, slice *key, datum *out)
+{
+    struct tsvector_builder b;
+
+    tsvector_builder_init(&b, a);
+    TRY_RETURN(text_key_decode(a, key, out));
+    for (slice entries = slice_from(out->s, sizeof(uint64_t)); entries.size > 0;) {
+        status st = decode_entry(&b, &entries);
+
+        if (!st_ok(st)) {
+            st_clear(st);
+            return key_corrupt("tsvector");
+        }
+    }
+    return tsvector_finish(&b, &out->s);
 }

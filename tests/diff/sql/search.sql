@@ -16,6 +16,10 @@ select v, q, v @@ q, ts_rank(v, q), ts_rank(v, q, 63), ts_rank_cd(v, q), ts_rank
 from unnest('{"a:1 b:2 c:3","a:1A,4 b:3B,5 cd:2,9","a b:2","c:1 b:2 a:7"}'::tsvector[]) v,
      unnest('{a:A,"a & b","a | c:*","a <-> b","!a <-> b","a <-> !b","!a <-> !b","(a | c) <-> b","(a <-> b | c:*) <-> (b | c)","a <2> (b & !c)",!x}'::tsquery[]) q;
 select ts_rewrite('a & b & c & d', 'c & a'::tsquery, 'x | y'), ts_rewrite('a | !b', 'b'::tsquery, ''), ts_rewrite('a <-> b', 'select ''b''::tsquery, ''c & d''::tsquery');
+create table keyed (v tsvector primary key, q tsquery unique);
+insert into keyed values ('a:1A b', 'a:* <3> !b'), ('', 'c:B');
+insert into keyed values ('b a:1A', 'x');
+select * from keyed where q > 'a' or v = '' order by v;
 
 -- All texts of four pieces, and longer ones in strides, through the parser.
 create table piece (n int, p text);
