@@ -13,6 +13,7 @@ dump() { # PG_DUMP_ARGUMENT...
 load_samples() {
     psql -X -q -v ON_ERROR_STOP=1 -c 'create database every'
     psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/sql/every-object.sql" >/dev/null
+    psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/sql/text-objects.sql" >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -c 'create database northwind'
     psql -X -q -v ON_ERROR_STOP=1 -d northwind -f "$ROOT/examples/northwind.sql" >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/examples/chinook.sql" >/dev/null 2>&1

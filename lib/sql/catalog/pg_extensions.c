@@ -3,7 +3,7 @@
 
 #include "sql/catalog/index_class.h"
 #include "sql/extension/members.h"
-#include "sql/func/function.h"
+#include "sql/func/implement.h"
 #include "sql/search/objects.h"
 
 /* NULL: the database has not created it. */
@@ -140,4 +140,102 @@ status depends_of_extensions(struct rows *r)
     }
     TRY_RETURN(builtin_row(r, IN_PG_TS_TEMPLATE, OID_TS_TEMPLATE_UNACCENT));
     return builtin_row(r, IN_PG_TS_DICT, OID_DICTIONARY_UNACCENT);
+}
+
+/* ---- pg_describe_object(), for what can be a member ---- */
+
+static status put_as(struct fn_call *call, const char *label, uint32_t type, uint32_t oid,
+                     struct buf *out)
+{
+    const struct type *t = type_by_oid(type);
+
+    buf_append_cstr(out, label);
+    return t->output(call->context, t, (datum){.i = oid}, out);
+}
+
+static status describe_cast(struct fn_call *call, uint32_t oid, struct buf *out)
+{
+    for (size_t i = 0; cast_at(i) != NULL; i++) {
+        if (cast_at(i)->oid == oid) {
+            TRY_RETURN(put_as(call, "cast from ", OID_REGTYPE, cast_at(i)->source_type, out));
+            return put_as(call, " to ", OID_REGTYPE, cast_at(i)->target_type, out);
+        }
+    }
+    return STATUS_OK;
+}
+
+static void describe_class(bool is_family, uint32_t oid, struct buf *out)
+{
+    const struct index_class *k;
+    enum index_method         method = 0;
+
+    for (size_t i = 0; (k = index_class_at(i)) != NULL && (is_family ? k->family : k->oid) != oid;)
+        i++;
+    if (k == NULL)
+        return;
+    while (index_method_def(method)->oid != k->method_oid)
+        method++;
+    buf_printf(out, "operator %s %s for access method %s", is_family ? "family" : "class",
+               is_family ? index_class_family_name(k) : k->name, index_method_def(method)->name);
+}
+
+static status describe_relation(struct fn_call *call, uint32_t oid, struct buf *out)
+{
+    struct catalog_view     *v = call->context->catalog;
+    const struct table_desc *t = catalog_peek_table(v, oid);
+    uint32_t                 schema;
+    const char              *name;
+
+    if (!catalog_relation_name(v, oid, &schema, &name))
+        return STATUS_OK;
+    buf_append_cstr(out, t != NULL ? relation_noun(t) : "index");
+    return put_as(call, " ", OID_REGCLASS, oid, out);
+}
+
+/* Nothing for an object that does not exist. */
+static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct buf *out)
+{
+    switch (class) {
+    case IN_PG_TYPE:
+        return type_by_oid(oid) != NULL ? put_as(call, "type ", OID_REGTYPE, oid, out) : STATUS_OK;
+    case IN_PG_PROC:
+        return function_by_oid(oid) != NULL ? put_as(call, "function ", OID_REGPROCEDURE, oid, out)
+                                            : STATUS_OK;
+    case IN_PG_OPERATOR:
+        return operator_by_oid(oid) != NULL ? put_as(call, "operator ", OID_REGOPERATOR, oid, out)
+                                            : STATUS_OK;
+    case IN_PG_CLASS:
+        return describe_relation(call, oid, out);
+    case IN_PG_CAST:
+        return describe_cast(call, oid, out);
+    case IN_PG_OPCLASS:
+    case IN_PG_OPFAMILY:
+        describe_class(class == IN_PG_OPFAMILY, oid, out);
+        return STATUS_OK;
+    case IN_PG_TS_DICT:
+        return put_as(call, "text search dictionary ", OID_REGDICTIONARY, oid, out);
+    case IN_PG_TS_TEMPLATE:
+        for (size_t i = 0; ts_template_at(i) != NULL; i++)
+            if (ts_template_at(i)->oid == oid)
+                buf_printf(out, "text search template %s", ts_template_at(i)->name);
+        return STATUS_OK;
+    default:
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "pg_describe_object() is not supported for the catalog with OID %u",
+                          (uint32_t) class);
+    }
+}
+
+FN(pg_describe_object)
+{
+    struct buf text SCOPED(buf);
+
+    buf_init_in(&text, call->arena);
+    if (args[2].i != 0)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "pg_describe_object() is not supported for columns");
+    TRY_RETURN(catalog_view_prove(call->context->catalog));
+    TRY_RETURN(describe(call, args[0].i, (uint32_t)args[1].i, &text));
+    *null = text.size == 0;
+    return fn_return_text(call, buf_slice(&text), out);
 }

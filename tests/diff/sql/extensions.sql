@@ -54,6 +54,9 @@ update item set h['k'] = 'v' where id = 4 returning h, h['k'];
 
 select unaccent('Hôtel Æsir Straße Łódź ½ plain'), unaccent('unaccent', 'é'), ts_lexize('unaccent', 'e'), ts_lexize('unaccent', 'É');
 
+select d from (select pg_describe_object(classid, objid, 0) d from pg_depend where deptype = 'e') s
+where d ~ 'unaccent\(text|(dictionary|template) unaccent|type hstore$|to jsonb|->\(hstore,text\)|(class|family) gin_trgm';
+
 -- Text search objects.
 create text search dictionary keep (template = simple, stopwords = english, accept = false);
 create text search dictionary stems (template = snowball, language = french);
