@@ -125,7 +125,7 @@ static status read_heads(struct txn *t, struct heap *heap, struct lane_position 
     struct txn_scan             scan = {.start = head_key(a, 0), .end = head_key(a, LANE_COUNT)};
     struct txn_cursor          *c;
     slice                       key, value;
-    struct head                 h;
+    struct head                 h = {0};
     status                      st;
 
     TRY_RETURN(txn_scan_open(t, &scan, &c));
