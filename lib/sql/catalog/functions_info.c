@@ -11,6 +11,7 @@
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
 #include "sql/types/regtypes.h"
+#include "sql/catalog/rule.h"
 
 static void out_text(struct fn_call *call, datum *out, bool *null, const char *text)
 {
@@ -121,6 +122,18 @@ static const char *policy_comment(struct fn_call *call, uint32_t oid)
     return NULL;
 }
 
+static const char *rule_comment(struct fn_call *call, uint32_t oid)
+{
+    const struct table_desc **list;
+    size_t                    count = 0;
+
+    st_clear(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
+    for (size_t i = 0; i < count; i++)
+        if (rule_by_oid(list[i], oid) != NULL)
+            return rule_by_oid(list[i], oid)->comment;
+    return NULL;
+}
+
 static const char *relation_comment(struct fn_call *call, uint32_t oid)
 {
     struct catalog_view *v = call->context->catalog;
@@ -153,6 +166,8 @@ FN(obj_description)
         text = constraint_comment(call, oid);
     else if (slice_eq_cstr(args[1].s, "pg_policy"))
         text = policy_comment(call, oid);
+    else if (slice_eq_cstr(args[1].s, "pg_rewrite"))
+        text = rule_comment(call, oid);
     if (text == NULL)
         text = named_comment(call->context->catalog, call->arena, oid);
     out_text(call, out, null, text);

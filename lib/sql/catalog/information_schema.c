@@ -139,7 +139,7 @@ static status view_row(struct rows *r, const struct table_desc *t, const struct 
              check == NULL                 ? "NONE"
              : strcmp(check, "local") == 0 ? "LOCAL"
                                            : "CASCADED");
-    row_text(r, COLUMN_AT(views, is_updatable), yes_no(w->inserts));
+    row_text(r, COLUMN_AT(views, is_updatable), yes_no(w->updates && w->deletes));
     row_text(r, COLUMN_AT(views, is_insertable_into), yes_no(w->inserts));
     row_text(r, COLUMN_AT(views, is_trigger_updatable), "NO");
     row_text(r, COLUMN_AT(views, is_trigger_deletable), "NO");

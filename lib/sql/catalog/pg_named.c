@@ -151,6 +151,8 @@ static struct address user_address(struct address whole, const struct use *u)
         return (struct address){CLASS_PG_CLASS, u->sub, 0};
     case USE_POLICY:
         return (struct address){CLASS_PG_POLICY, u->sub, 0};
+    case USE_RULE:
+        return (struct address){CLASS_PG_REWRITE, u->sub, 0};
     case USE_WHOLE:
         break;
     }

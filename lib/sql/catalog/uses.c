@@ -7,6 +7,7 @@
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
+#include "sql/catalog/rule.h"
 
 struct search {
     const struct catalog_view *v;
@@ -91,6 +92,8 @@ struct uses table_uses(const struct catalog_view *v, struct arena *a, const stru
     for (size_t i = 0; i < t->policy_count; i++)
         for (int k = 0; k < POLICY_CLAUSES; k++)
             note_text(&s, USE_POLICY, t->policies[i].oid, t->policies[i].clauses[k].text);
+    for (size_t i = 0; i < t->rule_count; i++)
+        note_text(&s, USE_RULE, t->rules[i].oid, t->rules[i].definition.text);
     return s.found;
 }
 

@@ -12,6 +12,7 @@ enum use_part {
     USE_CONSTRAINT, /* of a table or a domain */
     USE_INDEX,
     USE_POLICY,
+    USE_RULE,
 };
 
 struct use {

@@ -5,6 +5,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/named.h"
+#include "sql/catalog/rule.h"
 
 /* ---- what stands in the way ---- */
 
@@ -21,14 +22,28 @@ static status refuse_policies(const struct table_desc *of, const struct table_de
     return STATUS_OK;
 }
 
+static status refuse_rules(const struct table_desc *of, const struct table_desc *t, int16_t number)
+{
+    for (size_t i = 0; i < of->rule_count; i++)
+        if (rule_reads(&of->rules[i], t->oid, number))
+            return status_detail(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                            "cannot alter type of a column used by a view or rule"),
+                                 "rule %s on %s %s depends on column \"%s\"", of->rules[i].name,
+                                 of->view_text != NULL ? "view" : "table", of->name,
+                                 t->columns[number - 1].name);
+    return STATUS_OK;
+}
+
 static status refuse_readers(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
     const struct table_desc **tables;
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         TRY_RETURN(refuse_policies(tables[i], t, number));
+        TRY_RETURN(refuse_rules(tables[i], t, number));
+    }
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < tables[i]->depends_count; j++)
             if (tables[i]->depends[j].table_oid == t->oid && tables[i]->depends[j].column == number)

@@ -5,6 +5,7 @@
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
+#include "sql/ddl/rule.h"
 
 static bool selects_into(const PgQuery__Node *node)
 {
@@ -32,6 +33,7 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_CLUSTER_STMT:
     case PG_QUERY__NODE__NODE_ALTER_SEQ_STMT:
     case PG_QUERY__NODE__NODE_VIEW_STMT:
+    case PG_QUERY__NODE__NODE_RULE_STMT:
     case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
     case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:
     case PG_QUERY__NODE__NODE_DROP_STMT:
@@ -152,6 +154,8 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
         return ddl_alter_sequence(d, n->alter_seq_stmt);
     case PG_QUERY__NODE__NODE_VIEW_STMT:
         return ddl_create_view(d, n->view_stmt);
+    case PG_QUERY__NODE__NODE_RULE_STMT:
+        return ddl_create_rule(d, n->rule_stmt);
     case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
         return ddl_create_policy(d, n->create_policy_stmt);
     case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:

@@ -7,6 +7,7 @@
 #include "sql/catalog/uses.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
+#include "sql/ddl/rule.h"
 
 struct entry {
     struct drop_item item;
@@ -99,6 +100,8 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
                             t->columns[item->sub - 1].name, kind, name);
     case DROP_POLICY:
         return arena_printf(d->a, "policy %s on table %s", policy_by_oid(t, item->sub)->name, name);
+    case DROP_RULE:
+        return arena_printf(d->a, "rule %s on %s %s", rule_by_oid(t, item->sub)->name, kind, name);
     case DROP_INDEX:
         return arena_printf(d->a, "index %s", index_name(t, item->sub));
     default:
@@ -128,7 +131,7 @@ static bool view_reads(const struct table_desc *view, uint32_t table, int16_t co
     return false;
 }
 
-/* Views and policies. */
+/* Views, policies and rules. */
 static status add_readers(struct drop *p, uint32_t table, int16_t column, size_t cause)
 {
     for (size_t i = 0; i < p->table_count; i++) {
@@ -139,6 +142,9 @@ static status add_readers(struct drop *p, uint32_t table, int16_t column, size_t
         for (size_t k = 0; k < t->policy_count; k++)
             if (policy_reads(&t->policies[k], table, column))
                 TRY_RETURN(add_item(p, DROP_POLICY, t->oid, t->policies[k].oid, false, cause));
+        for (size_t k = 0; k < t->rule_count; k++)
+            if (rule_reads(&t->rules[k], table, column))
+                TRY_RETURN(add_item(p, DROP_RULE, t->oid, t->rules[k].oid, false, cause));
     }
     return STATUS_OK;
 }
@@ -224,7 +230,8 @@ static struct drop_item user_in_table(const struct table_desc *t, const struct u
     static const enum drop_kind kinds[] = {
         [USE_WHOLE] = DROP_RELATION,  [USE_COLUMN] = DROP_COLUMN,
         [USE_DEFAULT] = DROP_DEFAULT, [USE_CONSTRAINT] = DROP_CONSTRAINT,
-        [USE_INDEX] = DROP_INDEX,     [USE_POLICY] = DROP_POLICY};
+        [USE_INDEX] = DROP_INDEX,     [USE_POLICY] = DROP_POLICY,
+        [USE_RULE] = DROP_RULE};
 
     if (u->part == USE_COLUMN && t->view_text != NULL)
         return (struct drop_item){DROP_RELATION, t->oid, 0};
@@ -580,9 +587,9 @@ static status tell(const struct drop *p, const struct drop_item *items, size_t c
  * so that what needs an object goes after what it needs was looked up. */
 static status carry_out(const struct drop *p)
 {
-    static const enum drop_kind order[] = {DROP_DOMAIN_CHECK, DROP_POLICY,  DROP_CONSTRAINT,
-                                           DROP_INDEX,        DROP_DEFAULT, DROP_COLUMN,
-                                           DROP_RELATION,     DROP_NAMED,   DROP_SCHEMA};
+    static const enum drop_kind order[] = {
+        DROP_DOMAIN_CHECK, DROP_POLICY, DROP_RULE,     DROP_CONSTRAINT, DROP_INDEX,
+        DROP_DEFAULT,      DROP_COLUMN, DROP_RELATION, DROP_NAMED,      DROP_SCHEMA};
 
     for (size_t k = 0; k < ARRAY_LEN(order); k++)
         for (size_t i = p->count; i-- > 0;)
@@ -827,6 +834,8 @@ status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_POLICY)
         return ddl_drop_policy(d, s);
+    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_RULE)
+        return ddl_drop_rule(d, s);
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION)
         return drop_functions(d, s);
     for (size_t i = 0; i < s->n_objects; i++) {

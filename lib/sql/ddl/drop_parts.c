@@ -6,6 +6,7 @@
 #include "sql/ddl/privileges.h"
 #include "sql/exec/table.h"
 #include "sql/ddl/policy.h"
+#include "sql/ddl/rule.h"
 
 static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
 {
@@ -197,6 +198,8 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
         return drop_index(d, item->oid, item->sub);
     case DROP_COLUMN:
         return drop_column(d, item->oid, item->sub);
+    case DROP_RULE:
+        return rule_remove(d, item->oid, item->sub);
     case DROP_POLICY:
         return policy_remove(d, item->oid, item->sub);
     case DROP_DEFAULT:

@@ -314,6 +314,7 @@ enum drop_kind {
     DROP_COLUMN,
     DROP_INDEX,
     DROP_POLICY,
+    DROP_RULE,
     DROP_DEFAULT,
     DROP_NAMED, /* a type, an extension ...: catalog/named.h */
     DROP_DOMAIN_CHECK

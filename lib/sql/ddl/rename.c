@@ -2,6 +2,7 @@
 #include "sql/ddl/view.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
+#include "sql/ddl/rule.h"
 
 /* ---- stored texts ---- */
 
@@ -274,6 +275,8 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
         return domain_rename_check(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_POLICY:
         return ddl_rename_policy(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_RULE:
+        return ddl_rename_rule(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         d->result->tag = "ALTER SCHEMA";
         return rename_schema(d, s);
