@@ -7,18 +7,16 @@
 
 #include "sql/access/access.h"
 #include "sql/bind/bind.h"
-#include "sql/catalog/catalog.h"
+#include "sql/catalog/internal.h"
 #include "sql/types/type.h"
 #include "tests/common/test.h"
 
 struct fixture {
-    struct heap       *heap;
-    struct arena      *arena;
-    struct sql_context context;
-};
-
-struct catalog_view {
-    int unused;
+    struct heap        *heap;
+    struct arena       *arena;
+    struct sql_context  context;
+    struct catalog      catalog; /* nothing is in it */
+    struct catalog_view view;
 };
 
 /* clang-format off */
@@ -228,14 +226,70 @@ uint32_t catalog_relation_oid(struct catalog_view *v, const char *schema, const 
     return t != NULL ? t->oid : 0;
 }
 
+/* Row types are found through these. */
+
+struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid)
+{
+    static struct object objects[ARRAY_LEN(tables)];
+
+    (void)v;
+    for (size_t i = 0; kind == OBJECT_TABLE && i < ARRAY_LEN(tables); i++) {
+        if (tables[i].oid != oid)
+            continue;
+        objects[i] = (struct object){.kind = kind, .oid = oid, .table = &tables[i]};
+        return &objects[i];
+    }
+    return NULL;
+}
+
+const struct table_desc *catalog_peek_table(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek(v, OBJECT_TABLE, oid);
+
+    return o != NULL ? o->table : NULL;
+}
+
+void view_pin_newest(struct catalog_view *v, struct object *o)
+{
+    (void)v, (void)o;
+}
+
+uint32_t view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
+                        const char *name)
+{
+    const struct table_desc *t = fixture_table(name);
+
+    (void)v;
+    return kind == OBJECT_TABLE && parent == OID_SCHEMA_PUBLIC && t != NULL ? t->oid : 0;
+}
+
+status catalog_search_path(struct catalog_view *v, struct arena *a, bool with_implicit,
+                           const struct schema_desc ***out, size_t *count)
+{
+    static const struct schema_desc  system = {.oid = OID_SCHEMA_PG_CATALOG, .name = "pg_catalog"};
+    static const struct schema_desc *path[] = {&system, &public_schema};
+
+    (void)v, (void)a;
+    *out = with_implicit ? path : path + 1;
+    *count = with_implicit ? 2 : 1;
+    return STATUS_OK;
+}
+
+status catalog_check_usage(struct catalog_view *v, const char *schema)
+{
+    (void)v, (void)schema;
+    return STATUS_OK;
+}
+
 static inline int fixture_setup(void **state)
 {
-    static struct catalog_view view; /* nothing is in it */
-    struct fixture            *f = calloc(1, sizeof *f);
+    struct fixture *f = calloc(1, sizeof *f);
 
     f->heap = heap_new();
+    f->catalog.heap = f->heap;
+    f->view.catalog = &f->catalog;
     f->arena = arena_new(f->heap, NULL);
-    f->context.catalog = &view;
+    f->context.catalog = &f->view;
     f->context.database = "postgres";
     f->context.user = f->context.session_user = "postgres";
     f->context.settings.standard_conforming_strings = true;

@@ -48,7 +48,7 @@ static void functions(void **state)
     (void)state;
     check(OID_REGPROC, "int4pl", "int4pl");
     check(OID_REGPROC, "pg_catalog.int4pl", "int4pl");
-    check(OID_REGPROC, "lower", "lower");
+    check(OID_REGPROC, "initcap", "initcap");
     check(OID_REGPROC, "abs", "! 42725 more than one function named \"abs\"");
     check(OID_REGPROC, "nope", "! 42883 function \"nope\" does not exist");
     check(OID_REGPROC, "1397", "pg_catalog.abs");
