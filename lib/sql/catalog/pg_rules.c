@@ -68,8 +68,6 @@ static status readable_row(struct rows *r, const struct table_desc *t, const str
     return row_end(r);
 }
 
-status scan_pg_rules(struct rows *r);
-
 status scan_pg_rules(struct rows *r)
 {
     const struct table_desc **list;

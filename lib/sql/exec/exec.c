@@ -13,10 +13,11 @@ static struct heap *heap_of(struct sql_context *c)
     return c->env != NULL ? env_heap(c->env) : heap_current();
 }
 
+/* A statement that runs after others is started by execution_with_companions(). */
 static status open_ops(struct execution *x)
 {
     TRY_RETURN(op_new(x, x->plan->root, &x->root));
-    return op_rewind(x->root);
+    return x->plan->query->companions_before > 0 ? STATUS_OK : op_rewind(x->root);
 }
 
 static status open_execution(struct sql_context *c, const struct plan *p, const datum *params,

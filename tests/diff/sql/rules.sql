@@ -1,0 +1,130 @@
+-- Rules: what they make of statements, how they are printed, and what depends on them.
+CREATE TABLE stock (id int PRIMARY KEY, name text DEFAULT 'none', amount int);
+CREATE TABLE journal (what text, id int, before int, after int DEFAULT -1);
+CREATE RULE on_insert AS ON INSERT TO stock DO ALSO INSERT INTO journal (what, id, after) VALUES ('insert ' || new.name, new.id, new.amount);
+CREATE RULE on_update AS ON UPDATE TO stock WHERE new.amount <> old.amount DO INSERT INTO journal VALUES ('update', old.id, old.amount, new.amount);
+CREATE RULE on_delete AS ON DELETE TO stock DO (INSERT INTO journal VALUES ('delete', old.id, old.amount, DEFAULT); UPDATE
+    journal j SET what = what || '!' WHERE j.id = old.id);
+INSERT INTO stock VALUES (1, 'a', 10);
+INSERT INTO stock (id, amount) VALUES (2, 20), (3, 30) RETURNING *;
+INSERT INTO stock SELECT g, 'g', g FROM generate_series(4, 6) g;
+UPDATE stock SET amount = greatest(amount, 10) RETURNING id, amount;
+UPDATE stock s SET amount = v.x FROM (VALUES (1, 7)) v (id, x) WHERE v.id = s.id;
+DELETE FROM stock WHERE id > 4 RETURNING id;
+SELECT * FROM journal ORDER BY 1, 2, 3, 4;
+PREPARE add (int, int) AS INSERT INTO stock VALUES ($1, 'p', $2);
+EXECUTE add (8, 80);
+EXECUTE add (8, 81);
+EXECUTE add (9, 90);
+SELECT * FROM journal WHERE id > 6 ORDER BY 2;
+SELECT tablename, rulename, definition FROM pg_rules WHERE schemaname = 'public' ORDER BY 1, 2;
+SELECT rulename, ev_type, ev_enabled, is_instead, pg_get_ruledef(oid, true) FROM pg_rewrite WHERE ev_class = 'stock'::regclass ORDER BY 1;
+SELECT relhasrules FROM pg_class WHERE oid = 'stock'::regclass;
+
+BEGIN;
+DECLARE c CURSOR FOR SELECT * FROM stock WHERE id = 9 FOR UPDATE;
+FETCH c;
+UPDATE stock SET amount = 91 WHERE CURRENT OF c;
+SELECT * FROM journal WHERE id = 9 ORDER BY 1;
+ROLLBACK;
+
+-- What cannot be
+INSERT INTO stock VALUES (1, 'a', 1) ON CONFLICT DO NOTHING;
+MERGE INTO stock USING journal ON false WHEN MATCHED THEN DELETE;
+WITH d AS (DELETE FROM stock RETURNING *) SELECT * FROM d;
+CREATE RULE on_insert AS ON INSERT TO stock DO INSTEAD NOTHING;
+CREATE RULE bad AS ON INSERT TO stock DO INSERT INTO journal (id) VALUES (old.id);
+CREATE RULE bad AS ON DELETE TO stock DO INSERT INTO journal (id) VALUES (new.id);
+CREATE RULE bad AS ON DELETE TO stock DO INSERT INTO journal (id) VALUES (amount);
+CREATE RULE bad AS ON DELETE TO stock DO DELETE FROM journal RETURNING id, what, id;
+CREATE RULE bad AS ON DELETE TO stock DO INSTEAD DELETE FROM journal RETURNING id;
+CREATE RULE bad AS ON DELETE TO stock WHERE old.id > 0 DO NOTIFY stock;
+CREATE RULE circle AS ON INSERT TO journal DO INSERT INTO stock (id) VALUES (new.id + 100);
+INSERT INTO stock VALUES (20, 'a', 1);
+DROP RULE circle ON journal;
+DROP RULE circle ON journal;
+DROP RULE IF EXISTS circle ON journal;
+
+-- Names change, and dependencies hold
+ALTER TABLE journal RENAME COLUMN after TO later;
+ALTER TABLE stock RENAME COLUMN amount TO pieces;
+ALTER TABLE journal ADD COLUMN after int DEFAULT 5;
+ALTER TABLE journal RENAME TO diary;
+ALTER RULE on_insert ON stock RENAME TO added;
+COMMENT ON RULE added ON stock IS 'keeps the diary';
+SELECT obj_description(oid, 'pg_rewrite'), pg_get_ruledef(oid) FROM pg_rewrite WHERE ev_class = 'stock'::regclass ORDER BY rulename;
+TRUNCATE diary;
+INSERT INTO stock VALUES (21, 'r', 1);
+DELETE FROM stock WHERE id = 21;
+ALTER TABLE stock DISABLE RULE added;
+INSERT INTO stock VALUES (22, 'r', 1);
+ALTER TABLE stock ENABLE RULE added;
+SELECT * FROM diary ORDER BY 1, 2;
+ALTER TABLE diary DROP COLUMN later;
+ALTER TABLE diary ALTER COLUMN id TYPE bigint;
+DROP TABLE diary;
+DROP TABLE diary CASCADE;
+SELECT count(*) FROM pg_rules WHERE schemaname = 'public';
+
+-- INSTEAD, with and without conditions
+CREATE TABLE large (id int, name text, pieces int);
+CREATE RULE route AS ON INSERT TO stock WHERE new.pieces > 100 DO INSTEAD INSERT INTO large VALUES (new.*);
+CREATE RULE keep AS ON DELETE TO stock DO INSTEAD NOTHING;
+CREATE RULE freeze_first AS ON UPDATE TO stock WHERE old.id = 1 DO INSTEAD NOTHING;
+INSERT INTO stock VALUES (30, 'x', 500), (31, 'y', 5), (32, 'z', NULL);
+INSERT INTO stock VALUES (33, 'x', 501);
+INSERT INTO stock VALUES (34, 'x', 501) RETURNING id;
+DELETE FROM stock;
+DELETE FROM stock RETURNING id;
+UPDATE stock SET name = 'changed' WHERE id < 3;
+SELECT * FROM stock ORDER BY id;
+SELECT * FROM large ORDER BY id;
+
+-- Views
+CREATE TABLE part (id int PRIMARY KEY, grams int);
+CREATE VIEW weights AS SELECT DISTINCT id, grams / 1000.0 AS kilos FROM part;
+CREATE RULE i AS ON INSERT TO weights DO INSTEAD INSERT INTO part VALUES (new.id, new.kilos * 1000) RETURNING id, grams / 1000.0;
+CREATE RULE u AS ON UPDATE TO weights DO INSTEAD UPDATE part SET grams = new.kilos * 1000 WHERE id = old.id RETURNING part.id, grams / 1000.0;
+CREATE RULE d AS ON DELETE TO weights DO INSTEAD DELETE FROM part WHERE id = old.id;
+CREATE VIEW light AS SELECT * FROM weights WHERE kilos < 2;
+INSERT INTO weights VALUES (1, 1.5), (2, 2.5) RETURNING kilos, id + 1, weights;
+INSERT INTO light VALUES (3, 0.5);
+UPDATE weights SET kilos = kilos * 2 WHERE id = 1 RETURNING *;
+WITH u AS (UPDATE weights SET kilos = kilos + 1 WHERE id = 2 RETURNING *) SELECT * FROM u;
+DELETE FROM light;
+CREATE OR REPLACE VIEW weights AS SELECT DISTINCT id, grams / 1000.0 AS kilos FROM part WHERE id > 0;
+DELETE FROM weights WHERE id = 2;
+SELECT * FROM part ORDER BY id;
+CREATE VIEW parts AS SELECT * FROM part;
+CREATE RULE also AS ON INSERT TO parts DO INSERT INTO large (id) VALUES (new.id);
+INSERT INTO parts VALUES (7, 70) RETURNING *;
+SELECT count(*) FROM large WHERE id = 7;
+SELECT definition FROM pg_rules WHERE tablename = 'weights' ORDER BY rulename;
+
+-- The actions have the privileges of the relation's owner, and the statement keeps its own.
+CREATE ROLE rules_clerk;
+CREATE TABLE secret (id int, name text);
+CREATE TABLE open (id int, name text);
+INSERT INTO open VALUES (1, 'mine'), (2, 'other');
+CREATE RULE copy AS ON DELETE TO open DO INSERT INTO secret VALUES (old.id, old.name);
+CREATE RULE divert AS ON INSERT TO open DO INSTEAD INSERT INTO secret VALUES (new.id, new.name);
+ALTER TABLE open ENABLE ROW LEVEL SECURITY;
+CREATE POLICY mine ON open USING (name = 'mine');
+GRANT DELETE ON open TO rules_clerk;
+SET ROLE rules_clerk;
+INSERT INTO open VALUES (3, 'new');
+DELETE FROM open WHERE id = 1;
+DELETE FROM open WHERE EXISTS (SELECT FROM secret);
+DELETE FROM open;
+CREATE RULE steal AS ON UPDATE TO open DO INSTEAD NOTHING;
+DROP RULE copy ON open;
+RESET ROLE;
+GRANT INSERT ON open TO rules_clerk;
+SET ROLE rules_clerk;
+INSERT INTO open VALUES (3, 'new');
+INSERT INTO open SELECT * FROM secret;
+INSERT INTO open VALUES (4, (SELECT min(name) FROM secret));
+RESET ROLE;
+SELECT * FROM secret ORDER BY id;
+DROP TABLE open;
+DROP ROLE rules_clerk;
