@@ -8,6 +8,7 @@
 #include "tests/common/test.h"
 
 enum { CORPUS_MAX = 40 };
+enum { OID_TSVECTOR = 3614, OID_TSQUERY, OID_CITEXT = 2000004000, OID_HSTORE = 2000007000 };
 enum { OID_MONEY = 790, OID_NUMRANGE = 3906, OID_INT4MULTIRANGE = 4451 };
 
 /* In PostgreSQL's order; "=" in front: equal to the one before. */
@@ -68,6 +69,10 @@ static const struct corpus {
     {OID_VARBIT,
      {"", "0", "00", "00000000", "=x00", "000000000", "000000001", "01", "1", "10", "11111111",
       "111111110"}},
+    {OID_TSVECTOR, {"", "a", "b", "ab", "a:2", "a:1A", "a:1", "=a:1,1", "a b"}},
+    {OID_TSQUERY, {"", "a", "=a:*B", "!a", "a <2> b", "a <-> b", "a | b", "a & b"}},
+    {OID_CITEXT, {"", "a", "=A", "B", "ä", "=Ä"}},
+    {OID_HSTORE, {"", "a=>NULL", "a=>1", "=a=>1,a=>2", "a=>1,b=>1"}},
     {OID_MONEY, {"-92233720368547758.08", "(1)", "=-$1.00", "0", "0.005", "=0.01", "1,000"}},
     {OID_PG_LSN, {"0/0", "0/FFFFFFFF", "1/0", "80000000/0", "FFFFFFFF/FFFFFFFF"}},
     {OID_NUMRANGE,

@@ -34,7 +34,6 @@ const struct method_def *index_method_def(enum index_method method)
 /* ---- facts ---- */
 
 #define AM(oid, name, handler, type)
-#define COLLATION(oid, name, collate, provider)
 
 static const struct index_class classes[] = {
 #define OPFAMILY(oid, am, name)

@@ -244,13 +244,11 @@ status scan_pg_am(struct rows *r)
 #define OPFAMILY(oid, am, name)
 #define OPCLASS(oid, am, name, family, type, is_default)
 #define AMOP(oid, family, left, right, strategy, op, am)
-#define COLLATION(oid, name, collate, provider)
 #include "sql/catalog/rows.def"
 #undef AM
 #undef OPFAMILY
 #undef OPCLASS
 #undef AMOP
-#undef COLLATION
     return STATUS_OK;
 }
 
@@ -262,7 +260,6 @@ static const struct {
 #define OPFAMILY(oid_, am_, name_) {.oid = (oid_), .am = (am_), .name = #name_},
 #define OPCLASS(oid, am, name, family, type, is_default)
 #define AMOP(oid, family, left, right, strategy, op, am)
-#define COLLATION(oid, name, collate, provider)
 #include "sql/catalog/rows.def"
 #undef OPFAMILY
 #undef OPCLASS
@@ -294,7 +291,6 @@ static const struct amop amops[] = {
      .am = (am_)},
 #include "sql/catalog/rows.def"
 #undef AMOP
-#undef COLLATION
 };
 
 status scan_pg_opfamily(struct rows *r)

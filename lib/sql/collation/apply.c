@@ -476,16 +476,20 @@ static bool is_ordered_by(const struct query *q, int target)
     return found;
 }
 
-static void wrap_operands(struct collating *g, struct set_op *op, struct query *q, size_t column,
-                          struct rule r)
+static void wrap_operands(struct collating *g, struct set_op *op, size_t column, struct rule r)
 {
-    if (op == NULL) {
-        return_instead(g, q, column, wrap(g, r, q->targets[column].expr));
+    struct query *operands[2];
+
+    if (op == NULL)
         return;
-    }
     op->types[column] = r.is_array ? OID_COLLATED_ARRAY : OID_COLLATED;
-    wrap_operands(g, op->left_op, op->left_query, column, r);
-    wrap_operands(g, op->right_op, op->right_query, column, r);
+    operands[0] = op->left_op == NULL ? op->left_query : NULL;
+    operands[1] = op->right_op == NULL ? op->right_query : NULL;
+    for (size_t i = 0; i < ARRAY_LEN(operands); i++)
+        if (operands[i] != NULL)
+            return_instead(g, operands[i], column, wrap(g, r, operands[i]->targets[column].expr));
+    wrap_operands(g, op->left_op, column, r);
+    wrap_operands(g, op->right_op, column, r);
 }
 
 /* UNION and its kin work on wrapped values, and the query's target takes the text out again. */
@@ -493,7 +497,7 @@ static void combine_by_rule(struct collating *g, struct query *q, size_t column,
 {
     struct expr *target = q->targets[column].expr, *combined = expr_copy(g->a, target);
 
-    wrap_operands(g, q->set_op, NULL, column, r);
+    wrap_operands(g, q->set_op, column, r);
     combined->type = q->tables[0]->column_types[column] = q->set_op->types[column];
     combined->typmod = q->tables[0]->column_typmods[column] = -1;
     combined->collation = q->tables[0]->column_collations[column] = 0;

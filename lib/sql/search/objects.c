@@ -242,14 +242,14 @@ status regsearch_input(struct sql_context *c, struct arena *a, const struct type
 static status find_visible(struct sql_context *c, struct arena *a, enum object_kind kind,
                            uint32_t oid, const struct named_desc **n, bool *is_visible)
 {
-    const struct named_desc *first;
+    const struct named_desc *first = NULL;
     status                   st = ts_object_by_oid(c, a, kind, oid, n);
 
     if (!st_ok(st))
         *n = NULL;
     else
         st = ts_object_by_name(c, a, kind, NULL, (*n)->name, &first);
-    *is_visible = st_ok(st) && first->oid == oid;
+    *is_visible = first != NULL && first->oid == oid;
     if (status_code(st) != ST_UNDEFINED_OBJECT)
         return st;
     st_clear(st);
