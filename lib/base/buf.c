@@ -101,7 +101,7 @@ static void *nowhere(struct buf *b, size_t size)
     return scrap;
 }
 
-void *buf_reserve(struct buf *b, size_t size)
+static NOINLINE void *reserve_slowly(struct buf *b, size_t size)
 {
     if (UNLIKELY(b->size > PIECES_FROM) && (b->is_lossy || b->size % MEM_PIECE + size >= MEM_PIECE))
         mem_account_pause(b->account); /* a large value that is written in small pieces */
@@ -110,6 +110,14 @@ void *buf_reserve(struct buf *b, size_t size)
     if (b->capacity - b->size < size && !grow(b, size))
         return nowhere(b, size);
     return b->data + b->size;
+}
+
+/* Small enough for the linker to put it into its callers. */
+void *buf_reserve(struct buf *b, size_t size)
+{
+    if (LIKELY(b->capacity - b->size >= size && b->size <= PIECES_FROM && !b->is_lossy))
+        return b->data + b->size;
+    return reserve_slowly(b, size);
 }
 
 bool buf_try_reserve(struct buf *b, size_t size)

@@ -68,7 +68,7 @@ static void grow(struct cache *c)
     struct cached **old = c->buckets;
     size_t          old_count = c->bucket_count;
 
-    if (c->count < c->bucket_count)
+    if (c->count < c->bucket_count / 4) /* each link of a chain is a miss of the CPU's cache */
         return;
     c->bucket_count *= 2;
     c->buckets = buckets_new(c->heap, c->bucket_count);
