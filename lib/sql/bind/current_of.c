@@ -88,14 +88,18 @@ const struct cursor_key *query_add_cursor_keys(struct query *q, size_t *count)
 /* ---- the condition ---- */
 
 /* Arguments: the cursor, the table, the part of its key. */
+static status find_key(struct fn_call *call, const datum *args, const datum **key)
+{
+    return call->context->facts->cursor_key(call->context, args[0].s, (uint32_t)args[1].i, key);
+}
+
 static status current_part(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
                            bool *null)
 {
-    const datum *key;
+    const datum *key = NULL;
 
     (void)nulls, (void)null;
-    TRY_RETURN(
-        call->context->facts->cursor_key(call->context, args[0].s, (uint32_t)args[1].i, &key));
+    TRY_RETURN(find_key(call, args, &key));
     *out = datum_copy(call->arena, type_by_oid(call->result_type), key[args[2].i]);
     return STATUS_OK;
 }
@@ -108,7 +112,7 @@ static status is_on_row(struct fn_call *call, const datum *args, const bool *nul
 
     (void)nulls, (void)null;
     out->b = true;
-    return call->context->facts->cursor_key(call->context, args[0].s, (uint32_t)args[1].i, &key);
+    return find_key(call, args, &key);
 }
 
 static status is_same_row(struct fn_call *call, const datum *args, const bool *nulls, datum *out,

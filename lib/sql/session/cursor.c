@@ -112,8 +112,8 @@ static status check_options(int options, const struct query *q)
                           "DECLARE CURSOR must not contain data-modifying statements in WITH");
     if (with_locks == NULL)
         return STATUS_OK;
-    return status_new(options & (CURSOR_HOLD | CURSOR_SCROLL) ? ST_FEATURE_NOT_SUPPORTED
-                                                              : ST_INVALID_CURSOR_DEFINITION,
+    return status_new((options & (CURSOR_HOLD | CURSOR_SCROLL)) != 0 ? ST_FEATURE_NOT_SUPPORTED
+                                                                     : ST_INVALID_CURSOR_DEFINITION,
                       "DECLARE %s ... FOR UPDATE/SHARE is not supported", with_locks);
 }
 
