@@ -79,3 +79,18 @@ teardown() {
     linera-cluster start --dir "$LINERA_CLUSTER" >/dev/null 3>&-
     [ "$(on 3 'select array_agg(s order by s) from s' 30s)" = '{first,second,v5,v4,v3,v2,v1,beyond}' ]
 }
+
+@test "a type and its new users on other nodes wait for each other" {
+    three_nodes
+    on 1 "create type kind as enum ('a'); create domain amount as int; create table s (n amount)"
+    connect a 2
+    connect b 3
+    say a 'begin; create table user_of (k kind)'
+    send b 'drop type kind'
+    say a commit
+    expect b 2BP01
+    say a 'begin; insert into s values (-1)'
+    send b 'alter domain amount add check (value > 0)'
+    say a commit
+    expect b 23514
+}

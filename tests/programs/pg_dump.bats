@@ -189,3 +189,25 @@ restore_everything() { # FILE
     everything >again.sql
     diff theirs.sql again.sql
 }
+
+@test "the types that users define, and their values, survive a dump" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    psql -X -q -v ON_ERROR_STOP=1 -c 'create database typed' -c '\c typed' -f - <<'SQL'
+create type mood as enum ('sad', 'happy');
+alter type mood add value 'ok' before 'happy';
+create domain positive as int not null default 1 constraint above_zero check (value > 0);
+create type visit as (m mood, times positive);
+create type span as range (subtype = positive, multirange_type_name = spans);
+create table visits of visit (primary key (m));
+create table diary (id positive primary key, m mood default 'ok', v visit[], during spans, last visits);
+create view glad as select (v[1]).times from diary where m > 'sad';
+comment on column visit.times is 'how often';
+revoke usage on type mood from public;
+insert into diary (v[1], during, last) values ('(ok,2)', '{[1,3)}', '(sad,1)');
+SQL
+    dump typed >"$BATS_TEST_TMPDIR/first"
+    restore_plain again "$BATS_TEST_TMPDIR/first"
+    dump again | diff "$BATS_TEST_TMPDIR/first" -
+    [ "$(psql -X -At -d again -c "select d, times, col_description('visit'::regclass, 2) from diary d, glad")" = \
+        '(1,ok,"{""(ok,2)""}","{[1,3)}","(sad,1)")|2|how often' ]
+}
