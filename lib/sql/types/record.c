@@ -51,18 +51,31 @@ status record_build(struct arena *a, const uint32_t *types, const datum *values,
                 out);
 }
 
+/* The record's type and the names. CREATE TABLE AS of the first release stored records without
+ * them: there the type of the first field follows the count. */
+static bool take_head(slice *packed, uint32_t *type, slice *names)
+{
+    uint32_t first = packed->size >= 4 ? get_u32le(packed->data) : 0;
+
+    if (first != OID_RECORD && !type_oid_is_user(first))
+        return true;
+    *type = first;
+    *packed = slice_from(*packed, 4);
+    return take_sized(packed, names);
+}
+
 status record_open(slice packed, struct record_view *out)
 {
     uint64_t count;
-    slice    type, names;
+    uint32_t type = OID_RECORD;
+    slice    names = SLICE_EMPTY;
 
     /* A field takes five bytes at least, so a damaged count is found here. */
-    if (!take_varint(&packed, &count) || !take_bytes(&packed, 4, &type) ||
-        !take_sized(&packed, &names) || count > packed.size / 5 ||
-        (names.size > 0 && names.data[names.size - 1] != '\0'))
+    if (!take_varint(&packed, &count) || !take_head(&packed, &type, &names) ||
+        count > packed.size / 5 || (names.size > 0 && names.data[names.size - 1] != '\0'))
         return status_new(ST_CORRUPT, "a stored record is damaged");
-    *out = (struct record_view){
-        .count = (size_t)count, .rest = packed, .type = get_u32le(type.data), .names = names};
+    *out =
+        (struct record_view){.count = (size_t)count, .rest = packed, .type = type, .names = names};
     return STATUS_OK;
 }
 
