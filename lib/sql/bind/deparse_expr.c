@@ -1,5 +1,6 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
+#include "sql/bind/stored_form.h"
 #include "sql/catalog/types.h"
 #include "sql/collation/collation.h"
 #include "sql/types/regtypes.h"
@@ -837,6 +838,8 @@ status deparse_expr(struct sql_context *c, struct arena *a, const struct expr *e
 {
     struct deparse d = deparse_alone(c, a, form, out);
 
+    if (form == DEPARSE_STORED)
+        TRY_RETURN(stored_form_admit_expr(c, e));
     d.table = table;
     deparse_put_shown(&d, e, false);
     return d.st;

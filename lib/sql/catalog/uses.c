@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/version.h"
+#include "sql/catalog/first_release.h"
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
@@ -167,29 +168,6 @@ static status confirm_type(const struct catalog_view *v, uint32_t type)
                       "could not serialize access due to a concurrent drop of type %u", type);
 }
 
-/* Whether the first release knows the type by its name at most, and cannot read such values. */
-static bool is_new_type(uint32_t oid)
-{
-    static const char *const names[] = {"json",    "jsonb",    "jsonpath",    "money",
-                                        "macaddr", "macaddr8", "tsvector",    "tsquery",
-                                        "pg_lsn",  "xid8",     "pg_snapshot", "txid_snapshot"};
-    const struct type       *t = type_by_oid(oid);
-
-    if (t != NULL && t->element_oid != 0)
-        t = type_by_oid(t->element_oid);
-    for (size_t i = 0; t != NULL && i < ARRAY_LEN(names); i++)
-        if (strcmp(t->name, names[i]) == 0)
-            return true;
-    return t != NULL && strchr("GIRV", t->category) != NULL; /* figures, addresses, ranges, bits */
-}
-
-static status admit_type(const struct catalog_view *v, uint32_t type)
-{
-    if (is_new_type(type))
-        TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
-    return confirm_type(v, type);
-}
-
 status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *t)
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
@@ -198,16 +176,8 @@ status view_hold_used_by_table(struct catalog_view *v, const struct table_desc *
     for (size_t i = 0; i < t->column_count; i++)
         if (before == NULL || i >= before->column_count ||
             before->columns[i].type != t->columns[i].type)
-            TRY_RETURN(admit_type(v, t->columns[i].type));
-    /* The first release took columns of such types, but cannot make their keys. */
-    for (size_t i = 0; before != NULL && i < t->index_count; i++) {
-        const struct index_desc *x = &t->indexes[i];
-
-        for (size_t k = 0; k < x->part_count; k++)
-            if (is_new_type(x->parts[k].type) &&
-                table_index_position(before, x->oid) == before->index_count)
-                TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
-    }
+            TRY_RETURN(confirm_type(v, t->columns[i].type));
+    TRY_RETURN(first_release_admit_table(v, t));
     return hold_new(v, table_uses(v, a, t),
                     before != NULL ? table_uses(v, a, before) : (struct uses){0});
 }

@@ -3,7 +3,6 @@
 #include "sql/access/securable.h"
 #include "sql/collation/collation.h"
 #include "sql/ddl/named.h"
-#include "sql/types/ops.h"
 
 /* ---- types ---- */
 
@@ -48,8 +47,6 @@ status column_type(const struct ddl *d, const PgQuery__TypeName *name, uint32_t 
                       status_new(ST_INVALID_TABLE_DEFINITION, "column cannot have pseudo-type %s",
                                  type_format(d->a, *type, -1)),
                       name->location);
-    if (type_by_oid(acl_type_of(*type))->input == none_input)
-        return ddl_at(d, ddl_unsupported("type %s is not supported", t->sql_name), name->location);
     return ddl_check(d, ACL_ON_TYPE, *type, ACL_USAGE);
 }
 

@@ -6,6 +6,7 @@
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
+#include "sql/ddl/view_upgrade.h"
 
 static bool selects_into(const PgQuery__Node *node)
 {
@@ -223,6 +224,8 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
         st = run(&d, node);
     if (st_ok(st))
         st = row_types_follow(&d, mark);
+    if (st_ok(st))
+        st = views_suit_first_release(&d, mark);
     if (status_code(st) == ST_READ_ONLY_TRANSACTION && out->tag != NULL) {
         st_clear(st);
         st = status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",

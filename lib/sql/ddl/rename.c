@@ -46,6 +46,17 @@ static status number_texts(const struct ddl *d, struct table_desc *t, bool *chan
     return STATUS_OK;
 }
 
+/* The first release can leave a view that does not bind. That must not stop every rename. */
+static status settle_view(const struct ddl *d, const struct table_desc *view)
+{
+    status st = view_keep_names(d, view);
+
+    if (st_ok(st) || strncmp(status_sqlstate(st), "42", 2) != 0)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static status settle_each_text(const struct ddl *d)
 {
     const struct table_desc **tables, *before;
@@ -57,7 +68,7 @@ static status settle_each_text(const struct ddl *d)
         bool               changed = false;
 
         if (t->kind == RELATION_VIEW && t->oid >= OID_FIRST_USER)
-            TRY_RETURN(view_keep_names(d, t));
+            TRY_RETURN(settle_view(d, t));
         if (t->kind == RELATION_TABLE && t->virtual_table == NULL)
             TRY_RETURN(number_texts(d, t, &changed));
         if (!changed)

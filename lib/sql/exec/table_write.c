@@ -5,6 +5,7 @@
 #include "env/env.h"
 #include "kv/keys.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/first_release.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/table_internal.h"
@@ -118,6 +119,21 @@ static void begin_row(struct table *t)
     arena_reset(t->scratch);
 }
 
+/* The first release has columns of types whose values it cannot read. */
+static status admit_values(const struct table *t, const struct table_row *row)
+{
+    const struct table_layout *l = t->layout;
+
+    if (!first_release_may_run(t->c->catalog))
+        return STATUS_OK;
+    for (size_t i = 0; i < l->column_count; i++)
+        if (!row->nulls[i] && !l->desc->columns[i].dropped &&
+            !first_release_reads_value(l->types[i], row->values[i]))
+            return first_release_refuse(t->c->catalog, GATE_TYPES, "values of type",
+                                        l->types[i]->sql_name);
+    return STATUS_OK;
+}
+
 static status write_primary(struct table *t, struct table_row *row, struct arena *a, bool *exists,
                             struct txn_existing *existing)
 {
@@ -201,6 +217,7 @@ status table_insert(struct table *t, struct table_row *row)
     struct txn_existing existing;
     bool                exists;
 
+    TRY_RETURN(admit_values(t, row));
     begin_row(t);
     assign_key(t, t->scratch, row);
     buf_reset(&t->value);
@@ -354,6 +371,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
 {
     const struct table_layout *l = t->layout;
 
+    TRY_RETURN(admit_values(t, row));
     begin_row(t);
     if (l->desc->has_row_id)
         row->key = old->key;

@@ -1,0 +1,289 @@
+#include "sql/bind/stored_form.h"
+
+#include "sql/bind/bind_internal.h"
+#include "sql/bind/grouping_sets.h"
+#include "sql/bind/window.h"
+#include "sql/catalog/first_release.h"
+
+/* The first thing found that the first release lacks. */
+struct novelty {
+    const char         *kind, *name;
+    const struct query *level; /* whose clauses are being searched; NULL: none */
+};
+
+/* Returns false, which ends a walk. */
+static bool found(struct novelty *n, const char *kind, const char *name)
+{
+    n->kind = kind;
+    n->name = name;
+    return false;
+}
+
+static bool is_old_query(struct query *q, struct table_ref *t, void *novelty);
+
+/* ---- expressions ---- */
+
+static bool is_old_operator(const struct operator_def *op, struct novelty *n)
+{
+    return first_release_has_function(op->fn->oid) || found(n, "such operator", op->name);
+}
+
+static bool are_old_operators(const struct operator_def *const *ops, size_t count,
+                              struct novelty *n)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!is_old_operator(ops[i], n))
+            return false;
+    return true;
+}
+
+static bool is_old_function(const struct function *f, struct novelty *n)
+{
+    return first_release_has_function(f->oid) || found(n, "such function", f->name);
+}
+
+/* Sorting, grouping and DISTINCT name no operator, but need those of the type. */
+static bool has_old_order(uint32_t type, struct novelty *n)
+{
+    const struct operator_def *op = operator_for_order(type, '=');
+
+    return op == NULL || first_release_has_function(op->fn->oid) ||
+           found(n, "order of type", type_by_oid(type)->sql_name);
+}
+
+static bool have_old_order(struct expr *const *list, size_t count, struct novelty *n)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!has_old_order(list[i]->type, n))
+            return false;
+    return true;
+}
+
+static bool is_old_cast(const struct expr *e, struct novelty *n)
+{
+    uint32_t from = e->cast.arg->type;
+
+    if (e->cast.element_cast != NULL && e->cast.element_cast->fn != NULL)
+        return is_old_function(e->cast.element_cast->fn, n);
+    return from == e->type ||
+           (first_release_has_casts(e->type) &&
+            (first_release_has_casts(from) || e->cast.method == CAST_BY_IO)) ||
+           found(n, "such cast to", type_by_oid(e->type)->sql_name);
+}
+
+static bool is_old_call(const struct expr *e, struct novelty *n)
+{
+    for (size_t i = 0; e->kind == EXPR_SET_CALL && i < e->call.arg_count; i++)
+        if (expr_contains(e->call.args[i], EXPR_SET_CALL))
+            return found(n, "nested sets in", e->call.fn->name);
+    return e->call.op != NULL ? is_old_operator(e->call.op, n) : is_old_function(e->call.fn, n);
+}
+
+static bool is_old_aggregate(const struct expr *e, struct novelty *n)
+{
+    const char *name = e->aggregate.fn->name;
+
+    if (e->aggregate.levels_up > 0)
+        return found(n, "columns of an outer query in", name);
+    for (size_t i = 0; i < aggregate_direct_count(e); i++)
+        if (expr_has_columns(e->aggregate.args[i], 0))
+            return found(n, "columns in the direct arguments of", name);
+    for (size_t i = 0; i < e->aggregate.order_count; i++)
+        if (!has_old_order(e->aggregate.args[e->aggregate.order[i].target]->type, n))
+            return false;
+    return is_old_function(e->aggregate.fn, n) &&
+           (!e->aggregate.distinct || have_old_order(e->aggregate.args, e->aggregate.arg_count, n));
+}
+
+/* The three functions that number rows ignore a frame. */
+static bool is_old_window(const struct expr *e, struct novelty *n)
+{
+    if (e->window.def->name != NULL || e->window.def->base != NULL)
+        return found(n, "clause", "WINDOW");
+    if (e->window.fn->oid < FN_ROW_NUMBER || e->window.fn->oid > FN_DENSE_RANK)
+        return found(n, "window function", e->window.fn->name);
+    return have_old_order(e->window.keys, e->window.key_count, n);
+}
+
+static bool is_old_subscript(const struct expr *e, struct novelty *n)
+{
+    const struct type *t = type_by_oid(e->subscript.array->type);
+
+    return (e->subscript.count == 1 && (t->element_oid != 0 || t->oid == OID_NAME)) ||
+           found(n, "such subscripts of", t->sql_name);
+}
+
+/* Only a function that returns a set has fields, also as a column of subqueries in FROM. */
+static bool is_old_field(const struct expr *e, struct novelty *n)
+{
+    const struct expr  *record = e->field.record;
+    const struct query *q = n->level;
+
+    while (q != NULL && record->kind == EXPR_COLUMN && record->column.levels_up == 0 &&
+           record->column.column > 0) {
+        q = q->tables[record->column.table]->query;
+        if (q != NULL)
+            record = q->targets[record->column.column - 1].expr;
+    }
+    return record->kind == EXPR_SET_CALL || found(n, "such field", e->field.name);
+}
+
+static bool is_old_kind(struct expr *e, struct novelty *n)
+{
+    switch (e->kind) {
+    case EXPR_CONST:
+        return e->constant.is_null ||
+               first_release_reads_text(type_by_oid(e->type), e->constant.value) ||
+               found(n, "such values of type", type_by_oid(e->type)->sql_name);
+    case EXPR_CALL:
+    case EXPR_SET_CALL:
+        return is_old_call(e, n);
+    case EXPR_CAST:
+        return is_old_cast(e, n);
+    case EXPR_MINMAX:
+        return has_old_order(e->type, n);
+    case EXPR_NULLIF:
+    case EXPR_DISTINCT:
+    case EXPR_ARRAY_OP:
+        return is_old_operator(e->binary.op, n);
+    case EXPR_ROW_COMPARE:
+        return are_old_operators(e->row_compare.ops, e->row_compare.count, n);
+    case EXPR_SUBSCRIPT:
+        return is_old_subscript(e, n);
+    case EXPR_FIELD:
+        return is_old_field(e, n);
+    case EXPR_WINDOW:
+        return is_old_window(e, n);
+    case EXPR_AGGREGATE:
+        return is_old_aggregate(e, n);
+    case EXPR_SUBQUERY:
+        return are_old_operators(e->subquery.ops, e->subquery.left_count, n) &&
+               is_old_query(e->subquery.query, NULL, n);
+    default:
+        return true;
+    }
+}
+
+static bool is_old_expr(struct expr **at, void *novelty)
+{
+    struct expr *e = *at;
+    /* A whole row is printed as one of type record. */
+    bool         is_row = e->kind == EXPR_COLUMN && type_is_record(e->type);
+
+    if (!is_row && !first_release_has_type(e->type, e->typmod))
+        return found(novelty, "type", type_by_oid(e->type)->sql_name);
+    if (!first_release_has_collation(e->collation))
+        return found(novelty, "such", "collation");
+    return is_old_kind(e, novelty) && expr_walk_children(e, is_old_expr, novelty);
+}
+
+/* ---- queries ---- */
+
+static bool is_old_clause(struct expr **at, int levels, void *novelty)
+{
+    (void)levels;
+    return is_old_expr(at, novelty);
+}
+
+static bool is_old_table(const struct table_ref *t, struct novelty *n)
+{
+    if (t->kind == TABLE_REF_RELATION && t->function != NULL)
+        return found(n, "clause", "TABLESAMPLE");
+    if (t->kind != TABLE_REF_FUNCTION)
+        return true;
+    return (!t->several_functions && t->function_items[0].defined == NULL &&
+            !t->function_items[0].unpacks) ||
+           found(n, "clause", "ROWS FROM, and no lists of column definitions");
+}
+
+static bool is_old_cte(const struct cte *c, struct novelty *n)
+{
+    if (c->search_cycle != NULL)
+        return found(n, "clause", "SEARCH or CYCLE");
+    return c->recursive == NULL || c->recursive->set_op == NULL ||
+           found(n, "set operation as the recursive term of", c->name);
+}
+
+static bool is_old_set_op(const struct set_op *op, struct novelty *n)
+{
+    if (op == NULL)
+        return true;
+    for (size_t i = 0; i < op->column_count && !(op->kind == SET_OP_UNION && op->all); i++)
+        if (!has_old_order(op->types[i], n))
+            return false;
+    return is_old_set_op(op->left_op, n) && is_old_set_op(op->right_op, n);
+}
+
+static bool has_old_keys(const struct query *q, struct novelty *n)
+{
+    bool is_old = true;
+
+    for (size_t i = 0; is_old && i < q->sort_count; i++)
+        is_old = has_old_order(q->targets[q->sort[i].target].expr->type, n);
+    for (size_t i = 0; is_old && i < q->group_written_count; i++)
+        is_old = has_old_order(q->targets[q->group[i]].expr->type, n);
+    for (size_t i = 0; is_old && i < q->distinct_on_count; i++)
+        is_old = has_old_order(q->targets[q->distinct_on[i]].expr->type, n);
+    for (size_t i = 0; is_old && q->distinct && i < q->target_count; i++)
+        is_old = has_old_order(q->targets[i].expr->type, n);
+    return is_old && is_old_set_op(q->set_op, n);
+}
+
+/* Such a query ends a node of the first release. */
+static bool converts_bare_set_op(const struct query *q)
+{
+    const struct query *inner = q->is_conversion ? q->tables[0]->query : NULL;
+
+    return inner != NULL && inner->set_op != NULL && inner->sort_count == 0 &&
+           inner->limit == NULL && inner->offset == NULL && inner->cte_count == 0;
+}
+
+static bool has_old_forms(const struct query *q, struct novelty *n)
+{
+    if (q->grouping != NULL || q->group_distinct)
+        return found(n, "grouping", "sets");
+    if (converts_bare_set_op(q))
+        return found(n, "change of type between", "nested set operations");
+    for (size_t i = 0; i < q->table_count; i++)
+        if (!is_old_table(q->tables[i], n))
+            return false;
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (!is_old_cte(&q->ctes[i], n))
+            return false;
+    return has_old_keys(q, n);
+}
+
+static bool is_old_query(struct query *q, struct table_ref *t, void *novelty)
+{
+    struct novelty     *n = novelty;
+    const struct query *outer = n->level;
+    bool                is_old;
+
+    if (t != NULL && t->table != NULL) /* a view: the text has only its name */
+        return true;
+    n->level = q;
+    is_old = has_old_forms(q, n) && query_walk_level(q, is_old_clause, is_old_query, n);
+    n->level = outer;
+    return is_old;
+}
+
+/* ---- the questions; the walks take what they may change, but these only look ---- */
+
+status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
+{
+    struct expr   *top = (struct expr *)(uintptr_t)e;
+    struct novelty n = {0};
+
+    if (!first_release_may_run(c->catalog) || is_old_expr(&top, &n))
+        return STATUS_OK;
+    return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+}
+
+status stored_form_admit_query(const struct sql_context *c, const struct query *q)
+{
+    struct novelty n = {0};
+
+    if (!first_release_may_run(c->catalog) || is_old_query((struct query *)(uintptr_t)q, NULL, &n))
+        return STATUS_OK;
+    return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+}
