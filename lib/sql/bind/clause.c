@@ -1,4 +1,4 @@
-#include "sql/bind/bind_internal.h"
+#include "sql/bind/row_equality.h"
 
 /* ORDER BY, GROUP BY, DISTINCT, LIMIT, FOR UPDATE. All but the last two work on positions in the
  * target list; what is not there is added as a hidden target. */
@@ -191,13 +191,12 @@ static bool lacks_aggregate(struct expr **e, int levels, void *found)
 
 status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out)
 {
-    const struct operator_def *eq;
-    struct expr               *key, *aggregate = NULL;
+    struct expr *key, *aggregate = NULL;
 
     TRY_RETURN(find_target(s, n, CLAUSE_GROUP_BY, out));
     unknown_to_text(s, *out);
     key = s->q->targets[*out].expr;
-    TRY_RETURN(operator_equality(s->b, key->type, node_location(n), &eq));
+    TRY_RETURN(require_equality(s, key, node_location(n)));
     if (!lacks_aggregate(&key, 0, &aggregate))
         return binder_at(
             s->b, aggregate->location,
@@ -213,8 +212,7 @@ status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out)
 
 static status bind_distinct_all(struct scope *s)
 {
-    const struct operator_def *eq;
-    struct query              *q = s->q;
+    struct query *q = s->q;
 
     q->distinct = true;
     for (size_t i = 0; i < q->sort_count; i++) {
@@ -230,8 +228,7 @@ static status bind_distinct_all(struct scope *s)
         if (q->targets[i].hidden)
             continue;
         unknown_to_text(s, (int)i);
-        TRY_RETURN(
-            operator_equality(s->b, q->targets[i].expr->type, q->targets[i].expr->location, &eq));
+        TRY_RETURN(require_equality(s, q->targets[i].expr, q->targets[i].expr->location));
     }
     return STATUS_OK;
 }
@@ -274,9 +271,8 @@ static status check_distinct_on(struct scope *s, const int *locations)
 
 status bind_distinct(struct scope *s, const PgQuery__SelectStmt *n)
 {
-    const struct operator_def *eq;
-    struct query              *q = s->q;
-    int                       *locations;
+    struct query *q = s->q;
+    int          *locations;
 
     if (n->n_distinct_clause == 0)
         return STATUS_OK;
@@ -291,8 +287,8 @@ status bind_distinct(struct scope *s, const PgQuery__SelectStmt *n)
 
         TRY_RETURN(find_target(s, n->distinct_clause[i], CLAUSE_DISTINCT_ON, &target));
         unknown_to_text(s, target);
-        TRY_RETURN(operator_equality(s->b, q->targets[target].expr->type,
-                                     node_location(n->distinct_clause[i]), &eq));
+        TRY_RETURN(
+            require_equality(s, q->targets[target].expr, node_location(n->distinct_clause[i])));
         if (in_distinct_on(q, target))
             continue;
         locations[q->distinct_on_count] = node_location(n->distinct_clause[i]);

@@ -1,6 +1,7 @@
 #include "sql/bind/parts.h"
 #include "sql/catalog/named.h"
 #include "sql/bind/grouping_sets.h"
+#include "sql/bind/row_equality.h"
 #include "sql/func/aggregate_hypothetical.h"
 
 /* Function calls: PostgreSQL 15 section 10.3 and the rules of section 4.2.7 for aggregates. */
@@ -474,15 +475,13 @@ static status bind_aggregate_order(struct scope *s, const PgQuery__FuncCall *n, 
 
 static status check_distinct_arguments(struct scope *s, struct expr *e)
 {
-    const struct operator_def *eq;
-
     for (size_t i = 0; e->aggregate.distinct && i < e->aggregate.arg_count; i++) {
         struct expr **arg = &e->aggregate.args[i];
 
         if ((*arg)->type == OID_UNKNOWN)
             TRY_RETURN(
                 coerce_type(s->b, *arg, OID_TEXT, -1, CAST_IMPLICIT, true, (*arg)->location, arg));
-        TRY_RETURN(operator_equality(s->b, (*arg)->type, (*arg)->location, &eq));
+        TRY_RETURN(require_equality(s, *arg, (*arg)->location));
     }
     return STATUS_OK;
 }

@@ -268,7 +268,8 @@ static status bind_one_target(struct scope *s, const PgQuery__ResTarget *r, stru
 
     if (is_field_star(r->val))
         return expand_field_star(s, r->val, l);
-    if (is_star(r->val)) {
+    /* The first release stored the whole row of t in a view as t.*; it stored no other star. */
+    if (is_star(r->val) && (s->b->view == NULL || r->val->column_ref->n_fields == 1)) {
         const PgQuery__ColumnRef *c = r->val->column_ref;
 
         return c->n_fields == 1 ? expand_star(s, c->location, l) : expand_table_star(s, c, l);
