@@ -53,7 +53,7 @@ SQL
         from modern where doc @> '{\"a\": [1.5]}'"
     unpack febc419-clean
     start_node "$store"
-    for type in jsonb json jsonpath 'jsonb[]' inet int4range tsvector; do
+    for type in jsonpath int4range 'bit(3)' 'jsonb primary key' "inet default '::1'" 'text collate "und-x-icu"'; do
         [[ $(psql -X -v VERBOSITY=sqlstate -c "create table early (v $type)" 2>&1) == *55000 ]]
     done
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
@@ -74,6 +74,40 @@ SQL
     [ "$(q "select count(*) from sales.customers where (notes -> 'seen')::bool")" = 1 ]
     end_node
     linera-dump store "$store" --verify
+}
+
+@test "before its upgrade is finalized, a store of febc419 takes what that release took, and nothing that it cannot read" {
+    local statement
+    local later=(
+        "insert into named (j) values ('1')" "update named set n = '::1'" "update named set list = '{1}'" 'create index on named (j)'
+        "alter table named add more jsonb default '{}'" "alter table named alter i type jsonb using '1'"
+        'alter table named add check (hashtext(t) <> 0)' "alter table named alter t set default 'english'::regconfig"
+        "alter table named add g text generated always as (j ->> 'a') stored" 'create index on named ((t collate "und-x-icu"))'
+        "create index on named (t) where n << '::/0'" 'create view v1 as select distinct j from named'
+        'create view v2 as select count(*) over () from named' 'create view v3 as select t from named group by rollup (t)'
+        'create view v4 as select t from named tablesample system (1)' 'create view v5 as select (select list[1][1]) from named'
+    )
+    unpack febc419-clean
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    psql -X -q -v ON_ERROR_STOP=1 <<'SQL'
+create table named (t text check (lower(t) <> ''), j jsonb default null, list jsonb[] default '{}', m money, words tsvector, x xml);
+alter table named add n inet, add i int;
+insert into named (t, j) values ('a', null);
+create table source (a int);
+create view early as select a, n, rank() over (order by a), j::text from source, named, generate_series(1, 2) g(k);
+alter table source rename a to b;
+SQL
+    for statement in "${later[@]}"; do
+        echo "$statement"
+        [[ $(psql -X -v VERBOSITY=sqlstate -c "$statement" 2>&1) == *55000 ]]
+    done
+    # That release reads the text of a view as it stands: it needs today's names, and no marks.
+    end_node
+    grep -rqaF 'SELECT source.b AS a' "$BATS_TEST_TMPDIR/old/store"
+    [ -z "$(grep -rlaF '........written' "$BATS_TEST_TMPDIR/old/store")" ]
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    for statement in "${later[@]}"; do q "$statement"; done
 }
 
 @test "a store whose febc419 was killed opens with what was committed" { opens febc419-killed; }

@@ -71,3 +71,13 @@ select d[1:2] from docs;
 select d[1.5] from docs;
 create view parts as select d['a'] as a, d #>> '{a,b}' as b, jsonb_set(d, '{z}', '1') as c, jsonb_path_exists(d, '$.a') as e from docs where d ? 'a';
 select pg_get_viewdef('parts');
+
+-- Rows with a json field cannot be told apart.
+create table unequal (a int, j json);
+insert into unequal values (1, '1'), (1, '2');
+select distinct u from unequal u;
+select distinct s from (select * from unequal) s;
+select distinct row(a, j) from unequal;
+select count(distinct u) from unequal u;
+select count(*) from unequal u group by u;
+select distinct row(a, j::jsonb) from unequal order by 1;
