@@ -104,7 +104,7 @@ SQL
     # That release reads the text of a view as it stands: it needs today's names, and no marks.
     end_node
     grep -rqaF 'SELECT source.b AS a' "$BATS_TEST_TMPDIR/old/store"
-    [ -z "$(grep -rlaF '........written' "$BATS_TEST_TMPDIR/old/store")" ]
+    if grep -rlaF '........written' "$BATS_TEST_TMPDIR/old/store"; then false; fi
     start_node "$BATS_TEST_TMPDIR/old/store"
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     for statement in "${later[@]}"; do q "$statement"; done
