@@ -9,18 +9,31 @@ enum queue { QUEUE_NONE, QUEUE_SMALL, QUEUE_MAIN };
 enum {
     USES_MAX = 3,
     SMALL_PART = 10, /* the small queue has a tenth */
-    BUCKETS_LEAST = 64,
-    GHOST_BLOCK = 4096, /* one ghost for so many bytes of capacity */
+    SLOTS_LEAST = 64,
+    LINE_SIZE = 64, /* of the CPU's caches */
+    PREFETCH_MAX = 8 << 10,
+    HUGE_FROM = 64 << 20,
+    REGION_SIZE = 32 << 20, /* what the allocator takes from the system at once */
+    GHOST_BLOCK = 4096,     /* one ghost for so many bytes of capacity */
+};
+
+/* Open addressing. A slot repeats what is needed to ask for a block's memory early. */
+struct slot {
+    uint64_t            hash;
+    struct cached      *cached; /* NULL: empty */
+    const struct block *block;
 };
 
 struct cache {
     struct heap         *heap;
     size_t               capacity, size, small_size;
     size_t               held_size, small_held_size; /* of that, what somebody holds */
-    struct cached      **buckets;
-    size_t               bucket_count, count; /* a power of two */
-    struct list          small, main;         /* the oldest first */
-    struct umap          tables;              /* number -> struct list of its blocks, `mates` */
+    struct slot         *slots;
+    size_t               slot_count, count; /* a power of two, at most half of which is used */
+    size_t               size_reached;
+    uintptr_t            huge_region; /* the last one */
+    struct list          small, main; /* the oldest first */
+    struct umap          tables;      /* number -> struct list of its blocks, `mates` */
     uint64_t            *ghosts; /* hashes of what has left the small queue, by hash: the newest */
     size_t               ghost_count;
     struct cache_metrics metrics;
@@ -31,9 +44,9 @@ static uint64_t hash_of(uint64_t table, uint64_t offset)
     return hash_u64(hash_u64(table) ^ offset);
 }
 
-static struct cached **buckets_new(struct heap *heap, size_t count)
+static struct slot *slots_new(struct heap *heap, size_t count)
 {
-    return heap_must_alloc(heap, count, sizeof(struct cached *));
+    return heap_must_alloc(heap, count, sizeof(struct slot));
 }
 
 struct cache *cache_new(struct heap *heap, size_t capacity)
@@ -42,9 +55,9 @@ struct cache *cache_new(struct heap *heap, size_t capacity)
 
     c->heap = heap;
     c->capacity = capacity;
-    c->bucket_count = BUCKETS_LEAST;
-    c->buckets = buckets_new(heap, c->bucket_count);
-    c->ghost_count = BUCKETS_LEAST;
+    c->slot_count = SLOTS_LEAST;
+    c->slots = slots_new(heap, c->slot_count);
+    c->ghost_count = SLOTS_LEAST;
     while (c->ghost_count < capacity / GHOST_BLOCK)
         c->ghost_count *= 2;
     c->ghosts = heap_must_alloc(heap, c->ghost_count, sizeof *c->ghosts);
@@ -54,34 +67,77 @@ struct cache *cache_new(struct heap *heap, size_t capacity)
     return c;
 }
 
-static struct cached **place_of(struct cache *c, uint64_t table, uint64_t offset)
+static struct slot *slot_at(const struct cache *c, uint64_t position)
 {
-    struct cached **at = &c->buckets[hash_of(table, offset) & (c->bucket_count - 1)];
+    return &c->slots[position & (c->slot_count - 1)];
+}
 
-    while (*at != NULL && ((*at)->table != table || (*at)->offset != offset))
-        at = &(*at)->chain;
-    return at;
+/* The slot of the block, or the empty one where it would be. */
+static struct slot *place_of(const struct cache *c, uint64_t table, uint64_t offset)
+{
+    uint64_t hash = hash_of(table, offset);
+
+    for (uint64_t at = hash;; at++) {
+        struct slot *s = slot_at(c, at);
+
+        if (s->cached == NULL)
+            return s;
+        if (s->hash != hash)
+            continue;
+        __builtin_prefetch(s->block);
+        __builtin_prefetch((const char *)s->block + 2 * LINE_SIZE);
+        if (s->cached->table == table && s->cached->offset == offset)
+            return s;
+    }
+}
+
+/* Close the gap, so that no search ends before its block. */
+static void vacate(const struct cache *c, const struct slot *s)
+{
+    size_t mask = c->slot_count - 1, gap = (size_t)(s - c->slots);
+
+    for (size_t at = gap + 1; slot_at(c, at)->cached != NULL; at++) {
+        if (((at - slot_at(c, at)->hash) & mask) >= ((at - gap) & mask)) {
+            *slot_at(c, gap) = *slot_at(c, at);
+            gap = at;
+        }
+    }
+    *slot_at(c, gap) = (struct slot){0};
 }
 
 static void grow(struct cache *c)
 {
-    struct cached **old = c->buckets;
-    size_t          old_count = c->bucket_count;
+    struct slot *old = c->slots;
+    size_t       old_count = c->slot_count;
 
-    if (c->count < c->bucket_count / 4) /* each link of a chain is a miss of the CPU's cache */
+    if (c->count < c->slot_count / 2)
         return;
-    c->bucket_count *= 2;
-    c->buckets = buckets_new(c->heap, c->bucket_count);
+    c->slot_count *= 2;
+    c->slots = slots_new(c->heap, c->slot_count);
     for (size_t i = 0; i < old_count; i++) {
-        for (struct cached *b = old[i], *next; b != NULL; b = next) {
-            struct cached **at = place_of(c, b->table, b->offset);
+        uint64_t at = old[i].hash;
 
-            next = b->chain;
-            b->chain = NULL;
-            *at = b;
-        }
+        if (old[i].cached == NULL)
+            continue;
+        while (slot_at(c, at)->cached != NULL)
+            at++;
+        *slot_at(c, at) = old[i];
     }
     heap_free(old);
+}
+
+/* While a large cache grows, the allocator's region around a new block is about to be filled with
+ * blocks. On small pages their faults and misses of the TLB would cost as much as the reads. */
+static void ask_for_huge_pages(struct cache *c, const struct block *block)
+{
+    uintptr_t region = (uintptr_t)block / REGION_SIZE * REGION_SIZE;
+
+    if (c->size <= MAX(c->size_reached, (size_t)HUGE_FROM))
+        return;
+    c->size_reached = c->size;
+    if (region != c->huge_region)
+        heap_advise_huge((void *)region, REGION_SIZE);
+    c->huge_region = region;
 }
 
 static void note_size(struct cache *c)
@@ -104,11 +160,11 @@ static void note_held(struct cached *b, bool held)
 /* Remove the block from queue and table; its holders can still use it. */
 static void detach(struct cached *b)
 {
-    struct cache   *c = b->cache;
-    struct cached **at = place_of(c, b->table, b->offset);
+    struct cache      *c = b->cache;
+    const struct slot *at = place_of(c, b->table, b->offset);
 
-    ASSERT(*at == b);
-    *at = b->chain;
+    ASSERT(at->cached == b);
+    vacate(c, at);
     list_remove(&b->link);
     list_remove(&b->mates);
     c->count--;
@@ -151,7 +207,7 @@ void cache_free(struct cache *c)
     while (umap_next(&c->tables, &pos, &table, &blocks))
         heap_free(blocks);
     umap_deinit(&c->tables);
-    heap_free(c->buckets);
+    heap_free(c->slots);
     heap_free(c->ghosts);
     heap_free(c);
 }
@@ -165,7 +221,7 @@ struct cached *cache_hold(struct cached *b)
 
 struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
 {
-    struct cached *b = *place_of(c, table, offset);
+    struct cached *b = place_of(c, table, offset)->cached;
 
     if (b == NULL)
         return NULL;
@@ -173,6 +229,24 @@ struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
     if (b->uses < USES_MAX)
         b->uses++;
     return cache_hold(b);
+}
+
+void cache_expect(const struct cache *c, uint64_t table, const struct block_handle *next,
+                  const struct block_handle *after)
+{
+    uint64_t hash = hash_of(table, next->offset);
+
+    __builtin_prefetch(slot_at(c, hash_of(table, after->offset)));
+    for (uint64_t at = hash; slot_at(c, at)->cached != NULL; at++) {
+        const struct slot *s = slot_at(c, at);
+
+        if (s->hash != hash)
+            continue;
+        __builtin_prefetch(s->cached);
+        for (size_t i = 0; i < MIN(next->raw_size, (size_t)PREFETCH_MAX); i += LINE_SIZE)
+            __builtin_prefetch((const char *)s->block + i, 0, 2);
+        return;
+    }
 }
 
 /* ---- who goes ---- */
@@ -287,18 +361,19 @@ static struct list *blocks_of(struct cache *c, uint64_t table)
 
 struct cached *cache_put(struct cache *c, uint64_t table, uint64_t offset, struct block *block)
 {
-    struct cached **at = place_of(c, table, offset), *b;
-    uint64_t        hash = hash_of(table, offset);
+    struct slot   *at = place_of(c, table, offset);
+    struct cached *b;
+    uint64_t       hash = hash_of(table, offset);
 
-    if (*at != NULL) {
+    if (at->cached != NULL) {
         heap_free(block);
-        return cache_hold(*at);
+        return cache_hold(at->cached);
     }
     b = cache_pass(c, block);
     b->table = table;
     b->offset = offset;
     b->size += (uint32_t)sizeof *b;
-    *at = b;
+    *at = (struct slot){hash, b, block};
     list_push_back(blocks_of(c, table), &b->mates);
     c->count++;
     c->size += b->size;
@@ -306,6 +381,7 @@ struct cached *cache_put(struct cache *c, uint64_t table, uint64_t offset, struc
     note_held(b, true);
     make_room(c);
     grow(c);
+    ask_for_huge_pages(c, block);
     note_size(c);
     return b;
 }

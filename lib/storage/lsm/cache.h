@@ -19,17 +19,16 @@ struct cache;
 /* A block, in the cache unless the cache has no room for it. The caller holds it until it releases
  * it. */
 struct cached {
-    struct block  *block;
+    struct block *block;
     /* the cache's */
-    struct cache  *cache;
-    struct cached *chain; /* of its bucket */
-    struct list    link;  /* of its queue */
-    struct list    mates; /* of its table */
-    uint64_t       table, offset;
-    uint32_t       refs;
-    uint32_t       size;
-    uint8_t        uses; /* since it entered its queue, up to 3 */
-    uint8_t        queue;
+    struct cache *cache;
+    struct list   link;  /* of its queue */
+    struct list   mates; /* of its table */
+    uint64_t      table, offset;
+    uint32_t      refs;
+    uint32_t      size;
+    uint8_t       uses; /* since it entered its queue, up to 3 */
+    uint8_t       queue;
 };
 
 /* `capacity` in bytes. Never NULL. */
@@ -39,6 +38,9 @@ void          cache_free(struct cache *c);
 
 /* The block of the table at the offset, held until cache_release(); NULL when it is not there. */
 struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset);
+/* A hint: a scan will ask for these two blocks, one after the other. */
+void           cache_expect(const struct cache *c, uint64_t table, const struct block_handle *next,
+                            const struct block_handle *after);
 /* Put a block in, taking it over, and hold it. When another fiber was faster, its block is given
  * instead and this one freed. */
 struct cached *cache_put(struct cache *c, uint64_t table, uint64_t offset, struct block *block);

@@ -68,6 +68,19 @@ static status path_descend(struct path *p, unsigned from, unsigned level, bool l
     return STATUS_OK;
 }
 
+/* A scan waits for memory more than for anything else: ask for its next data block early. */
+static void expect_next_blocks(const struct path *p)
+{
+    const struct block_cursor *index = &p->levels[1].at;
+    struct block_child         next, after;
+
+    if (!index->valid || index->pos + 2 >= block_count(index->block))
+        return;
+    next = block_child(index->block, index->pos + 1);
+    after = block_child(index->block, index->pos + 2);
+    cache_expect(p->t->cache, p->t->seal.number, &next.block, &after.block);
+}
+
 /* Continue at `level`, in the next block if necessary; not valid at the table's end. */
 static status path_step(struct path *p, unsigned level, bool back)
 {
@@ -78,6 +91,8 @@ static status path_step(struct path *p, unsigned level, bool back)
         up++;
         (back ? block_cursor_prev : block_cursor_next)(&p->levels[up].at);
     }
+    if (up == 1 && level == 0 && !back)
+        expect_next_blocks(p);
     return path_descend(p, up, level, back);
 }
 
