@@ -630,7 +630,15 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
         TRY_RETURN(txn_make_room(c->txn)); /* each locked row leaves a note in the buffer */
         TRY_RETURN(next_locked(c, &row));
     }
+    c->gave_own = row.own;
     *key = row.key;
     *value = row.value;
     return STATUS_OK;
+}
+
+bool txn_cursor_keeps_rows(const struct txn_cursor *c, size_t *count)
+{
+    *count = c->scan.row_count - c->at;
+    return c->lock == LOCK_NONE && c->own == NULL && c->txn->buffer.bulk == NULL &&
+           c->txn->buffer.range_deletes == NULL && !c->gave_own;
 }

@@ -251,6 +251,9 @@ status MAY_YIELD txn_scan_open(struct txn *t, const struct txn_scan *scan, struc
     MUST_CHECK;
 /* The next row; STATUS_NO_DATA after the last. The slices are valid until the next call. */
 status MAY_YIELD txn_cursor_next(struct txn_cursor *c, slice *key, slice *value) MUST_CHECK;
+/* Whether the row last returned, and those of the next *count calls, all stay valid until a further
+ * call. The transaction must write nothing between these calls. */
+bool             txn_cursor_keeps_rows(const struct txn_cursor *c, size_t *count);
 /* Of the row last returned by a locking cursor: as txn_row.changed. */
 bool             txn_cursor_row_changed(const struct txn_cursor *c);
 void             txn_cursor_close(struct txn_cursor *c); /* Accepts NULL. */

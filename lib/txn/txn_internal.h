@@ -129,7 +129,7 @@ struct txn_cursor {
     bool                spill_given; /* its row was returned, and lives until the next call */
     struct buf          given;       /* the row returned last, if it was in the buffer's bulk */
     struct buf          read_upto;   /* locking scans: up to where reads were noted */
-    bool                row_changed;
+    bool                row_changed, gave_own; /* of the row returned last */
     /* As a view at READ COMMITTED: once its reads are forgotten, its snapshot cannot move. */
     bool                has_read, is_fixed;
     struct buf          observed; /* kv_save_observed() */

@@ -11,6 +11,7 @@
 enum {
     FIRST_BATCH_ROWS = 16,
     MARK_VALUE = 2,
+    WIDE_ROW = 256,         /* bytes */
     FOUND_KEYS_MAX = 50000, /* they are sorted without a yield */
     KEY_COST = 16,          /* of finding a key, in comparisons */
 };
@@ -422,12 +423,12 @@ static status fetch_row(struct scan_op *o, slice row_key)
     return STATUS_OK;
 }
 
-/* An entry to the row it stands for. */
-static status read_entry(struct scan_op *o, slice key, slice value)
+/* An entry to the row it stands for. `is_kept`: the slices outlive the batch. */
+static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept)
 {
     const struct plan_scan *s = &o->op.node->scan;
 
-    if (o->copies) {
+    if (o->copies && !is_kept) {
         key = arena_copy(o->op.rows, key);
         value = arena_copy(o->op.rows, value);
     }
@@ -451,7 +452,7 @@ static status read_point(struct scan_op *o, const struct span *span, bool *found
     buf_append_slice(&o->key, span->start);
     key = buf_slice(&o->key);
     TRY_RETURN(txn_get(o->op.x->c->txn, key, o->op.rows, &value, found));
-    return *found ? read_entry(o, arena_copy(o->op.rows, key), value) : STATUS_OK;
+    return *found ? read_entry(o, arena_copy(o->op.rows, key), value, true) : STATUS_OK;
 }
 
 static const struct span *next_span(struct scan_op *o)
@@ -484,9 +485,13 @@ static status open_cursor(struct scan_op *o)
     return table_scan_open(o->table, &s, &o->cursor);
 }
 
+/* Wide rows are not copied: the batch ends where the cursor would give up their memory. */
 static status next_scanned(struct scan_op *o, size_t *count)
 {
-    while (*count < o->batch_rows) {
+    size_t rows_max = o->batch_rows, more;
+    bool   is_kept = false;
+
+    while (*count < rows_max) {
         slice  key, value;
         status st;
 
@@ -502,7 +507,12 @@ static status next_scanned(struct scan_op *o, size_t *count)
             continue;
         }
         TRY_RETURN(st);
-        TRY_RETURN(read_entry(o, key, value));
+        if (!is_kept && value.size >= WIDE_ROW && txn_cursor_keeps_rows(o->cursor, &more) &&
+            more >= FIRST_BATCH_ROWS) {
+            is_kept = true;
+            rows_max = MIN(rows_max, *count + 1 + more);
+        }
+        TRY_RETURN(read_entry(o, key, value, is_kept));
         put_row(o, (*count)++);
     }
     return STATUS_OK;
