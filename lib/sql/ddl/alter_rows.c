@@ -1,8 +1,9 @@
 /* ALTER TABLE: what its commands need of the rows, noted while they run and done when all have. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/index.h"
 
 #include "sql/ddl/online.h"
-#include "sql/exec/table_exclusion.h"
+#include "sql/exec/table.h"
 
 /* ---- noting ---- */
 
@@ -110,24 +111,17 @@ static status fill_index(const struct ddl *d, const struct table_desc *t, uint32
     return STATUS_OK;
 }
 
-/* An index that a constraint searches takes any rows, so filling it has proved nothing. */
 static status prove_exclusions(const struct ddl *d, const struct table_desc *t, bool rewritten)
 {
     const struct alteration *al = d->alteration;
 
     for (size_t i = 1; i < t->index_count; i++) {
-        bool          is_new = rewritten;
-        struct table *table;
-        status        st;
+        bool is_new = rewritten;
 
         for (size_t k = 0; k < al->new_index_count; k++)
             is_new |= al->new_indexes[k] == t->indexes[i].oid;
-        if (!is_new || t->indexes[i].enforces == 0)
-            continue;
-        TRY_RETURN(ddl_open_table(d, t, &table));
-        st = exclusion_prove(table, i);
-        table_close(table);
-        TRY_RETURN(st);
+        if (is_new)
+            TRY_RETURN(index_prove(d, t, i));
     }
     return STATUS_OK;
 }

@@ -47,6 +47,8 @@ static status drop_primary(const struct ddl *d, struct table_desc *t)
     TRY_RETURN(catalog_new_oid(d->v, &storage));
     t->storage_id = storage;
     TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(
+        ddl_refuse_in_use(d, before, "ALTER TABLE")); /* a deferred check names its row by key */
     return rewrite_table(d, before, t, NULL);
 }
 

@@ -2,7 +2,7 @@
 #include "sql/ddl/index.h"
 
 #include "sql/ddl/online.h"
-#include "sql/exec/table.h"
+#include "sql/exec/table_exclusion.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
 {
@@ -231,6 +231,20 @@ static status index_name(const struct ddl *d, const struct table_desc *t,
     return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", x->name);
 }
 
+status index_prove(const struct ddl *d, const struct table_desc *t, size_t position)
+{
+    struct table *table;
+    status        st;
+
+    if (t->indexes[position].enforces == 0)
+        return STATUS_OK;
+    txn_step_within_statement(d->c->txn);
+    TRY_RETURN(ddl_open_table(d, t, &table));
+    st = exclusion_prove(table, position);
+    table_close(table);
+    return st;
+}
+
 /* The expressions are the owner's, so they run with the owner's rights. */
 static status fill(const struct ddl *d, const struct table_desc *t, size_t position)
 {
@@ -239,6 +253,8 @@ static status fill(const struct ddl *d, const struct table_desc *t, size_t posit
     struct actor user = ddl_act_as(d, t->owner_oid);
     status       st = table_backfill_index(d->c, t, position);
 
+    if (st_ok(st))
+        st = index_prove(d, t, position);
     ddl_act_again(d, user);
     return st;
 }

@@ -4,6 +4,7 @@
 #include "base/hmap.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/uses.h"
+#include "sql/ddl/index.h"
 #include "sql/ddl/named.h"
 #include "sql/types/array.h"
 
@@ -252,6 +253,8 @@ static status rewrite(const struct conversion *x, uint32_t oid)
     struct actor user = ddl_act_as(d, t->owner_oid); /* its checks and indexes are computed */
     status       st = rewrite_table(d, before, t, computed);
 
+    for (size_t i = 1; st_ok(st) && i < t->index_count; i++)
+        st = index_prove(d, t, i); /* values that lose a field may become equal */
     ddl_act_again(d, user);
     return st;
 }

@@ -144,27 +144,21 @@ status deferred_add(struct deferred_checks *d, const struct fk_event *e)
     return arena_check(d->a);
 }
 
-/* The constraint may have been dropped since, with the table that it points at or alone. */
-static status still_exists(struct sql_context *c, const struct fk_event *e, bool *exists)
-{
-    const struct table_desc *child;
-
-    *exists = false;
-    TRY_RETURN(catalog_table_by_oid(c->catalog, e->child->oid, &child));
-    for (size_t i = 0; child != NULL && i < child->constraint_count; i++)
-        *exists |= child->constraints[i].oid == e->constraint->oid;
-    return STATUS_OK;
-}
-
+/* The event's descriptors say where rows and index entries lay when it was queued. The transaction
+ * may have moved them or dropped the constraint, so only their OIDs are used. */
 static status run_deferred(struct sql_context *c, struct write_session *s, const struct deferred *d)
 {
-    struct fk_event e = d->event;
-    bool            exists;
+    struct fk_event          e = d->event;
+    const struct table_desc *changed;
 
-    TRY_RETURN(still_exists(c, &e, &exists));
-    if (!exists)
+    TRY_RETURN(catalog_table_by_oid(c->catalog, d->changed->oid, &changed));
+    TRY_RETURN(catalog_table_by_oid(c->catalog, d->event.child->oid, &e.child));
+    if (changed == NULL || e.child == NULL)
         return STATUS_OK;
-    TRY_RETURN(write_target_for(s, d->changed, &e.target));
+    e.constraint = table_constraint_by_oid(e.child, d->event.constraint->oid);
+    if (e.constraint == NULL)
+        return STATUS_OK;
+    TRY_RETURN(write_target_for(s, changed, &e.target));
     return fk_run(s, &e);
 }
 
