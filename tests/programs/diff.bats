@@ -16,6 +16,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "the script of each feature gets the answers of PostgreSQL 15" { agrees scripts; }
 
+@test "syntax that an internal function implements needs no privilege" { agrees scripts -o grouping-sets from-items cursors; }
+
 @test "random queries on random tables have the rows that PostgreSQL 15 finds" { agrees queries --seed 1 --rounds 12; }
 
 @test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds 20; }

@@ -45,6 +45,8 @@ static void note_column(const struct frame *f, const struct expr *e)
 
 static void note_function(struct authorizer *z, const struct function *fn)
 {
+    if (fn->oid == 0) /* it implements syntax, such as GROUPING(), and has no privileges */
+        return;
     for (size_t i = 0; i < z->function_count; i++)
         if (z->functions[i] == fn->oid)
             return;
