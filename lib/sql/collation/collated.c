@@ -5,13 +5,18 @@
 #include <unicode/ustring.h>
 
 #include "base/keyenc.h"
+#include "env/env.h"
 #include "sql/func/compare.h"
 #include "sql/func/text.h"
+#include "sql/func/text_unicode.h"
 #include "sql/types/array.h"
 #include "sql/types/string.h"
 
-/* ICU works on a text in one go, without giving up the turn. */
-enum { COLLATED_SIZE_MAX = 16 << 20 };
+/* ICU works on a text in one go, which cannot be cancelled. */
+enum {
+    COLLATED_SIZE_MAX = 16 << 20,
+    INLINE_LENGTH_MAX = 8 << 10, /* the key of a longer text is work for a thread */
+};
 
 /* ---- the type ---- */
 
@@ -137,6 +142,30 @@ static status check_size(slice text)
                : STATUS_OK;
 }
 
+struct key_job {
+    const UCollator *icu;
+    const UChar     *text;
+    uint8_t         *key;
+    int32_t          length, room, size;
+};
+
+static void make_key(void *arg)
+{
+    struct key_job *j = arg;
+
+    j->size = ucol_getSortKey(j->icu, j->text, j->length, j->key, j->room);
+}
+
+/* The size of the whole key with its zero byte, even if that exceeds the room. */
+static size_t sort_key(struct fn_call *call, struct key_job j)
+{
+    if (j.length > INLINE_LENGTH_MAX && call->context->env != NULL)
+        env_offload(call->context->env, ENV_LANE_CPU, make_key, &j);
+    else
+        make_key(&j);
+    return (size_t)j.size;
+}
+
 static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
 {
     slice      counted = c->flags & COLLATED_PADDED ? bpchar_trim(text) : text;
@@ -149,11 +178,14 @@ static status collate(struct fn_call *call, const struct collator *c, slice text
     char      *value;
 
     TRY_RETURN(check_size(text));
+    TRY_RETURN(text_check_marks(call, text));
     if (text.size >= ARRAY_LEN(near))
         TRY_RETURN(arena_try_alloc(call->arena, (text.size + 1) * sizeof(UChar), &wide));
     u_strFromUTF8WithSub(wide, (int32_t)text.size + 1, &length, counted.data, (int32_t)counted.size,
                          0xfffd, NULL, &error);
-    size = (size_t)ucol_getSortKey(c->icu, wide, length, key, sizeof key); /* with its zero byte */
+    size = sort_key(
+        call, (struct key_job){
+                  .icu = c->icu, .text = wide, .length = length, .key = key, .room = sizeof key});
     if (U_FAILURE(error) || size == 0)
         return STATUS_OOM;
     TRY_RETURN(text_alloc(call, 4 + size + text.size, &value));
@@ -161,7 +193,11 @@ static status collate(struct fn_call *call, const struct collator *c, slice text
     if (size <= sizeof key)
         memcpy(value + 4, key, size);
     else
-        ucol_getSortKey(c->icu, wide, length, (uint8_t *)value + 4, (int32_t)size);
+        sort_key(call, (struct key_job){.icu = c->icu,
+                                        .text = wide,
+                                        .length = length,
+                                        .key = (uint8_t *)value + 4,
+                                        .room = (int32_t)size});
     if (text.size > 0)
         memcpy(value + 4 + size, text.data, text.size);
     out->s = slice_make(value, 4 + size + text.size);

@@ -12,7 +12,8 @@
 enum {
     INLINE_SIZE_MAX = 256 << 10, /* more is work for a thread */
     RANDOM_SIZE_MAX = 1024,
-    BCRYPT_COST_MAX = 16, /* some seconds, in which the statement cannot be cancelled */
+    BCRYPT_COST_MAX = 16,      /* some seconds, in which the statement cannot be cancelled */
+    XDES_ROUNDS_MAX = 1000000, /* likewise */
 };
 
 static void run(struct fn_call *call, bool is_long, env_job_fn *job, void *arg)
@@ -71,6 +72,25 @@ static status cost_too_high(int64_t cost)
                       BCRYPT_COST_MAX);
 }
 
+/* Four digits of base 64 follow the underscore, the lowest first. */
+static status check_xdes_rounds(slice salt)
+{
+    static const char digits[] = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+    int               rounds = 0;
+
+    for (size_t i = 4; i > 0; i--) {
+        const char *digit = i < salt.size ? memchr(digits, salt.data[i], sizeof digits - 1) : NULL;
+
+        if (digit == NULL)
+            return status_new(ST_INVALID_PARAMETER_VALUE, "invalid salt");
+        rounds = rounds * 64 + (int)(digit - digits);
+    }
+    if (rounds <= XDES_ROUNDS_MAX)
+        return STATUS_OK;
+    return status_new(ST_LIMIT_EXCEEDED, "cost of an xdes hash is %d rounds, maximum is %d", rounds,
+                      XDES_ROUNDS_MAX);
+}
+
 /* libcrypt has more methods, some with a cost without bounds. */
 static status check_salt(slice salt)
 {
@@ -79,6 +99,8 @@ static status check_salt(slice salt)
 
         return cost > BCRYPT_COST_MAX && cost < 32 ? cost_too_high(cost) : STATUS_OK;
     }
+    if (slice_starts_with(salt, SLICE_LIT("_")))
+        return check_xdes_rounds(salt);
     if (salt.size < 2 || (salt.data[0] == '$' && !slice_starts_with(salt, SLICE_LIT("$1$"))))
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid salt");
     return STATUS_OK;

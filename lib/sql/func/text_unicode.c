@@ -1,4 +1,6 @@
 /* Normal forms of Unicode, by ICU, and escapes; parse_ident() (PostgreSQL 15, section 9.4). */
+#include "sql/func/text_unicode.h"
+
 #include <strings.h>
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
@@ -14,6 +16,31 @@ static status icu_failed(UErrorCode error)
     return error == U_MEMORY_ALLOCATION_ERROR
                ? STATUS_OOM
                : status_new(ST_INTERNAL, "normalization failed: %s", u_errorName(error));
+}
+
+/* The bound is that of Unicode's stream-safe text format (UAX #15). A mark is any character whose
+ * decomposition begins with one. */
+status text_check_marks(struct fn_call *call, slice s)
+{
+    enum { MARK_RUN_MAX = 30, FIRST_MARK = 0x300, TURN_CHARACTERS = 4096 };
+    UErrorCode          error = U_ZERO_ERROR;
+    const UNormalizer2 *form;
+    uint32_t            c;
+
+    if (s.size <= 2 * MARK_RUN_MAX) /* a mark takes two bytes at least */
+        return STATUS_OK;
+    form = unorm2_getNFKDInstance(&error);
+    if (U_FAILURE(error))
+        return icu_failed(error);
+    for (size_t seen = 1, run = 0; utf8_take(&s, &c); seen++) {
+        run = c < FIRST_MARK || unorm2_hasBoundaryBefore(form, (UChar32)c) ? 0 : run + 1;
+        if (run > MARK_RUN_MAX)
+            return status_new(ST_LIMIT_EXCEEDED, "text has more than %d combining marks in a row",
+                              MARK_RUN_MAX);
+        if (seen % TURN_CHARACTERS == 0)
+            TRY_RETURN(fn_work(call, TURN_CHARACTERS));
+    }
+    return STATUS_OK;
 }
 
 static status find_form(slice name, const UNormalizer2 **out)
@@ -87,6 +114,7 @@ static status normalize(struct fn_call *call, const UNormalizer2 *form, slice s,
     struct buf all SCOPED(buf);
 
     buf_init_in(&all, call->arena);
+    TRY_RETURN(text_check_marks(call, s));
     for (size_t size; s.size > 0; s = slice_from(s, size)) {
         slice piece = SLICE_EMPTY;
 

@@ -2,6 +2,7 @@
  * tables. */
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
+#include "sql/types/quote.h"
 #include "sql/types/user.h"
 
 /* ---- text in ---- */
@@ -108,7 +109,8 @@ static status add_element(struct array_parser *p, slice text, bool null)
         p->nulls = arena_realloc(p->arena, p->nulls, p->capacity, capacity);
         p->capacity = capacity;
     }
-    mem_account_step(arena_account(p->arena), p->count);
+    if (p->context != NULL)
+        TRY_RETURN(sql_turn(p->context));
     p->nulls[p->count] = null;
     if (null)
         TRY_RETURN(domain_check(p->context, p->element, (datum){0}, true));
@@ -231,32 +233,12 @@ status array_input(struct sql_context *c, struct arena *a, const struct type *t,
 
 /* ---- text out ---- */
 
-static bool needs_quotes(slice s, char delimiter)
+static status append_element(struct sql_context *c, slice s, char delimiter, struct buf *out)
 {
-    if (s.size == 0 || (s.size == 4 && strncasecmp(s.data, "NULL", 4) == 0))
-        return true;
-    for (size_t i = 0; i < s.size; i++) {
-        char c = s.data[i];
+    char special[] = ",\"\\{} \t\n\r\v\f";
 
-        if (c == delimiter || (strchr("\"\\{} \t\n\r\v\f", c) != NULL && c != '\0'))
-            return true;
-    }
-    return false;
-}
-
-static void append_element(slice s, char delimiter, struct buf *out)
-{
-    if (!needs_quotes(s, delimiter)) {
-        buf_append_slice(out, s);
-        return;
-    }
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < s.size; i++) {
-        if (s.data[i] == '"' || s.data[i] == '\\')
-            buf_put_u8(out, '\\');
-        buf_put_u8(out, (uint8_t)s.data[i]);
-    }
-    buf_put_u8(out, '"');
+    special[0] = delimiter;
+    return quote_part(c, &(struct quoting){.special = special, .quotes_null = true}, s, out);
 }
 
 static status output_element(struct sql_context *c, struct array_view *v, struct buf *text,
@@ -273,9 +255,8 @@ static status output_element(struct sql_context *c, struct array_view *v, struct
     }
     buf_reset(text);
     TRY_RETURN(v->element->output(c, v->element, value, text));
-    append_element(buf_slice(text), delimiter_of(v->element), out);
     mem_account_step(out->account, v->left);
-    return STATUS_OK;
+    return append_element(c, buf_slice(text), delimiter_of(v->element), out);
 }
 
 static status output_level(struct sql_context *c, struct array_view *v, unsigned depth,

@@ -294,6 +294,9 @@ static status add_part(struct parser *p, const struct json_reader *r, enum json_
         TRY_RETURN(numeric_parse(p->arena, r->token, &number));
         buf_put_u8(&p->parts, 'd');
         buf_append_slice(&p->parts, number);
+        if (number.size > r->token.size + 64 &&
+            r->context != NULL) /* a short 1e100000 is much work */
+            TRY_RETURN(sql_turn(r->context));
         break;
     default: /* the tag of null, false and true is their first letter */
         buf_put_u8(&p->parts, (uint8_t)r->token.data[0]);

@@ -1,5 +1,6 @@
 /* Ranges and multiranges to and from text and PostgreSQL's binary form. */
 #include "sql/types/range.h"
+#include "sql/types/quote.h"
 #include "sql/types/reader.h"
 
 /* The first byte of a range's binary form. */
@@ -150,26 +151,15 @@ status multirange_input(struct sql_context *c, struct arena *a, const struct typ
 static status write_bound(struct sql_context *c, const struct type *subtype, const struct cut *cut,
                           struct buf *out)
 {
-    struct buf text SCOPED(buf);
-    bool            quoted;
+    static const struct quoting quoting = {.special = "\"\\()[], \t\n\v\f\r", .doubles = true};
+    struct buf text             SCOPED(buf);
 
     buf_init_like(&text, out);
     if (!cut_is_finite(cut))
         return STATUS_OK;
     TRY_RETURN(check_depth(c));
     TRY_RETURN(subtype->output(c, subtype, cut->value, &text));
-    quoted = text.size == 0 || strpbrk(buf_cstr(&text), "\"\\()[], \t\n\v\f\r") != NULL;
-    if (quoted)
-        buf_put_u8(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] == '"' || text.data[i] == '\\')
-            buf_put_u8(out, (uint8_t)text.data[i]);
-        buf_put_u8(out, (uint8_t)text.data[i]);
-        mem_account_step(out->account, i);
-    }
-    if (quoted)
-        buf_put_u8(out, '"');
-    return STATUS_OK;
+    return quote_part(c, &quoting, buf_slice(&text), out);
 }
 
 static status write_spans(struct sql_context *c, datum v, struct buf *out)

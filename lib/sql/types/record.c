@@ -4,6 +4,7 @@
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/quote.h"
 #include "sql/types/user.h"
 
 static void put_header(const struct record_shape *shape, struct buf *out)
@@ -287,24 +288,7 @@ status record_receive(struct sql_context *c, struct arena *a, const struct type 
     return record_build_shaped(a, r.shape, r.values, r.nulls, &out->s);
 }
 
-static void append_field(slice s, struct buf *out)
-{
-    bool quotes = s.size == 0;
-
-    for (size_t i = 0; i < s.size && !quotes; i++)
-        quotes = (s.data[i] != '\0' && strchr("\"\\(), \t\n\r\v\f", s.data[i]) != NULL);
-    if (!quotes) {
-        buf_append_slice(out, s);
-        return;
-    }
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < s.size && !out->is_lossy; i++) {
-        if (s.data[i] == '"' || s.data[i] == '\\')
-            buf_put_u8(out, (uint8_t)s.data[i]);
-        buf_put_u8(out, (uint8_t)s.data[i]);
-    }
-    buf_put_u8(out, '"');
-}
+static const struct quoting FIELD_QUOTING = {.special = "\"\\(), \t\n\r\v\f", .doubles = true};
 
 /* `numbered` is NULL, or says in which place each field stands. */
 static status put_fields(struct sql_context *c, struct record_view *view,
@@ -324,7 +308,7 @@ static status put_fields(struct sql_context *c, struct record_view *view,
             continue;
         buf_reset(&text);
         TRY_RETURN(field->output(c, field, x, &text));
-        append_field(buf_slice(&text), out);
+        TRY_RETURN(quote_part(c, &FIELD_QUOTING, buf_slice(&text), out));
     }
     buf_put_u8(out, ')');
     return view->count == 0 ? STATUS_OK : status_new(ST_CORRUPT, "a stored record is damaged");

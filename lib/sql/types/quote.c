@@ -1,0 +1,34 @@
+#include "sql/types/quote.h"
+
+#include "base/ascii.h"
+
+enum { TURN_BYTES = 16 << 10 };
+
+/* Before byte `at` of a text. */
+static status take_turn(struct sql_context *c, size_t at)
+{
+    return at % TURN_BYTES == 0 && c != NULL ? sql_turn(c) : STATUS_OK;
+}
+
+status quote_part(struct sql_context *c, const struct quoting *q, slice text, struct buf *out)
+{
+    bool quotes = text.size == 0 || (q->quotes_null && ascii_eq_any_case(text, "null"));
+
+    for (size_t i = 0; i < text.size && !quotes; i++) {
+        TRY_RETURN(take_turn(c, i));
+        quotes = text.data[i] != '\0' && strchr(q->special, text.data[i]) != NULL;
+    }
+    if (!quotes) {
+        buf_append_slice(out, text);
+        return STATUS_OK;
+    }
+    buf_put_u8(out, '"');
+    for (size_t i = 0; i < text.size && !out->is_lossy; i++) {
+        TRY_RETURN(take_turn(c, i));
+        if (text.data[i] == '"' || text.data[i] == '\\')
+            buf_put_u8(out, q->doubles ? (uint8_t)text.data[i] : '\\');
+        buf_put_u8(out, (uint8_t)text.data[i]);
+    }
+    buf_put_u8(out, '"');
+    return STATUS_OK;
+}

@@ -1,0 +1,19 @@
+/* lib/sql/types/quote.h: one value inside the text of an array, a record or a range. */
+#ifndef LINERA_SQL_TYPES_QUOTE_H
+#define LINERA_SQL_TYPES_QUOTE_H
+
+#include "base/buf.h"
+#include "sql/context.h"
+
+struct quoting {
+    const char *special;     /* a text with one of these characters needs quotes */
+    bool        doubles;     /* a quote is written "", not \" */
+    bool        quotes_null; /* the word NULL needs quotes */
+};
+
+/* Append `text`, in quotes if it needs them. Each level of nesting can double a text, so this takes
+ * turns and can be cancelled. `c` may be NULL. */
+status MAY_YIELD quote_part(struct sql_context *c, const struct quoting *q, slice text,
+                            struct buf *out) MUST_CHECK;
+
+#endif
