@@ -91,3 +91,13 @@ nothing_is_left() { [ "$(q "select from pg_namespace where nspname like 'pg\_tem
     pgbench -n -t 1 -M prepared -D k=41 -f <(echo 'create table t as select :k + 1 as a;') >/dev/null
     [ "$(q 'table t')" = 42 ]
 }
+
+@test "a prepared statement says that the type of its parameter was dropped" {
+    start_node
+    q "create type e as enum ('a'); create table t (v e, n int)"
+    hold "create temp table own (); prepare one(e, int) as insert into t values (\$1, \$2); prepare many(e[], t, t[]) as select cardinality(\$1), \$2, \$3"
+    [ "$(held "execute many('{a}', null, null)")" = '1||' ]
+    q 'drop type e cascade'
+    [[ $(held "execute one('a', 1)") == *42704 ]]
+    [[ $(held "execute many('{a}', null, null)") == *42704 ]]
+}

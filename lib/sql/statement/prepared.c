@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/types.h"
 #include "sql/exec/exec.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
@@ -110,8 +111,15 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
         params.literals = &p->literals;
     }
     params.types = ARENA_ARRAY(a, uint32_t, p->param_count + 1);
-    if (p->param_count > 0)
-        memcpy(params.types, p->param_types, p->param_count * sizeof *params.types);
+    for (size_t i = 0; i < p->param_count; i++) {
+        struct type_place place;
+
+        params.types[i] = p->param_types[i];
+        if (type_oid_is_user(params.types[i]) &&
+            !catalog_type_place(c->catalog, params.types[i], &place))
+            return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
+                              params.types[i]);
+    }
     TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
     if (q->param_count > 0)
         prepared_set_param_types(p, q->param_types, q->param_count);
