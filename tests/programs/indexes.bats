@@ -45,3 +45,30 @@ job_waits() { admin job list --format json | jq -e 'any(.jobs[]; .phase | starts
     "$ROOT/tests/diff/indexes" --bookings-only --ports "$(port_of 1)" "$(port_of 2)" "$(port_of 3)" 3>&-
     admin range check
 }
+
+@test "below row security an inverted index serves the policy, and no condition that may leak" {
+    start_node
+    q "create table notes (readers text[], tags int[]); create index by_readers on notes using gin (readers);
+       create index by_tags on notes using gin (tags); create role reader; grant select on notes to reader;
+       alter table notes enable row level security; create policy own on notes using (readers @> '{reader}')"
+    local plan="set enable_seqscan = off; explain select * from notes where tags @> '{1}' and tags && '{1,2}'"
+    [[ $(q "$plan") == *by_tags* ]]
+    [[ $(q "set role reader; $plan") == *by_readers* ]]
+    q 'alter policy own on notes using (readers is not null)'
+    [[ $(q "set role reader; $plan") != *by_tags* ]]
+}
+
+@test "a dropped type does not take a table's primary key while a deferred check waits" {
+    start_node
+    q 'create domain id as int; create table t (i id primary key, k int unique deferrable initially deferred); insert into t values (1, 1)'
+    run psql -XAtq -v VERBOSITY=sqlstate -c 'begin; insert into t values (2, 1); drop domain id cascade; commit'
+    [[ $output == *55006* ]]
+    [ "$(q 'select count(*) from t')" = 1 ]
+}
+
+@test "dropping an attribute of a type cannot make the rows of a deferrable key equal" {
+    start_node
+    q "create type pair as (a int, b int); create table t (p pair unique deferrable); insert into t values ('(1,1)'), ('(1,2)')"
+    run psql -XAtq -v VERBOSITY=sqlstate -c 'alter type pair drop attribute b'
+    [[ $output == *23505* ]]
+}

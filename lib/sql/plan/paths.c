@@ -398,6 +398,9 @@ static void match_terms(struct level *lv, const struct rel *r, const struct inde
     for (size_t i = 0; i < conds->count && m->bound_count < ARRAY_LEN(m->bounds); i++) {
         struct expr *e = conds->items[i];
 
+        /* The work of a search tells which terms hidden rows have. */
+        if (r->guards.count > 0 && e->guard == 0 && !expr_is_leakproof(e))
+            continue;
         for (size_t part = 0; part < ix->part_count; part++) {
             struct part_bound b = {0};
 
