@@ -288,12 +288,32 @@ static void hidden_values_are_not_read(void **state)
     heap_destroy(heap);
 }
 
+/* Each probe behind the last key of an index walked through all of a dropped one next to it. */
+static void hidden_entries_end_at_the_limit(void **state)
+{
+    static const struct lsm_cursor_ops ops = {
+        .first = lazy_first, .next = lazy_next, .load = lazy_load, .close = lazy_close};
+    struct heap       *heap = heap_new();
+    struct lazy        deleted = {.base.ops = &ops, .kind = LSM_CLEARED, .last = 'i'};
+    struct lsm_cursor *c =
+        merge_cursor_open(heap, &(struct merge_source){.cursor = &deleted.base}, 1);
+
+    (void)state;
+    merge_cursor_limit(c, SLICE_LIT("a"), SLICE_LIT("c"));
+    assert_st_ok(c->ops->first(c));
+    assert_false(c->valid);
+    assert_int_equal(deleted.key, 'c');
+    c->ops->close(c);
+    heap_destroy(heap);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         T("random moves over random sources see what the model holds", moves_agree_with_the_model),
         T("no sources hold nothing", no_sources_are_empty),
         T("what is hidden is stepped over without reading its value", hidden_values_are_not_read),
+        T("what is hidden beyond the limit is not stepped over", hidden_entries_end_at_the_limit),
     };
 
     return cmocka_run_group_tests_name("storage/merge_cursor", tests, NULL, NULL);

@@ -120,7 +120,7 @@ struct lsm_interest {
 
 /* One cursor over all sources of the state, which it does not pin. It shows all that `wanted` asks
  * for, and some other entries as well: what holds nothing wanted is left out, but for its clears.
- */
+ * It borrows the keys of `wanted`. */
 status MAY_YIELD lsm_state_cursor(struct lsm *l, const struct lsm_state *s,
                                   const struct lsm_interest *wanted, struct lsm_cursor **out)
     MUST_CHECK;

@@ -320,6 +320,7 @@ status lsm_state_cursor(struct lsm *l, const struct lsm_state *s, const struct l
     st = collect_sources(&k, s);
     if (st_ok(st)) {
         *out = merge_cursor_open(l->heap, k.sources, k.count);
+        merge_cursor_limit(*out, wanted->start, wanted->end);
     } else {
         for (size_t i = 0; i < k.count; i++)
             k.sources[i].cursor->ops->close(k.sources[i].cursor);

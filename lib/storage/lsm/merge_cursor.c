@@ -13,7 +13,8 @@ struct merge_cursor {
     size_t              *order;
     size_t               order_count;
     bool                 is_backward;
-    struct buf           key; /* where all sources are sent when the direction turns */
+    slice                start, end; /* merge_cursor_limit() */
+    struct buf           key;        /* where all sources are sent when the direction turns */
 };
 
 static struct merge_cursor *cursor_of(struct lsm_cursor *c)
@@ -88,12 +89,22 @@ static bool is_hidden(const struct merge_cursor *m, size_t source)
     return false;
 }
 
+static bool is_past_limit(const struct merge_cursor *m, slice key)
+{
+    return m->is_backward ? slice_cmp(key, m->start) < 0
+                          : m->end.size > 0 && slice_cmp(key, m->end) >= 0;
+}
+
 /* From order[0] on to the first entry that is to be shown. Values of others are not read: deleted
  * ones may be many and large. */
 static status settle(struct merge_cursor *m)
 {
-    while (m->order_count > 0 && is_hidden(m, m->order[0]))
-        TRY_RETURN(step_over(m));
+    while (m->order_count > 0 && is_hidden(m, m->order[0])) {
+        if (is_past_limit(m, entry_of(m, m->order[0])->key))
+            m->order_count = 0;
+        else
+            TRY_RETURN(step_over(m));
+    }
     m->base.valid = m->order_count > 0;
     if (!m->base.valid)
         return STATUS_OK;
@@ -236,4 +247,10 @@ struct lsm_cursor *merge_cursor_open(struct heap *heap, const struct merge_sourc
         m->clears_before++;
     buf_init(&m->key, heap);
     return &m->base;
+}
+
+void merge_cursor_limit(struct lsm_cursor *c, slice start, slice end)
+{
+    cursor_of(c)->start = start;
+    cursor_of(c)->end = end;
 }

@@ -17,5 +17,8 @@ struct merge_source {
  * array is copied. Memory from `heap`. Never NULL. */
 struct lsm_cursor *merge_cursor_open(struct heap *heap, const struct merge_source *sources,
                                      size_t count);
+/* Nothing outside [start, end) is wanted (empty `end`: no upper end): the cursor ends there rather
+ * than step over hidden entries, which may be a whole dropped index. The slices are borrowed. */
+void               merge_cursor_limit(struct lsm_cursor *c, slice start, slice end);
 
 #endif
