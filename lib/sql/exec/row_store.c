@@ -29,7 +29,8 @@ struct row_store {
     const struct row_shape *shape;
     struct row_shape        page_shape;
     bool                    has_slices;
-    struct arena           *scratch; /* a page on its way to the tape or from it */
+    bool                    is_narrow; /* no value has more than a word, so a tape gets only that */
+    struct arena           *scratch;   /* a page on its way to the tape or from it */
     size_t                  resident_min;
     struct page           **pages; /* [head, end) are in use; the last one takes new rows */
     size_t                  head, end, capacity;
@@ -50,8 +51,12 @@ struct row_store *row_store_new(struct op *op, const struct row_shape *shape, si
     s->scratch = arena_new(s->heap, &op->x->account);
     row_shape_from_types(op->x, (uint32_t[]){OID_BYTEA, OID_BYTEA, OID_BYTEA}, PART_COUNT,
                          &s->page_shape);
-    for (size_t i = 0; i < shape->count; i++)
+    s->is_narrow = true;
+    for (size_t i = 0; i < shape->count; i++) {
         s->has_slices |= shape->is_slice[i];
+        s->is_narrow &= !shape->is_slice[i] && shape->types[i]->datum_kind != DATUM_BOOL &&
+                        shape->types[i]->datum_kind <= DATUM_FLOAT;
+    }
     list_init(&s->resident);
     return s;
 }
@@ -125,15 +130,23 @@ static datum stored_form(const struct row_shape *shape, size_t column, datum v)
     return out;
 }
 
-/* Leaves the page's values of no use. */
-static status page_write(struct row_store *s, struct page *p)
+static size_t cell_bytes(const struct row_store *s)
 {
-    size_t width = s->shape->count, cells = p->count * width, at = 0;
-    datum  parts[PART_COUNT];
+    return s->is_narrow ? sizeof(int64_t) : sizeof(datum);
+}
+
+static void pack_words(struct page *p, size_t cells)
+{
+    for (size_t i = 0; i < cells; i++)
+        put_u64le((char *)p->values + i * sizeof(int64_t), p->nulls[i] ? 0 : p->values[i].i);
+}
+
+/* Give the values their stored form, and gather what they point to in *out. */
+static status pack_datums(struct row_store *s, struct page *p, size_t cells, slice *out)
+{
+    size_t width = s->shape->count, at = 0;
     char  *slices;
 
-    if (s->file == NULL)
-        TRY_RETURN(spill_open(s->op, &s->file));
     arena_reset(s->scratch);
     TRY_RETURN(arena_try_alloc(s->scratch, p->slice_bytes + 1, (void **)&slices));
     for (size_t i = 0, column = 0; i < cells; i++, column = column + 1 < width ? column + 1 : 0) {
@@ -147,9 +160,25 @@ static status page_write(struct row_store *s, struct page *p)
         }
         p->values[i] = stored_form(s->shape, column, p->values[i]);
     }
-    parts[PART_VALUES].s = slice_make(p->values, cells * sizeof(datum));
+    *out = slice_make(slices, at);
+    return STATUS_OK;
+}
+
+/* Leaves the page's values of no use. */
+static status page_write(struct row_store *s, struct page *p)
+{
+    size_t cells = p->count * s->shape->count;
+    datum  parts[PART_COUNT];
+
+    if (s->file == NULL)
+        TRY_RETURN(spill_open(s->op, &s->file));
+    parts[PART_SLICES].s = SLICE_EMPTY;
+    if (s->is_narrow)
+        pack_words(p, cells);
+    else
+        TRY_RETURN(pack_datums(s, p, cells, &parts[PART_SLICES].s));
+    parts[PART_VALUES].s = slice_make(p->values, cells * cell_bytes(s));
     parts[PART_NULLS].s = slice_make(p->nulls, cells);
-    parts[PART_SLICES].s = slice_make(slices, at);
     p->tape = spill_tape_new(s->file, &s->page_shape);
     TRY_RETURN(spill_write(p->tape, 0, parts, (bool[PART_COUNT]){false}));
     return spill_finish(p->tape);
@@ -176,9 +205,14 @@ static status page_fill(struct row_store *s, struct page *p, const datum *parts)
     size_t cells = p->count * s->shape->count;
     slice  slices = {0};
 
-    if (parts[PART_VALUES].s.size != cells * sizeof(datum) || parts[PART_NULLS].s.size != cells)
+    if (parts[PART_VALUES].s.size != cells * cell_bytes(s) || parts[PART_NULLS].s.size != cells)
         return status_new(ST_CORRUPT, "a temporary file is damaged");
-    memcpy(p->values, parts[PART_VALUES].s.data, cells * sizeof(datum));
+    if (s->is_narrow) {
+        for (size_t i = 0; i < cells; i++)
+            p->values[i].i = (int64_t)get_u64le(parts[PART_VALUES].s.data + i * sizeof(int64_t));
+    } else {
+        memcpy(p->values, parts[PART_VALUES].s.data, cells * sizeof(datum));
+    }
     memcpy(p->nulls, parts[PART_NULLS].s.data, cells);
     if (s->has_slices)
         TRY_RETURN(page_copy(s, p, parts[PART_SLICES].s, &slices));
