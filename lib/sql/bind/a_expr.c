@@ -292,7 +292,8 @@ static status in_array(struct scope *s, const PgQuery__AExpr *n, struct expr *le
     if (type == 0 || type == OID_RECORD || !verify_common_type(type, all, count + 1))
         return STATUS_OK;
     t = type_by_oid(type);
-    if (t == NULL || t->array_oid == 0)
+    /* A domain over an array has an array type, but the operators take it for its base. */
+    if (t == NULL || t->array_oid == 0 || t->category == 'A')
         return STATUS_OK;
     array = expr_new(b->a, EXPR_ARRAY, t->array_oid, -1, -1);
     array->list.args = ARENA_ARRAY(b->a, struct expr *, count);

@@ -12,6 +12,7 @@
 #include "sql/exec/key_match.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
+#include "sql/types/user.h"
 
 enum { EVENTS_KEPT = 1000 };
 
@@ -601,7 +602,13 @@ static status set_columns(struct write_session *s, const struct fk_event *e, enu
             if (action == FK_SET_DEFAULT)
                 TRY_RETURN(
                     default_of(s, l->desc, k->columns[i], a, &row->values[at], &row->nulls[at]));
+        } else {
+            continue;
         }
+        /* A cast or a default has checked every other value. */
+        if (row->nulls[at])
+            TRY_RETURN(
+                domain_check(s->c, type_by_oid(l->desc->columns[at].type), (datum){0}, true));
     }
     return STATUS_OK;
 }

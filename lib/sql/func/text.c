@@ -61,11 +61,9 @@ FN(byteacat)
     return text_join(call, args[0].s, args[1].s, &out->s);
 }
 
-/* text || anything, anything || text. */
-/* What value::text gives: the cast's function where there is one (true, not t), else the output. */
-static status text_by_cast(struct fn_call *call, uint32_t type, datum v, slice *out)
+status text_by_cast(struct fn_call *call, uint32_t type, datum v, slice *out)
 {
-    const struct cast_def *cast = cast_find(type, OID_TEXT);
+    const struct cast_def *cast = cast_find(type_base_oid(type), OID_TEXT);
     datum                  text;
     bool                   null = false, no_nulls[] = {false};
 
@@ -76,6 +74,7 @@ static status text_by_cast(struct fn_call *call, uint32_t type, datum v, slice *
     return STATUS_OK;
 }
 
+/* text || anything, anything || text. */
 FN(textanycat_2003)
 {
     slice s;

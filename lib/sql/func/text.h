@@ -15,6 +15,8 @@ status text_alloc(struct fn_call *call, size_t size, char **out) MUST_CHECK;
 status text_join(struct fn_call *call, slice a, slice b, slice *out) MUST_CHECK;
 /* A value of any type as its output function writes it; may point into the value. */
 status text_of_value(struct fn_call *call, uint32_t type, datum v, slice *out) MUST_CHECK;
+/* What value::text gives: the cast's function where there is one (true, not t), else the output. */
+status text_by_cast(struct fn_call *call, uint32_t type, datum v, slice *out) MUST_CHECK;
 /* The first place at or after byte `from` where `what` stands in `s`. */
 bool   text_find(slice s, slice what, size_t from, size_t *at);
 /* Lower case as lower() makes it, in the call's arena. */

@@ -42,7 +42,7 @@ FN(quote_literal_1285)
 {
     datum text;
 
-    TRY_RETURN(text_of_value(call, call->arg_types[0], args[0], &text.s));
+    TRY_RETURN(text_by_cast(call, call->arg_types[0], args[0], &text.s));
     return fn_quote_literal(call, &text, nulls, out, null);
 }
 

@@ -108,3 +108,34 @@ drop type size;
 drop domain positive cascade;
 select to_regtype('small_positive'), to_regtype('span'), to_regtype('span_multirange');
 select * from goods order by c, p;
+
+-- Actions of foreign keys obey the domain of the column.
+create domain needed as int not null;
+create domain checked as int check (value is not null and value < 10);
+create table owners (id int unique);
+insert into owners values (1), (2), (3), (4), (5);
+create table owned (a needed default 5 references owners (id) on delete set null on update cascade,
+                    b checked references owners (id) on delete set default on update cascade);
+insert into owned values (1, 2);
+delete from owners where id = 1;
+update owners set id = null where id = 1;
+delete from owners where id = 2;
+update owners set id = null where id = 2;
+update owners set id = 20 where id = 2;
+update owners set id = 9 where id = 2;
+create table owned_too (a checked references owners (id) on update set null, b needed references owners (id) on update set default);
+insert into owned_too values (3, 4);
+update owners set id = 7 where id = 3;
+update owners set id = 7 where id = 4;
+select * from owned, owned_too;
+
+-- A value becomes text by the cast of the base type.
+create domain flag as bool;
+create domain address as inet;
+create domain code as char(4);
+select 'a' || true::flag, false::flag || 'a', quote_literal(true::flag), quote_nullable(true::flag), quote_literal(true), true::flag::text;
+select 'a' || '10.0.0.1'::address, quote_literal('10.0.0.1'::address), quote_nullable('10.0.0.1'::inet), quote_literal('x'::code);
+select concat(true::flag, '10.0.0.1'::address), format('%s %L', true::flag, true::flag), quote_nullable(null::flag);
+
+create domain numbers as int[];
+select '{1}'::numbers in ('{1}'::numbers, '{2}'::numbers), '{1}'::numbers not in ('{3}'::numbers, '{2}'::numbers), '{1}'::numbers in ('{1}', '{2}');
