@@ -4,6 +4,7 @@
  * byte, so there is always another one between two keys, and before the first. A new label therefore
  * changes no row and no index. */
 #include "sql/ddl/named.h"
+#include "sql/parse/scan.h"
 
 enum { KEYS_OF_ONE_BYTE = 254 };
 
@@ -128,6 +129,22 @@ static status add_label(const struct ddl *d, struct type_desc *t, const PgQuery_
     return STATUS_OK;
 }
 
+/* The parse tree has "" for a label that is empty, and for one that was not written. The keyword before
+ * the last label tells the forms apart. `text` may continue with further statements. */
+static struct token last_keyword(const char *text)
+{
+    struct sql_scanner scanner;
+    struct token       t, last = {0};
+
+    sql_scanner_init(&scanner, slice_cstr(text), true);
+    do {
+        sql_scanner_next(&scanner, &t);
+        if (t.kind == TOKEN_WORD && !token_is_word(&t, "uescape"))
+            last = t;
+    } while (t.kind != TOKEN_END && t.kind != TOKEN_BAD && !token_is_symbol(&t, ';'));
+    return last;
+}
+
 status ddl_alter_enum(const struct ddl *d, const PgQuery__AlterEnumStmt *s)
 {
     struct named_desc *n;
@@ -141,11 +158,8 @@ status ddl_alter_enum(const struct ddl *d, const PgQuery__AlterEnumStmt *s)
                           catalog_type_format(d->v, d->a, oid, -1));
     TRY_RETURN(named_hold(d, oid, false, &n));
     TRY_RETURN(check_label(s->new_val));
-    /* The parse tree has "" for a label that is empty, and for one that was not written. ADD VALUE
-     * sets new_val_is_after unless BEFORE is written; RENAME VALUE never does. */
-    bool has_empty = position_of(&n->type, "") < n->type.label_count;
-    bool is_unclear = !given(s->old_val) && !given(s->new_val_neighbor) && !s->new_val_is_after;
-    bool renames = given(s->old_val) || (is_unclear && strcasestr(d->text, "rename") != NULL);
+    struct token keyword = last_keyword(d->text);
+    bool         renames = token_is_word(&keyword, "to");
 
     if (renames)
         TRY_RETURN(find_label(&n->type, s->old_val, &renamed));
@@ -159,8 +173,7 @@ status ddl_alter_enum(const struct ddl *d, const PgQuery__AlterEnumStmt *s)
     if (renames)
         n->type.labels[renamed].name = s->new_val;
     else
-        TRY_RETURN(add_label(d, &n->type, s,
-                             given(s->new_val_neighbor) || is_unclear ||
-                                 (has_empty && strcasestr(d->text, "after ''") != NULL)));
+        TRY_RETURN(add_label(
+            d, &n->type, s, token_is_word(&keyword, "before") || token_is_word(&keyword, "after")));
     return catalog_put_named(d->v, n);
 }

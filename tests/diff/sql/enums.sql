@@ -125,3 +125,23 @@ select * from people order by id;
 select * from cheerful;
 drop type if exists absent, next_temper cascade;
 select count(*) from pg_enum;
+
+-- Empty labels, among words that belong to other forms of the statement.
+create type renamed as enum ('', 'z');
+alter type renamed add value 'rename' before '';
+alter type renamed add value 'a' before ''; select 'rename';
+alter type renamed add value 'b'; select $$after ''$$;
+alter type renamed add value 'c' after /* nothing */ $$$$;
+alter type renamed add value U&'d' uescape '!' after U&'' uescape '!';
+select enum_range(null::renamed);
+select 1; alter type renamed rename value '' to 'e'; alter type renamed add value '';
+alter type renamed rename value 'z' to '';
+select enum_range(null::renamed);
+
+-- A prepared statement reads its literals again when it is analysed again.
+create table labelled (x renamed);
+prepare by_label as select x from labelled where x = 'a';
+execute by_label;
+alter type renamed rename value 'a' to 'y';
+alter table labelled add column n int;
+execute by_label;
