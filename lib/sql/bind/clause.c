@@ -95,7 +95,8 @@ static void unknown_to_text(struct scope *s, int target)
 status sort_key_for(struct scope *s, const PgQuery__SortBy *by, int target, struct expr *e,
                     struct sort_key *out)
 {
-    int location = by != NULL ? node_location(by->node) : e->location;
+    int  location = by != NULL ? node_location(by->node) : e->location;
+    bool has_order;
 
     if (by != NULL && by->location >= 0)
         location = by->location;
@@ -116,7 +117,8 @@ status sort_key_for(struct scope *s, const PgQuery__SortBy *by, int target, stru
         out->descending = by != NULL && by->sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
     }
     out->op = operator_for_order(e->type, out->descending ? '>' : '<');
-    if (out->op == NULL)
+    TRY_RETURN(fields_have_order(s->b, e->type, &has_order));
+    if (out->op == NULL || !has_order)
         return binder_at(
             s->b, location,
             status_hint(status_new(ST_UNDEFINED_FUNCTION,

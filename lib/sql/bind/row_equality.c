@@ -1,30 +1,68 @@
 #include "sql/bind/row_equality.h"
 
 #include "sql/bind/parts.h"
+#include "sql/types/user.h"
 
-/* `fields` may be NULL. Types nest only so deep that the recursion is safe. */
-static status require_of_type(struct binder *b, uint32_t type, const struct record_shape *fields,
-                              int location)
+/* *out: the first type without an order among `type`, its elements and its fields; 0: none. Types
+ * nest only so deep that the recursion is safe. */
+static status find_unordered(struct binder *b, uint32_t type, uint32_t *out)
+{
+    const struct type         *t = type_by_oid(type_base_oid(type));
+    const struct record_shape *fields;
+
+    *out = t->compare == NULL ? type : 0;
+    if (*out != 0)
+        return STATUS_OK;
+    if (t->category == 'A')
+        return find_unordered(b, t->element_oid, out);
+    TRY_RETURN(sql_check_interrupts(b->c));
+    TRY_RETURN(record_shape_of(b->c, b->a, t->oid, &fields));
+    for (size_t i = 0; fields != NULL && i < fields->count && *out == 0; i++)
+        TRY_RETURN(find_unordered(b, fields->types[i], out));
+    return STATUS_OK;
+}
+
+static status require_of_parts(struct binder *b, uint32_t type, int location)
 {
     const struct operator_def *equal;
+    uint32_t                   unordered;
 
-    TRY_RETURN(operator_equality(b, type, location, &equal));
-    for (size_t i = 0; fields != NULL && i < fields->count; i++) {
-        const struct record_shape *inner;
+    TRY_RETURN(find_unordered(b, type, &unordered));
+    return unordered != 0 ? operator_equality(b, unordered, location, &equal) : STATUS_OK;
+}
 
-        TRY_RETURN(sql_check_interrupts(b->c));
-        TRY_RETURN(record_shape_of(b->c, b->a, fields->types[i], &inner));
-        if (inner != NULL || type_by_oid(fields->types[i])->compare == NULL)
-            TRY_RETURN(require_of_type(b, fields->types[i], inner, location));
+static status require_of_fields(struct scope *s, const struct expr *e, int location)
+{
+    const struct record_shape *fields;
+
+    if (e->kind == EXPR_ROW || e->kind == EXPR_ARRAY) {
+        TRY_RETURN(sql_check_stack(s->b->c));
+        for (size_t i = 0; i < e->list.count; i++)
+            TRY_RETURN(require_of_fields(s, e->list.args[i], location));
+        return STATUS_OK;
     }
+    if (e->type != OID_RECORD)
+        return e->type == OID_UNKNOWN ? STATUS_OK : require_of_parts(s->b, e->type, location);
+    TRY_RETURN(expr_fields(s, e, &fields));
+    for (size_t i = 0; fields != NULL && i < fields->count; i++)
+        TRY_RETURN(require_of_parts(s->b, fields->types[i], location));
     return STATUS_OK;
 }
 
 status require_equality(struct scope *s, const struct expr *key, int location)
 {
-    const struct record_shape *fields = NULL;
+    const struct operator_def *equal;
 
-    if (type_is_record(key->type))
-        TRY_RETURN(expr_fields(s, key, &fields));
-    return require_of_type(s->b, key->type, fields, location);
+    TRY_RETURN(operator_equality(s->b, key->type, location, &equal));
+    return require_of_fields(s, key, location);
+}
+
+status fields_have_order(struct binder *b, uint32_t type, bool *out)
+{
+    uint32_t unordered = 0;
+
+    if (type_oid_is_user(type))
+        TRY_RETURN(find_unordered(b, type, &unordered));
+    *out = unordered == 0;
+    return STATUS_OK;
 }

@@ -1,6 +1,8 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/row_equality.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/collation/collation.h"
+#include "sql/types/user.h"
 
 /* UNION, INTERSECT, EXCEPT and VALUES: rows from several sources under one set of columns. */
 
@@ -100,6 +102,24 @@ static struct set_op *new_set_op(struct scope *s, const PgQuery__SelectStmt *n, 
     return op;
 }
 
+/* Only the queries tell the fields of a record. Operations other than UNION ALL have checked theirs. */
+static status require_operand_equality(struct scope *s, struct query *q, const struct set_op *op,
+                                       size_t column)
+{
+    if (q != NULL) {
+        struct operand o = {.query = q};
+
+        visible_columns(s, &o);
+        return require_equality(&(struct scope){.parent = s, .b = s->b, .q = q}, o.columns[column],
+                                o.columns[column]->location);
+    }
+    if (op->kind != SET_OP_UNION || !op->all)
+        return STATUS_OK;
+    TRY_RETURN(sql_check_stack(s->b->c));
+    TRY_RETURN(require_operand_equality(s, op->left_query, op->left_op, column));
+    return require_operand_equality(s, op->right_query, op->right_op, column);
+}
+
 static status unify_column(struct scope *s, struct operand *l, struct operand *r, size_t i,
                            struct set_op *op, const char *context)
 {
@@ -121,9 +141,14 @@ static status unify_column(struct scope *s, struct operand *l, struct operand *r
     op->collations[i] = expr_new(s->b->a, EXPR_CONST, op->types[i], -1, -1)->collation;
     TRY_RETURN(
         common_collation(s->b, both, 2, op->kind == SET_OP_UNION && op->all, &op->collations[i]));
-    if (!(op->kind == SET_OP_UNION && op->all))
-        TRY_RETURN(operator_equality(s->b, op->types[i], both[0]->location, &eq));
-    return STATUS_OK;
+    if (op->kind == SET_OP_UNION && op->all)
+        return STATUS_OK;
+    TRY_RETURN(operator_equality(s->b, op->types[i], both[0]->location, &eq));
+    if (!type_oid_is_user(op->types[i]) && op->types[i] != OID_RECORD &&
+        op->types[i] != OID_RECORD_ARRAY)
+        return STATUS_OK;
+    TRY_RETURN(require_operand_equality(s, l->query, l->op, i));
+    return require_operand_equality(s, r->query, r->op, i);
 }
 
 static bool types_differ(const struct operand *o, const struct set_op *op)

@@ -262,6 +262,9 @@ static status view_columns(const struct ddl *d, const PgQuery__ViewStmt *s, stru
         if (named < s->n_aliases)
             target->name = ddl_node_string(s->aliases[named]);
         named++;
+        if (target->expr->type == OID_RECORD_ARRAY)
+            return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type record[]",
+                              target->name);
         c = draft_add_column(d, t);
         c->name = target->name;
         c->type = target->expr->type == OID_UNKNOWN ? OID_TEXT : target->expr->type;
