@@ -201,12 +201,27 @@ static void apply_to_ilike(const struct collating *g, struct expr *e)
         e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale, 0);
 }
 
+/* array_position() and its kin: the first `count` arguments are an array and elements. */
+static void apply_to_elements(const struct collating *g, struct expr *e, size_t count,
+                              bool needs_order)
+{
+    struct rule r = rule_for(g, e->call.args, count);
+
+    if (r.locale == NULL || (r.is_deterministic && !needs_order))
+        return;
+    for (size_t i = 0; i < count; i++)
+        e->call.args[i] = wrap(g, r, e->call.args[i]);
+    if (e->call.fn->result_type == OID_ANYCOMPATIBLEARRAY)
+        unwrap_result(g, e);
+}
+
 static void apply_to_call(struct collating *g, struct expr *e)
 {
     static const char *const cases[] = {"lower", "upper", "initcap", NULL};
     static const char *const searches[] = {"strpos",          "position",    "replace",
                                            "split_part",      "starts_with", "string_to_array",
                                            "string_to_table", NULL};
+    static const char *const finds[] = {"array_position", "array_positions", "array_remove", NULL};
     const char              *name = e->call.fn->name;
     struct rule              r;
 
@@ -224,6 +239,12 @@ static void apply_to_call(struct collating *g, struct expr *e)
             e->call.fn = e->call.op->fn;
         return;
     }
+    if (is_one_of(name, finds))
+        apply_to_elements(g, e, 2, false);
+    else if (strcmp(name, "array_replace") == 0)
+        apply_to_elements(g, e, 3, false);
+    else if (strcmp(name, "width_bucket") == 0)
+        apply_to_elements(g, e, 2, true);
     if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
         return;
     r = rule_for(g, e->call.args, e->call.arg_count);

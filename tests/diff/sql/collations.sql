@@ -92,3 +92,13 @@ select collation for (c1), collation for (c2), collation for (c3), collation for
 from (select (select t from carrier), case when t = '' then 'a' else t end, coalesce(null, t), a[1], array[t], v::varchar(3), nullif(t, ''), max(t) over (),
              unnest(a), array(select t from carrier), t::char(2), concat('a', t), greatest('a', t) from carrier) s (c1, c2, c3, c4, c5, c6, c7, c8, c9, c10, c11, c12, c13);
 select collation for (u) from carrier, unnest(a) u;
+
+-- Searches in arrays.
+create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create table tagged (a text[] collate any_case, v varchar[] collate any_case);
+insert into tagged values ('{x,Ab,null,aB}', '{x,Ab}'), (null, null), ('{}', '{}');
+select array_position(a, 'ab'), array_position(a, 'ab', 3), array_position(a, null), array_positions(a, 'AB'), array_position(v, 'X') from tagged;
+select array_remove(a, 'ab'), array_remove(a, null), array_replace(a, 'ab', 'Q'), array_replace(a, 'X', null), array_remove(v, 'X') || v from tagged;
+select a @> '{AB}', '{X}' <@ a, a && '{X,y}', v @> '{AB}', 'AB' = any (a), array_remove(a, 'X') @> '{AB}' from tagged;
+select array_position('{a,B}'::text[], 'b' collate any_case), array_position(array_remove('{a,B}'::text[], 'A' collate any_case), 'b');
+select width_bucket('b'::text, '{A,C}'::text[] collate "und-x-icu"), width_bucket(5, 0, 10, 2);
