@@ -104,6 +104,7 @@ static void show_titled(struct shell *s, PGresult *r, const char *title, const c
     "WHERE r.oid = ANY (p.polroles))"
 #define POLICY_USING "pg_catalog.pg_get_expr(p.polqual, p.polrelid)"
 #define POLICY_CHECK "pg_catalog.pg_get_expr(p.polwithcheck, p.polrelid)"
+#define NOT_SYSTEM   "n.nspname <> 'pg_catalog' AND n.nspname <> 'information_schema'"
 
 /* A list of one kind. `from`, `schema`, `name` and `visible` say where the pattern applies. */
 static const struct listing {
@@ -143,14 +144,52 @@ static const struct listing {
      "CASE p.prokind WHEN 'a' THEN 'agg' WHEN 'w' THEN 'window' WHEN 'p' THEN 'proc' ELSE 'func' "
      "END AS \"Type\" FROM pg_catalog.pg_proc p "
      "JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE true",
-     "n.nspname", "p.proname", "pg_catalog.pg_function_is_visible(p.oid)",
-     "n.nspname <> 'pg_catalog' AND n.nspname <> 'information_schema'", "1, 2, 4"},
+     "n.nspname", "p.proname", "pg_catalog.pg_function_is_visible(p.oid)", NOT_SYSTEM, "1, 2, 4"},
     {"dT", "List of data types",
      "SELECT n.nspname AS \"Schema\", pg_catalog.format_type(t.oid, NULL) AS \"Name\" "
      "FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace "
      "WHERE t.typrelid = 0 AND t.typelem = 0",
-     "n.nspname", "t.typname", NULL,
-     "n.nspname <> 'pg_catalog' AND n.nspname <> 'information_schema'", "1, 2"},
+     "n.nspname", "t.typname", NULL, NOT_SYSTEM, "1, 2"},
+    {"dD", "List of domains",
+     "SELECT n.nspname AS \"Schema\", t.typname AS \"Name\", "
+     "pg_catalog.format_type(t.typbasetype, t.typtypmod) AS \"Type\", k.collname AS \"Collation\", "
+     "CASE WHEN t.typnotnull THEN 'not null' END AS \"Nullable\", t.typdefault AS \"Default\", "
+     "coalesce((SELECT string_agg(pg_catalog.pg_get_constraintdef(c.oid, true), ' ' "
+     "ORDER BY c.oid) FROM pg_catalog.pg_constraint c WHERE c.contypid = t.oid), '') AS \"Check\" "
+     "FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace "
+     "JOIN pg_catalog.pg_type b ON b.oid = t.typbasetype LEFT JOIN pg_catalog.pg_collation k "
+     "ON k.oid = nullif(t.typcollation, b.typcollation) WHERE t.typtype = 'd'",
+     "n.nspname", "t.typname", "pg_catalog.pg_type_is_visible(t.oid)", NOT_SYSTEM, "1, 2"},
+    {"dF", "List of text search configurations",
+     "SELECT n.nspname AS \"Schema\", c.cfgname AS \"Name\", "
+     "pg_catalog.obj_description(c.oid, 'pg_ts_config') AS \"Description\" "
+     "FROM pg_catalog.pg_ts_config c JOIN pg_catalog.pg_namespace n ON n.oid = c.cfgnamespace "
+     "WHERE true",
+     "n.nspname", "c.cfgname", "pg_catalog.pg_ts_config_is_visible(c.oid)", NULL, "1, 2"},
+    {"dO", "List of collations",
+     "SELECT n.nspname AS \"Schema\", c.collname AS \"Name\", c.collcollate AS \"Collate\", "
+     "c.collctype AS \"Ctype\", c.colliculocale AS \"ICU Locale\", "
+     "CASE c.collprovider WHEN 'i' THEN 'icu' WHEN 'c' THEN 'libc' ELSE 'default' END "
+     "AS \"Provider\", CASE WHEN c.collisdeterministic THEN 'yes' ELSE 'no' END "
+     "AS \"Deterministic?\" FROM pg_catalog.pg_collation c "
+     "JOIN pg_catalog.pg_namespace n ON n.oid = c.collnamespace WHERE true",
+     "n.nspname", "c.collname", "pg_catalog.pg_collation_is_visible(c.oid)", NOT_SYSTEM, "1, 2"},
+    {"dx", "List of installed extensions",
+     "SELECT e.extname AS \"Name\", e.extversion AS \"Version\", n.nspname AS \"Schema\", "
+     "pg_catalog.obj_description(e.oid, 'pg_extension') AS \"Description\" "
+     "FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n ON n.oid = e.extnamespace "
+     "WHERE true",
+     NULL, "e.extname", NULL, NULL, "1"},
+    {"dX", "List of extended statistics",
+     "SELECT n.nspname AS \"Schema\", s.stxname AS \"Name\", "
+     "pg_catalog.pg_get_statisticsobjdef_columns(s.oid) || ' FROM ' || "
+     "s.stxrelid::pg_catalog.regclass::text AS \"Definition\", "
+     "CASE WHEN 'd' = ANY (s.stxkind) THEN 'defined' END AS \"Ndistinct\", "
+     "CASE WHEN 'f' = ANY (s.stxkind) THEN 'defined' END AS \"Dependencies\", "
+     "CASE WHEN 'm' = ANY (s.stxkind) THEN 'defined' END AS \"MCV\" "
+     "FROM pg_catalog.pg_statistic_ext s JOIN pg_catalog.pg_namespace n "
+     "ON n.oid = s.stxnamespace WHERE true",
+     "n.nspname", "s.stxname", "pg_catalog.pg_statistics_obj_is_visible(s.oid)", NULL, "1, 2"},
     {"dn", "List of schemas",
      "SELECT n.nspname AS \"Name\", pg_catalog.pg_get_userbyid(n.nspowner) AS \"Owner\" "
      "FROM pg_catalog.pg_namespace n WHERE true",

@@ -156,5 +156,26 @@ create view vv as select id, name from people where id > 1;
 \dtv
 \d nope
 \d
+create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create domain code as varchar(5) collate "C" not null default 'x' check (value <> '') check (value <> '-');
+create domain amount as int;
+create extension citext;
+create text search configuration plain (copy = simple);
+comment on text search configuration plain is 'no stems';
+create statistics by_person (ndistinct, mcv) on person, at from orders;
+\dD
+\dD c*
+\dF
+\dF public.*
+\dO
+\dO pg_catalog."C"
+\dx
+\dx ci*
+\dX
+\dX nope
+drop text search configuration plain;
+drop extension citext;
+drop domain code, amount;
+drop collation any_case;
 drop table orders cascade;
 drop view vv;
