@@ -9,8 +9,8 @@ answer() { psql -XAtq -v VERBOSITY=sqlstate -c "$1" 2>&1 | sed 's/^ERROR: *//'; 
     start_node
     for marks in 'chr(3953)' 'chr(3955)' 'chr(769)' 'chr(65438)'; do
         for call in "t collate \"vi-x-icu\" < 'b'" "array[t] collate \"en-x-icu\" < '{b}'" 'normalize(t, nfkc) > $$$$' '(t is normalized) is not null'; do
-            [ "$(answer "select $call from (select 'a' || repeat($marks, 30) || 'a' || $marks t) s")" = t ]
-            [ "$(answer "select $call from (select 'a' || repeat($marks, 31) t) s")" = 54000 ]
+            [ "$(answer "select $call from (select 'a' || repeat($marks, 250) || 'a' || $marks t) s")" = t ]
+            [ "$(answer "select $call from (select 'a' || repeat($marks, 251) t) s")" = 54000 ]
         done
     done
     [ "$(answer "select repeat('a' || repeat(chr(3953), 30), 1000) collate \"en-x-icu\" < 'B'")" = t ]

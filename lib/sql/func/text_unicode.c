@@ -18,11 +18,11 @@ static status icu_failed(UErrorCode error)
                : status_new(ST_INTERNAL, "normalization failed: %s", u_errorName(error));
 }
 
-/* The bound is that of Unicode's stream-safe text format (UAX #15). A mark is any character whose
- * decomposition begins with one. */
+/* Writing needs at most 30 (UAX #15), but people pile up more for fun, and one such row must not
+ * break the sort of its table. A mark is any character whose decomposition begins with one. */
 status text_check_marks(struct fn_call *call, slice s)
 {
-    enum { MARK_RUN_MAX = 30, FIRST_MARK = 0x300, TURN_CHARACTERS = 4096 };
+    enum { MARK_RUN_MAX = 250, FIRST_MARK = 0x300, TURN_CHARACTERS = 4096 };
     UErrorCode          error = U_ZERO_ERROR;
     const UNormalizer2 *form;
     uint32_t            c;

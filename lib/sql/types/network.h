@@ -28,7 +28,7 @@ bool inet_of_host(struct arena *a, const char *text, datum *out);
 /* Byte `position` of a mask of `bits` ones. */
 static inline uint8_t inet_mask_byte(unsigned bits, unsigned position)
 {
-    return bits <= 8 * position ? 0 : (uint8_t)(0xff00u >> MIN(bits - 8 * position, 8));
+    return (uint8_t)(bits <= 8 * position ? 0 : 0xff00u >> MIN(bits - 8 * position, 8));
 }
 
 /* With all host bits 0. */
