@@ -20,7 +20,7 @@ struct modify_op {
     size_t                    columns, inputs; /* of the target; of the input */
     struct eval             **assignments, **returning, **conflict_sets, **checks;
     struct eval              *recheck, *conflict_where;
-    datum                    *wide; /* columns + MAX(inputs, columns) */
+    datum                    *wide; /* columns + MAX(inputs, columns + 1) */
     bool                     *wide_nulls;
     struct table_row          old, row;
     struct row_shape          shape; /* RETURNING */
@@ -82,7 +82,7 @@ static status modify_open(struct op *op)
     txn_note_target(x->c->txn, m->layout->desc->oid);
     o->columns = m->layout->column_count;
     o->inputs = op->node->left->output_count;
-    width = o->columns + MAX(o->inputs, o->columns);
+    width = o->columns + MAX(o->inputs, o->columns + 1);
     o->wide = ARENA_ARRAY(x->arena, datum, width);
     o->wide_nulls = ARENA_ARRAY(x->arena, bool, width);
     table_row_init(m->layout, x->arena, &o->old);
@@ -252,6 +252,13 @@ static enum lock_strength update_strength(const struct modify_op *o)
     return o->plan->locks_key || o->plan->kind == QUERY_INSERT ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
 }
 
+/* For RETURNING: see bind/xmax.h. */
+static void wide_xmax(struct modify_op *o, bool is_updated)
+{
+    o->wide[o->columns].i = is_updated;
+    o->wide_nulls[o->columns] = false;
+}
+
 /* DO UPDATE on the row that was there. *again: it has gone meanwhile, insert once more. */
 static status conflict_update(struct modify_op *o, slice key, bool *again)
 {
@@ -286,6 +293,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
                             &o->row.nulls[at]));
     }
     TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
+    wide_xmax(o, true);
     return write_locked(o, &o->row);
 }
 
@@ -301,8 +309,10 @@ static status insert_or_resolve(struct modify_op *o)
         again = false;
         TRY_RETURN(write_insert_or_find(o->target, &o->row, k->arbiters, k->arbiter_count,
                                         o->op.rows, &conflict));
-        if (!conflict.found)
+        if (!conflict.found) {
+            wide_xmax(o, false);
             return keep_returning(o, &o->row);
+        }
         if (k->action == CONFLICT_NOTHING) {
             txn_unlock_since(o->op.x->c->txn, mark); /* the row that was there stays free */
             return STATUS_OK;
