@@ -196,6 +196,8 @@ void txn_cursor_close(struct txn_cursor *c)
     if (c == NULL)
         return;
     s = c->txn->system;
+    if (c->keeps_loose_reads && --c->txn->loose_cursor_count == 0)
+        readset_reset(&c->txn->loose_reads);
     forget_spill(c);
     list_remove(&c->link);
     if (s->cursor_count >= POOL_MAX || arena_size(c->rows) > POOL_ARENA_MAX) {
@@ -229,9 +231,9 @@ static void note_batch(struct txn_cursor *c)
     if (c->lock != LOCK_NONE || !txn_tracks_reads(t))
         return;
     if (c->reverse)
-        readset_add_span(&t->reads, limited ? s->resume : s->start, s->end);
+        readset_add_span(txn_plain_reads(t), limited ? s->resume : s->start, s->end);
     else
-        readset_add_span(&t->reads, s->start, limited ? s->resume : s->end);
+        readset_add_span(txn_plain_reads(t), s->start, limited ? s->resume : s->end);
 }
 
 static status scan_at_read_ts(struct txn_cursor *c)

@@ -10,11 +10,11 @@ bool txn_tracks_reads(const struct txn *t)
     return t->limit_ts > t->read_ts || (t->isolation == TXN_SERIALIZABLE && !t->read_only);
 }
 
-void txn_note_point(struct txn *t, slice key)
+void txn_note_point(struct txn *t, struct readset *reads, slice key)
 {
     t->has_read = t->snapshot_used = true;
     if (txn_tracks_reads(t))
-        readset_add_point(&t->reads, key);
+        readset_add_point(reads, key);
 }
 
 status txn_concurrent_update(bool deleted)
@@ -35,6 +35,9 @@ static status prove_reads_unchanged(struct txn *t, hlc_ts ts)
     if (txn_tracks_reads(t))
         TRY_RETURN(kv_refresh(t->system->kv, t->id, t->reads.spans, t->reads.count, t->read_ts, ts,
                               &changed));
+    if (!changed && t->loose_reads.count > 0)
+        TRY_RETURN(kv_refresh(t->system->kv, t->id, t->loose_reads.spans, t->loose_reads.count,
+                              t->read_ts, ts, &changed));
     if (changed) {
         stats->refresh_failures++;
         return txn_concurrent_update(false);
@@ -137,7 +140,7 @@ static status get_stored(struct txn *t, slice key, struct arena *a, slice *value
     if (*found)
         *value = v.value;
     if (!read.untracked)
-        txn_note_point(t, key);
+        txn_note_point(t, txn_plain_reads(t), key);
     return STATUS_OK;
 }
 

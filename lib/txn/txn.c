@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "kv/clocks.h"
+#include "txn/exempt.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -77,6 +78,7 @@ status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct 
 static void txn_destroy(struct txn *t)
 {
     engine_batch_deinit(&t->batch);
+    readset_deinit(&t->loose_reads);
     readset_deinit(&t->reads);
     arena_free(t->arena);
     heap_free(t);
@@ -170,6 +172,7 @@ static struct txn *txn_new(struct txn_system *s)
         return NULL;
     t->arena = arena_new(heap, NULL);
     readset_init(&t->reads, heap);
+    readset_init(&t->loose_reads, heap);
     engine_batch_init(&t->batch, heap);
     return t;
 }
@@ -178,10 +181,10 @@ static struct txn *txn_new(struct txn_system *s)
 static void txn_reset(struct txn *t)
 {
     struct arena       *arena = t->arena;
-    struct readset      reads = t->reads;
+    struct readset      reads = t->reads, loose_reads = t->loose_reads;
     struct engine_batch batch = t->batch;
 
-    *t = (struct txn){.arena = arena, .reads = reads, .batch = batch};
+    *t = (struct txn){.arena = arena, .reads = reads, .loose_reads = loose_reads, .batch = batch};
     list_init(&t->link);
     list_init(&t->cursors);
     buffer_init(&t->buffer, arena);
@@ -312,20 +315,30 @@ void txn_set_certainty(struct txn *t, enum txn_certainty certainty)
     t->certainty = certainty;
 }
 
-status txn_begin_queries(struct txn *t)
+static status take_snapshot(struct txn *t, enum txn_certainty certainty)
 {
     status st = STATUS_OK;
 
-    if (t == NULL || t->certainty == TXN_UNCERTAIN || t->read_ts != 0)
+    if (certainty == TXN_UNCERTAIN || t->read_ts != 0)
         return STATUS_OK;
     if (t->system->uncertainty)
-        st = kv_overtake_clocks(t->system->kv, t->certainty == TXN_ASK_OR_WAIT);
+        st = kv_overtake_clocks(t->system->kv, certainty == TXN_ASK_OR_WAIT);
     if (st != STATUS_NO_DATA)
         TRY_RETURN(st);
     TRY_RETURN(txn_ensure_read_ts(t, 0));
     if (st_ok(st))
         t->limit_ts = t->read_ts;
     return STATUS_OK;
+}
+
+status txn_begin_queries(struct txn *t)
+{
+    return t != NULL ? take_snapshot(t, t->certainty) : STATUS_OK;
+}
+
+status txn_take_certain_snapshot(struct txn *t)
+{
+    return take_snapshot(t, TXN_ASK_CLOCKS);
 }
 
 hlc_ts txn_read_ts(struct txn *t)
@@ -438,8 +451,7 @@ status txn_confirm_absence(struct txn *t)
 status txn_check_write(struct txn *t, slice key, slice value)
 {
     TRY_RETURN(txn_enter(t));
-    if (t->read_only)
-        return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
+    TRY_RETURN(txn_admit_write(t, key, SLICE_EMPTY));
     ASSERT(key.size > 0);
     if (key.size > TXN_KEY_SIZE_MAX)
         return status_too_large("key", key.size, TXN_KEY_SIZE_MAX);
@@ -509,6 +521,7 @@ status txn_savepoint(struct txn *t, txn_savepoint_id *out)
         .seq = t->seq,
         .mark = buffer_mark(&t->buffer),
         .privates = t->privates,
+        .has_shared_writes = t->has_shared_writes,
     };
     t->savepoint = s;
     *out = s->id;
@@ -552,6 +565,7 @@ status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
     buffer_undo(&t->buffer, s->mark);
     spill_undo(t, s->seq);
     t->privates = s->privates;
+    t->has_shared_writes = s->has_shared_writes;
     t->savepoint = s;
     run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
     txn_unlock_since(t, savepoint);
@@ -665,7 +679,7 @@ static status commit_writes(struct txn *t)
     };
     status st;
 
-    if (t->isolation == TXN_SERIALIZABLE) {
+    if (t->isolation == TXN_SERIALIZABLE && t->has_shared_writes) {
         c.reads = t->reads.spans;
         c.read_count = t->reads.count;
     }

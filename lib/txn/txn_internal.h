@@ -44,6 +44,7 @@ struct savepoint {
     uint32_t             seq;
     struct buffer_mark   mark;
     struct private_span *privates;
+    bool                 has_shared_writes;
 };
 
 struct hook {
@@ -97,6 +98,12 @@ struct txn {
     txn_last_step_fn    *last_step;
     void                *last_step_arg;
     struct engine_batch  batch;
+    /* exempt.c */
+    struct readset       loose_reads; /* empty unless a cursor keeps them */
+    size_t               loose_cursor_count;
+    bool                 is_loose;
+    bool                 has_shared_writes;
+    struct private_span *unshared;
     /* adaptive.c */
     struct txn_trace    *trace;  /* NULL: not followed */
     uint32_t             target; /* the table that the running statement writes; 0: none */
@@ -132,7 +139,8 @@ struct txn_cursor {
     bool                row_changed, gave_own; /* of the row returned last */
     /* As a view at READ COMMITTED: once its reads are forgotten, its snapshot cannot move. */
     bool                has_read, is_fixed;
-    struct buf          observed; /* kv_save_observed() */
+    struct buf          observed;          /* kv_save_observed() */
+    bool                keeps_loose_reads; /* txn_open_loose() */
 };
 
 /* Reads see the writes of statements before this one. */
@@ -140,6 +148,16 @@ static inline uint32_t txn_read_seq(const struct txn *t)
 {
     return UNLIKELY(t->view != NULL) ? t->view->seq : t->seq;
 }
+
+/* Where a read without a lock is remembered. */
+static inline struct readset *txn_plain_reads(struct txn *t)
+{
+    return UNLIKELY(t->is_loose) && t->loose_cursor_count > 0 ? &t->loose_reads : &t->reads;
+}
+
+/* ---- exempt.c ---- */
+/* Before a write of [start, end), or of the key `start` if `end` is empty. READ_ONLY_TRANSACTION. */
+status txn_admit_write(struct txn *t, slice start, slice end) MUST_CHECK;
 
 /* ---- txn_check.c ---- */
 /* Assert the invariants of README.md: before each commit and rollback in tests and in
@@ -172,7 +190,7 @@ status MAY_YIELD txn_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
 status MAY_YIELD txn_try_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
 /* Whether reads must be remembered for a refresh. */
 bool             txn_tracks_reads(const struct txn *t);
-void             txn_note_point(struct txn *t, slice key);
+void             txn_note_point(struct txn *t, struct readset *reads, slice key);
 status           txn_concurrent_update(bool deleted) MUST_CHECK;
 
 /* ---- write.c ---- */

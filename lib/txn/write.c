@@ -30,7 +30,7 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
 status txn_note_locked(struct txn *t, const struct kv_lock *l)
 {
     TRY_RETURN(txn_fail(t, kv_note_read(t->system->kv, &t->kv, l, t->read_ts)));
-    txn_note_point(t, l->key);
+    txn_note_point(t, &t->reads, l->key);
     return STATUS_OK;
 }
 
@@ -261,8 +261,7 @@ status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct
 status txn_delete_range(struct txn *t, slice start, slice end)
 {
     TRY_RETURN(txn_enter(t));
-    if (t->read_only)
-        return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
+    TRY_RETURN(txn_admit_write(t, start, end));
     buffer_delete_range(&t->buffer, start, end, t->seq,
                         list_empty(&t->cursors) && t->savepoint == NULL ? 0 : UINT32_MAX,
                         spill_run(t));

@@ -8,6 +8,8 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
 #include "sql/collation/collation.h"
+#include "sql/catalog/temporary.h"
+#include "txn/exempt.h"
 
 /* ---- the transaction's events ---- */
 
@@ -109,7 +111,11 @@ static status before_commit(void *arg)
 {
     struct catalog_view *v = arg;
 
-    return umap_count(&v->overlay) > 0 ? head_advance(v) : STATUS_OK;
+    if (umap_count(&v->overlay) == 0)
+        return STATUS_OK;
+    /* The head only lists the descriptors: their writes say whether others are concerned. */
+    TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));
+    return head_advance(v);
 }
 
 status view_hook(struct catalog_view *v)
@@ -179,7 +185,10 @@ static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, c
         TRY_RETURN(txn_mark_private(v->txn, buf_slice(&key), key_next(v->arena, buf_slice(&key))));
     object_encode(kind, oid, before != NULL ? before->version + 1 : 1, desc, &value);
     TRY_RETURN(object_decode(v->catalog->heap, buf_slice(&value), &o));
-    status st = txn_put(v->txn, buf_slice(&key), buf_slice(&value));
+    status st = temp_mark_entry(v, o, buf_slice(&key));
+
+    if (st_ok(st))
+        st = txn_put(v->txn, buf_slice(&key), buf_slice(&value));
     if (!st_ok(st)) {
         object_unref(o);
         return st;
@@ -242,6 +251,7 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
 
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
+    TRY_RETURN(temp_mark_entry(v, view_peek(v, kind, oid), buf_slice(&key)));
     TRY_RETURN(txn_delete(v->txn, buf_slice(&key)));
     return note_change(v, kind, oid, NULL);
 }

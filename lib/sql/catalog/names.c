@@ -2,6 +2,7 @@
  * that has it, which for an index is its table's. */
 #include "kv/keys.h"
 #include "sql/catalog/head.h"
+#include "sql/catalog/temporary.h"
 
 /* The next stored name of `o`, which may be NULL; *position starts at 0. NULL after the last. */
 static const char *next_name(const struct object *o, size_t *position)
@@ -39,7 +40,8 @@ static status lock_name(struct catalog_view *v, enum object_kind kind, uint32_t 
     return STATUS_OK;
 }
 
-static status write_name(struct txn *t, const struct object *o, const char *name, bool is_taken)
+static status write_name(const struct catalog_view *v, struct txn *t, const struct object *o,
+                         const char *name, bool is_taken)
 {
     SCOPED(buf) struct buf key = {0};
     char                   value[KEY_ORDERED_U64_SIZE_MAX];
@@ -47,6 +49,8 @@ static status write_name(struct txn *t, const struct object *o, const char *name
 
     buf_init(&key, arena_heap(o->arena));
     catalog_key_name(&key, o->kind, object_parent(o), name);
+    if (t == v->txn)
+        TRY_RETURN(temp_mark_entry(v, o, buf_slice(&key)));
     return txn_overwrite(t, buf_slice(&key), slice_make(value, size));
 }
 
@@ -82,7 +86,7 @@ static status store_difference(struct catalog_view *v, const struct object *o,
             continue;
         TRY_RETURN(lock_name(v, o->kind, object_parent(o), name, &owner));
         if (owner == 0)
-            TRY_RETURN(write_name(v->txn, o, name, is_taken));
+            TRY_RETURN(write_name(v, v->txn, o, name, is_taken));
         else if (is_taken)
             return status_new(
                 ST_SERIALIZATION,
@@ -126,7 +130,7 @@ static status store_kind(struct catalog_view *v, struct txn *t, enum object_kind
 
     for (size_t i = 0; i < count; i++) {
         for (size_t position = 0; (name = next_name(all[i], &position)) != NULL;)
-            TRY_RETURN(write_name(t, all[i], name, true));
+            TRY_RETURN(write_name(v, t, all[i], name, true));
     }
     return STATUS_OK;
 }

@@ -90,9 +90,10 @@ static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
     return access_denied(*out);
 }
 
-static status refuse_read_only(struct sql_context *c, const char *function)
+static status refuse_read_only(struct sql_context *c, const struct table_desc *d,
+                               const char *function)
 {
-    if (c->txn != NULL && txn_is_read_only(c->txn))
+    if (c->txn != NULL && txn_is_read_only(c->txn) && !d->is_temporary)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute %s() in a read-only transaction", function);
     return STATUS_OK;
@@ -117,7 +118,7 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     struct sequence_run      run;
 
     TRY_RETURN(find_sequence(c, oid, any, &d));
-    TRY_RETURN(refuse_read_only(c, "nextval"));
+    TRY_RETURN(refuse_read_only(c, d, "nextval"));
     t = umap_get(&c->sequences->taken, oid);
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
         sequence_steps_alike(&t->definition, &d->sequence)) {
@@ -193,7 +194,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
 
     facts_note_relation(c, oid, true);
     TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
-    TRY_RETURN(refuse_read_only(c, "setval"));
+    TRY_RETURN(refuse_read_only(c, d, "setval"));
     if (value < d->sequence.min || value > d->sequence.max)
         return status_new(ST_NUMERIC_OUT_OF_RANGE,
                           "setval: value %lld is out of bounds for sequence \"%s\" (%lld..%lld)",

@@ -1,6 +1,8 @@
 #include "sql/catalog/temporary.h"
 
+#include "kv/keys.h"
 #include "sql/catalog/internal.h"
+#include "txn/exempt.h"
 
 void catalog_view_set_temp(struct catalog_view *v, struct temp_space *space)
 {
@@ -89,6 +91,32 @@ uint32_t *catalog_list_on_commit(const struct catalog_view *v, struct arena *a, 
         if (!umap_has(&v->overlay, key) && has_on_commit(v, key))
             oids[(*count)++] = (uint32_t)key;
     return oids;
+}
+
+status temp_mark_rows(struct txn *txn, const struct table_desc *t)
+{
+    if (LIKELY(!t->is_temporary) || txn == NULL)
+        return STATUS_OK;
+    SCOPED(buf) struct buf prefix = {0};
+
+    key_append_table(&prefix, t->storage_id);
+    return txn_mark_unshared(txn, buf_slice(&prefix));
+}
+
+static bool is_temporary(const struct catalog_view *v, const struct object *o)
+{
+    if (o->kind == OBJECT_STATISTICS) {
+        const struct table_desc *t = catalog_peek_table(v, o->oid);
+
+        return t == NULL || t->is_temporary; /* the removal of the table has decided */
+    }
+    return o->kind == OBJECT_TABLE ? o->table->is_temporary
+                                   : o->kind == OBJECT_SCHEMA && o->schema->is_temporary;
+}
+
+status temp_mark_entry(const struct catalog_view *v, const struct object *o, slice key)
+{
+    return o != NULL && is_temporary(v, o) ? txn_mark_unshared(v->txn, key) : STATUS_OK;
 }
 
 /* 0: the descriptor is not temporary, or is not known to be. */

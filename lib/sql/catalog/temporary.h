@@ -11,6 +11,7 @@
 #define TEMP_SCHEMA_ALIAS "pg_temp"
 
 struct object;
+struct txn;
 
 /* A member of the session, zeroed at first. */
 struct temp_space {
@@ -41,6 +42,11 @@ status           catalog_refuse_other_temp(const struct catalog_view *v, const s
 bool      catalog_schema_is_empty(const struct catalog_view *v, uint32_t schema_oid);
 /* The OIDs of the tables with an ON COMMIT action that the transaction has made or used, in `a`. */
 uint32_t *catalog_list_on_commit(const struct catalog_view *v, struct arena *a, size_t *count);
+
+/* Before rows of the table are written: those of a temporary one are unshared (txn/exempt.h). */
+status temp_mark_rows(struct txn *txn, const struct table_desc *t) MUST_CHECK;
+/* The same before a write of `key`, which holds the descriptor `o` or a name of it. Accepts NULL. */
+status temp_mark_entry(const struct catalog_view *v, const struct object *o, slice key) MUST_CHECK;
 
 /* For the cache: `changed` is the new or the removed version of a committed descriptor. A change in
  * a temporary schema makes only the plans of its own session stale. */

@@ -8,6 +8,7 @@
 #include "sql/catalog/facts.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/exec.h"
+#include "txn/exempt.h"
 
 /* One storage of the view. */
 struct side {
@@ -88,14 +89,30 @@ static status insert_batch(struct refresh *r, const struct batch *b)
     return STATUS_OK;
 }
 
-static status run_query(struct refresh *r, const struct table_desc *t)
+static status run_plan(struct refresh *r, struct plan *plan)
 {
-    const struct ddl   *d = r->d;
+    struct sql_context *c = r->d->c;
     struct execution   *x;
     const struct batch *b;
-    struct query       *q;
-    struct plan        *plan;
     status              st;
+
+    TRY_RETURN(execution_open(c, plan, NULL, NULL, 0, c->account, false, &x));
+    do {
+        st = execution_next(x, 0, &b);
+    } while (st_ok(st) && st_ok(st = insert_batch(r, b)));
+    execution_close(x);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* The view is a snapshot: what its query has read may change before the commit. */
+static status run_query(struct refresh *r, const struct table_desc *t)
+{
+    const struct ddl  *d = r->d;
+    struct txn_cursor *loose;
+    bool               was_loose;
+    struct query      *q;
+    struct plan       *plan;
+    status             st;
 
     TRY_RETURN(bind_materialized(d->c, d->a, t, &q));
     TRY_RETURN(query_authorize(d->c, d->a, q));
@@ -103,12 +120,13 @@ static status run_query(struct refresh *r, const struct table_desc *t)
         facts_note_relation(d->c, q->access->relations[i].oid, false);
     TRY_RETURN(plan_query(d->c, d->a, q, &plan));
     TRY_RETURN(side_open(r, t, &r->new_));
-    TRY_RETURN(execution_open(d->c, plan, NULL, NULL, 0, d->c->account, false, &x));
-    do {
-        st = execution_next(x, 0, &b);
-    } while (st_ok(st) && st_ok(st = insert_batch(r, b)));
-    execution_close(x);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    TRY_RETURN(txn_take_certain_snapshot(d->c->txn));
+    TRY_RETURN(txn_open_loose(d->c->txn, &loose));
+    was_loose = txn_set_loose(d->c->txn, true);
+    st = run_plan(r, plan);
+    txn_set_loose(d->c->txn, was_loose);
+    txn_cursor_close(loose);
+    return st;
 }
 
 /* ---- CONCURRENTLY ---- */

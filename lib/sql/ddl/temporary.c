@@ -97,6 +97,7 @@ static status delete_rows(const struct ddl *d, const struct table_desc *t)
     slice                  key, value;
     status                 st;
 
+    TRY_RETURN(temp_mark_rows(d->c->txn, t));
     key_append_table(&prefix, t->storage_id);
     key = buf_slice(&prefix);
     TRY_RETURN(txn_scan_open(

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/exec/op.h"
 #include "txn/adaptive.h"
+#include "txn/exempt.h"
 
 struct lock_op {
     struct op           op;
@@ -15,6 +16,8 @@ struct lock_op {
     const struct batch *input; /* NULL: none at hand */
     size_t              input_at;
     uint16_t            selected;
+    bool                must_open_loose;
+    struct txn_cursor  *loose; /* keeps what the scans of SKIP LOCKED have read; or NULL */
 };
 
 static const char *command_name(enum row_lock l)
@@ -31,21 +34,45 @@ static const char *command_name(enum row_lock l)
     }
 }
 
+/* Find the scan of a table of this query level, and make its reads loose. Returns whether it has. */
+static bool loosen_scan(struct op *op, int table)
+{
+    switch (op->node->kind) {
+    case PLAN_SCAN:
+        op->is_loose |= op->node->scan.table == table;
+        return op->node->scan.table == table;
+    case PLAN_RESULT:
+        return op->left != NULL && loosen_scan(op->left, table);
+    case PLAN_SORT:
+    case PLAN_MATERIALIZE:
+        return loosen_scan(op->left, table);
+    case PLAN_NESTED_LOOP:
+    case PLAN_HASH_JOIN:
+    case PLAN_MERGE_JOIN:
+        return loosen_scan(op->left, table) || loosen_scan(op->right, table);
+    default:
+        return false;
+    }
+}
+
 static status lock_open(struct op *op)
 {
     struct lock_op         *o = (struct lock_op *)op;
     struct execution       *x = op->x;
     const struct plan_node *n = op->node;
 
-    TRY_RETURN(refuse_in_read_only(x, command_name(n->lock.locks[0].strength)));
     batch_init(x, &o->raw, n->raw_types, n->raw_count);
     o->tables = ARENA_ARRAY(x->arena, struct table *, n->lock.count);
     o->rows = ARENA_ARRAY(x->arena, struct table_row, n->lock.count);
     for (size_t i = 0; i < n->lock.count; i++) {
+        if (!n->lock.locks[i].layout->desc->is_temporary)
+            TRY_RETURN(refuse_in_read_only(x, command_name(n->lock.locks[0].strength)));
         TRY_RETURN(table_open(x->c, x->arena, n->lock.locks[i].layout, &o->tables[i]));
         table_row_init(n->lock.locks[i].layout, x->arena, &o->rows[i]);
         if (n->lock.locks[i].wait == LOCK_WAIT_SKIP || n->lock.locks[i].wait == LOCK_WAIT_ERROR)
             txn_shun_guards(x->c->txn);
+        if (n->lock.locks[i].wait == LOCK_WAIT_SKIP)
+            o->must_open_loose |= loosen_scan(op->left, n->lock.locks[i].table);
     }
     return n->lock.recheck != NULL ? eval_compile(&x->eval, n->lock.recheck, &o->recheck)
                                    : STATUS_OK;
@@ -55,6 +82,7 @@ static void lock_close(struct op *op)
 {
     struct lock_op *o = (struct lock_op *)op;
 
+    txn_cursor_close(o->loose);
     for (size_t i = 0; o->tables != NULL && i < op->node->lock.count; i++)
         table_close(o->tables[i]);
 }
@@ -137,6 +165,11 @@ static status lock_next(struct op *op, const struct batch **out)
     struct lock_op *o = (struct lock_op *)op;
     bool            take = false;
 
+    if (o->must_open_loose) {
+        o->must_open_loose = false;
+        TRY_RETURN(txn_freshen_snapshot(op->x->c->txn)); /* an old one shows jobs that are taken */
+        TRY_RETURN(txn_open_loose(op->x->c->txn, &o->loose));
+    }
     while (!take) {
         while (o->input == NULL || o->input_at == batch_live_count(o->input)) {
             o->input = NULL;

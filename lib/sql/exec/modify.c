@@ -78,7 +78,8 @@ static status modify_open(struct op *op)
     size_t                    width;
 
     o->plan = m;
-    TRY_RETURN(refuse_in_read_only(x, command_name(o)));
+    if (!m->layout->desc->is_temporary)
+        TRY_RETURN(refuse_in_read_only(x, command_name(o)));
     txn_note_target(x->c->txn, m->layout->desc->oid);
     o->columns = m->layout->column_count;
     o->inputs = op->node->left->output_count;

@@ -53,6 +53,7 @@ struct op {
     uint64_t                full_passes; /* how often the raw rows were read to their end */
     struct scan_cache      *cache;       /* NULL: none */
     bool                    cache_tried, from_cache;
+    bool                    is_loose; /* a scan for SKIP LOCKED: txn/exempt.h */
 };
 
 /* A row kept beyond its batch. */

@@ -7,6 +7,7 @@
 #include "sql/exec/spill.h"
 #include "sql/exec/term_search.h"
 #include "sql/types/array.h"
+#include "txn/exempt.h"
 
 enum {
     FIRST_BATCH_ROWS = 16,
@@ -295,6 +296,7 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
     const struct batch *b;
     status              st;
 
+    finder->is_loose = o->op.is_loose;
     TRY_RETURN(op_rewind(finder));
     while (st_ok(st = op_next(finder, &b))) {
         for (size_t i = 0; i < batch_live_count(b); i++)
@@ -535,6 +537,24 @@ static status next_searched(struct scan_op *o, size_t *count)
     return STATUS_OK;
 }
 
+static status read_rows(struct scan_op *o, size_t *count)
+{
+    if (o->search != NULL)
+        return next_searched(o, count);
+    return o->by_points ? next_point(o, count) : next_scanned(o, count);
+}
+
+/* Not around find_spans() or the filter: the reads of their subqueries are ordinary ones. */
+static status read_rows_loosely(struct scan_op *o, size_t *count)
+{
+    struct txn *txn = o->op.x->c->txn;
+    bool        was_loose = txn_set_loose(txn, true);
+    status      st = read_rows(o, count);
+
+    txn_set_loose(txn, was_loose);
+    return st;
+}
+
 static status scan_next(struct op *op, const struct batch **out)
 {
     struct scan_op *o = (struct scan_op *)op;
@@ -543,12 +563,7 @@ static status scan_next(struct op *op, const struct batch **out)
     if (!o->has_spans)
         TRY_RETURN(find_spans(o));
     o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    if (o->search != NULL)
-        TRY_RETURN(next_searched(o, &count));
-    else if (o->by_points)
-        TRY_RETURN(next_point(o, &count));
-    else
-        TRY_RETURN(next_scanned(o, &count));
+    TRY_RETURN(op->is_loose ? read_rows_loosely(o, &count) : read_rows(o, &count));
     if (count == 0)
         return STATUS_NO_DATA;
     o->batch_rows *= 4;

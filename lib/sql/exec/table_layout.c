@@ -5,6 +5,7 @@
 #include "kv/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/temporary.h"
 #include "sql/catalog/types.h"
 #include "sql/collation/apply.h"
 #include "sql/collation/collated.h"
@@ -233,6 +234,7 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
     buf_init(&t->key_old, arena_heap(a));
     buf_init(&t->value_old, arena_heap(a));
     *out = t;
+    TRY_RETURN(temp_mark_rows(c->txn, l->desc));
     return l->has_expressions ? open_evals(t) : STATUS_OK;
 }
 

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "kv/keys.h"
+#include "sql/catalog/temporary.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/entry_batch.h"
 #include "sql/exec/table_build.h"
@@ -356,6 +357,7 @@ status table_wipe(struct sql_context *c, const struct table_desc *desc, size_t i
     struct buf start, end;
     status     st;
 
+    TRY_RETURN(temp_mark_rows(c->txn, desc));
     buf_init(&start, NULL);
     buf_init(&end, NULL);
     if (index_position == SIZE_MAX)

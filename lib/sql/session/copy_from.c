@@ -334,7 +334,7 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
             status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security"),
             "Use INSERT statements instead.");
     /* Before the client is asked for data: what it has sent along would be taken for statements. */
-    if (txn_is_read_only(c->s->txn))
+    if (txn_is_read_only(c->s->txn) && !c->table->is_temporary)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->s->sink->copy_in_begin(c->s->sink, copy_format_of(c), c->column_count));

@@ -1,0 +1,76 @@
+#include "txn/exempt.h"
+
+#include "kv/keys.h"
+#include "txn/txn_internal.h"
+
+/* ---- loose reads ---- */
+
+status txn_open_loose(struct txn *t, struct txn_cursor **out)
+{
+    *out = NULL;
+    if (t->isolation != TXN_SERIALIZABLE)
+        return STATUS_OK;
+    TRY_RETURN(txn_keep_view(t, out));
+    (*out)->keeps_loose_reads = true;
+    t->loose_cursor_count++;
+    return STATUS_OK;
+}
+
+bool txn_set_loose(struct txn *t, bool is_loose)
+{
+    bool was_loose = t->is_loose;
+
+    t->is_loose = is_loose;
+    return was_loose;
+}
+
+status txn_freshen_snapshot(struct txn *t)
+{
+    status st;
+
+    TRY_RETURN(txn_enter(t));
+    if (t->isolation != TXN_SERIALIZABLE || !t->snapshot_used || t->as_of || t->view != NULL)
+        return STATUS_OK;
+    st = txn_try_advance(t, 0);
+    if (status_code(st) != ST_SERIALIZATION)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+/* ---- unshared writes ---- */
+
+/* Whether one prefix covers the key `start` and, unless it is empty, all up to `end`. */
+static bool is_unshared(const struct txn *t, slice start, slice end)
+{
+    for (const struct private_span *p = t->unshared; p != NULL; p = p->next) {
+        if (slice_cmp(start, p->start) >= 0 && slice_cmp(start, p->end) < 0 &&
+            slice_cmp(end, p->end) <= 0)
+            return true;
+    }
+    return false;
+}
+
+status txn_mark_unshared(struct txn *t, slice prefix)
+{
+    struct private_span *p;
+
+    if (t->as_of || is_unshared(t, prefix, SLICE_EMPTY))
+        return STATUS_OK;
+    p = ARENA_NEW(t->arena, struct private_span);
+    *p = (struct private_span){.next = t->unshared,
+                               .start = arena_copy(t->arena, prefix),
+                               .end = key_prefix_end(t->arena, prefix)};
+    t->unshared = p;
+    return txn_charge(t);
+}
+
+status txn_admit_write(struct txn *t, slice start, slice end)
+{
+    if (UNLIKELY(t->unshared != NULL) && is_unshared(t, start, end))
+        return STATUS_OK;
+    if (t->read_only)
+        return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
+    t->has_shared_writes = true;
+    return STATUS_OK;
+}

@@ -1,0 +1,30 @@
+/* lib/txn/exempt.h: what the commit of a SERIALIZABLE transaction need not prove
+ * (docs/design/05-transactions.md, "Reads that need no proof"). */
+#ifndef LINERA_TXN_EXEMPT_H
+#define LINERA_TXN_EXEMPT_H
+
+#include "txn/txn.h"
+
+/* ---- loose reads ---- */
+
+/* Loose reads come from the transaction's snapshot, but the commit does not prove them. They keep
+ * the snapshot from moving over a change only while a cursor of this function is open. *out has no
+ * rows and is the caller's; it is NULL at the other isolation levels, where no read is loose. */
+status MAY_YIELD txn_open_loose(struct txn *t, struct txn_cursor **out) MUST_CHECK;
+/* Whether the next reads without a lock are loose, if such a cursor is open. Returns the former
+ * setting, for the caller to restore. */
+bool             txn_set_loose(struct txn *t, bool is_loose);
+
+/* If there is no snapshot yet, take one as TXN_ASK_CLOCKS does: a long read must not have to move. */
+status MAY_YIELD txn_take_certain_snapshot(struct txn *t) MUST_CHECK;
+/* SERIALIZABLE: move a snapshot that has been used up to now, if all that was read is unchanged. */
+status MAY_YIELD txn_freshen_snapshot(struct txn *t) MUST_CHECK;
+
+/* ---- unshared writes ---- */
+
+/* Declare that the keys which begin with `prefix` (copied) hold nothing that other sessions read in
+ * their snapshots. A transaction that writes only such keys commits without a proof of its reads,
+ * and a read-only one may write them. */
+status txn_mark_unshared(struct txn *t, slice prefix) MUST_CHECK;
+
+#endif
