@@ -1,6 +1,7 @@
 #include "sql/bind/parts.h"
 
 #include "base/codec.h"
+#include "sql/bind/xmax.h"
 
 /* Names to columns: what PostgreSQL's parse_relation.c decides, with its errors and hints. */
 
@@ -169,6 +170,26 @@ static struct expr *oid_of_row(struct scope *s, struct expr *column, struct expr
     return e;
 }
 
+/* In RETURNING of an INSERT itself: not in a subquery, and not where a rule takes part. */
+static bool knows_xmax(const struct scope *s, const struct scope_item *item, int levels)
+{
+    return levels == 0 && s->clause == CLAUSE_RETURNING && s->q->kind == QUERY_INSERT &&
+           item->table == s->q->target_table && s->b->rule_scope == NULL &&
+           s->target_desc->rule_count == 0;
+}
+
+static struct expr *xmax_of(const struct scope *s, int location)
+{
+    struct expr *e;
+
+    if (s->q->on_conflict == NULL || s->q->on_conflict->action != CONFLICT_UPDATE)
+        return expr_const(s->b->a, XMAX_TYPE, (datum){.i = 0}, location);
+    e = expr_new(s->b->a, EXPR_COLUMN, XMAX_TYPE, -1, location);
+    e->column.table = s->q->target_table;
+    e->column.column = XMAX_COLUMN;
+    return e;
+}
+
 /* A relation's own OID is known here; the rest speaks of PostgreSQL's pages and transactions. */
 static status system_column(struct scope *s, const struct scope_item *item, struct table_ref *t,
                             const char *name, int levels, int location, struct expr **out)
@@ -178,6 +199,11 @@ static status system_column(struct scope *s, const struct scope_item *item, stru
     *out = NULL;
     if (t->kind != TABLE_REF_RELATION || t->table->kind == RELATION_VIEW || !is_system_column(name))
         return STATUS_OK;
+    if (strcmp(name, "xmax") == 0 && knows_xmax(s, item, levels)) {
+        table_ref_need(s->b->a, t, 0, ACL_SELECT);
+        *out = xmax_of(s, location);
+        return STATUS_OK;
+    }
     if (strcmp(name, "tableoid") != 0)
         return binder_unsupported(
             s->b, location, arena_printf(s->b->a, "system column \"%s\" is not supported", name));

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/xmax.h"
 #include "sql/exec/write.h"
 #include "sql/plan/planner_internal.h"
 
@@ -140,7 +141,19 @@ static status resolve_assignments(struct level *lv, struct plan_modify *m, const
 static status resolve_returning(struct level *lv, struct plan_modify *m, const struct exprs *wide)
 {
     struct query *q = lv->q;
+    struct exprs  inserted = {0};
 
+    /* ON CONFLICT overwrites the input's part of the wide row, and then puts xmax there. */
+    if (q->kind == QUERY_INSERT) {
+        struct expr *xmax = expr_new(lv->p->a, EXPR_COLUMN, XMAX_TYPE, -1, -1);
+
+        xmax->column.table = q->target_table;
+        xmax->column.column = XMAX_COLUMN;
+        for (size_t i = 0; i < m->layout->column_count; i++)
+            exprs_add(lv->p->a, &inserted, wide->items[i]);
+        exprs_add(lv->p->a, &inserted, xmax);
+        wide = &inserted;
+    }
     m->returning_count = q->returning_count;
     m->returning = ARENA_ARRAY(lv->p->a, struct expr *, q->returning_count);
     for (size_t i = 0; i < q->returning_count; i++)

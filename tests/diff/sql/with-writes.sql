@@ -49,3 +49,22 @@ with unread as (delete from t where id = 10) select 1;
 reset role;
 drop owned by with_user;
 drop role with_user;
+
+-- xmax tells an inserted row from an updated one.
+create table upserted (id int primary key, note text, at date);
+insert into upserted values (1, 'a') returning xmax, xmax = 0;
+insert into upserted values (1, 'b'), (2, 'b') on conflict (id) do update set note = excluded.note returning *, (xmax = 0) as inserted;
+insert into upserted as u values (3, 'c'), (2, 'c'), (4, 'c') on conflict (id) do update set note = 'd'
+returning id, u.xmax <> 0, case when xmax::text::bigint > 0 then 'updated' else 'inserted' end, xmax::text in (select '0');
+insert into upserted values (4), (5) on conflict do nothing returning id, xmax;
+with w as (insert into upserted select generate_series(1, 3000) on conflict (id) do update set note = 'e' returning xmax)
+select count(*) filter (where xmax = 0), count(*) from w;
+with w as (insert into upserted values (1), (0) on conflict (id) do update set note = 'f' returning id, xmax = 0 as inserted)
+select id from w where inserted;
+-- RETURNING computes an expression again that VALUES has too.
+create sequence upsert_numbers;
+insert into upserted (note, id) values (current_setting('port') || '', 1) on conflict (id) do update set at = null
+returning (current_setting('port') || '') = current_setting('port');
+insert into upserted (id) values (nextval('upsert_numbers') + 5000) returning id, nextval('upsert_numbers') + 5000;
+create table no_columns ();
+insert into no_columns default values on conflict do nothing returning xmax;
