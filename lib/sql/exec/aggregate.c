@@ -520,7 +520,7 @@ static void load_key(struct agg_op *o, size_t row)
 /* Make the key at hand that of a grouping set. Does the set have any keys? */
 static bool narrow_key(struct agg_op *o, size_t set)
 {
-    const bool *has = &o->op.node->aggregate.sets[set * o->group_count];
+    const bool *has = o->op.node->aggregate.sets + set * o->group_count;
     bool        any = false;
 
     for (size_t i = 0; i < o->group_count; i++) {

@@ -13,7 +13,7 @@ enum { FUNCTION_JSONB_EXTRACT_PATH = 3217, FUNCTION_JSONB_ASSIGN = 9801 };
 
 static bool has_null_subscript(const struct eval *e)
 {
-    return memchr(e->arg_nulls + 1, true, e->arg_count - 1) != NULL;
+    return memchr(e->arg_nulls + 1, 1, e->arg_count - 1) != NULL;
 }
 
 static status call_function(const struct eval *e, const struct function *fn, const datum *args,

@@ -171,7 +171,8 @@ static struct target *terminated_targets(struct arena *a, const struct query *q)
 {
     struct target *t = ARENA_ARRAY(a, struct target, q->target_count + 1);
 
-    memcpy(t, q->targets, q->target_count * sizeof *t);
+    if (q->target_count > 0)
+        memcpy(t, q->targets, q->target_count * sizeof *t);
     return t;
 }
 
