@@ -100,6 +100,8 @@ status execution_with_companions(struct execution *x, status (*first_batch)(stru
     MUST_CHECK;
 
 status op_new(struct execution *x, const struct plan_node *n, struct op **out) MUST_CHECK;
+/* After the rewind of a scan: its caller expects to take only so many rows. */
+void   scan_expect_limit(struct op *op, uint64_t rows);
 /* READ_ONLY_TRANSACTION (25006) naming the command, before anything is done. */
 status refuse_in_read_only(const struct execution *x, const char *command) MUST_CHECK;
 /* Is it an error of SQLSTATE class 22, which a value causes? Accepts OK. */

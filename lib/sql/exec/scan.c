@@ -38,6 +38,7 @@ struct scan_op {
     struct term_search        *search;     /* of an inverted index; NULL: the spans are read */
     const struct index_layout *index;      /* that the spans are of */
     size_t                     batch_rows; /* grows: a LIMIT above may want few */
+    uint64_t                   limit_hint; /* for the cursor; 0: none */
     struct buf                 key;
     struct scan_guard          guard;
 };
@@ -285,8 +286,21 @@ static status scan_rewind(struct op *op)
     o->spans = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
+    o->limit_hint = 0;
     o->has_spans = false;
     return STATUS_OK;
+}
+
+/* Rows that are read ahead count as read: a queue's head would conflict with inserts at its tail.
+ * A filter needs more rows, unless it is likely to repeat the predicate of the index. */
+void scan_expect_limit(struct op *op, uint64_t rows)
+{
+    struct scan_op *o = (struct scan_op *)op;
+
+    if (rows == 0 || rows >= FIRST_BATCH_ROWS ||
+        (op->filter != NULL && op->node->scan.index->desc->predicate_text == NULL))
+        return;
+    o->batch_rows = o->limit_hint = rows;
 }
 
 /* Add the keys that one child finds. If they are too many, drop all keys and clear by_points: the
@@ -482,7 +496,8 @@ static status open_cursor(struct scan_op *o)
     struct table_scan  s = {.index = o->index,
                             .start = span->start,
                             .end = span->end,
-                            .reverse = o->op.node->scan.reverse};
+                            .reverse = o->op.node->scan.reverse,
+                            .limit_hint = o->limit_hint};
 
     return table_scan_open(o->table, &s, &o->cursor);
 }

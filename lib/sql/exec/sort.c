@@ -318,7 +318,10 @@ static status limit_rewind(struct op *op)
 
         sort_set_top(op->left, few ? (size_t)MAX(1, o->left + o->skip) : 0);
     }
-    return op_rewind(op->left);
+    TRY_RETURN(op_rewind(op->left));
+    if (op->left->node->kind == PLAN_SCAN && !o->unlimited)
+        scan_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
+    return STATUS_OK;
 }
 
 static bool ties_with_last(const struct limit_op *o, const struct batch *b, size_t row)
