@@ -155,6 +155,12 @@ class Postgres(Server):
                 time.sleep(0.02)
 
 
+class DurablePostgres(Postgres):
+    """One that syncs its commits, for benchmarks."""
+
+    fsync = "on"
+
+
 @contextlib.contextmanager
 def servers(kinds=(Node, Postgres)):
     """Started servers of these kinds, in a folder that is removed with them."""
