@@ -36,8 +36,8 @@ ifneq ($(SAN),)
 OPT     := -O1 -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP_ON_MALLOC
 LDOPT   := -fsanitize=$(SAN)
 else ifeq ($(BUILD),release)
-OPT     := -O2 -flto=auto -D_FORTIFY_SOURCE=2
-LDOPT   := -O2 -flto=auto
+OPT     := -O2 -flto=auto -fno-plt -ffunction-sections -D_FORTIFY_SOURCE=2
+LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
 else ifeq ($(BUILD),quick)
@@ -127,9 +127,15 @@ define PROGRAM_RULE
 $(OUT)/bin/$(1): $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/$(1)/*.c))) $(LIB)
 	@mkdir -p $$(@D)
 	@echo "  LD  $$@"
-	@$(CC) $(LDFLAGS_ALL) -o $$@ $$^ $(PKG_LIBS)
+	@$(CC) $(LDFLAGS_ALL) -o $$@ $$(patsubst %.ld,-T %.ld,$$^) $(PKG_LIBS)
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$(p))))
+
+# What each statement runs lies on few pages, whatever else the program holds.
+build/release/bin/linera-node: build/release/hot-functions.ld
+build/release/hot-functions.ld: src/linera-node/hot-functions.txt
+	@mkdir -p $(@D)
+	@{ echo 'SECTIONS { .text.hot : {'; xargs -n 1 <$< | sed 's/.*/*(.text.& .text.&.*)/'; echo '} } INSERT BEFORE .text;'; } >$@
 
 # muldefs: a test may stand in for a layer below the one it tests; its own definitions come first and win.
 # What tests share is an archive, so that each gets only the stand-ins that it asks for.

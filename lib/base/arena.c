@@ -88,7 +88,7 @@ void arena_reset(struct arena *a)
     }
 }
 
-static void chunk_add(struct arena *a, size_t size_min)
+static NOINLINE void chunk_add(struct arena *a, size_t size_min)
 {
     size_t        size = MAX(size_min, a->size < HUGE_FROM ? a->chunk_size_next : CHUNK_SIZE_HUGE);
     struct chunk *c = heap_alloc(a->heap, sizeof *c + size);

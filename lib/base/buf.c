@@ -22,8 +22,10 @@ void buf_init_like(struct buf *b, const struct buf *other)
 
 void buf_deinit(struct buf *b)
 {
-    heap_free(b->data);
-    mem_account_release(b->account, b->capacity);
+    if (b->data != NULL) {
+        heap_free(b->data);
+        mem_account_release(b->account, b->capacity);
+    }
     *b = (struct buf){.heap = b->heap, .account = b->account};
 }
 

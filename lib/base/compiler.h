@@ -8,6 +8,7 @@
 #define MUST_CHECK         __attribute__((warn_unused_result))
 #define PRINTF(fmt, first) __attribute__((format(printf, fmt, first)))
 #define NORETURN           __attribute__((noreturn))
+#define COLD               __attribute__((cold)) /* the paths that call it are kept out of the way */
 #define NOINLINE           __attribute__((noinline))
 #define ALWAYS_INLINE      inline __attribute__((always_inline))
 #define UNUSED             __attribute__((unused))

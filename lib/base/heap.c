@@ -26,24 +26,32 @@ enum { HUGE_PAGE = 2 << 20 };
 
 _Static_assert(sizeof(struct block) % 16 == 0, "blocks keep malloc's alignment");
 
-#ifdef HEAP_ON_MALLOC
-struct heap {
-    struct list   foreign; /* struct heap_foreign */
-    void         *local;
-    struct list   blocks;
-    atomic_flag   lock;
-    atomic_size_t used;
-};
-#else
+#ifndef HEAP_ON_MALLOC
 #include <mimalloc.h>
+#endif
+
+/* mimalloc hands out all blocks of a page before it reuses a freed one, so each statement would touch
+ * cold memory. The owner keeps a few freed blocks of each small size, and reuses the newest. */
+enum { WARM_STEP = 32, WARM_CLASSES = 132, WARM_DEPTH = 7 };
+
+struct warm_blocks {
+    size_t        count;
+    struct block *blocks[WARM_DEPTH];
+};
 
 struct heap {
     struct list   foreign; /* struct heap_foreign */
     void         *local;
-    mi_heap_t    *mi;
-    atomic_size_t used; /* relaxed: a gauge, orders nothing */
-};
+    /* Gauges, which order nothing. Only the owner changes the first. */
+    atomic_size_t used, freed_by_others;
+#ifdef HEAP_ON_MALLOC
+    struct list blocks;
+    atomic_flag lock;
+#else
+    mi_heap_t         *mi;
+    struct warm_blocks warm[WARM_CLASSES];
 #endif
+};
 
 static _Thread_local struct heap *current_heap;
 
@@ -193,8 +201,9 @@ static struct block *block_realloc(struct heap *h, struct block *b, size_t size)
     return moved;
 }
 
-static void block_free(struct block *b)
+static void block_free(struct block *b, bool by_owner)
 {
+    (void)by_owner;
     if (b->heap != NULL) {
         heap_lock(b->heap);
         list_remove(&b->link);
@@ -228,19 +237,41 @@ void heap_destroy(struct heap *h)
     mi_free(h);
 }
 
+static size_t class_of(size_t size)
+{
+    return (size - 1) / WARM_STEP;
+}
+
+/* Every block of a class has room for the largest size of that class. */
+static size_t rounded(size_t size)
+{
+    return class_of(size) < WARM_CLASSES ? (class_of(size) + 1) * WARM_STEP : size;
+}
+
 static struct block *block_alloc(struct heap *h, size_t size)
 {
-    return h != NULL ? mi_heap_malloc(h->mi, size) : mi_malloc(size);
+    size_t class = class_of(size);
+
+    if (h == NULL)
+        return mi_malloc(size);
+    if (class < WARM_CLASSES && h->warm[class].count > 0)
+        return h->warm[class].blocks[--h->warm[class].count];
+    return mi_heap_malloc(h->mi, rounded(size));
 }
 
 static struct block *block_realloc(struct heap *h, struct block *b, size_t size)
 {
-    return h != NULL ? mi_heap_realloc(h->mi, b, size) : mi_realloc(b, size);
+    return h != NULL ? mi_heap_realloc(h->mi, b, rounded(size)) : mi_realloc(b, size);
 }
 
-static void block_free(struct block *b)
+static void block_free(struct block *b, bool by_owner)
 {
-    mi_free(b);
+    size_t class = class_of(sizeof *b + b->size);
+
+    if (by_owner && class < WARM_CLASSES && b->heap->warm[class].count < WARM_DEPTH)
+        b->heap->warm[class].blocks[b->heap->warm[class].count++] = b;
+    else
+        mi_free(b);
 }
 
 void heap_give_back(void)
@@ -250,16 +281,13 @@ void heap_give_back(void)
 
 #endif
 
-static void used_add(struct heap *h, size_t size)
+/* By the owner. A negative change wraps around. */
+static void used_add(struct heap *h, size_t change)
 {
     if (h != NULL)
-        atomic_fetch_add_explicit(&h->used, size, memory_order_relaxed);
-}
-
-static void used_sub(struct heap *h, size_t size)
-{
-    if (h != NULL)
-        atomic_fetch_sub_explicit(&h->used, size, memory_order_relaxed);
+        atomic_store_explicit(&h->used,
+                              atomic_load_explicit(&h->used, memory_order_relaxed) + change,
+                              memory_order_relaxed);
 }
 
 void *heap_alloc(struct heap *h, size_t size)
@@ -302,8 +330,7 @@ void *heap_realloc(struct heap *h, void *p, size_t size)
     if (!checked_add(size, sizeof *b, &total) || (b = block_realloc(h, b, total)) == NULL)
         return NULL;
     b->size = size;
-    used_add(h, size);
-    used_sub(h, before);
+    used_add(h, size - before);
     return b + 1;
 }
 
@@ -339,12 +366,17 @@ char *heap_strdup(struct heap *h, const char *text)
 void heap_free(void *p)
 {
     struct block *b;
+    bool          by_owner;
 
     if (p == NULL)
         return;
     b = (struct block *)p - 1;
-    used_sub(b->heap, b->size);
-    block_free(b);
+    by_owner = b->heap != NULL && b->heap == heap_current();
+    if (by_owner)
+        used_add(b->heap, 0 - b->size);
+    else if (b->heap != NULL)
+        atomic_fetch_add_explicit(&b->heap->freed_by_others, b->size, memory_order_relaxed);
+    block_free(b, by_owner);
 }
 
 void heap_attach(struct heap *h, struct heap_foreign *f)
@@ -365,5 +397,6 @@ void heap_advise_huge(void *p, size_t size)
 
 size_t heap_used(const struct heap *h)
 {
-    return atomic_load_explicit(&h->used, memory_order_relaxed);
+    return atomic_load_explicit(&h->used, memory_order_relaxed) -
+           atomic_load_explicit(&h->freed_by_others, memory_order_relaxed);
 }

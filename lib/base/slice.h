@@ -2,8 +2,10 @@
 #ifndef LINERA_BASE_SLICE_H
 #define LINERA_BASE_SLICE_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <string.h>
 
 #include "base/compiler.h"
@@ -29,21 +31,43 @@ static inline slice slice_cstr(const char *text)
     return (slice){.data = text, .size = strlen(text)};
 }
 
+/* As memcmp(), and the pointers may be NULL if `size` is 0. Most keys and names are so short that
+ * the call would cost more than the comparison. */
+static inline int bytes_cmp(const char *a, const char *b, size_t size)
+{
+    uint64_t x, y;
+
+    if (size > 2 * sizeof x)
+        return memcmp(a, b, size);
+    if (size < sizeof x) {
+        for (size_t i = 0; i < size; i++)
+            if (a[i] != b[i])
+                return (uint8_t)a[i] - (uint8_t)b[i];
+        return 0;
+    }
+    memcpy(&x, a, sizeof x);
+    memcpy(&y, b, sizeof y);
+    if (x == y) {
+        memcpy(&x, a + size - sizeof x, sizeof x);
+        memcpy(&y, b + size - sizeof y, sizeof y);
+    }
+    return x == y ? 0 : be64toh(x) < be64toh(y) ? -1 : 1;
+}
+
 static inline bool slice_eq(slice a, slice b)
 {
-    return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
+    return a.size == b.size && bytes_cmp(a.data, b.data, a.size) == 0;
 }
 
 static inline bool slice_eq_cstr(slice a, const char *text)
 {
-    return slice_eq(a, slice_cstr(text));
+    return a.size == strlen(text) && (a.size == 0 || memcmp(a.data, text, a.size) == 0);
 }
 
 /* Order by unsigned bytes, a prefix before what it begins. */
 static inline int slice_cmp(slice a, slice b)
 {
-    size_t n = a.size < b.size ? a.size : b.size;
-    int    c = n == 0 ? 0 : memcmp(a.data, b.data, n);
+    int c = bytes_cmp(a.data, b.data, a.size < b.size ? a.size : b.size);
 
     if (c != 0)
         return c;

@@ -216,7 +216,7 @@ static ALWAYS_INLINE bool st_ok(status st)
     } while (0)
 
 /* A new error; the message is one line, lower case, without a full stop. Never returns NULL. */
-status status_new(enum status_code code, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
+status status_new(enum status_code code, const char *fmt, ...) PRINTF(2, 3) COLD MUST_CHECK;
 status status_vnew(enum status_code code, const char *fmt, va_list args) MUST_CHECK;
 /* LIMIT_EXCEEDED: "<what> is <size> bytes, maximum is <size_max>". */
 status status_too_large(const char *what, uint64_t size, uint64_t size_max) MUST_CHECK;

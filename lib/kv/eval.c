@@ -219,10 +219,12 @@ struct scan_state {
     size_t          capacity, bytes;
 };
 
-static void scan_add(struct scan_state *s, slice key, slice value, hlc_ts ts)
+static void scan_add(struct scan_state *s, struct engine_iter *it)
 {
+    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
     struct kv_scan *scan = s->scan;
     struct arena   *a = scan->arena;
+    slice           value = it->value;
 
     if (scan->row_count == s->capacity) {
         size_t capacity = s->capacity == 0 ? MIN(scan->rows_max, (size_t)16) : 2 * s->capacity;
@@ -231,8 +233,10 @@ static void scan_add(struct scan_state *s, slice key, slice value, hlc_ts ts)
                                    capacity * sizeof *scan->rows);
         s->capacity = capacity;
     }
-    scan->rows[scan->row_count++] = (struct kv_row){arena_copy(a, key), arena_copy(a, value), ts};
-    s->bytes += key.size + value.size;
+    if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
+        value = arena_copy(a, value);
+    scan->rows[scan->row_count++] = (struct kv_row){arena_copy(a, it->key), value, it->ts};
+    s->bytes += it->key.size + value.size;
 }
 
 static bool scan_is_full(const struct scan_state *s)
@@ -269,7 +273,7 @@ static status scan_rows(struct engine_iter *it, const struct kv_read *read, stru
         }
         if (it->tombstone)
             continue;
-        scan_add(&s, it->key, it->value, it->ts);
+        scan_add(&s, it);
         if (scan_is_full(&s)) {
             scan->ended = KV_SCAN_LIMIT;
             scan->resume = resume_behind(scan, it->key);

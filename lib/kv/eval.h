@@ -98,16 +98,17 @@ enum kv_scan_end {
 };
 
 struct kv_scan {
-    slice            start, end; /* empty `end`: no upper end */
-    bool             reverse, with_ts;
-    size_t           rows_max, bytes_max; /* at least one row is read whatever its size */
+    slice               start, end; /* empty `end`: no upper end */
+    bool                reverse, with_ts;
+    size_t              rows_max, bytes_max; /* at least one row is read whatever its size */
+    struct engine_pins *pins;                /* keep wide values in place; NULL: all are copied */
     /* Results; rows and resume are in the arena. */
-    struct arena    *arena;
-    struct kv_row   *rows;
-    size_t           row_count;
-    enum kv_scan_end ended;
-    slice            resume; /* forward: the next start; reverse: the next end */
-    hlc_ts           uncertain_ts;
+    struct arena       *arena;
+    struct kv_row      *rows;
+    size_t              row_count;
+    enum kv_scan_end    ended;
+    slice               resume; /* forward: the next start; reverse: the next end */
+    hlc_ts              uncertain_ts;
 };
 
 status MAY_YIELD eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)

@@ -12,6 +12,12 @@ struct page {
     hlc_ts        max;
 };
 
+/* A slot is seldom in the CPU's cache. So a read asks for its memory, and enters it with the next read. */
+struct late_read {
+    uint32_t             slot;
+    struct tscache_entry entry;
+};
+
 struct tscache {
     struct heap          *heap;
     hlc_ts                low_water;
@@ -20,6 +26,7 @@ struct tscache {
     uint32_t              page_spans;
     struct page           current, previous;
     struct tscache_entry *points;
+    struct late_read      late;
 };
 
 static void page_init(struct tscache *c, struct page *p)
@@ -75,9 +82,11 @@ static struct tscache_entry merge(struct tscache_entry a, struct tscache_entry b
 
 void tscache_add_point(struct tscache *c, uint64_t hash, hlc_ts ts, uint64_t owner)
 {
-    struct tscache_entry *e = &c->points[hash & c->point_mask];
+    struct tscache_entry *e = &c->points[c->late.slot];
 
-    *e = merge(*e, (struct tscache_entry){ts, owner});
+    *e = merge(*e, c->late.entry);
+    c->late = (struct late_read){(uint32_t)hash & c->point_mask, {ts, owner}};
+    __builtin_prefetch(&c->points[c->late.slot], 1);
     c->point_max = MAX(c->point_max, ts);
 }
 
@@ -176,6 +185,8 @@ struct tscache_entry tscache_point(const struct tscache *c, slice key, uint64_t 
     struct tscache_entry e = {c->low_water, 0};
 
     e = merge(e, c->points[hash & c->point_mask]);
+    if (c->late.slot == (hash & c->point_mask))
+        e = merge(e, c->late.entry);
     e = merge(e, page_point(&c->current, key));
     return merge(e, page_point(&c->previous, key));
 }

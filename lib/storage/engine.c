@@ -157,6 +157,18 @@ void engine_iter_close(struct engine_iter *it)
         it->ops->iter_close(it);
 }
 
+bool engine_iter_pin(struct engine_iter *it, struct engine_pins *pins)
+{
+    ASSERT(it->valid);
+    return it->ops->iter_pin != NULL && it->ops->iter_pin(it, pins);
+}
+
+void engine_unpin(struct engine_pins *pins)
+{
+    while (pins->count > 0)
+        pins->release(pins->blocks[--pins->count]);
+}
+
 status engine_iter_first(struct engine_iter *it)
 {
     return it->ops->iter_first(it);

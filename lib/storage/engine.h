@@ -210,6 +210,18 @@ status MAY_YIELD engine_iter_seek_before(struct engine_iter *it, slice key) MUST
 status MAY_YIELD engine_iter_next(struct engine_iter *it) MUST_CHECK;
 status MAY_YIELD engine_iter_prev(struct engine_iter *it) MUST_CHECK;
 
+/* Memory of the engine that holds values for a reader. Zeroes: none. */
+struct engine_pins {
+    void (*release)(void *block);
+    size_t count;
+    void  *blocks[64];
+};
+
+/* Keep it->value of a valid iterator where it is until engine_unpin(), even after the iterator is
+ * closed. False: that is not possible, so copy the value. Unpin before the engine is closed. */
+bool engine_iter_pin(struct engine_iter *it, struct engine_pins *pins) MUST_CHECK;
+void engine_unpin(struct engine_pins *pins);
+
 /* ---- spans of keys
  * --------------------------------------------------------------------------------
  * Of versioned keys; an empty `end`: no upper end. */

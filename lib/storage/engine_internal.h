@@ -28,6 +28,7 @@ struct engine_ops {
     status (*iter_open)(struct engine *e, const struct engine_iter_options *options,
                         struct engine_iter **out);
     void (*iter_close)(struct engine_iter *it);
+    bool (*iter_pin)(struct engine_iter *it, struct engine_pins *pins); /* may be NULL */
     status (*iter_first)(struct engine_iter *it);
     status (*iter_last)(struct engine_iter *it);
     status (*iter_seek)(struct engine_iter *it, slice key);

@@ -204,8 +204,7 @@ static bool is_before(const struct page *p, unsigned pos, slice suffix, hlc_ts t
     hlc_ts found;
     int    c;
 
-    /* Near the root, entries of one table have equal heads, but seldom the same next four bytes:
-     * every step would call memcmp(). */
+    /* Near the root, entries of one table have equal heads, but seldom the same next four bytes. */
     if (own.size >= 8 && suffix.size >= 8) {
         uint32_t next_own = get_u32be(own.data + 4), next = get_u32be(suffix.data + 4);
 
@@ -227,8 +226,7 @@ static ALWAYS_INLINE unsigned search(const struct page *p, const struct page_tar
     uint32_t head;
 
     if (prefix.size > 0) {
-        size_t n = MIN(prefix.size, t->key.size);
-        int    c = n == 0 ? 0 : memcmp(t->key.data, prefix.data, n);
+        int c = bytes_cmp(t->key.data, prefix.data, MIN(prefix.size, t->key.size));
 
         if (c != 0)
             return c < 0 ? 0 : high;

@@ -1,7 +1,7 @@
 /* Cursors: batches of stored rows merged with the transaction's own writes.
  *
- * Nothing of the engine is held between two calls: the batch at hand is a copy, the next one starts
- * where it ended, at the same timestamp. A plain cursor notes each batch as read
+ * No iterator is held between two calls: the batch at hand is a copy, except for wide values, which
+ * are pinned. The next one starts where it ended, at the same timestamp. A plain cursor notes each batch as read
  * when it fetches it. A locking cursor locks a row before it relies on it, and notes reads row by
  * row: when a row turns out to be newer than the snapshot, everything before it is refreshed, which
  * the locks make succeed unless somebody has inserted there, and the scan goes on from the row at
@@ -34,6 +34,7 @@ static struct txn_cursor *cursor_new(struct txn_system *s)
         return NULL;
     c->bounds = arena_new(heap, NULL);
     c->rows = arena_new(heap, NULL);
+    c->pins = heap_must_alloc(heap, 1, sizeof *c->pins);
     buf_init(&c->from, heap);
     buf_init(&c->read_upto, heap);
     buf_init(&c->spill_from, heap);
@@ -49,6 +50,7 @@ void txn_cursor_free(struct txn_cursor *c)
     buf_deinit(&c->spill_from);
     buf_deinit(&c->read_upto);
     buf_deinit(&c->from);
+    heap_free(c->pins);
     arena_free(c->rows);
     arena_free(c->bounds);
     heap_free(c);
@@ -65,6 +67,7 @@ static void cursor_reset(struct txn_cursor *c)
     buf_reset(&kept.observed);
     *c = (struct txn_cursor){.bounds = kept.bounds,
                              .rows = kept.rows,
+                             .pins = kept.pins,
                              .from = kept.from,
                              .read_upto = kept.read_upto,
                              .spill_from = kept.spill_from,
@@ -199,6 +202,7 @@ void txn_cursor_close(struct txn_cursor *c)
     if (c->keeps_loose_reads && --c->txn->loose_cursor_count == 0)
         readset_reset(&c->txn->loose_reads);
     forget_spill(c);
+    engine_unpin(c->pins);
     list_remove(&c->link);
     if (s->cursor_count >= POOL_MAX || arena_size(c->rows) > POOL_ARENA_MAX) {
         txn_cursor_free(c);
@@ -278,6 +282,7 @@ static status fetch(struct txn_cursor *c)
 {
     slice from;
 
+    engine_unpin(c->pins);
     arena_reset(c->rows);
     from = arena_copy(c->rows, buf_slice(&c->from));
     c->scan = (struct kv_scan){
@@ -286,6 +291,7 @@ static status fetch(struct txn_cursor *c)
         .reverse = c->reverse,
         .rows_max = c->batch_rows,
         .bytes_max = BATCH_BYTES_MAX,
+        .pins = c->pins,
         .arena = c->rows,
     };
     c->at = 0;

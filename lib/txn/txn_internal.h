@@ -126,6 +126,7 @@ struct txn_cursor {
     hlc_ts              limit; /* ... with its uncertainty */
     size_t              batch_rows;
     struct kv_scan      scan;
+    struct engine_pins *pins;        /* of that batch */
     size_t              at;          /* next row of the batch */
     bool                done;        /* no batch behind this one */
     struct buf          from;        /* where the next batch begins (forward) or ends (reverse) */

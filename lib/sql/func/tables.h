@@ -9,6 +9,8 @@
 
 extern const struct type            type_table[]; /* by OID */
 extern const size_t                 type_table_count;
+extern const uint16_t               type_table_likely[]; /* positions, by OID modulo the count */
+extern const size_t                 type_table_likely_count;
 extern const uint16_t               type_table_by_name[]; /* positions in type_table, by typname */
 extern const size_t                 type_table_by_name_count;
 extern const struct function        function_table[]; /* by OID */

@@ -22,9 +22,11 @@ enum word {
     W_REFUSE, /* expressions that must equal each other: GROUP BY, DISTINCT; WITH, OVER ... */
 };
 
+enum { WORD_SIZE_MAX = 20 };
+
 struct word_entry {
-    const char *name;
-    enum word   word;
+    char      name[WORD_SIZE_MAX];
+    enum word word;
 };
 
 /* Sorted. */
@@ -58,7 +60,7 @@ static const struct word_entry words[] = {
 
 static enum word classify(const struct token *t)
 {
-    char   lower[20];
+    char   lower[WORD_SIZE_MAX];
     size_t low = 0, high = ARRAY_LEN(words);
 
     if (t->size >= sizeof lower || t->size < 2)
@@ -70,8 +72,9 @@ static enum word classify(const struct token *t)
     }
     lower[t->size] = '\0';
     while (low < high) {
-        size_t middle = (low + high) / 2;
-        int    c = strcmp(words[middle].name, lower);
+        size_t      middle = (low + high) / 2;
+        const char *name = words[middle].name;
+        int         c = name[0] != lower[0] ? name[0] - (uint8_t)lower[0] : strcmp(name, lower);
 
         if (c == 0)
             return words[middle].word;

@@ -49,7 +49,7 @@ status text_key_decode(struct arena *a, slice *key, datum *out)
                 : status_new(ST_CORRUPT, "a key does not hold a string where one is due");
 }
 
-status string_check(slice text)
+static NOINLINE status check_any(slice text)
 {
     size_t      bad, size;
     const char *zero = text.size == 0 ? NULL : memchr(text.data, 0, text.size);
@@ -68,6 +68,19 @@ status string_check(slice text)
         snprintf(hex + 5 * i, 6, " 0x%02x", (uint8_t)text.data[bad + i]);
     return status_new(ST_CHARACTER_NOT_IN_REPERTOIRE,
                       "invalid byte sequence for encoding \"UTF8\":%s", hex);
+}
+
+status string_check(slice text)
+{
+    enum { SHORT = 16 }; /* names and parameters, for which the set-up of a search costs most */
+
+    if (text.size > SHORT)
+        return check_any(text);
+    for (size_t i = 0; i < text.size; i++) {
+        if ((int8_t)text.data[i] <= 0)
+            return check_any(text);
+    }
+    return STATUS_OK;
 }
 
 struct check_job {

@@ -12,8 +12,11 @@
 
 const struct type *type_by_oid(uint32_t oid)
 {
-    size_t low = 0, high = type_table_count;
+    const struct type *likely = &type_table[type_table_likely[oid % type_table_likely_count]];
+    size_t             low = 0, high = type_table_count;
 
+    if (LIKELY(likely->oid == oid))
+        return likely;
     if (UNLIKELY(type_oid_is_user(oid)))
         return user_type_find(oid);
     while (low < high) {

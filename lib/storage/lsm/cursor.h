@@ -13,6 +13,8 @@ struct lsm_cursor;
 
 /* Each leaves the cursor on an entry, or not valid when there is none. An error (CORRUPT, IO_ERROR)
  * leaves it not valid. */
+struct cached;
+
 struct lsm_cursor_ops {
     /* The first entry at or after (key, ts) in the order of entries. */
     status MAY_YIELD (*seek)(struct lsm_cursor *c, slice key, hlc_ts ts);
@@ -26,6 +28,8 @@ struct lsm_cursor_ops {
     /* Load a large value, which is stored apart so that skipping the entry need not read it. NULL:
      * values are always loaded. See lsm_cursor_load(). */
     status MAY_YIELD (*load)(struct lsm_cursor *c);
+    /* The block of the cache in which the loaded value lies. NULL, or no function: there is none. */
+    struct cached *(*block)(struct lsm_cursor *c);
     /* Frees the cursor and its hold on the source. */
     void (*close)(struct lsm_cursor *c);
 };
@@ -40,6 +44,11 @@ struct lsm_cursor {
 static inline status MAY_YIELD lsm_cursor_load(struct lsm_cursor *c)
 {
     return c->ops->load != NULL ? c->ops->load(c) : STATUS_OK;
+}
+
+static inline struct cached *lsm_cursor_block(struct lsm_cursor *c)
+{
+    return c->ops->block != NULL ? c->ops->block(c) : NULL;
 }
 
 #endif

@@ -732,6 +732,7 @@ static const struct engine_ops lsm_ops = {
     .snapshot_release = lsm_snapshot_release,
     .iter_open = lsm_iter_open,
     .iter_close = lsm_iter_close,
+    .iter_pin = lsm_iter_pin,
     .iter_first = lsm_iter_first,
     .iter_last = lsm_iter_last,
     .iter_seek = lsm_iter_seek,

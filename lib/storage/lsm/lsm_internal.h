@@ -105,6 +105,7 @@ status MAY_YIELD lsm_edit(struct lsm *l, const struct manifest_edit *e) MUST_CHE
 status           lsm_iter_open(struct engine *e, const struct engine_iter_options *options,
                                struct engine_iter **out) MUST_CHECK;
 void             lsm_iter_close(struct engine_iter *it);
+bool             lsm_iter_pin(struct engine_iter *it, struct engine_pins *pins);
 status MAY_YIELD lsm_iter_first(struct engine_iter *it) MUST_CHECK;
 status MAY_YIELD lsm_iter_last(struct engine_iter *it) MUST_CHECK;
 status MAY_YIELD lsm_iter_seek(struct engine_iter *it, slice key) MUST_CHECK;

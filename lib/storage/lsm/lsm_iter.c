@@ -158,6 +158,11 @@ static status level_load(struct lsm_cursor *base)
     return level_check(c, st);
 }
 
+static struct cached *level_block(struct lsm_cursor *base)
+{
+    return lsm_cursor_block(level_of(base)->table);
+}
+
 static void level_close(struct lsm_cursor *base)
 {
     struct level_cursor *c = level_of(base);
@@ -174,6 +179,7 @@ static const struct lsm_cursor_ops level_ops = {.seek = level_seek,
                                                 .next = level_next,
                                                 .prev = level_prev,
                                                 .load = level_load,
+                                                .block = level_block,
                                                 .close = level_close};
 
 /* The clears of all tables that have some. */
@@ -398,6 +404,25 @@ void lsm_iter_close(struct engine_iter *base)
     buf_deinit(&it->key);
     buf_deinit(&it->value);
     heap_free(it);
+}
+
+static void unpin(void *block)
+{
+    cache_release(block);
+}
+
+bool lsm_iter_pin(struct engine_iter *base, struct engine_pins *pins)
+{
+    const struct lsm_iter *it = iter_of(base);
+    struct cached         *block = it->is_before ? NULL : lsm_cursor_block(it->at);
+
+    if (block != NULL && pins->count > 0 && pins->blocks[pins->count - 1] == block)
+        return true;
+    if (block == NULL || pins->count == ARRAY_LEN(pins->blocks))
+        return false;
+    pins->release = unpin;
+    pins->blocks[pins->count++] = cache_hold(block);
+    return true;
 }
 
 static struct lsm_interest interest_of(const struct lsm_iter *it)

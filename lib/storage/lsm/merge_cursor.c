@@ -118,7 +118,7 @@ static status gather(struct merge_cursor *m)
 {
     m->order_count = 0;
     for (size_t i = m->count; i-- > 0;) {
-        if (!m->sources[i].cursor->valid)
+        if (!m->sources[i].cursor->valid || is_past_limit(m, entry_of(m, i)->key))
             continue;
         memmove(m->order + 1, m->order, m->order_count * sizeof *m->order);
         m->order_count++;
@@ -212,6 +212,13 @@ static status cursor_prev(struct lsm_cursor *base)
     return check(cursor_of(base), move(cursor_of(base), true));
 }
 
+static struct cached *cursor_block(struct lsm_cursor *base)
+{
+    const struct merge_cursor *m = cursor_of(base);
+
+    return lsm_cursor_block(m->sources[m->order[0]].cursor);
+}
+
 static void cursor_close(struct lsm_cursor *base)
 {
     struct merge_cursor *m = cursor_of(base);
@@ -230,6 +237,7 @@ static const struct lsm_cursor_ops cursor_ops = {.seek = cursor_seek,
                                                  .last = cursor_last,
                                                  .next = cursor_next,
                                                  .prev = cursor_prev,
+                                                 .block = cursor_block,
                                                  .close = cursor_close};
 
 struct lsm_cursor *merge_cursor_open(struct heap *heap, const struct merge_source *sources,

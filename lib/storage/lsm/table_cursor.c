@@ -245,6 +245,13 @@ static status cursor_load(struct lsm_cursor *base)
     return STATUS_OK;
 }
 
+static struct cached *cursor_block(struct lsm_cursor *base)
+{
+    const struct table_cursor *c = cursor_of(base);
+
+    return c->value != NULL ? c->value : c->path.levels[0].held;
+}
+
 static status cursor_seek(struct lsm_cursor *base, slice key, hlc_ts ts)
 {
     struct table_cursor *c = cursor_of(base);
@@ -309,6 +316,7 @@ static const struct lsm_cursor_ops cursor_ops = {.seek = cursor_seek,
                                                  .next = cursor_next,
                                                  .prev = cursor_prev,
                                                  .load = cursor_load,
+                                                 .block = cursor_block,
                                                  .close = cursor_close};
 
 struct lsm_cursor *lsm_table_cursor(struct lsm_table *t, bool fill)
