@@ -19,6 +19,7 @@ import os
 import select
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -122,7 +123,7 @@ class Postgres(Server):
     """A PostgreSQL 15, on a socket in the temporary folder."""
 
     stop_signal = signal.SIGQUIT                 # immediate shutdown: the data are thrown away
-    fsync = "off"
+    fsync, listens_on = "off", ""
 
     def __init__(self, folder, *flags):
         super().__init__(folder)
@@ -140,8 +141,8 @@ class Postgres(Server):
                         "--encoding=UTF8", "--no-sync"])
             if self.process.wait(START_SECONDS) != 0:
                 self.give_up()
-        settings = {"listen_addresses": "", "unix_socket_directories": self.host, "fsync": self.fsync, "timezone": "UTC",
-                    "max_connections": "200"}
+        settings = {"listen_addresses": self.listens_on, "unix_socket_directories": os.path.dirname(self.folder),
+                    "fsync": self.fsync, "timezone": "UTC", "max_connections": "200"}
         self.spawn([f"{PG_BIN}/postgres", "-D", self.folder, "-p", str(self.port), *self.flags,
                     *[word for name, value in settings.items() for word in ("-c", f"{name}={value}")]])
         end = time.monotonic() + START_SECONDS
@@ -156,9 +157,14 @@ class Postgres(Server):
 
 
 class DurablePostgres(Postgres):
-    """One that syncs its commits, for benchmarks."""
+    """For benchmarks: as a node, it syncs its commits and is reached over TCP."""
 
-    fsync = "on"
+    fsync, listens_on = "on", "127.0.0.1"
+
+    def __init__(self, folder, *flags):
+        super().__init__(folder, *flags)
+        with socket.create_server((self.listens_on, 0)) as probe:
+            self.host, self.port = probe.getsockname()
 
 
 @contextlib.contextmanager

@@ -470,6 +470,32 @@ static bool predicate_holds(struct level *lv, const struct rel *r, const struct 
     return true;
 }
 
+static bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix)
+{
+    return ix->desc->state == INDEX_PUBLIC && predicate_holds(lv, r, ix, &r->quals);
+}
+
+static double predicate_selectivity(struct level *lv, const struct rel *r,
+                                    const struct index_layout *ix)
+{
+    return ix->predicate != NULL ? selectivity(lv, table_expr(lv, r, ix->predicate)) : 1;
+}
+
+/* A partial index is a sign that the other rows pile up in front of the wanted ones, like the
+ * finished jobs of a queue. Statistics cannot show that. So a scan that filters them out is expected
+ * to do this share of its work before its first row. */
+#define PILED_UP_SHARE 0.05
+
+static bool has_partial_index(struct level *lv, const struct rel *r)
+{
+    for (size_t i = 1; i < r->layout->index_count; i++) {
+        if (r->layout->indexes[i].predicate != NULL &&
+            index_is_usable(lv, r, &r->layout->indexes[i]))
+            return true;
+    }
+    return false;
+}
+
 /* ---- scan nodes ---- */
 
 static bool covers_needed(const struct rel *r, const struct index_layout *ix,
@@ -575,7 +601,10 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     n->rows = n->filter != NULL ? clamp_rows(matched * selectivity(lv, n->filter)) : matched;
     for (size_t i = 0; i < m->loose.count; i++) /* `matched` has counted them */
         n->filter = expr_and(lv->p->a, plan_copy_expr(lv->p->a, m->loose.items[i]), n->filter);
+    matched = MAX(n->rows, matched * predicate_selectivity(lv, r, ix));
     n->startup = COST_SEEK;
+    if (n->filter != NULL && ix->predicate == NULL && has_partial_index(lv, r))
+        n->startup += PILED_UP_SHARE * matched * COST_ROW;
     n->total = m->seeks * COST_SEEK + matched * COST_ROW +
                (s->covering ? 0 : matched * COST_LOOKUP) +
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
@@ -588,11 +617,6 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
 
 /* Each arm is matched with all conditions and becomes an operator; joins plan look-ups many times. */
 enum { OR_ARMS_MAX = 256, JOIN_OR_ARMS_MAX = 16, OR_CONDITIONS_MAX = 32 };
-
-static bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix)
-{
-    return ix->desc->state == INDEX_PUBLIC && predicate_holds(lv, r, ix, &r->quals);
-}
 
 /* Read the rows that any of `finders` finds, each once, and filter them by all conditions. */
 static struct plan_node *union_node(struct level *lv, struct rel *r, const struct exprs *conds,
@@ -735,7 +759,8 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     if (m.bound_count == 0 && index_is_inverted(ix->desc))
         return;
     n = scan_node(lv, r, ix, &m, &r->quals, false);
-    if (m.bound_count > 0 || ix == &r->layout->indexes[0] || n->scan.covering || order_helps(lv, n))
+    if (m.bound_count > 0 || ix == &r->layout->indexes[0] || ix->predicate != NULL ||
+        n->scan.covering || order_helps(lv, n))
         path_add(lv, out, n);
     n = scan_node(lv, r, ix, &m, &r->quals, true);
     if (order_helps(lv, n))

@@ -90,6 +90,7 @@ void interruptible_begin(struct sql_session *s)
     uint64_t limit_ms = s->usage->statement_time_ms;
 
     s->running = true;
+    s->checks = 0;
     mem_member_begin(&s->account);
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
@@ -151,9 +152,11 @@ status interruptible_end(struct sql_session *s, status st)
 
 status session_check_interrupts(struct sql_context *c)
 {
+    enum { SHORT_CHECKS = 2 }; /* of a statement on a few rows, which is faster without a switch */
     struct sql_session *s = c->session;
 
-    env_yield(s->server->env);
+    if (++s->checks > SHORT_CHECKS || env_yield_due(s->server->env))
+        env_yield(s->server->env);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&
         env_mono_us(s->server->env) > s->deadline_us)
         interrupt(s, s->deadline_kind);

@@ -208,6 +208,7 @@ struct sql_session {
     bool                   is_counted;    /* against limits of connections */
     bool                   has_paid;      /* the running statement was counted against the rate */
     enum interrupt         deadline_kind; /* what deadline_us stands for */
+    uint64_t               checks;        /* for interrupts, by the running statement */
 
     struct recoder            recoder;  /* client_encoding */
     struct exported_snapshot *exported; /* snapshots.c */
