@@ -11,6 +11,7 @@ enum {
     SMALL_PART = 10, /* the small queue has a tenth */
     SLOTS_LEAST = 64,
     LINE_SIZE = 64, /* of the CPU's caches */
+    EDGE_SIZE = 2 * LINE_SIZE,
     PREFETCH_MAX = 8 << 10,
     HUGE_FROM = 64 << 20,
     REGION_SIZE = 32 << 20, /* what the allocator takes from the system at once */
@@ -231,22 +232,54 @@ struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
     return cache_hold(b);
 }
 
-void cache_expect(const struct cache *c, uint64_t table, const struct block_handle *next,
-                  const struct block_handle *after)
+static void prefetch(const char *from, const char *to)
 {
-    uint64_t hash = hash_of(table, next->offset);
+    for (; from <= to; from += LINE_SIZE) {
+        __builtin_prefetch(from, 0, 2);
+        __asm__ volatile(""); /* gcc drops calls of a function that does nothing but prefetch */
+    }
+}
 
-    __builtin_prefetch(slot_at(c, hash_of(table, after->offset)));
+/* Without a look at the block, whose address is all that is known so far. */
+static void expect_ends(const struct cache *c, uint64_t hash, size_t size)
+{
     for (uint64_t at = hash; slot_at(c, at)->cached != NULL; at++) {
         const struct slot *s = slot_at(c, at);
+        const char        *start = (const char *)s->block;
 
         if (s->hash != hash)
             continue;
-        __builtin_prefetch(s->cached);
-        for (size_t i = 0; i < MIN(next->raw_size, (size_t)PREFETCH_MAX); i += LINE_SIZE)
-            __builtin_prefetch((const char *)s->block + i, 0, 2);
+        __builtin_prefetch(s->cached, 1);
+        prefetch(start, start + EDGE_SIZE);
+        prefetch(start + size, start + size + EDGE_SIZE);
         return;
     }
+}
+
+/* The CPU drops requests when it has too many. So of wide entries only the edges are asked for, where
+ * their keys and the headers of their values are. */
+static void expect_entries(const struct block *b)
+{
+    const struct page *p = block_page(b);
+
+    if (b->raw_size < p->count * 4U * EDGE_SIZE) {
+        prefetch(b->raw, b->raw + MIN(b->raw_size, (size_t)PREFETCH_MAX));
+        return;
+    }
+    for (unsigned i = 0; i < p->count; i++)
+        prefetch(page_body(p, i) - EDGE_SIZE / 2, page_body(p, i) + EDGE_SIZE);
+}
+
+/* Each step reads only what the step before it has asked for, one block earlier. */
+void cache_expect(const struct cache *c, uint64_t table,
+                  const struct block_handle next[CACHE_EXPECTED])
+{
+    const struct cached *first = place_of(c, table, next[0].offset)->cached;
+
+    __builtin_prefetch(slot_at(c, hash_of(table, next[2].offset)));
+    expect_ends(c, hash_of(table, next[1].offset), next[1].raw_size);
+    if (first != NULL)
+        expect_entries(first->block);
 }
 
 /* ---- who goes ---- */

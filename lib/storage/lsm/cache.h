@@ -38,9 +38,10 @@ void          cache_free(struct cache *c);
 
 /* The block of the table at the offset, held until cache_release(); NULL when it is not there. */
 struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset);
-/* A hint: a scan will ask for these two blocks, one after the other. */
-void           cache_expect(const struct cache *c, uint64_t table, const struct block_handle *next,
-                            const struct block_handle *after);
+/* A hint: a scan will ask for these data blocks, one after the other. */
+enum { CACHE_EXPECTED = 3 };
+void           cache_expect(const struct cache *c, uint64_t table,
+                            const struct block_handle next[CACHE_EXPECTED]);
 /* Put a block in, taking it over, and hold it. When another fiber was faster, its block is given
  * instead and this one freed. */
 struct cached *cache_put(struct cache *c, uint64_t table, uint64_t offset, struct block *block);

@@ -72,13 +72,13 @@ static status path_descend(struct path *p, unsigned from, unsigned level, bool l
 static void expect_next_blocks(const struct path *p)
 {
     const struct block_cursor *index = &p->levels[1].at;
-    struct block_child         next, after;
+    struct block_handle        next[CACHE_EXPECTED];
 
-    if (!index->valid || index->pos + 2 >= block_count(index->block))
+    if (!index->valid || index->pos + CACHE_EXPECTED >= block_count(index->block))
         return;
-    next = block_child(index->block, index->pos + 1);
-    after = block_child(index->block, index->pos + 2);
-    cache_expect(p->t->cache, p->t->seal.number, &next.block, &after.block);
+    for (unsigned i = 0; i < CACHE_EXPECTED; i++)
+        next[i] = block_child(index->block, index->pos + 1 + i).block;
+    cache_expect(p->t->cache, p->t->seal.number, next);
 }
 
 /* Continue at `level`, in the next block if necessary; not valid at the table's end. */
