@@ -7,11 +7,6 @@ load cluster
 
 setup() { STORE=$BATS_TEST_TMPDIR/store; }
 
-teardown() {
-    end_node
-    [ -z "${LINERA_CLUSTER:-}" ] || linera-cluster stop --dir "$LINERA_CLUSTER"
-}
-
 admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
 as() { PGUSER=$1 q "$2"; }
 # entries FIELDS [OPTION...]: a line for each entry.

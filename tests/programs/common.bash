@@ -15,6 +15,7 @@ start_node() {
     linera-node --store "$store" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --user postgres --log-level warn "$@" \
         >"$fifo" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &
     NODE_PID=$!
+    STARTED_NODES+=("$NODE_PID")
     read -r -t 20 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
     SQL_PORT=$(jq -r '.sql | split(":") | last' <<<"$READY")
     HTTP_PORT=$(jq -r '.http | split(":") | last' <<<"$READY")
@@ -42,7 +43,35 @@ end_node() {
     [ "$NODE_EXIT" -eq 0 ] || { echo "the node ended with $NODE_EXIT"; cat "$BATS_TEST_TMPDIR/node.err"; return 1; } >&2
 }
 
-teardown() { end_node; }
+# Kill the nodes that a later start_node has replaced in NODE_PID. Only running children of this shell
+# count: the id of a node that has ended may belong to another process.
+kill_earlier_nodes() {
+    local pid
+    for pid in $(jobs -p); do
+        [[ " ${STARTED_NODES[*]} " == *" $pid "* ]] || continue
+        kill -KILL "$pid" 2>/dev/null && wait "$pid" 2>/dev/null
+    done
+    return 0
+}
+
+# End the sessions of connect (dialogue.bash).
+disconnect_all() {
+    local pid
+    for pid in "${SESSIONS[@]}"; do kill "$pid" 2>/dev/null || true; done
+}
+
+# End whatever the test has started: sessions, cluster and nodes. A file that has a teardown of its own
+# calls this last, so that a test may start any of them in any file.
+end_all() {
+    local failed=0
+    disconnect_all
+    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster" || failed=1
+    end_node || failed=1
+    kill_earlier_nodes
+    return "$failed"
+}
+
+teardown() { end_all; }
 
 q() { psql -X -q -At -v ON_ERROR_STOP=1 -c "$1"; }
 

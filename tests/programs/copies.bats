@@ -8,8 +8,7 @@ setup() { export LINERA_URL LINERA_CLUSTER LINERA_HTTP; }
 
 teardown() {
     [ -z "${NODE_PID:-}" ] || kill -CONT "$NODE_PID"
-    end_node
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+    end_all
 }
 
 # Nodes that join together get their ids in any order.

@@ -11,11 +11,6 @@ setup() {
     needs_crash_handler
 }
 
-teardown() {
-    [ -z "${LINERA_CLUSTER:-}" ] || linera-cluster stop --dir "$LINERA_CLUSTER"
-    end_node
-}
-
 # crashes N QUERY: node N of the cluster loses this client.
 crashes() {
     run on "$1" "$2"

@@ -26,8 +26,3 @@ expect() {
 }
 
 say() { send "$1" "$2" && expect "$1" "${3:-}"; }
-
-disconnect_all() {
-    local pid
-    for pid in "${SESSIONS[@]}"; do kill "$pid" 2>/dev/null || true; done
-}

@@ -4,8 +4,6 @@
 load common
 load cluster
 
-teardown() { [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"; }
-
 agrees() { # PROGRAM ARGUMENT...
     LINERA_BIN=${LINERA_BIN:-bin} run "$ROOT/tests/diff/$1" "${@:2}" 3>&-
     echo "$output"

@@ -13,7 +13,10 @@ setup() {
     openssl rand 32 >"$NEW"
 }
 
-teardown() { stop_node KILL; }
+teardown() {
+    stop_node KILL
+    end_all
+}
 
 fill() {
     q "create table secrets (a int primary key, k text, b text)"

@@ -7,10 +7,6 @@ load cluster
 
 setup() { export LINERA_URL LINERA_CLUSTER LINERA_HTTP; }
 
-teardown() {
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-}
-
 # Node $1, whichever place it has in the directory: n1, n2, n3.
 place_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .dir | split("/") | last'; }
 ask_node() { LINERA_HTTP=http://$(cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .http'); }

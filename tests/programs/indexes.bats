@@ -7,11 +7,6 @@ load dialogue
 
 setup() { export LINERA_CLUSTER LINERA_BIN=${LINERA_BIN:-bin}; }
 
-teardown() {
-    disconnect_all
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-}
-
 admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
 port_of() { field_of "$1" 'sql | split(":") | last'; }
 job_waits() { admin job list --format json | jq -e 'any(.jobs[]; .phase | startswith("waiting for writers"))' >/dev/null; }

@@ -7,11 +7,6 @@ load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
-teardown() {
-    disconnect_all
-    linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-}
-
 admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
 # A field of the newest schema change.
 job() { admin job list --format json | jq -r "[.jobs[] | select(.kind == \"schema change\")] | max_by(.id).$1"; }

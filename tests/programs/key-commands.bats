@@ -17,7 +17,7 @@ setup() {
 
 teardown() {
     kill "$SERVER_PID"
-    end_node
+    end_all
 }
 
 # refused TEXT COMMAND...: it fails, says TEXT and prints no key.

@@ -45,7 +45,6 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
 }
 
 @test "a replica that is made later has what a large transaction has written" {
-    teardown() { linera-cluster stop --dir "$LINERA_CLUSTER"; }
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --nodes 1 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn --sql-memory 16MiB >/dev/null 3>&-
     on 1 'create table t (k int primary key, v int, pad text)'

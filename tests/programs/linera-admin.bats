@@ -39,8 +39,7 @@ crash_report() {
 
 teardown() {
     for pid in "${WAITING[@]}"; do kill "$pid" && wait "$pid"; done
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
+    end_all
 }
 
 @test "linera-admin status tells the cluster and its nodes, and that something is wrong" {

@@ -27,7 +27,7 @@ as_postgres() { if [ "$(id -u)" -eq 0 ]; then su postgres -c "$1" 3>&-; else bas
 teardown() {
     [ -z "${POSTGRES_DIR:-}" ] ||
         as_postgres "/usr/lib/postgresql/15/bin/pg_ctl -D $POSTGRES_DIR/data -m immediate stop >/dev/null"
-    end_node
+    end_all
 }
 
 # run_json WORKLOAD [FLAG...]: the document in $output.

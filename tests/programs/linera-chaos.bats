@@ -8,11 +8,6 @@ setup() {
     export LINERA_URL LINERA_CLUSTER
     history=$BATS_TEST_TMPDIR/history.ndjson
 }
-teardown() {
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
-}
-
 node() {
     start_node "$@"
     LINERA_URL=postgresql://postgres@127.0.0.1:$SQL_PORT/postgres

@@ -7,11 +7,6 @@ load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
-teardown() {
-    disconnect_all
-    linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-}
-
 @test "twenty instances that start together make one schema" {
     three_nodes
     local i instances=()

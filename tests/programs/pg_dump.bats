@@ -44,6 +44,7 @@ stop_postgres() {
 teardown() {
     stop_postgres
     stop_node KILL
+    end_all
 }
 
 @test "a plain dump restored and dumped again is the same, for every kind of object and the samples" {

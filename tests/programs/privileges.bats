@@ -7,12 +7,6 @@ load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
-teardown() {
-    disconnect_all
-    [ -z "${LINERA_CLUSTER:-}" ] || linera-cluster stop --dir "$LINERA_CLUSTER"
-    end_node
-}
-
 as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL: the rows, or the error's code
 
 @test "roles and privileges answer as PostgreSQL 15 does" {

@@ -8,8 +8,7 @@ setup() { export LINERA_CLUSTER LINERA_HTTP; }
 
 teardown() {
     [ -z "${WRITER:-}" ] || kill "$WRITER" 2>/dev/null || true
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
+    end_all
 }
 
 one_node() {

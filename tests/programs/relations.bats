@@ -6,7 +6,7 @@ load cluster
 
 teardown() {
     [ -z "${HOLDER:-}" ] || kill "$HOLDER" 2>/dev/null || true
-    end_node
+    end_all
 }
 
 # hold SQL: a session that has run the statements, and stays.

@@ -4,11 +4,6 @@ bats_require_minimum_version 1.5.0
 load common
 load cluster
 
-teardown() {
-    end_node
-    [ -z "${LINERA_CLUSTER:-}" ] || linera-cluster stop --dir "$LINERA_CLUSTER"
-}
-
 app() { psql -X -q -At -U app -v ON_ERROR_STOP=1 -v VERBOSITY=verbose -c "$@"; }
 answers() { [ "$(q "$1")" = "$2" ]; }
 

@@ -7,12 +7,6 @@ load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
-teardown() {
-    disconnect_all
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
-}
-
 as_ann() { psql -X -q -At -v ON_ERROR_STOP=1 -c 'set role ann' -c "$1"; }
 
 notes() {

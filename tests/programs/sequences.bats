@@ -6,11 +6,6 @@ load cluster
 
 setup() { export LINERA_CLUSTER; }
 
-teardown() {
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
-}
-
 # values SEQUENCE COUNT
 values() { q "select nextval('$1') from generate_series(1, $2)" | paste -sd ' '; }
 

@@ -9,8 +9,6 @@ setup() {
     three_nodes
 }
 
-teardown() { linera-cluster stop --dir "$LINERA_CLUSTER"; }
-
 answers() { [ "$(on "$1" "$2" 30s 2>/dev/null)" = "$3" ]; }
 
 # start_session NODE NAME SQL [DATABASE]: in the background; its output goes to the file NAME.
