@@ -173,33 +173,3 @@ status tsquery_matches(struct sql_context *c, struct arena *a, const struct tsqu
     *out = false;
     return q->root != NULL ? ts_document_matches(&d.document, q->root, out) : STATUS_OK;
 }
-
-/* ---- an index ---- */
-
-static status may_match(struct sql_context *c, const struct ts_node *n,
-                        const enum ts_answer *present, bool in_phrase, enum ts_answer *out)
-{
-    enum ts_answer left;
-
-    if (n->kind == TS_LEXEME) {
-        *out = in_phrase || n->weights != 0 ? MIN(present[n->term], TS_MAYBE) : present[n->term];
-        return STATUS_OK;
-    }
-    TRY_RETURN(ts_descend(c));
-    in_phrase |= n->kind == TS_PHRASE;
-    TRY_RETURN(may_match(c, n->right, present, in_phrase, out));
-    if (n->kind == TS_NOT) {
-        *out = (enum ts_answer)(TS_YES - *out);
-        return STATUS_OK;
-    }
-    TRY_RETURN(may_match(c, n->left, present, in_phrase, &left));
-    *out = n->kind == TS_OR ? MAX(left, *out) : MIN(left, *out);
-    return STATUS_OK;
-}
-
-status tsquery_may_match(struct sql_context *c, const struct tsquery *q,
-                         const enum ts_answer *present, enum ts_answer *out)
-{
-    *out = TS_NO;
-    return q->root != NULL ? may_match(c, q->root, present, false, out) : STATUS_OK;
-}

@@ -56,12 +56,6 @@ enum ts_answer { TS_NO, TS_MAYBE, TS_YES };
 status MAY_YIELD tsquery_matches(struct sql_context *c, struct arena *a, const struct tsquery *q,
                                  slice vector, bool *out) MUST_CHECK;
 
-/* For an index, which knows lexemes but neither positions nor weights. present[i] says whether the
- * document has terms[i]; TS_MAYBE for one that was not looked up. An answer of TS_MAYBE asks for
- * tsquery_matches(). If TS_NO for all terms does not give TS_NO, the index cannot narrow the search. */
-status MAY_YIELD tsquery_may_match(struct sql_context *c, const struct tsquery *q,
-                                   const enum ts_answer *present, enum ts_answer *out) MUST_CHECK;
-
 /* Positions, ascending and distinct. */
 struct ts_positions {
     int32_t *at;

@@ -222,11 +222,6 @@ struct statement_info *sql_server_statements(struct sql_server *s, struct arena 
     return statement_stats_list(s->stats, a, page, count, more);
 }
 
-struct catalog *sql_server_catalog(const struct sql_server *s)
-{
-    return s->catalog;
-}
-
 const struct background *sql_server_background(const struct sql_server *s)
 {
     return &s->background;

@@ -66,9 +66,6 @@ struct sql_counters {
 };
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 
-/* The catalog it was made with. */
-struct catalog *sql_server_catalog(const struct sql_server *s);
-
 /* For work without a client (statement/background.h) that shares the sessions' memory and temporary
  * files. Such work must end before sql_server_free(). */
 const struct background *sql_server_background(const struct sql_server *s);

@@ -45,13 +45,6 @@ status record_build_shaped(struct arena *a, const struct record_shape *shape, co
     return pack(a, shape, shape->types, values, nulls, out);
 }
 
-status record_build(struct arena *a, const uint32_t *types, const datum *values, const bool *nulls,
-                    size_t count, slice *out)
-{
-    return pack(a, &(struct record_shape){.type = OID_RECORD, .count = count}, types, values, nulls,
-                out);
-}
-
 /* The record's type and the names. CREATE TABLE AS of the first release stored records without
  * them: there the type of the first field follows the count. */
 static bool take_head(slice *packed, uint32_t *type, slice *names)

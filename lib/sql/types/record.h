@@ -38,9 +38,6 @@ status record_shape_of(struct sql_context *c, struct arena *a, uint32_t type,
 /* Reads the shape's type, count, names and types. */
 status record_build_shaped(struct arena *a, const struct record_shape *shape, const datum *values,
                            const bool *nulls, slice *out) MUST_CHECK;
-/* Of type record, without names. */
-status record_build(struct arena *a, const uint32_t *types, const datum *values, const bool *nulls,
-                    size_t count, slice *out) MUST_CHECK;
 
 /* CORRUPT when the header is damaged. */
 status record_open(slice packed, struct record_view *out) MUST_CHECK;
