@@ -34,6 +34,28 @@ static inline int ascii_hex_value(char c)
     return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
+static inline char ascii_to_lower(char c)
+{
+    return c >= 'A' && c <= 'Z' ? (char)(c + ('a' - 'A')) : c;
+}
+
+/* Without the white space at its front. */
+static inline slice ascii_skip_space(slice text)
+{
+    while (text.size > 0 && ascii_is_space(text.data[0]))
+        text = slice_from(text, 1);
+    return text;
+}
+
+/* Without the white space at both ends. */
+static inline slice ascii_trim(slice text)
+{
+    text = ascii_skip_space(text);
+    while (text.size > 0 && ascii_is_space(text.data[text.size - 1]))
+        text.size--;
+    return text;
+}
+
 static inline bool ascii_eq_any_case(slice text, const char *word)
 {
     return text.size == strlen(word) && strncasecmp(text.data, word, text.size) == 0;

@@ -1,4 +1,5 @@
 #include "sql/bind/current_of.h"
+#include "base/ascii.h"
 #include "sql/bind/parts.h"
 #include "sql/catalog/types.h"
 #include "sql/types/bits.h"
@@ -13,7 +14,7 @@ static status bind_number(struct binder *b, const char *text, int location, stru
     struct expr       *e;
 
     for (const char *p = text; *p != '\0'; p++) {
-        bool fits = *p >= '0' && *p <= '9' && v <= (INT64_MAX - (uint64_t)(*p - '0')) / 10;
+        bool fits = ascii_is_digit(*p) && v <= (INT64_MAX - (uint64_t)(*p - '0')) / 10;
 
         if (!fits) {
             e = expr_const(b->a, OID_NUMERIC, (datum){0}, location);

@@ -1,4 +1,5 @@
 #include "sql/bind/deparse.h"
+#include "base/ascii.h"
 #include "sql/catalog/types.h"
 #include "sql/search/objects.h"
 
@@ -63,7 +64,7 @@ static void const_text(struct deparse *d, const struct expr *e, struct buf *out)
 
 static bool starts_with_digit(const struct buf *b)
 {
-    return b->size > 0 && b->data[0] >= '0' && b->data[0] <= '9';
+    return b->size > 0 && ascii_is_digit(b->data[0]);
 }
 
 static bool has_point(const struct buf *b)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "sql/bind/bind.h"
+#include "base/ascii.h"
 #include "sql/catalog/pg_extensions.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/catalog/uses.h"
@@ -192,7 +193,7 @@ static status depends_of_text(struct rows *r, struct address from, const char *t
     for (const char *at = text; at != NULL && (at = strstr(at, "'::regclass")) != NULL; at++) {
         const char *digits = at;
 
-        while (digits > text && digits[-1] >= '0' && digits[-1] <= '9')
+        while (digits > text && ascii_is_digit(digits[-1]))
             digits--;
         uint32_t oid = (uint32_t)strtoul(digits, NULL, 10);
 

@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "sql/extension/ops.h"
 #include "sql/search/common.h"
+#include "sql/types/reader.h"
 #include "sql/types/string.h"
 
 bool hstore_next(slice *packed, struct hstore_pair *out)
@@ -73,29 +74,22 @@ static status syntax_error(slice rest, slice whole)
                       SLICE_FMT(utf8_first_character(rest)), whole.size - rest.size);
 }
 
-static slice skip_space(slice text)
-{
-    while (text.size > 0 && ascii_is_space(text.data[0]))
-        text = slice_from(text, 1);
-    return text;
-}
-
 /* A text in double quotes, or a bare one up to white space or `end`. `room` has as many bytes as
  * the whole text, and each piece lands at its own place there. */
 static status take_piece(slice *text, char end, slice whole, char *room, slice *out)
 {
     char *to = room + (whole.size - text->size);
-    bool  is_quoted = ts_take(text, '"');
+    bool  is_quoted = read_char(text, '"');
 
     *out = slice_make(to, 0);
     if (!is_quoted && (text->size == 0 || (end == '=' && text->data[0] == '=')))
         return syntax_error(*text, whole);
     for (;; *text = slice_from(*text, 1)) {
-        if (is_quoted ? ts_take(text, '"')
+        if (is_quoted ? read_char(text, '"')
                       : text->size == 0 || ascii_is_space(text->data[0]) ||
                             (text->data[0] == end && out->size > 0))
             return STATUS_OK;
-        ts_take(text, '\\');
+        read_char(text, '\\');
         if (text->size == 0)
             return syntax_error(*text, whole);
         to[out->size++] = text->data[0];
@@ -109,22 +103,22 @@ status hstore_input(struct sql_context *c, struct arena *a, UNUSED const struct 
     void                 *room;
 
     TRY_RETURN(arena_try_alloc(a, text.size + 1, &room));
-    for (slice rest = skip_space(text); rest.size > 0; rest = skip_space(rest)) {
+    for (slice rest = ascii_skip_space(text); rest.size > 0; rest = ascii_skip_space(rest)) {
         struct hstore_pair p;
         bool               is_bare;
 
         TRY_RETURN(ts_turn(c));
         TRY_RETURN(take_piece(&rest, '=', text, room, &p.key));
-        rest = skip_space(rest);
-        if (!ts_take(&rest, '=') || !ts_take(&rest, '>'))
+        rest = ascii_skip_space(rest);
+        if (!read_char(&rest, '=') || !read_char(&rest, '>'))
             return syntax_error(rest, text);
-        rest = skip_space(rest);
+        rest = ascii_skip_space(rest);
         is_bare = !slice_starts_with(rest, SLICE_LIT("\""));
         TRY_RETURN(take_piece(&rest, ',', text, room, &p.value));
         p.is_null = is_bare && ascii_eq_any_case(p.value, "null");
         hstore_add(&b, p);
-        rest = skip_space(rest);
-        if (rest.size > 0 && !ts_take(&rest, ','))
+        rest = ascii_skip_space(rest);
+        if (rest.size > 0 && !read_char(&rest, ','))
             return syntax_error(rest, text);
     }
     return hstore_finish(&b, &out->s);

@@ -1,6 +1,7 @@
 /* The names of units in extract(), date_part() and date_trunc(). As in PostgreSQL, names are cut
  * after ten letters before they are looked for. */
 #include "sql/func/datetime.h"
+#include "base/ascii.h"
 
 enum { UNIT_NAME_MAX = 10 };
 
@@ -43,7 +44,7 @@ enum datetime_unit datetime_unit_find(slice name)
 
         if (c == ' ')
             return UNIT_UNKNOWN;
-        padded[i + 1] = (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+        padded[i + 1] = ascii_to_lower(c);
     }
     padded[n + 1] = ' ';
     for (size_t i = 0; n > 0 && i < ARRAY_LEN(units); i++) {
@@ -61,7 +62,7 @@ status datetime_unit_refused(const struct fn_call *call, slice name, bool is_kno
     for (size_t i = 0; i < name.size; i++) {
         char c = name.data[i];
 
-        p[i] = (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+        p[i] = ascii_to_lower(c);
     }
     if (is_known)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "unit \"%.*s\" not supported for type %s",

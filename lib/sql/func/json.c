@@ -2,6 +2,7 @@
  * come back as they were written, and of two members with one key the last counts. */
 #include "sql/func/json.h"
 
+#include "base/ascii.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
 
@@ -109,7 +110,7 @@ static status extract(struct fn_call *call, slice json, const struct step *steps
 
     if (count == 0)
         TRY_RETURN(json_check(call->context, json, true));
-    TRY_RETURN(follow(call, type_trim(json), steps, count, &found));
+    TRY_RETURN(follow(call, ascii_trim(json), steps, count, &found));
     *null = found.size == 0;
     out->s = found;
     return *null || call->fn->result_type != OID_TEXT ? STATUS_OK

@@ -2,6 +2,7 @@
 #include <strings.h>
 
 #include "base/prng.h"
+#include "base/ascii.h"
 #include "base/version.h"
 #include "env/env.h"
 #include "sql/func/datetime.h"
@@ -210,21 +211,11 @@ FN(pg_size_pretty_numeric)
     return STATUS_OK;
 }
 
-static slice without_spaces(slice s)
-{
-    while (s.size > 0 && (s.data[0] == ' ' || (s.data[0] >= '\t' && s.data[0] <= '\r')))
-        s = slice_from(s, 1);
-    while (s.size > 0 && (s.data[s.size - 1] == ' ' ||
-                          (s.data[s.size - 1] >= '\t' && s.data[s.size - 1] <= '\r')))
-        s.size--;
-    return s;
-}
-
 static size_t digits_at(slice s, size_t from)
 {
     size_t n = 0;
 
-    while (from + n < s.size && s.data[from + n] >= '0' && s.data[from + n] <= '9')
+    while (from + n < s.size && ascii_is_digit(s.data[from + n]))
         n++;
     return n;
 }
@@ -269,7 +260,7 @@ static status size_of_unit(slice whole, slice unit, int64_t *out)
 
 FN(pg_size_bytes)
 {
-    slice   text = without_spaces(args[0].s), unit, v;
+    slice   text = ascii_trim(args[0].s), unit, v;
     size_t  n = number_size(text);
     int64_t factor = 1;
 
@@ -277,7 +268,7 @@ FN(pg_size_bytes)
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid size: \"%.*s\"",
                           SLICE_FMT(args[0].s));
     TRY_RETURN(numeric_parse(call->arena, slice_make(text.data, n), &v));
-    unit = without_spaces(slice_from(text, n));
+    unit = ascii_trim(slice_from(text, n));
     if (unit.size > 0) {
         TRY_RETURN(size_of_unit(args[0].s, unit, &factor));
         TRY_RETURN(numeric_mul(call->arena, v, numeric_from_int64(call->arena, factor), &v));

@@ -1,5 +1,6 @@
 /* concat, format and quoting: text made of values. */
 #include "sql/func/implement.h"
+#include "base/ascii.h"
 #include "sql/func/text.h"
 #include "base/utf8.h"
 #include "sql/types/array.h"
@@ -161,7 +162,7 @@ static status unterminated(void)
 static status take_number(slice *s, int64_t *out, bool *any)
 {
     *any = false;
-    for (*out = 0; s->size > 0 && s->data[0] >= '0' && s->data[0] <= '9'; *s = slice_from(*s, 1)) {
+    for (*out = 0; s->size > 0 && ascii_is_digit(s->data[0]); *s = slice_from(*s, 1)) {
         *any = true;
         *out = *out * 10 + (s->data[0] - '0');
         if (*out > INT32_MAX)

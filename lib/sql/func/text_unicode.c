@@ -5,6 +5,7 @@
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/func/text.h"
@@ -153,10 +154,7 @@ static bool take_hex(slice *s, size_t skip, size_t digits, uint32_t *out)
     if (s->size < skip + digits)
         return false;
     for (size_t i = 0; i < digits; i++) {
-        char c = s->data[skip + i];
-        int  v = c >= '0' && c <= '9'                     ? c - '0'
-                 : (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10
-                                                          : -1;
+        int v = ascii_hex_value(s->data[skip + i]);
 
         if (v < 0)
             return false;
@@ -244,14 +242,7 @@ FN(unistr)
 
 static bool begins_identifier(char c)
 {
-    return c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (uint8_t)c >= 0x80;
-}
-
-static slice skip_spaces(slice s)
-{
-    while (s.size > 0 && (s.data[0] == ' ' || (s.data[0] >= '\t' && s.data[0] <= '\r')))
-        s = slice_from(s, 1);
-    return s;
+    return c == '_' || ascii_is_letter(c) || (uint8_t)c >= 0x80;
 }
 
 static status not_an_identifier(slice whole, const char *detail)
@@ -288,9 +279,9 @@ static slice take_bare(char *p, slice *rest)
     for (; n < rest->size; n++) {
         char c = rest->data[n];
 
-        if (!begins_identifier(c) && !(c >= '0' && c <= '9') && c != '$')
+        if (!begins_identifier(c) && !ascii_is_digit(c) && c != '$')
             break;
-        p[n] = (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+        p[n] = ascii_to_lower(c);
     }
     *rest = slice_from(*rest, n);
     return slice_make(p, n);
@@ -312,7 +303,7 @@ static status take_name(char *p, slice whole, slice *rest, bool after_dot, slice
 /* parse_ident(text, strict): what follows the last name is an error, or is left alone. */
 FN(parse_ident)
 {
-    slice  whole = args[0].s, rest = skip_spaces(whole);
+    slice  whole = args[0].s, rest = ascii_skip_space(whole);
     datum *names = NULL;
     size_t count = 0, capacity = 0;
     bool   after_dot = false;
@@ -324,7 +315,7 @@ FN(parse_ident)
         ARENA_GROW(call->arena, names, count, capacity);
         TRY_RETURN(take_name(plain + (whole.size - rest.size), whole, &rest, after_dot,
                              &names[count++].s));
-        rest = skip_spaces(rest);
+        rest = ascii_skip_space(rest);
         if (rest.size == 0)
             break;
         if (rest.data[0] != '.') {
@@ -333,7 +324,7 @@ FN(parse_ident)
             break;
         }
         after_dot = true;
-        rest = skip_spaces(slice_from(rest, 1));
+        rest = ascii_skip_space(slice_from(rest, 1));
     }
     return array_build(call->arena, type_by_oid(OID_TEXT), names, NULL, count, &out->s);
 }

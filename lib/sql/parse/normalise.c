@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "sql/parse/scan.h"
 #include "sql/types/type.h"
 
@@ -68,7 +69,7 @@ static enum word classify(const struct token *t)
     for (size_t i = 0; i < t->size; i++) {
         char c = t->start[i];
 
-        lower[i] = c >= 'A' && c <= 'Z' ? (char)(c + ('a' - 'A')) : c;
+        lower[i] = ascii_to_lower(c);
     }
     lower[t->size] = '\0';
     while (low < high) {

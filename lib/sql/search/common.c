@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "sql/types/reader.h"
 #include "sql/types/string.h"
 
 status ts_turn(struct sql_context *c)
@@ -64,19 +65,11 @@ void ts_put_lower(slice text, struct buf *out)
             buf_advance(out,
                         utf8_put(buf_reserve(out, UTF8_SIZE_MAX), (uint32_t)u_tolower((UChar32)c)));
         else
-            buf_put_u8(out, (uint8_t)(c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c));
+            buf_put_u8(out, (uint8_t)ascii_to_lower((char)c));
     }
 }
 
 /* ---- notation ---- */
-
-bool ts_take(slice *text, char c)
-{
-    if (text->size == 0 || text->data[0] != c)
-        return false;
-    *text = slice_from(*text, 1);
-    return true;
-}
 
 bool ts_take_number(slice *text, unsigned max, unsigned *out)
 {
@@ -131,17 +124,17 @@ static bool ends_bare_lexeme(slice text, const char *ends, bool is_first)
 
 status ts_take_lexeme(slice *text, const char *ends, const char *type, slice whole, struct buf *out)
 {
-    bool is_quoted = ts_take(text, '\''), is_empty = true;
+    bool is_quoted = read_char(text, '\''), is_empty = true;
 
     for (buf_reset(out);; is_empty = false) {
         slice character;
 
         if (is_quoted && text->size == 0)
             return ts_syntax_error(type, whole);
-        if (is_quoted ? ts_take(text, '\'') && !slice_starts_with(*text, SLICE_LIT("'"))
+        if (is_quoted ? read_char(text, '\'') && !slice_starts_with(*text, SLICE_LIT("'"))
                       : ends_bare_lexeme(*text, ends, is_empty))
             return is_empty ? ts_syntax_error(type, whole) : STATUS_OK;
-        if (ts_take(text, '\\') && text->size == 0)
+        if (read_char(text, '\\') && text->size == 0)
             return status_new(ST_SYNTAX_ERROR, "there is no escaped character: \"%.*s\"",
                               SLICE_FMT(whole));
         character = utf8_first_character(*text);

@@ -21,8 +21,6 @@ slice ts_skip_space(slice text);
 /* Append `text` in lower case. */
 void  ts_put_lower(slice text, struct buf *out);
 
-/* Take `c` off the front of *text, if it is there. */
-bool   ts_take(slice *text, char c);
 /* Take decimal digits; a number above `max` counts as `max`. False: there is no digit. */
 bool   ts_take_number(slice *text, unsigned max, unsigned *out);
 /* Take a string that ends with a zero byte, as the binary forms have them. */

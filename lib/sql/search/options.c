@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "sql/search/common.h"
+#include "sql/types/reader.h"
 
 /* Bare up to white space or `end`, or in single or double quotes, which are doubled within. */
 static bool take_piece(struct arena *a, slice *text, char end, slice *out)
@@ -12,8 +13,8 @@ static bool take_piece(struct arena *a, slice *text, char end, slice *out)
 
     buf_init_in(&piece, a);
     if (slice_starts_with(*text, SLICE_LIT("E'")))
-        ts_take(text, 'E');
-    quote = ts_take(text, '\'') ? '\'' : ts_take(text, '"') ? '"' : '\0';
+        read_char(text, 'E');
+    quote = read_char(text, '\'') ? '\'' : read_char(text, '"') ? '"' : '\0';
     if (quote == '\0') {
         while (size < text->size && !ascii_is_space(text->data[size]) &&
                (size == 0 || text->data[size] != end))
@@ -21,12 +22,12 @@ static bool take_piece(struct arena *a, slice *text, char end, slice *out)
         return take_bytes(text, size, out) && size > 0;
     }
     for (; text->size > 0; *text = slice_from(*text, 1)) {
-        if (ts_take(text, quote) && (text->size == 0 || text->data[0] != quote)) {
+        if (read_char(text, quote) && (text->size == 0 || text->data[0] != quote)) {
             *out = slice_make(arena_cstr(a, buf_slice(&piece)), piece.size);
             return true;
         }
         if (quote == '\'' && slice_starts_with(*text, SLICE_LIT("\\\\")))
-            ts_take(text, '\\');
+            read_char(text, '\\');
         buf_put_u8(&piece, (uint8_t)text->data[0]);
     }
     return false;
@@ -38,12 +39,12 @@ status ts_option_next(struct arena *a, slice *list, struct ts_option *out)
 
     do
         *list = ts_skip_space(*list);
-    while (ts_take(list, ','));
+    while (read_char(list, ','));
     if (list->size == 0)
         return STATUS_NO_DATA;
     if (take_piece(a, list, '=', &out->name)) {
         *list = ts_skip_space(*list);
-        if (ts_take(list, '=')) {
+        if (read_char(list, '=')) {
             *list = ts_skip_space(*list);
             if (take_piece(a, list, ',', &out->value))
                 return STATUS_OK;

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/search/common.h"
+#include "sql/types/reader.h"
 
 #define OPERATOR_CHARACTERS "!&|()<"
 
@@ -103,7 +104,7 @@ static status read_lexeme(struct reading *g, struct part *out)
     if (g->rest.data[0] == ':')
         return ts_syntax_error("tsquery", g->whole);
     TRY_RETURN(ts_take_lexeme(&g->rest, OPERATOR_CHARACTERS, "tsquery", g->whole, &g->lexeme));
-    if (ts_take(&g->rest, ':')) {
+    if (read_char(&g->rest, ':')) {
         for (; g->rest.size > 0; g->rest = slice_from(g->rest, 1)) {
             int weight = ts_weight_of(g->rest.data[0]);
 
@@ -122,28 +123,28 @@ static status read_operand(struct reading *g, struct part *out)
 {
     TRY_RETURN(ts_descend(g->r->context));
     g->rest = ts_skip_space(g->rest);
-    if (ts_take(&g->rest, '!')) {
+    if (read_char(&g->rest, '!')) {
         TRY_RETURN(read_operand(g, out));
         *out = negate(g->r->arena, *out);
         return STATUS_OK;
     }
-    if (!ts_take(&g->rest, '('))
+    if (!read_char(&g->rest, '('))
         return read_lexeme(g, out);
     TRY_RETURN(read_operators(g, 0, out));
-    return ts_take(&g->rest, ')') ? STATUS_OK : ts_syntax_error("tsquery", g->whole);
+    return read_char(&g->rest, ')') ? STATUS_OK : ts_syntax_error("tsquery", g->whole);
 }
 
 /* TS_LEXEME: there is no operator. */
 static enum ts_kind take_operator(slice *text, unsigned *distance)
 {
     *distance = 1;
-    if (ts_take(text, '&'))
+    if (read_char(text, '&'))
         return TS_AND;
-    if (ts_take(text, '|'))
+    if (read_char(text, '|'))
         return TS_OR;
-    if (ts_take(text, '<') &&
-        (ts_take(text, '-') || ts_take_number(text, TS_DISTANCE_MAX + 1, distance)) &&
-        ts_take(text, '>'))
+    if (read_char(text, '<') &&
+        (read_char(text, '-') || ts_take_number(text, TS_DISTANCE_MAX + 1, distance)) &&
+        read_char(text, '>'))
         return TS_PHRASE;
     return TS_LEXEME;
 }
@@ -201,7 +202,7 @@ static bool take_or(slice *text)
 /* A word, or a phrase in double quotes. */
 static slice take_web_operand(slice *text)
 {
-    bool   is_quoted = ts_take(text, '"');
+    bool   is_quoted = read_char(text, '"');
     size_t size = 0;
     slice  operand;
 
@@ -227,7 +228,7 @@ static status read_web(struct reading *g, struct part *out)
         struct part one;
         size_t      negations = 0;
 
-        for (g->rest = skip_noise(g->rest); ts_take(&g->rest, '-'); g->rest = skip_noise(g->rest))
+        for (g->rest = skip_noise(g->rest); read_char(&g->rest, '-'); g->rest = skip_noise(g->rest))
             negations++;
         TRY_RETURN(make_operand(g, take_web_operand(&g->rest), (struct operand){0}, &one));
         for (; negations > 0; negations--) {

@@ -6,6 +6,7 @@
 #include "sql/search/common.h"
 #include "sql/search/ops.h"
 #include "sql/search/query_syntax.h"
+#include "sql/types/reader.h"
 #include "sql/types/string.h"
 
 enum { FLAG_WEIGHTS = 15, FLAG_PREFIX = 16, PACKED_SIZE_MAX = 4 * TS_VALUE_SIZE_MAX };
@@ -354,7 +355,7 @@ static bool take_ordered_node(slice *key, struct ts_node *out)
     *out = (struct ts_node){.kind = (enum ts_kind)(TS_PHRASE - field.data[0])};
     return out->kind != TS_LEXEME ||
            (take_bytes(key, 4, &field) &&
-            take_bytes(key, strnlen(key->data, key->size), &out->lexeme) && ts_take(key, '\0'));
+            take_bytes(key, strnlen(key->data, key->size), &out->lexeme) && read_char(key, '\0'));
 }
 
 /* An equal query: the key has no weights and prefixes. */

@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "sql/search/common.h"
 #include "sql/search/ops.h"
+#include "sql/types/reader.h"
 #include "sql/types/string.h"
 
 /* ---- reading ---- */
@@ -190,7 +191,7 @@ static status take_places(struct tsvector_builder *b, slice lexeme, slice *text,
         while (text->size > 0 && ascii_is_digit(text->data[0]))
             *text = slice_from(*text, 1);
         TRY_RETURN(tsvector_add(b, lexeme, TS_PLACE(position, weight)));
-    } while (ts_take(text, ','));
+    } while (read_char(text, ','));
     if (text->size > 0 && ts_skip_space(*text).size == text->size)
         return ts_syntax_error("tsvector", whole);
     return STATUS_OK;
@@ -207,8 +208,8 @@ status tsvector_input(struct sql_context *c, struct arena *a, UNUSED const struc
     for (slice rest = ts_skip_space(text); rest.size > 0; rest = ts_skip_space(rest)) {
         TRY_RETURN(ts_turn(c));
         TRY_RETURN(ts_take_lexeme(&rest, "", "tsvector", text, &lexeme));
-        TRY_RETURN(ts_take(&rest, ':') ? take_places(&b, buf_slice(&lexeme), &rest, text)
-                                       : tsvector_add(&b, buf_slice(&lexeme), 0));
+        TRY_RETURN(read_char(&rest, ':') ? take_places(&b, buf_slice(&lexeme), &rest, text)
+                                         : tsvector_add(&b, buf_slice(&lexeme), 0));
     }
     return tsvector_finish(&b, &out->s);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/ascii.h"
 #include "env/env.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
@@ -252,7 +253,7 @@ static const char *tag_for(struct arena *a, const char *tag, uint64_t rows)
 {
     const char *count = strrchr(tag, ' ');
 
-    return count != NULL && count[1] >= '0' && count[1] <= '9'
+    return count != NULL && ascii_is_digit(count[1])
                ? arena_printf(a, "%.*s %llu", (int)(count - tag), tag, (unsigned long long)rows)
                : tag;
 }

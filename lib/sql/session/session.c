@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/sort.h"
 #include "base/version.h"
@@ -311,7 +312,7 @@ static size_t split_identifiers(char *text, const char **names, size_t max)
         } else {
             names[n++] = to = at;
             while (*at != '\0' && *at != ',' && *at != ' ') {
-                *to++ = (char)(*at >= 'A' && *at <= 'Z' ? *at + 'a' - 'A' : *at);
+                *to++ = ascii_to_lower(*at);
                 at++;
             }
         }

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/buf.h"
 
@@ -411,7 +412,7 @@ static bool is_custom_name(slice name)
         char c = name.data[i], lower = (char)(c | 0x20);
         bool letter = (lower >= 'a' && lower <= 'z') || c == '_' || (c & 0x80) != 0;
 
-        if (c == '.' ? begins : !letter && (begins || !((c >= '0' && c <= '9') || c == '$')))
+        if (c == '.' ? begins : !letter && (begins || !(ascii_is_digit(c) || c == '$')))
             return false;
         begins = c == '.';
     }

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "base/ascii.h"
 #include "sql/access/securable.h"
 #include "sql/session/session_internal.h"
 
@@ -42,7 +43,7 @@ static const char *lower_case(struct arena *a, const char *name)
     char *copy = arena_strdup(a, name);
 
     for (char *at = copy; *at != '\0'; at++)
-        *at = *at >= 'A' && *at <= 'Z' ? (char)(*at + 'a' - 'A') : *at;
+        *at = ascii_to_lower(*at);
     return copy;
 }
 

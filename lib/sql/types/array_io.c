@@ -1,8 +1,10 @@
 /* Arrays to and from text and PostgreSQL's binary form, and the two vector types of the system
  * tables. */
 #include "sql/types/array.h"
+#include "base/ascii.h"
 #include "sql/types/ops.h"
 #include "sql/types/quote.h"
+#include "sql/types/reader.h"
 #include "sql/types/user.h"
 
 /* ---- text in ---- */
@@ -35,28 +37,13 @@ static char delimiter_of(const struct type *element)
     return element->delimiter != 0 ? element->delimiter : ',';
 }
 
-static void skip_space(slice *s)
-{
-    while (s->size > 0 && (s->data[0] == ' ' || (s->data[0] >= '\t' && s->data[0] <= '\r')))
-        *s = slice_from(*s, 1);
-}
-
-static bool take_char(slice *s, char c)
-{
-    skip_space(s);
-    if (s->size == 0 || s->data[0] != c)
-        return false;
-    *s = slice_from(*s, 1);
-    return true;
-}
-
 static bool take_number(slice *s, int64_t *out)
 {
     size_t n = 0;
     bool   overflow;
 
-    while (n < s->size && ((s->data[n] >= '0' && s->data[n] <= '9') ||
-                           (n == 0 && (s->data[n] == '-' || s->data[n] == '+'))))
+    while (n < s->size &&
+           (ascii_is_digit(s->data[n]) || (n == 0 && (s->data[n] == '-' || s->data[n] == '+'))))
         n++;
     if (!type_parse_int64(slice_make(s->data, n), out, &overflow) || *out != (int32_t)*out)
         return false;
@@ -69,7 +56,7 @@ static status parse_bounds(struct array_parser *p)
 {
     int64_t first, last;
 
-    while (take_char(&p->rest, '[')) {
+    while (read_mark(&p->rest, '[')) {
         if (p->dimensions == ARRAY_DIMENSIONS_MAX)
             return status_new(ST_LIMIT_EXCEEDED,
                               "number of array dimensions (%d) exceeds the maximum allowed (%d)",
@@ -77,12 +64,12 @@ static status parse_bounds(struct array_parser *p)
         first = 1;
         if (!take_number(&p->rest, &last))
             return malformed(p, "\"[\" must introduce explicitly-specified array dimensions.");
-        if (take_char(&p->rest, ':')) {
+        if (read_mark(&p->rest, ':')) {
             first = last;
             if (!take_number(&p->rest, &last))
                 return malformed(p, "Missing array dimension value.");
         }
-        if (!take_char(&p->rest, ']'))
+        if (!read_mark(&p->rest, ']'))
             return malformed(p, "Missing \"]\" after array dimensions.");
         if (last < first)
             return status_new(ST_ARRAY_SUBSCRIPT, "upper bound cannot be less than lower bound");
@@ -90,7 +77,7 @@ static status parse_bounds(struct array_parser *p)
         p->lengths[p->dimensions++] = (size_t)(last - first + 1);
     }
     p->declared = p->dimensions > 0;
-    if (p->declared && !take_char(&p->rest, '='))
+    if (p->declared && !read_mark(&p->rest, '='))
         return malformed(p, "Missing \"=\" after array dimensions.");
     return STATUS_OK;
 }
@@ -124,7 +111,7 @@ static status add_element(struct array_parser *p, slice text, bool null)
 /* One element: quoted, or up to the next comma or brace with blanks at both ends cut off. */
 static status parse_element(struct array_parser *p)
 {
-    bool   quoted = take_char(&p->rest, '"'), escaped = false;
+    bool   quoted = read_mark(&p->rest, '"'), escaped = false;
     char  *text;
     size_t n = 0, n_trimmed = 0;
 
@@ -149,7 +136,7 @@ static status parse_element(struct array_parser *p)
             if (p->rest.size == 0)
                 return malformed(p, "Unexpected end of input.");
             c = p->rest.data[0];
-        } else if (!quoted && (c == ' ' || (c >= '\t' && c <= '\r'))) {
+        } else if (!quoted && ascii_is_space(c)) {
             text[n++] = c;
             continue;
         }
@@ -180,10 +167,10 @@ static status parse_level(struct array_parser *p, unsigned depth)
         return status_new(ST_LIMIT_EXCEEDED,
                           "number of array dimensions (%u) exceeds the maximum allowed (%d)",
                           depth + 1, ARRAY_DIMENSIONS_MAX);
-    if (take_char(&p->rest, '}')) /* {} is no dimension at all, and only alone */
+    if (read_mark(&p->rest, '}')) /* {} is no dimension at all, and only alone */
         return depth == 0 && !p->declared ? STATUS_OK : malformed(p, ragged);
     do {
-        nested = take_char(&p->rest, '{');
+        nested = read_mark(&p->rest, '{');
         if (nested) {
             if (p->dimensions != 0 && depth + 1 >= p->dimensions)
                 return malformed(p, ragged);
@@ -196,8 +183,8 @@ static status parse_level(struct array_parser *p, unsigned depth)
             TRY_RETURN(parse_element(p));
         }
         n++;
-    } while (take_char(&p->rest, delimiter_of(p->element)));
-    if (!take_char(&p->rest, '}'))
+    } while (read_mark(&p->rest, delimiter_of(p->element)));
+    if (!read_mark(&p->rest, '}'))
         return malformed(p, p->rest.size == 0 ? "Unexpected end of input."
                                               : "Unexpected array element.");
     if (p->lengths[depth] != 0 && p->lengths[depth] != n)
@@ -219,12 +206,12 @@ status array_input(struct sql_context *c, struct arena *a, const struct type *t,
                              .lower = {1, 1, 1, 1, 1, 1}};
 
     TRY_RETURN(parse_bounds(&p));
-    if (!take_char(&p.rest, '{'))
+    if (!read_mark(&p.rest, '{'))
         return malformed(&p, p.declared
                                  ? "Array contents must start with \"{\"."
                                  : "Array value must start with \"{\" or dimension information.");
     TRY_RETURN(parse_level(&p, 0));
-    skip_space(&p.rest);
+    read_spaces(&p.rest);
     if (p.rest.size > 0)
         return malformed(&p, "Junk after closing right brace.");
     return array_build_shaped(a, p.element, p.dimensions, p.lengths, p.lower, p.values, p.nulls,
@@ -422,7 +409,7 @@ status vector_input(struct sql_context *c, struct arena *a, const struct type *t
 
     (void)typmod;
     p.text = p.rest = text;
-    for (skip_space(&p.rest); p.rest.size > 0; skip_space(&p.rest)) {
+    for (read_spaces(&p.rest); p.rest.size > 0; read_spaces(&p.rest)) {
         size_t n = 0;
 
         while (n < p.rest.size && p.rest.data[n] != ' ')

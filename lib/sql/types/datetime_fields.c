@@ -35,7 +35,7 @@ static void put(struct splitter *s)
         s->full = true;
         return;
     }
-    s->out->text[s->out->used++] = (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+    s->out->text[s->out->used++] = ascii_to_lower(c);
 }
 
 static void put_digits(struct splitter *s)

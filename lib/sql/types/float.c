@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
@@ -134,7 +135,7 @@ static status out_of_range(const struct type *t, slice s)
 status float_parse(const struct type *t, slice text, double *out)
 {
     struct buf copy SCOPED(buf);
-    slice           s = type_trim(text);
+    slice           s = ascii_trim(text);
     char           *end;
     double          v;
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/keyenc.h"
+#include "base/ascii.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
 
@@ -34,7 +35,7 @@ status bool_input(struct sql_context *c, struct arena *a, const struct type *t, 
                   int32_t typmod, datum *out)
 {
     (void)c, (void)a, (void)typmod;
-    return bool_word(type_trim(text), &out->b) ? STATUS_OK : type_syntax_error(t, text);
+    return bool_word(ascii_trim(text), &out->b) ? STATUS_OK : type_syntax_error(t, text);
 }
 
 status bool_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
@@ -294,7 +295,7 @@ status tid_input(struct sql_context *c, struct arena *a, const struct type *t, s
     int64_t block, offset;
 
     (void)c, (void)a, (void)typmod;
-    if (!tid_parts(type_trim(text), &block, &offset))
+    if (!tid_parts(ascii_trim(text), &block, &offset))
         return type_syntax_error(t, text);
     out->i = (int64_t)(uint32_t)block << 16 | offset;
     return STATUS_OK;

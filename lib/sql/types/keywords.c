@@ -1,5 +1,6 @@
 #include "sql/types/keywords.h"
 
+#include "base/ascii.h"
 #include "base/compiler.h"
 
 #define X(word, category, is_bare_label) {#word, CATEGORY_##category, is_bare_label},
@@ -107,10 +108,8 @@ const struct sql_keyword *sql_keyword_at(size_t position)
 static int compare(slice word, const char *lower)
 {
     for (size_t i = 0; i < word.size; i++) {
-        char c = word.data[i];
+        char c = ascii_to_lower(word.data[i]);
 
-        if (c >= 'A' && c <= 'Z')
-            c = (char)(c - 'A' + 'a');
         if (c != lower[i])
             return (unsigned char)c < (unsigned char)lower[i] ? -1 : 1;
     }

@@ -1,5 +1,6 @@
 #include "sql/types/network.h"
 
+#include "base/ascii.h"
 #include "sql/types/reader.h"
 #include "sql/types/string.h"
 
@@ -341,7 +342,7 @@ static status read_macaddr(const struct type *t, slice text, uint8_t *out)
     uint64_t                 octets[MACADDR_SIZE];
 
     for (size_t i = 0; i < ARRAY_LEN(layouts); i++) {
-        if (!read_layout(type_trim(text), layouts[i], octets))
+        if (!read_layout(ascii_trim(text), layouts[i], octets))
             continue;
         for (size_t k = 0; k < MACADDR_SIZE; k++) {
             if (octets[k] > UINT8_MAX)
@@ -358,7 +359,7 @@ static status read_macaddr(const struct type *t, slice text, uint8_t *out)
 /* Six or eight pairs of digits; one and the same separator may follow each. */
 static status read_macaddr8(const struct type *t, slice text, uint8_t *out, size_t *size)
 {
-    slice s = type_trim(text);
+    slice s = ascii_trim(text);
     char  separator = '\0';
 
     for (*size = 0; s.size > 0 && *size < MACADDR8_SIZE; ++*size) {

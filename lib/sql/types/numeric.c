@@ -229,7 +229,7 @@ static bool split_text(struct arena *a, slice s, struct decimal_text *out)
         return false;
     if (s.size > 0 && (s.data[0] == 'e' || s.data[0] == 'E')) {
         s = slice_from(s, 1);
-        if (s.size == 0 || type_trim(s).size != s.size ||
+        if (s.size == 0 || ascii_trim(s).size != s.size ||
             !type_parse_int64(s, &exponent, &overflow) || exponent >= INT32_MAX / 2 ||
             exponent <= -(INT32_MAX / 2))
             return false;
@@ -286,7 +286,7 @@ static bool short_decimal(struct arena *a, const struct decimal_text *d, slice *
 
 static status parse(struct arena *a, const struct type *t, slice text, slice *out)
 {
-    slice               s = type_trim(text);
+    slice               s = ascii_trim(text);
     struct decimal_text d;
 
     if (special_word(s, out, a))

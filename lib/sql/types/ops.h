@@ -141,8 +141,6 @@ status   type_syntax_error(const struct type *t, slice text) MUST_CHECK;
 status   type_range_error(const struct type *t, slice text) MUST_CHECK;
 /* The bytes of a binary value must be `size` many. */
 status   type_receive_size(slice bytes, size_t size) MUST_CHECK;
-/* Without the white space that C's isspace() knows, at both ends. */
-slice    type_trim(slice text);
 /* 22021 unless the text is UTF-8 without zero bytes. */
 status   type_check_encoding(slice text) MUST_CHECK;
 /* Hash of a run of bytes. */

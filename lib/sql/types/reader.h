@@ -13,8 +13,7 @@ static inline char read_peek(slice s)
 
 static inline void read_spaces(slice *s)
 {
-    while (ascii_is_space(read_peek(*s)))
-        *s = slice_from(*s, 1);
+    *s = ascii_skip_space(*s);
 }
 
 static inline bool read_char(slice *s, char c)

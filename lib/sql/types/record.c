@@ -1,8 +1,10 @@
 #include "sql/types/record.h"
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
+#include "sql/types/reader.h"
 #include "sql/types/string.h"
 #include "sql/types/quote.h"
 #include "sql/types/user.h"
@@ -150,14 +152,6 @@ static status malformed(const struct record_reader *r, const char *detail)
         detail);
 }
 
-static bool take_char(slice *s, char c)
-{
-    if (s->size == 0 || s->data[0] != c)
-        return false;
-    *s = slice_from(*s, 1);
-    return true;
-}
-
 /* Up to a comma or the closing parenthesis, without quotes and escapes, into `plain`. */
 static status take_field(struct record_reader *r, char *plain, slice *out, bool *null)
 {
@@ -166,12 +160,12 @@ static status take_field(struct record_reader *r, char *plain, slice *out, bool 
     size_t      size = 0;
 
     while (r->rest.size > 0 && (quoted || (r->rest.data[0] != ',' && r->rest.data[0] != ')'))) {
-        if (take_char(&r->rest, '"')) {
-            if (quoted && take_char(&r->rest, '"'))
+        if (read_char(&r->rest, '"')) {
+            if (quoted && read_char(&r->rest, '"'))
                 plain[size++] = '"';
             else
                 quoted = !quoted;
-        } else if (!take_char(&r->rest, '\\') || r->rest.size > 0) {
+        } else if (!read_char(&r->rest, '\\') || r->rest.size > 0) {
             plain[size++] = r->rest.data[0];
             r->rest = slice_from(r->rest, 1);
         }
@@ -202,7 +196,7 @@ static status read_fields(struct record_reader *r, bool by_number)
         slice field = SLICE_EMPTY;
         bool  null = true;
 
-        if (place > 1 && !take_char(&r->rest, ','))
+        if (place > 1 && !read_char(&r->rest, ','))
             return by_number ? STATUS_OK : malformed(r, "Too few columns.");
         TRY_RETURN(take_field(r, plain, &field, &null));
         plain += field.size;
@@ -215,16 +209,16 @@ static status read_fields(struct record_reader *r, bool by_number)
 status record_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                     int32_t typmod, datum *out)
 {
-    struct record_reader r = {.c = c, .a = a, .text = text, .rest = type_trim(text)};
+    struct record_reader r = {.c = c, .a = a, .text = text, .rest = ascii_trim(text)};
     bool                 by_number = slice_starts_with(r.rest, SLICE_LIT(BY_NUMBER));
 
     (void)typmod;
     TRY_RETURN(reader_open(&r, t));
     r.rest = slice_from(r.rest, by_number ? strlen(BY_NUMBER) : 0);
-    if (!take_char(&r.rest, '('))
+    if (!read_char(&r.rest, '('))
         return malformed(&r, "Missing left parenthesis.");
     TRY_RETURN(read_fields(&r, by_number));
-    if (!take_char(&r.rest, ')'))
+    if (!read_char(&r.rest, ')'))
         return malformed(&r, "Too many columns.");
     if (r.rest.size > 0)
         return malformed(&r, "Junk after right parenthesis.");

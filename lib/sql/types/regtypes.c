@@ -37,7 +37,7 @@ static bool take_part(slice *s, char *out)
          *s = slice_from(*s, 1)) {
         char c = s->data[0];
 
-        out[n++] = (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
+        out[n++] = ascii_to_lower(c);
     }
     out[n] = '\0';
     return n > 0;
@@ -45,7 +45,7 @@ static bool take_part(slice *s, char *out)
 
 status reg_name_parse(struct arena *a, slice text, struct reg_name *out)
 {
-    slice s = type_trim(text);
+    slice s = ascii_trim(text);
 
     out->count = 0;
     for (;;) {
@@ -54,12 +54,12 @@ status reg_name_parse(struct arena *a, slice text, struct reg_name *out)
         if (out->count == ARRAY_LEN(out->parts) || !take_part(&s, part))
             return name_error();
         out->parts[out->count++] = part;
-        s = type_trim(s);
+        s = ascii_trim(s);
         if (s.size == 0)
             return STATUS_OK;
         if (s.data[0] != '.')
             return name_error();
-        s = type_trim(slice_from(s, 1));
+        s = ascii_trim(slice_from(s, 1));
     }
 }
 
@@ -112,9 +112,9 @@ static slice fold_name(struct arena *a, slice text)
                 out[n++] = ' ';
             continue;
         }
-        out[n++] = (char)(!quoted && c >= 'A' && c <= 'Z' ? c + 32 : c);
+        out[n++] = quoted ? c : ascii_to_lower(c);
     }
-    return type_trim(slice_make(out, n));
+    return ascii_trim(slice_make(out, n));
 }
 
 static bool take_suffix(slice *s, slice suffix)
@@ -123,7 +123,7 @@ static bool take_suffix(slice *s, slice suffix)
         memcmp(s->data + s->size - suffix.size, suffix.data, suffix.size) != 0)
         return false;
     s->size -= suffix.size;
-    *s = type_trim(*s);
+    *s = ascii_trim(*s);
     return true;
 }
 
@@ -151,10 +151,10 @@ static bool take_modifiers(struct arena *a, slice *s, int32_t *args, size_t *cou
         args[(*count)++] = (int32_t)v;
         inner = slice_from(inner, comma != NULL ? n + 1 : n);
     }
-    head = type_trim(slice_make(s->data, (size_t)(open - s->data)));
+    head = ascii_trim(slice_make(s->data, (size_t)(open - s->data)));
     tail = slice_from(*s, (size_t)(close - s->data) + 1);
     *s = slice_cstr(arena_printf(a, "%.*s%.*s", SLICE_FMT(head), SLICE_FMT(tail)));
-    *s = type_trim(*s);
+    *s = ascii_trim(*s);
     return inner.size == 0;
 }
 
@@ -217,9 +217,9 @@ static status parse_signature(struct sql_context *c, struct arena *a, slice text
         return status_new(ST_INVALID_TEXT, "expected a left parenthesis");
     if (text.data[text.size - 1] != ')')
         return status_new(ST_INVALID_TEXT, "expected a right parenthesis");
-    *name = type_trim(slice_make(text.data, (size_t)(open - text.data)));
+    *name = ascii_trim(slice_make(text.data, (size_t)(open - text.data)));
     rest = slice_make(open + 1, (size_t)(text.data + text.size - open) - 2);
-    for (*count = 0; type_trim(rest).size > 0;) {
+    for (*count = 0; ascii_trim(rest).size > 0;) {
         size_t  n = 0, depth = 0;
         int32_t typmod;
 
@@ -230,8 +230,8 @@ static status parse_signature(struct sql_context *c, struct arena *a, slice text
         }
         if (*count == max)
             return status_new(ST_TOO_MANY_ARGUMENTS, "too many arguments");
-        if (slice_eq_cstr(type_trim(slice_make(rest.data, n)), "NONE") ||
-            slice_eq_cstr(type_trim(slice_make(rest.data, n)), "none"))
+        if (slice_eq_cstr(ascii_trim(slice_make(rest.data, n)), "NONE") ||
+            slice_eq_cstr(ascii_trim(slice_make(rest.data, n)), "none"))
             types[(*count)++] = 0;
         else
             TRY_RETURN(reg_type_parse(c, a, slice_make(rest.data, n), &types[(*count)++], &typmod));
@@ -361,7 +361,7 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
     int32_t typmod;
     bool    overflow;
 
-    text = type_trim(text);
+    text = ascii_trim(text);
     if (slice_eq_cstr(text, "-")) {
         *oid = 0;
         return STATUS_OK;
@@ -496,7 +496,7 @@ static bool is_plain_name(slice name)
 {
     for (size_t i = 0; i < name.size; i++) {
         char c = name.data[i];
-        bool letter = (c >= 'a' && c <= 'z') || c == '_', digit = c >= '0' && c <= '9';
+        bool letter = (c >= 'a' && c <= 'z') || c == '_', digit = ascii_is_digit(c);
 
         if (!letter && (!digit || i == 0))
             return false;

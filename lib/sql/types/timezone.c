@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "env/system_file.h"
@@ -80,8 +81,7 @@ static slice key_of(enum kind kind, slice name, char key[NAME_SIZE + 1])
 {
     key[0] = (char)kind;
     for (size_t i = 0; i < name.size; i++)
-        key[i + 1] =
-            (char)(name.data[i] >= 'A' && name.data[i] <= 'Z' ? name.data[i] | 0x20 : name.data[i]);
+        key[i + 1] = ascii_to_lower(name.data[i]);
     return slice_make(key, name.size + 1);
 }
 

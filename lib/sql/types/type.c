@@ -255,22 +255,13 @@ status type_receive_size(slice bytes, size_t size)
     return STATUS_OK;
 }
 
-slice type_trim(slice text)
-{
-    while (text.size > 0 && ascii_is_space(text.data[0]))
-        text = slice_from(text, 1);
-    while (text.size > 0 && ascii_is_space(text.data[text.size - 1]))
-        text.size--;
-    return text;
-}
-
 bool type_parse_int64(slice text, int64_t *out, bool *overflow)
 {
     int64_t v = 0;
     bool    negative = false;
 
     *overflow = false;
-    text = type_trim(text);
+    text = ascii_trim(text);
     if (text.size > 0 && (text.data[0] == '-' || text.data[0] == '+')) {
         negative = text.data[0] == '-';
         text = slice_from(text, 1);

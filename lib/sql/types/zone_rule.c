@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "sql/types/calendar.h"
+#include "sql/types/reader.h"
 
 enum {
     HOUR_S = 3600,
@@ -12,14 +13,6 @@ enum {
 };
 
 /* ---- text ---- */
-
-static bool take_char(slice *text, char c)
-{
-    if (text->size == 0 || text->data[0] != c)
-        return false;
-    *text = slice_from(*text, 1);
-    return true;
-}
 
 static bool take_number(slice *text, int min, int max, int *out)
 {
@@ -36,7 +29,7 @@ static bool take_number(slice *text, int min, int max, int *out)
 /* "<+0330>" or "CET": letters end at a digit, a comma or a sign. */
 static bool take_abbreviation(slice *text, char out[ZONE_ABBREVIATION_SIZE])
 {
-    bool   quoted = take_char(text, '<');
+    bool   quoted = read_char(text, '<');
     size_t n = 0;
 
     while (n < text->size &&
@@ -53,17 +46,17 @@ static bool take_abbreviation(slice *text, char out[ZONE_ABBREVIATION_SIZE])
 /* "[+-]hh[:mm[:ss]]" */
 static bool take_time(slice *text, int32_t *out_s)
 {
-    bool negative = take_char(text, '-');
+    bool negative = read_char(text, '-');
     int  hours, minutes = 0, seconds = 0;
 
     if (!negative)
-        take_char(text, '+');
+        read_char(text, '+');
     if (!take_number(text, 0, OFFSET_HOURS_MAX, &hours))
         return false;
-    if (take_char(text, ':')) {
+    if (read_char(text, ':')) {
         if (!take_number(text, 0, 59, &minutes))
             return false;
-        if (take_char(text, ':') && !take_number(text, 0, 60, &seconds))
+        if (read_char(text, ':') && !take_number(text, 0, 60, &seconds))
             return false;
     }
     *out_s = (hours * 60 + minutes) * 60 + seconds;
@@ -75,13 +68,13 @@ static bool take_time(slice *text, int32_t *out_s)
 static bool take_change(slice *text, struct zone_change *out)
 {
     *out = (struct zone_change){.time_s = 2 * HOUR_S};
-    if (take_char(text, 'M')) {
+    if (read_char(text, 'M')) {
         out->kind = ZONE_DAY_OF_MONTH;
-        if (!take_number(text, 1, 12, &out->month) || !take_char(text, '.') ||
-            !take_number(text, 1, 5, &out->week) || !take_char(text, '.') ||
+        if (!take_number(text, 1, 12, &out->month) || !read_char(text, '.') ||
+            !take_number(text, 1, 5, &out->week) || !read_char(text, '.') ||
             !take_number(text, 0, 6, &out->day))
             return false;
-    } else if (take_char(text, 'J')) {
+    } else if (read_char(text, 'J')) {
         out->kind = ZONE_DAY_NO_LEAP;
         if (!take_number(text, 1, 365, &out->day))
             return false;
@@ -90,7 +83,7 @@ static bool take_change(slice *text, struct zone_change *out)
         if (!take_number(text, 0, 365, &out->day))
             return false;
     }
-    return !take_char(text, '/') || take_time(text, &out->time_s);
+    return !read_char(text, '/') || take_time(text, &out->time_s);
 }
 
 bool zone_rule_parse(slice text, struct zone_rule *out)
@@ -116,7 +109,7 @@ bool zone_rule_parse(slice text, struct zone_rule *out)
     if (text.size == 0)
         text = slice_cstr(united_states);
     text = slice_from(text, 1);
-    return take_change(&text, &out->begin) && take_char(&text, ',') &&
+    return take_change(&text, &out->begin) && read_char(&text, ',') &&
            take_change(&text, &out->end) && text.size == 0;
 }
 
