@@ -1,7 +1,7 @@
 /* The values of enums: labels to keys and back, and the functions of SQL. */
 #include "sql/catalog/internal.h"
 #include "sql/catalog/types.h"
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
@@ -91,19 +91,7 @@ status enum_send(struct sql_context *c, const struct type *t, datum v, struct bu
 
 /* ---- functions ---- */
 
-#define COMPARE_ENUMS(name, op)                                                                    \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = slice_cmp(args[0].s, args[1].s) op 0;                                             \
-        return STATUS_OK;                                                                          \
-    }
-
-COMPARE_ENUMS(enum_eq, ==)
-COMPARE_ENUMS(enum_ne, !=)
-COMPARE_ENUMS(enum_lt, <)
-COMPARE_ENUMS(enum_le, <=)
-COMPARE_ENUMS(enum_gt, >)
-COMPARE_ENUMS(enum_ge, >=)
+FN_COMPARISONS_OF(enum_, slice_cmp(args[0].s, args[1].s), 0)
 
 FN(enum_cmp)
 {

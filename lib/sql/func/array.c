@@ -2,7 +2,7 @@
 #include "sql/types/array.h"
 
 #include "base/utf8.h"
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 #include "sql/func/text.h"
 #include "sql/types/array_edit.h"
 #include "sql/types/ops.h"
@@ -32,27 +32,15 @@ static status open_comparable(slice packed, struct array_view *out)
         return open_comparable(args[0].s, &v);                                                     \
     }
 
-#define COMPARE(name, compare, op)                                                                 \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = compare(args[0], args[1]) op 0;                                                   \
-        return STATUS_OK;                                                                          \
-    }
-
 COMPARE_ARRAYS(array_eq, ==)
 COMPARE_ARRAYS(array_ne, !=)
 COMPARE_ARRAYS(array_lt, <)
 COMPARE_ARRAYS(array_le, <=)
 COMPARE_ARRAYS(array_gt, >)
 COMPARE_ARRAYS(array_ge, >=)
-COMPARE(oidvectoreq, array_compare, ==)
-COMPARE(oidvectorne, array_compare, !=)
-COMPARE(uuid_eq, uuid_compare, ==)
-COMPARE(uuid_ne, uuid_compare, !=)
-COMPARE(uuid_lt, uuid_compare, <)
-COMPARE(uuid_le, uuid_compare, <=)
-COMPARE(uuid_gt, uuid_compare, >)
-COMPARE(uuid_ge, uuid_compare, >=)
+FN_TEST(oidvectoreq, array_compare(args[0], args[1]) == 0)
+FN_TEST(oidvectorne, array_compare(args[0], args[1]) != 0)
+FN_COMPARISONS(uuid_, uuid_compare)
 
 #define COMPARE_RECORDS(name, op)                                                                  \
     FN(name)                                                                                       \

@@ -1,19 +1,7 @@
 /* bool: comparison and the functions behind its casts and aggregates. */
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 
-#define COMPARE_ONE(name, op)                                                                      \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = args[0].b op args[1].b;                                                           \
-        return STATUS_OK;                                                                          \
-    }
-
-COMPARE_ONE(booleq, ==)
-COMPARE_ONE(boolne, !=)
-COMPARE_ONE(boollt, <)
-COMPARE_ONE(boolle, <=)
-COMPARE_ONE(boolgt, >)
-COMPARE_ONE(boolge, >=)
+FN_COMPARISONS_OF(bool, args[0].b, args[1].b)
 
 FN(booltext)
 {

@@ -12,14 +12,17 @@
         return STATUS_OK;                                                                          \
     }
 
-/* fn_PREFIXeq, ...ne, ...lt, ...le, ...gt, ...ge */
-#define FN_COMPARISONS(prefix, compare)                                                            \
-    FN_TEST(prefix##eq, compare(args[0], args[1]) == 0)                                            \
-    FN_TEST(prefix##ne, compare(args[0], args[1]) != 0)                                            \
-    FN_TEST(prefix##lt, compare(args[0], args[1]) < 0)                                             \
-    FN_TEST(prefix##le, compare(args[0], args[1]) <= 0)                                            \
-    FN_TEST(prefix##gt, compare(args[0], args[1]) > 0)                                             \
-    FN_TEST(prefix##ge, compare(args[0], args[1]) >= 0)
+/* fn_PREFIXeq, ...ne, ...lt, ...le, ...gt, ...ge, from two expressions over `args`. */
+#define FN_COMPARISONS_OF(prefix, left, right)                                                     \
+    FN_TEST(prefix##eq, (left) == (right))                                                         \
+    FN_TEST(prefix##ne, (left) != (right))                                                         \
+    FN_TEST(prefix##lt, (left) < (right))                                                          \
+    FN_TEST(prefix##le, (left) <= (right))                                                         \
+    FN_TEST(prefix##gt, (left) > (right))                                                          \
+    FN_TEST(prefix##ge, (left) >= (right))
+
+/* The same from a function that orders two datums. */
+#define FN_COMPARISONS(prefix, compare) FN_COMPARISONS_OF(prefix, compare(args[0], args[1]), 0)
 
 /* A function of two arguments that is another one with its arguments swapped. */
 #define FN_COMMUTED(name, other)                                                                   \

@@ -3,7 +3,7 @@
 #include <float.h>
 #include <math.h>
 
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 #include "sql/types/float.h"
 
 static status overflow(void)
@@ -64,19 +64,7 @@ ARITHMETIC(float4, store_single)
 ARITHMETIC(float48, store)
 ARITHMETIC(float84, store)
 
-#define COMPARE_ONE(name, op)                                                                      \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = float_order(args[0].f, args[1].f) op 0;                                           \
-        return STATUS_OK;                                                                          \
-    }
-#define COMPARE(p)                                                                                 \
-    COMPARE_ONE(p##eq, ==)                                                                         \
-    COMPARE_ONE(p##ne, !=)                                                                         \
-    COMPARE_ONE(p##lt, <)                                                                          \
-    COMPARE_ONE(p##le, <=)                                                                         \
-    COMPARE_ONE(p##gt, >)                                                                          \
-    COMPARE_ONE(p##ge, >=)
+#define COMPARE(p) FN_COMPARISONS_OF(p, float_order(args[0].f, args[1].f), 0)
 
 COMPARE(float8)
 COMPARE(float4)

@@ -2,7 +2,7 @@
  * has the wider of its operands' types, as in PostgreSQL. */
 #include <math.h>
 
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 
 static status smallint_range(void)
 {
@@ -170,19 +170,7 @@ ONE_WIDTH(int8, 8, int64_t)
 
 /* Every integer type has the same datum, so one comparison serves all combinations of widths, oid,
  * xid and "char" too; the names differ because pg_proc's do. */
-#define COMPARE_ONE(name, op)                                                                      \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = args[0].i op args[1].i;                                                           \
-        return STATUS_OK;                                                                          \
-    }
-#define COMPARE(p)                                                                                 \
-    COMPARE_ONE(p##eq, ==)                                                                         \
-    COMPARE_ONE(p##ne, !=)                                                                         \
-    COMPARE_ONE(p##lt, <)                                                                          \
-    COMPARE_ONE(p##le, <=)                                                                         \
-    COMPARE_ONE(p##gt, >)                                                                          \
-    COMPARE_ONE(p##ge, >=)
+#define COMPARE(p) FN_COMPARISONS_OF(p, args[0].i, args[1].i)
 
 COMPARE(int2)
 COMPARE(int4)
@@ -196,11 +184,11 @@ COMPARE(int84)
 COMPARE(oid)
 COMPARE(char)
 COMPARE(tid)
-COMPARE_ONE(xideq, ==)
-COMPARE_ONE(xidneq, !=)
-COMPARE_ONE(xideqint4, ==)
-COMPARE_ONE(xidneqint4, !=)
-COMPARE_ONE(cideq, ==)
+FN_TEST(xideq, args[0].i == args[1].i)
+FN_TEST(xidneq, args[0].i != args[1].i)
+FN_TEST(xideqint4, args[0].i == args[1].i)
+FN_TEST(xidneqint4, args[0].i != args[1].i)
+FN_TEST(cideq, args[0].i == args[1].i)
 
 /* ---- batches of the hot ones ---- */
 

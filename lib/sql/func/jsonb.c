@@ -1,6 +1,7 @@
 /* Functions that look into jsonb: parts, comparisons, containment and casts (PostgreSQL 15, sections
  * 8.14.3 and 9.16.1). A part of a value is returned where it lies, without a copy. */
 #include "sql/func/json.h"
+#include "sql/func/comparisons.h"
 #include "sql/types/array.h"
 #include "sql/types/json_ops.h"
 
@@ -166,19 +167,7 @@ FN_SET(jsonb_array_elements)
 
 /* ---- comparisons ---- */
 
-#define COMPARE(name, op)                                                                          \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = jsonb_compare(args[0], args[1]) op 0;                                             \
-        return STATUS_OK;                                                                          \
-    }
-
-COMPARE(jsonb_eq, ==)
-COMPARE(jsonb_ne, !=)
-COMPARE(jsonb_lt, <)
-COMPARE(jsonb_le, <=)
-COMPARE(jsonb_gt, >)
-COMPARE(jsonb_ge, >=)
+FN_COMPARISONS(jsonb_, jsonb_compare)
 
 FN(jsonb_cmp)
 {

@@ -1,7 +1,7 @@
 /* NUMERIC: operators, conversions, mathematical functions. The work is in types/numeric*.c. */
 #include <math.h>
 
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 #include "sql/types/float.h"
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
@@ -33,19 +33,7 @@ UNARY(numeric_sqrt, numeric_sqrt)
 UNARY(numeric_exp, numeric_exp)
 UNARY(numeric_ln, numeric_ln)
 
-#define COMPARE(name, op)                                                                          \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = numeric_compare(args[0], args[1]) op 0;                                           \
-        return STATUS_OK;                                                                          \
-    }
-
-COMPARE(numeric_eq, ==)
-COMPARE(numeric_ne, !=)
-COMPARE(numeric_lt, <)
-COMPARE(numeric_le, <=)
-COMPARE(numeric_gt, >)
-COMPARE(numeric_ge, >=)
+FN_COMPARISONS(numeric_, numeric_compare)
 
 FN(numeric_uplus)
 {

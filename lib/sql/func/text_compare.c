@@ -1,14 +1,9 @@
 /* Comparison of text, name, bpchar and bytea, in all the combinations that PostgreSQL has. The C
  * collation everywhere: see types/text.c. */
-#include "sql/func/implement.h"
+#include "sql/func/comparisons.h"
 #include "sql/types/string.h"
 
-#define COMPARE_ONE(name, op)                                                                      \
-    FN(name)                                                                                       \
-    {                                                                                              \
-        out->b = slice_cmp(args[0].s, args[1].s) op 0;                                             \
-        return STATUS_OK;                                                                          \
-    }
+#define COMPARE_ONE(name, op) FN_TEST(name, slice_cmp(args[0].s, args[1].s) op 0)
 #define COMPARE(p)                                                                                 \
     COMPARE_ONE(p##lt, <)                                                                          \
     COMPARE_ONE(p##le, <=)                                                                         \
