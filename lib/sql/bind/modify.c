@@ -74,14 +74,6 @@ status check_assignable(struct scope *s, const struct column_desc *column, const
     return st;
 }
 
-static const struct column_desc *find_column(const struct table_desc *t, const char *name)
-{
-    for (size_t i = 0; i < t->column_count; i++)
-        if (!t->columns[i].dropped && strcmp(t->columns[i].name, name) == 0)
-            return &t->columns[i];
-    return NULL;
-}
-
 status bind_assigned_value(struct scope *s, const struct column_desc *column, struct expr *e,
                            struct expr **out)
 {
@@ -212,7 +204,7 @@ static status bind_set_part(struct scope *s, const struct column_desc *column,
 static status bind_set_item(struct scope *s, const PgQuery__ResTarget *r, struct set_list *l)
 {
     const struct table_desc  *table = s->q->tables[s->named_table]->table;
-    const struct column_desc *named = find_column(table, r->name), *column = named;
+    const struct column_desc *named = table_column_by_name(table, r->name), *column = named;
     size_t                    at = 0;
 
     if (named == NULL)

@@ -339,6 +339,24 @@ static inline bool relation_is_materialized(const struct table_desc *t)
     return t->kind == RELATION_TABLE && t->view_text != NULL;
 }
 
+/* Whether the table has a foreign key, or is the target of one. */
+static inline bool table_has_foreign_keys(const struct table_desc *t)
+{
+    bool has = t->inbound_count > 0;
+
+    for (size_t i = 0; i < t->constraint_count; i++)
+        has |= t->constraints[i].kind == CONSTRAINT_FOREIGN;
+    return has;
+}
+
+/* The name of an index's column, before duplicates get a number. */
+static inline const char *index_part_name(const struct table_desc *t, const struct index_part *p)
+{
+    if (p->name != NULL)
+        return p->name;
+    return p->column != 0 ? t->columns[p->column - 1].name : "expr";
+}
+
 /* The position of the index in t->indexes; t->index_count if there is none. */
 static inline size_t table_index_position(const struct table_desc *t, uint32_t oid)
 {

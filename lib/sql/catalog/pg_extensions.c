@@ -99,15 +99,8 @@ static status member_row(struct rows *r, enum member_class class, uint32_t oid,
 {
     if (extension == NULL)
         return STATUS_OK;
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_depend, classid), class);
-    row_int(r, COLUMN_AT(pg_depend, objid), oid);
-    row_int(r, COLUMN_AT(pg_depend, objsubid), 0);
-    row_int(r, COLUMN_AT(pg_depend, refclassid), named_class(OBJECT_EXTENSION));
-    row_int(r, COLUMN_AT(pg_depend, refobjid), extension->oid);
-    row_int(r, COLUMN_AT(pg_depend, refobjsubid), 0);
-    row_char(r, COLUMN_AT(pg_depend, deptype), 'e');
-    return row_end(r);
+    return depend_row(
+        r, (struct depend){class, oid, 0, named_class(OBJECT_EXTENSION), extension->oid, 0, 'e'});
 }
 
 static status builtin_row(struct rows *r, enum member_class class, uint32_t oid)

@@ -126,15 +126,8 @@ static struct address used_address(const struct rows *r, uint32_t oid)
 
 static status depend(struct rows *r, struct address from, struct address on, char type)
 {
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_depend, classid), from.class);
-    row_int(r, COLUMN_AT(pg_depend, objid), from.oid);
-    row_int(r, COLUMN_AT(pg_depend, objsubid), from.part);
-    row_int(r, COLUMN_AT(pg_depend, refclassid), on.class);
-    row_int(r, COLUMN_AT(pg_depend, refobjid), on.oid);
-    row_int(r, COLUMN_AT(pg_depend, refobjsubid), on.part);
-    row_char(r, COLUMN_AT(pg_depend, deptype), type);
-    return row_end(r);
+    return depend_row(
+        r, (struct depend){from.class, from.oid, from.part, on.class, on.oid, on.part, type});
 }
 
 /* A default is shown as its column, which orders them alike. */

@@ -123,15 +123,6 @@ status scan_pg_language(struct rows *r)
 
 /* ---- views over descriptors ---- */
 
-static bool has_foreign_keys(const struct table_desc *t)
-{
-    bool has = t->inbound_count > 0;
-
-    for (size_t i = 0; i < t->constraint_count; i++)
-        has |= t->constraints[i].kind == CONSTRAINT_FOREIGN;
-    return has;
-}
-
 status scan_pg_tables(struct rows *r)
 {
     const struct table_desc **list;
@@ -150,7 +141,7 @@ status scan_pg_tables(struct rows *r)
         row_bool(r, COLUMN_AT(pg_tables, hasindexes),
                  t->index_count > 1 || (t->index_count == 1 && t->indexes[0].oid != 0));
         row_bool(r, COLUMN_AT(pg_tables, hasrules), false);
-        row_bool(r, COLUMN_AT(pg_tables, hastriggers), has_foreign_keys(t));
+        row_bool(r, COLUMN_AT(pg_tables, hastriggers), table_has_foreign_keys(t));
         row_bool(r, COLUMN_AT(pg_tables, rowsecurity), t->row_security);
         TRY_RETURN(row_end(r));
     }

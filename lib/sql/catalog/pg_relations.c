@@ -97,15 +97,6 @@ static size_t count_checks(const struct table_desc *t)
     return n;
 }
 
-static bool has_foreign_keys(const struct table_desc *t)
-{
-    bool has = t->inbound_count > 0;
-
-    for (size_t i = 0; i < t->constraint_count; i++)
-        has |= t->constraints[i].kind == CONSTRAINT_FOREIGN;
-    return has;
-}
-
 static bool has_indexes(const struct table_desc *t)
 {
     return t->index_count > 1 || (t->index_count == 1 && t->indexes[0].oid != 0);
@@ -145,7 +136,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_int(r, COLUMN_AT(pg_class, relchecks), (int64_t)count_checks(t));
     row_bool(r, COLUMN_AT(pg_class, relhasrules),
              t->rule_count > 0 || t->kind == RELATION_VIEW || relation_is_materialized(t));
-    row_bool(r, COLUMN_AT(pg_class, relhastriggers), has_foreign_keys(t));
+    row_bool(r, COLUMN_AT(pg_class, relhastriggers), table_has_foreign_keys(t));
     row_char(r, COLUMN_AT(pg_class, relreplident),
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
     if (t->replica_identity != 0)
@@ -254,13 +245,6 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
-static const char *part_name(const struct table_desc *t, const struct index_part *p)
-{
-    if (p->name != NULL)
-        return p->name;
-    return p->column != 0 ? t->columns[p->column - 1].name : "expr";
-}
-
 static status attributes_of_index(struct rows *r, const struct table_desc *t,
                                   const struct index_desc *x)
 {
@@ -268,7 +252,7 @@ static status attributes_of_index(struct rows *r, const struct table_desc *t,
         bool    is_key = i < x->part_count;
         int16_t number = is_key ? x->parts[i].column : x->include[i - x->part_count];
         const struct column_desc *c = number != 0 ? &t->columns[number - 1] : NULL;
-        const char               *name = is_key ? part_name(t, &x->parts[i]) : c->name;
+        const char               *name = is_key ? index_part_name(t, &x->parts[i]) : c->name;
         uint32_t                  type_oid = c != NULL ? c->type : x->parts[i].type;
         const struct type        *type = type_by_oid(type_oid);
 
@@ -552,12 +536,7 @@ status scan_pg_rewrite(struct rows *r)
     return STATUS_OK;
 }
 
-struct depend {
-    int64_t class, object, part, ref_class, ref_object, ref_part;
-    char type;
-};
-
-static status depend_row(struct rows *r, struct depend d)
+status depend_row(struct rows *r, struct depend d)
 {
     row_begin(r);
     row_int(r, COLUMN_AT(pg_depend, classid), d.class);

@@ -60,6 +60,14 @@ const char *row_role_name(const struct rows *r, uint32_t oid);
 /* Whether rows with `v` in the column are wanted; true when the scan has another key or none. */
 bool rows_want_int(const struct rows *r, size_t at, int64_t v);
 
+/* A row of pg_depend, in the order of its columns. */
+struct depend {
+    int64_t class, object, part, ref_class, ref_object, ref_part;
+    char type;
+};
+
+status depend_row(struct rows *r, struct depend d) MUST_CHECK;
+
 #define SCAN(relation) scan_fn scan_##relation;
 #include "sql/catalog/scans.def"
 #undef SCAN

@@ -21,15 +21,6 @@ static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
 
 /* ---- indexes and constraints ---- */
 
-static size_t index_position(const struct table_desc *t, uint32_t oid)
-{
-    size_t i = 0;
-
-    while (i < t->index_count && t->indexes[i].oid != oid)
-        i++;
-    return i;
-}
-
 /* The rows get hidden ids again, in new storage: when ALTER TABLE ends, or at once when the key goes
  * with the type of its column. */
 static status drop_primary(const struct ddl *d, struct table_desc *t)
@@ -58,7 +49,7 @@ static status drop_index(const struct ddl *d, uint32_t table, uint32_t oid)
     size_t             at;
 
     TRY_RETURN(lookup(d, table, &t));
-    at = t == NULL ? 0 : index_position(t, oid);
+    at = t == NULL ? 0 : table_index_position(t, oid);
     if (t == NULL || at == t->index_count)
         return STATUS_OK;
     if (at == 0)

@@ -158,13 +158,6 @@ static const char *unique_name(const struct ddl *d, const char *base, const char
     }
 }
 
-static const char *own_name(const struct table_desc *t, const struct index_part *p)
-{
-    if (p->name != NULL)
-        return p->name;
-    return p->column != 0 ? t->columns[p->column - 1].name : "expr";
-}
-
 const char *index_name_parts(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
 {
     const char           **names = ARENA_ARRAY(d->a, const char *, INDEX_KEY_PARTS_MAX * 2);
@@ -173,7 +166,7 @@ const char *index_name_parts(const struct ddl *d, const struct table_desc *t, st
 
     buf_init(&all, NULL);
     for (size_t i = 0; i < x->part_count + x->include_count; i++) {
-        const char *own = i < x->part_count ? own_name(t, &x->parts[i])
+        const char *own = i < x->part_count ? index_part_name(t, &x->parts[i])
                                             : t->columns[x->include[i - x->part_count] - 1].name;
 
         names[count] = unique_name(d, own, names, count);
