@@ -385,22 +385,15 @@ static uint32_t array_of(uint32_t type)
     return t == NULL ? 0 : t->array_oid;
 }
 
-static uint32_t element_of(uint32_t type)
-{
-    const struct type *t = type_by_oid(type);
-
-    return t == NULL ? 0 : t->element_oid;
-}
-
 /* The elements' type: told by a cast around, or their common one. */
 static status array_types(struct scope *s, const PgQuery__AArrayExpr *n, struct expr **elements,
                           uint32_t wanted, uint32_t *element, uint32_t *array)
 {
     if (n->n_elements == 0 && (wanted == OID_INT2VECTOR || wanted == OID_OIDVECTOR))
         return status_new(ST_DATATYPE_MISMATCH, "array is not a valid %s", type_text(s->b, wanted));
-    if (wanted != 0 && element_of(wanted) != 0) {
+    if (wanted != 0 && type_element_oid(wanted) != 0) {
         *array = wanted;
-        *element = element_of(wanted);
+        *element = type_element_oid(wanted);
         return STATUS_OK;
     }
     if (n->n_elements == 0)
@@ -411,7 +404,7 @@ static status array_types(struct scope *s, const PgQuery__AArrayExpr *n, struct 
                 "Explicitly cast to the desired type, for example ARRAY[]::integer[]."));
     TRY_RETURN(select_common_type(s->b, elements, n->n_elements, "ARRAY", NULL, element));
     /* int2vector and oidvector, though arrays, have arrays of their own. */
-    if (element_of(*element) != 0 && array_of(*element) == 0) {
+    if (type_element_oid(*element) != 0 && array_of(*element) == 0) {
         *array = *element; /* ARRAY[ARRAY[...]]: one more dimension of the same type */
         return STATUS_OK;
     }
@@ -439,8 +432,9 @@ static bool is_cast_whole(const struct expr *const *elements, size_t count, uint
  * if its type is a domain. */
 static bool is_row_of(const struct expr *entry, uint32_t element)
 {
-    return element_of(entry->type) != 0 && array_of(entry->type) == 0 &&
-           (element_of(type_base_oid(element)) == 0 || element_of(entry->type) == element);
+    return type_element_oid(entry->type) != 0 && array_of(entry->type) == 0 &&
+           (type_element_oid(type_base_oid(element)) == 0 ||
+            type_element_oid(entry->type) == element);
 }
 
 status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_type,
@@ -459,7 +453,7 @@ status bind_array(struct scope *s, const PgQuery__AArrayExpr *n, uint32_t array_
             TRY_RETURN(bind_expr(s, n->elements[i], &args[i]));
         }
     }
-    if (element_of(array_type) == 0 ||
+    if (type_element_oid(array_type) == 0 ||
         is_cast_whole((const struct expr *const *)args, n->n_elements, array_type))
         array_type = 0;
     TRY_RETURN(array_types(s, n, args, array_type, &element, &array));

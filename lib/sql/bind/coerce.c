@@ -27,18 +27,11 @@ const char *type_text(struct binder *b, uint32_t type)
     return catalog_type_format(b->c->catalog, b->a, type, -1);
 }
 
-static uint32_t element_of(uint32_t type)
-{
-    const struct type *t = type_by_oid(type);
-
-    return t == NULL ? 0 : t->element_oid;
-}
-
 /* Casts between arrays follow those between their elements. */
 static enum coercion array_coercion(uint32_t target, uint32_t source, enum cast_context context,
                                     const struct cast_def **def)
 {
-    uint32_t      to = element_of(target), from = element_of(source);
+    uint32_t      to = type_element_oid(target), from = type_element_oid(source);
     enum coercion found;
 
     /* int2vector and oidvector may be cast from as arrays, never to. */
@@ -56,9 +49,9 @@ static enum coercion array_coercion(uint32_t target, uint32_t source, enum cast_
 /* A composite value serves as it is where a record is wanted, and an array of them likewise. */
 static bool passes_as_record(uint32_t target, uint32_t source)
 {
-    return target == OID_RECORD
-               ? type_is_record(source)
-               : target == OID_RECORD_ARRAY && type_is_record(element_of(type_base_oid(source)));
+    return target == OID_RECORD ? type_is_record(source)
+                                : target == OID_RECORD_ARRAY &&
+                                      type_is_record(type_element_oid(type_base_oid(source)));
 }
 
 static bool is_multirange_of(uint32_t target, uint32_t source)
@@ -259,7 +252,7 @@ static struct expr *cast_expr(struct binder *b, struct expr *e, enum cast_method
  * text and varchar that is the same, and a bare relabelling leaves indexes usable. */
 static bool needs_repacking(uint32_t source, uint32_t target)
 {
-    uint32_t from = element_of(source), to = element_of(target);
+    uint32_t from = type_element_oid(source), to = type_element_oid(target);
 
     return (from != OID_TEXT && from != OID_VARCHAR) || (to != OID_TEXT && to != OID_VARCHAR);
 }
@@ -270,7 +263,8 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
 {
     static const struct cast_def same_base = {.method = CAST_RELABEL};
 
-    if (found == COERCION_ARRAY && def == NULL && element_of(e->type) != element_of(type))
+    if (found == COERCION_ARRAY && def == NULL &&
+        type_element_oid(e->type) != type_element_oid(type))
         def = &same_base; /* from or to elements of a domain */
     switch (found) {
     case COERCION_FUNCTION:
@@ -317,7 +311,7 @@ static status coerce_to_domain(struct binder *b, struct expr *e, const struct ty
                                struct expr **out)
 {
     TRY_RETURN(coerce_to_target(b, e, domain->base_oid, domain->base_typmod, context,
-                                implicit || element_of(domain->base_oid) == 0, location, &e));
+                                implicit || type_element_oid(domain->base_oid) == 0, location, &e));
     ASSERT(e != NULL);
     if (b->c->catalog != NULL)
         TRY_RETURN(catalog_view_prove(b->c->catalog));
@@ -412,7 +406,7 @@ static void apply_typmod(struct binder *b, struct expr **e, uint32_t type, int32
                          enum cast_context context, bool implicit, int location)
 {
     const struct cast_def *def;
-    uint32_t               element = element_of(type);
+    uint32_t               element = type_element_oid(type);
 
     if (typmod < 0 || (*e)->typmod == typmod)
         return;

@@ -63,6 +63,8 @@ struct deparse {
 
 /* An expression; _shown: without an implicit cast at its top, unless `implicit`. */
 void        deparse_put(struct deparse *d, const struct expr *e);
+/* With commas between them. */
+void        deparse_put_list(struct deparse *d, struct expr *const *args, size_t count);
 void        deparse_put_shown(struct deparse *d, const struct expr *e, bool implicit);
 /* An operand of `parent`, in parentheses of its own where the pretty form needs them. `left`: the
  * first one. */

@@ -19,7 +19,7 @@ void deparse_put_name(struct deparse *d, const char *name)
     reg_quote_identifier(slice_cstr(name), d->out);
 }
 
-static void put_list(struct deparse *d, struct expr *const *args, size_t count)
+void deparse_put_list(struct deparse *d, struct expr *const *args, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         put(d, i > 0 ? ", " : "");
@@ -365,16 +365,16 @@ static void put_arguments(struct deparse *d, const struct expr *e)
     if (e->call.written != NULL) {
         put_written(d, e);
     } else if (last > 0 && e->call.variadic_array) {
-        put_list(d, e->call.args, last - 1);
+        deparse_put_list(d, e->call.args, last - 1);
         put(d, last > 1 ? ", VARIADIC " : "VARIADIC ");
         deparse_put(d, rest);
     } else if (last > 0 && e->call.fn->variadic && last == e->call.fn->arg_count &&
                rest->kind == EXPR_ARRAY) {
-        put_list(d, e->call.args, last - 1);
+        deparse_put_list(d, e->call.args, last - 1);
         put(d, last > 1 ? ", " : "");
-        put_list(d, rest->list.args, rest->list.count);
+        deparse_put_list(d, rest->list.args, rest->list.count);
     } else {
-        put_list(d, e->call.args, last);
+        deparse_put_list(d, e->call.args, last);
     }
 }
 
@@ -553,7 +553,7 @@ static void put_case(struct deparse *d, const struct expr *e)
 static void put_array(struct deparse *d, const struct expr *e)
 {
     put(d, "ARRAY[");
-    put_list(d, e->list.args, e->list.count);
+    deparse_put_list(d, e->list.args, e->list.count);
     put(d, "]");
     if (e->list.count == 0) {
         put(d, "::");
@@ -651,7 +651,7 @@ static void put_left(struct deparse *d, const struct expr *e)
     bool row = e->subquery.left_count > 1;
 
     put(d, row ? "(" : "");
-    put_list(d, e->subquery.left, e->subquery.left_count);
+    deparse_put_list(d, e->subquery.left, e->subquery.left_count);
     put(d, row ? ")" : "");
 }
 
@@ -690,7 +690,7 @@ static void put_function_like(struct deparse *d, const char *name, struct expr *
                               size_t count)
 {
     buf_printf(d->out, "%s(", name);
-    put_list(d, args, count);
+    deparse_put_list(d, args, count);
     put(d, ")");
 }
 

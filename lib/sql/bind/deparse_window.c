@@ -8,14 +8,6 @@ static void put(struct deparse *d, const char *text)
     buf_append_cstr(d->out, text);
 }
 
-static void put_arguments(struct deparse *d, struct expr *const *args, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        put(d, i > 0 ? ", " : "");
-        deparse_put(d, args[i]);
-    }
-}
-
 /* Closes the arguments. */
 static void put_filter(struct deparse *d, const struct expr *filter)
 {
@@ -36,8 +28,8 @@ void deparse_put_aggregate(struct deparse *d, const struct expr *e)
         deparse_put_name(d, e->aggregate.fn->name);
     put(d, e->aggregate.distinct ? "(DISTINCT " : "(");
     put(d, e->aggregate.star ? "*" : "");
-    put_arguments(d, e->aggregate.args,
-                  is_ordered_set ? aggregate_direct_count(e) : e->aggregate.arg_count);
+    deparse_put_list(d, e->aggregate.args,
+                     is_ordered_set ? aggregate_direct_count(e) : e->aggregate.arg_count);
     if (is_ordered_set)
         put(d, ") WITHIN GROUP (");
     for (size_t i = 0; i < e->aggregate.order_count; i++) {
@@ -130,7 +122,7 @@ void deparse_put_window(struct deparse *d, const struct expr *e)
 {
     deparse_put_name(d, e->window.fn->name);
     put(d, e->window.arg_count == 0 && e->window.fn->kind == FUNCTION_AGGREGATE ? "(*" : "(");
-    put_arguments(d, e->window.args, e->window.arg_count);
+    deparse_put_list(d, e->window.args, e->window.arg_count);
     put_filter(d, e->window.filter);
     put(d, " OVER ");
     if (e->window.def->name != NULL && !d->planned)

@@ -12,13 +12,12 @@ struct join_args {
     bool                   right_filtered; /* the right side is more than its relation's own scan */
 };
 
-struct plan_node *path_cheapest(const struct path_set *s);
-double            join_rows(struct level *lv, const struct join_args *j);
-double            clause_selectivity(struct level *lv, struct expr *e);
+double join_rows(struct level *lv, const struct join_args *j);
+double clause_selectivity(struct level *lv, struct expr *e);
 /* The part of the left rows that has a partner. */
-double            match_fraction(struct level *lv, const struct join_args *j);
+double match_fraction(struct level *lv, const struct join_args *j);
 /* What a way to join costs more when a setting tells the planner to avoid it. */
-double            avoided(bool off);
+double avoided(bool off);
 /* Is the clause an equality between the two sides that both compare alike? *left, *right: its
  * operands by side. */
 bool join_key_sides(struct level *lv, const struct join_args *j, struct expr *e, struct expr **left,

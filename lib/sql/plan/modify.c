@@ -255,17 +255,6 @@ static status target_of(struct level *lv, struct plan_modify *m)
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
 }
 
-static struct plan_node *cheapest(const struct path_set *paths)
-{
-    struct plan_node *best = paths->paths[0];
-
-    for (size_t i = 1; i < paths->count; i++) {
-        if (paths->paths[i]->total < best->total)
-            best = paths->paths[i];
-    }
-    return best;
-}
-
 status plan_modification(struct level *lv, struct plan_node **out)
 {
     struct plan_modify *m = ARENA_NEW(lv->p->a, struct plan_modify);
@@ -279,7 +268,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     for (size_t i = 0; i < lv->q->assignment_count; i++)
         exprs_add(lv->p->a, &lv->extra, lv->q->assignments[i].value);
     TRY_RETURN(plan_level_from(lv, &paths));
-    input = cheapest(&paths);
+    input = path_cheapest(&paths);
     if (m->kind != QUERY_MERGE) /* which may leave a row unlocked */
         mark_locked(input, lv->q->target_table);
     want = m->kind == QUERY_INSERT ? input_of_insert(lv) : input_of_change(lv);

@@ -131,6 +131,9 @@ struct path_set {
     struct plan_node **paths; /* none dominates another */
 };
 
+/* By total cost. The set is not empty. */
+struct plan_node *path_cheapest(const struct path_set *s);
+
 /* ---- lists and walks (walk.c) ---- */
 void exprs_add(struct arena *a, struct exprs *l, struct expr *e);
 void exprs_add_all(struct arena *a, struct exprs *l, const struct exprs *more);

@@ -182,4 +182,12 @@ bool type_value_is_sound(const struct type *t, datum v);
 /* Deep copy of a value into `a`. */
 datum datum_copy(struct arena *a, const struct type *t, datum v);
 
+/* The type of the elements of an array type; 0 for any other type. */
+static inline uint32_t type_element_oid(uint32_t type)
+{
+    const struct type *t = type_by_oid(type);
+
+    return t == NULL ? 0 : t->element_oid;
+}
+
 #endif
