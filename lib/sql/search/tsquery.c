@@ -113,10 +113,8 @@ status tsquery_open(struct arena *a, slice packed, struct tsquery *out)
         return status_new(ST_CORRUPT, "a stored value of type tsquery is damaged");
     out->root = nodes;
     for (size_t i = 0; i < count; i++) {
-        if (nodes[i].kind == TS_LEXEME) {
-            nodes[i].term = out->term_count;
+        if (nodes[i].kind == TS_LEXEME)
             out->terms[out->term_count++] = &nodes[i];
-        }
     }
     return STATUS_OK;
 }

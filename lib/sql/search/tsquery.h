@@ -23,7 +23,6 @@ struct ts_node {
     slice           lexeme;
     uint8_t         weights;   /* bit 0 is D, bit 3 is A; 0: any */
     bool            is_prefix; /* stands for every lexeme that begins with it */
-    size_t          term;      /* its position in tsquery.terms */
 };
 
 /* An unpacked query. Borrows the packed bytes. */
