@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/checked.h"
 
 enum {
     ALIGNMENT = 16,
@@ -117,15 +116,6 @@ void *arena_alloc(struct arena *a, size_t size)
     p = a->at;
     a->at += size;
     return p;
-}
-
-void *arena_zalloc(struct arena *a, size_t count, size_t size)
-{
-    size_t total;
-
-    if (!checked_mul(count, size, &total))
-        UNREACHABLE();
-    return memset(arena_alloc(a, total), 0, total);
 }
 
 status arena_try_alloc(struct arena *a, size_t size, void **out)

@@ -15,6 +15,8 @@
 #include <stdint.h>
 
 #include "base/account.h"
+#include "base/assert.h"
+#include "base/checked.h"
 #include "base/compiler.h"
 #include "base/heap.h"
 #include "base/slice.h"
@@ -30,9 +32,17 @@ void          arena_free(struct arena *a);
 void          arena_reset(struct arena *a);
 
 /* `size` bytes, aligned to 16, not zeroed. Never NULL. */
-void  *arena_alloc(struct arena *a, size_t size);
+void                      *arena_alloc(struct arena *a, size_t size);
 /* Zeroed array of `count` elements. `count` is the code's own, not outside input. */
-void  *arena_zalloc(struct arena *a, size_t count, size_t size);
+static ALWAYS_INLINE void *arena_zalloc(struct arena *a, size_t count, size_t size)
+{
+    size_t total;
+
+    if (!checked_mul(count, size, &total))
+        UNREACHABLE();
+    return total == 0 ? arena_alloc(a, 0) : memset(arena_alloc(a, total), 0, total);
+}
+
 /* As arena_alloc, for sizes that come from data: *out stays untouched and OUT_OF_MEMORY is returned
  * when the budget or the machine has no room. */
 status arena_try_alloc(struct arena *a, size_t size, void **out) MUST_CHECK;

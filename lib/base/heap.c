@@ -32,7 +32,7 @@ _Static_assert(sizeof(struct block) % 16 == 0, "blocks keep malloc's alignment")
 
 /* mimalloc hands out all blocks of a page before it reuses a freed one, so each statement would touch
  * cold memory. The owner keeps a few freed blocks of each small size, and reuses the newest. */
-enum { WARM_STEP = 32, WARM_CLASSES = 132, WARM_DEPTH = 7 };
+enum { WARM_STEP = 32, WARM_CLASSES = 132, WARM_DEPTH = 15 };
 
 struct warm_blocks {
     size_t        count;

@@ -12,6 +12,7 @@
  * leaseholder sweeps once.
  */
 #include "base/assert.h"
+#include "kv/hash.h"
 #include "kv/keys.h"
 #include "kv/eval_internal.h"
 
@@ -155,13 +156,19 @@ static status collect_key(struct evaluator *e, const struct garbage *g)
  * by a little waits for the next round. */
 static status collect_queue(struct evaluator *e)
 {
-    size_t since_yield = 0;
+    uint64_t done[QUEUE_BATCH] = {0}; /* hashes: a hot key is in the queue many times */
+    size_t   since_yield = 0;
 
     while (e->gc.first != NULL && e->gc.first->ts <= e->gc.threshold) {
-        TRY_RETURN(collect_key(e, e->gc.first));
+        uint64_t hash = key_hash(slice_make(e->gc.first->key, e->gc.first->key_size));
+
+        if (done[hash % QUEUE_BATCH] != hash)
+            TRY_RETURN(collect_key(e, e->gc.first));
+        done[hash % QUEUE_BATCH] = hash;
         queue_pop(e);
         if (++since_yield == QUEUE_BATCH) {
             since_yield = 0;
+            memset(done, 0, sizeof done);
             env_yield(e->env);
         }
     }

@@ -8,6 +8,7 @@ struct gc {
     bool       tombstones_too;
     struct buf key;      /* of the version at hand */
     bool       has_kept; /* that key's newest version at or below the threshold was met */
+    bool       is_noted; /* its newest garbage is in `drop`; all older versions are garbage too */
     unsigned   young;    /* its versions above the threshold that were passed */
     struct buf drop;     /* entries of key size, key, timestamp */
     uint64_t   dropped;
@@ -56,7 +57,7 @@ static void collect(struct gc *g, struct tree_cursor *c, slice end, uint64_t bud
 
         if (seen == 0 || !page_key_is(p, pos, buf_slice(&g->key))) {
             set_key(g, p, pos);
-            g->has_kept = false;
+            g->has_kept = g->is_noted = false;
             g->young = 0;
             if (end.size > 0 && slice_cmp(buf_slice(&g->key), end) >= 0)
                 return;
@@ -65,12 +66,15 @@ static void collect(struct gc *g, struct tree_cursor *c, slice end, uint64_t bud
                 return;
             }
         }
-        if (is_garbage(g, p, pos)) {
+        if (!is_garbage(g, p, pos))
+            continue;
+        if (!g->is_noted) {
             buf_put_u32le(&g->drop, (uint32_t)g->key.size);
             buf_append_slice(&g->drop, buf_slice(&g->key));
             buf_put_u64le(&g->drop, page_ts(p, pos));
-            g->dropped++;
         }
+        g->is_noted = true;
+        g->dropped++;
     }
 }
 
@@ -80,7 +84,7 @@ static void drop_collected(struct tree *t, slice drop)
         slice key = slice_make(drop.data + 4, get_u32le(drop.data));
 
         drop = slice_from(drop, 4 + key.size);
-        (void)tree_remove(t, key, get_u64le(drop.data));
+        tree_remove_from(t, key, get_u64le(drop.data));
         drop = slice_from(drop, 8);
     }
 }

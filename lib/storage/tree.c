@@ -616,6 +616,29 @@ bool tree_remove(struct tree *t, slice key, hlc_ts ts)
     return true;
 }
 
+void tree_remove_from(struct tree *t, slice key, hlc_ts ts)
+{
+    const struct page *found;
+    unsigned           pos, end;
+    bool               goes_on = true;
+
+    while (goes_on && tree_find(t->root, key, ts, &found, &pos) && page_key_is(found, pos, key)) {
+        struct path  path;
+        struct page *leaf;
+
+        descend_to_change(t, &path, &(struct page_target){.key = key, .ts = page_ts(found, pos)});
+        leaf = path.page[path.depth - 1];
+        pos = path.pos[path.depth - 1];
+        for (end = pos; end < leaf->count && page_key_is(leaf, end, key); end++)
+            page_release_blob_at(t->pool, leaf, end);
+        ASSERT(end > pos);
+        goes_on = end == leaf->count;
+        page_remove(leaf, pos, end);
+        t->entries -= end - pos;
+        tidy(t, &path);
+    }
+}
+
 static uint64_t count_entries(const struct page *p)
 {
     uint64_t n = 0;

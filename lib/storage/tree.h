@@ -35,6 +35,8 @@ void tree_deinit(struct tree *t);
 void tree_put(struct tree *t, slice key, hlc_ts ts, slice value, uint32_t flags);
 /* Take the version out; false when it is not there. */
 bool tree_remove(struct tree *t, slice key, hlc_ts ts);
+/* Take out all versions of the key at or below `ts`. */
+void tree_remove_from(struct tree *t, slice key, hlc_ts ts);
 /* Take all versions of keys in [start, end) out; an empty end: no upper end. */
 void tree_clear(struct tree *t, slice start, slice end);
 
