@@ -241,17 +241,26 @@ status advisory_catch_up(struct sql_session *s)
 
 /* ---- the SQL functions ---- */
 
-static void put_key(const struct fn_call *call, const datum *args, unsigned flags,
-                    char key[ADVISORY_KEY_SIZE + 1])
-{
-    struct advisory_name name = {.database_oid = call->context->database_oid,
-                                 .form = (uint8_t)call->arg_count,
-                                 .number = (uint64_t)args[0].i};
+/* The lock that a call names. */
+struct named_lock {
+    struct sql_session   *session;
+    char                  key[ADVISORY_KEY_SIZE + 1];
+    struct advisory_lock *held; /* NULL: the session does not have it */
+};
 
+static status find_lock(struct fn_call *call, const datum *args, unsigned flags,
+                        struct named_lock *out)
+{
+    struct advisory_name name = {.form = (uint8_t)call->arg_count, .number = (uint64_t)args[0].i};
+
+    TRY_RETURN(session_of_call(call, &out->session));
+    name.database_oid = call->context->database_oid;
     if (call->arg_count == 2)
         name.number = name.number << 32 | (uint32_t)args[1].i;
-    advisory_key_put(key, &name);
-    key[ADVISORY_KEY_SIZE] = (char)(flags & SHARED);
+    advisory_key_put(out->key, &name);
+    out->key[ADVISORY_KEY_SIZE] = (char)(flags & SHARED);
+    out->held = hmap_get(&out->session->advisory.by_key, slice_make(out->key, sizeof out->key));
+    return STATUS_OK;
 }
 
 /* *out is NULL when another session has the lock and the call does not wait. */
@@ -288,17 +297,13 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     return st;
 }
 
-static status lock(struct fn_call *call, const datum *args, unsigned flags, datum *out)
+static status lock(const struct named_lock *n, unsigned flags, datum *out)
 {
-    char                  key[ADVISORY_KEY_SIZE + 1];
-    struct sql_session   *s;
-    struct advisory_lock *l;
+    struct sql_session   *s = n->session;
+    struct advisory_lock *l = n->held;
 
-    TRY_RETURN(session_of_call(call, &s));
-    put_key(call, args, flags, key);
-    l = hmap_get(&s->advisory.by_key, slice_make(key, sizeof key));
     if (l == NULL)
-        TRY_RETURN(acquire(s, slice_make(key, sizeof key), flags, &l));
+        TRY_RETURN(acquire(s, slice_make(n->key, sizeof n->key), flags, &l));
     if (flags & TRY_ONLY)
         out->b = l != NULL;
     else
@@ -316,15 +321,11 @@ static status lock(struct fn_call *call, const datum *args, unsigned flags, datu
     return STATUS_OK;
 }
 
-static status unlock(struct fn_call *call, const datum *args, unsigned flags, datum *out)
+static status unlock(const struct named_lock *n, unsigned flags, datum *out)
 {
-    char                  key[ADVISORY_KEY_SIZE + 1];
-    struct sql_session   *s;
-    struct advisory_lock *l;
+    struct sql_session   *s = n->session;
+    struct advisory_lock *l = n->held;
 
-    TRY_RETURN(session_of_call(call, &s));
-    put_key(call, args, flags, key);
-    l = hmap_get(&s->advisory.by_key, slice_make(key, sizeof key));
     out->b = l != NULL && l->count > 0;
     if (!out->b) {
         s->context.notice(&s->context, "WARNING",
@@ -343,7 +344,10 @@ static status unlock(struct fn_call *call, const datum *args, unsigned flags, da
 #define ADVISORY_FN(name, action, flags)                                                           \
     FN(name)                                                                                       \
     {                                                                                              \
-        return action(call, args, flags, out);                                                     \
+        struct named_lock n;                                                                       \
+                                                                                                   \
+        TRY_RETURN(find_lock(call, args, flags, &n));                                              \
+        return action(&n, flags, out);                                                             \
     }
 
 ADVISORY_FN(pg_advisory_lock, lock, 0)
