@@ -53,6 +53,15 @@ void txn_shun_guards(struct txn *t)
     t->shuns_guards = true;
 }
 
+/* Never 0, which stands for a writer and for an empty slot of the lessons. The bit that ensures
+ * this is the highest, because the lowest choose the slot. */
+static uint64_t next_shape(uint64_t shape, uint32_t table, uint64_t access)
+{
+    uint64_t chain[] = {shape, table, access};
+
+    return key_hash(slice_make(chain, sizeof chain)) | UINT64_C(1) << 63;
+}
+
 struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access)
 {
     struct txn_system  *s = t->system;
@@ -61,9 +70,7 @@ struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access
 
     if (trace != NULL && t->isolation == TXN_SERIALIZABLE && !t->read_only && t->target != table &&
         trace->read_count < TRACE_READS_MAX) {
-        uint64_t chain[] = {trace->shape, table, access};
-
-        g.shape = trace->shape = key_hash(slice_make(chain, sizeof chain)) | 1ULL << 63;
+        g.shape = trace->shape = next_shape(trace->shape, table, access);
         g.level = lessons_count_run(&s->lessons, s->env, g.shape);
         trace->reads[trace->read_count++] = (struct traced_read){g.shape, table, g.level};
     } else if (t->target == table && lessons_is_disputed(&s->lessons, s->env, table)) {
@@ -116,12 +123,10 @@ static status take_guard(struct txn *t, slice prefix, struct kv_lock *l)
  * transaction may still commit before them, unless it has just waited for one. */
 static status catch_up(struct txn *t, bool waited)
 {
-    status st = t->read_ts != 0 ? txn_try_advance(t, 0) : STATUS_OK;
+    bool has_changed;
 
-    if (waited || status_code(st) != ST_SERIALIZATION)
-        return txn_fail(t, st);
-    st_clear(st);
-    return STATUS_OK;
+    TRY_RETURN(txn_advance_if_unchanged(t, &has_changed));
+    return has_changed && waited ? txn_fail(t, txn_concurrent_update(false)) : STATUS_OK;
 }
 
 static status give_up(struct txn *t, const struct txn_guarding *g, status st)

@@ -26,16 +26,13 @@ bool txn_set_loose(struct txn *t, bool is_loose)
 
 status txn_freshen_snapshot(struct txn *t)
 {
-    status st;
+    bool has_changed;
 
     TRY_RETURN(txn_enter(t));
-    if (t->isolation != TXN_SERIALIZABLE || !t->snapshot_used || t->as_of || t->view != NULL)
+    /* The query of a cursor, which reads through a view, keeps the snapshot of its DECLARE. */
+    if (t->isolation != TXN_SERIALIZABLE || !t->snapshot_used || t->view != NULL)
         return STATUS_OK;
-    st = txn_try_advance(t, 0);
-    if (status_code(st) != ST_SERIALIZATION)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return txn_advance_if_unchanged(t, &has_changed);
 }
 
 /* ---- unshared writes ---- */

@@ -57,7 +57,8 @@ static void advance_cursors(struct txn *t, hlc_ts ts)
     }
 }
 
-status txn_try_advance(struct txn *t, hlc_ts ts)
+/* SERIALIZATION leaves the transaction as it was. */
+static status try_advance(struct txn *t, hlc_ts ts)
 {
     ASSERT(!t->as_of);
     if (ts == 0)
@@ -72,7 +73,18 @@ status txn_try_advance(struct txn *t, hlc_ts ts)
 
 status txn_advance(struct txn *t, hlc_ts ts)
 {
-    return txn_fail(t, txn_try_advance(t, ts));
+    return txn_fail(t, try_advance(t, ts));
+}
+
+status txn_advance_if_unchanged(struct txn *t, bool *has_changed)
+{
+    status st = t->read_ts != 0 && !t->as_of ? try_advance(t, 0) : STATUS_OK;
+
+    *has_changed = status_code(st) == ST_SERIALIZATION;
+    if (!*has_changed)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
 }
 
 status txn_catch_up(struct txn *t, slice start, slice end)
@@ -96,20 +108,15 @@ status txn_catch_up(struct txn *t, slice start, slice end)
 
 status txn_try_catch_up(struct txn *t)
 {
-    hlc_ts now;
-    status st;
+    hlc_ts before = t->read_ts;
+    bool   has_changed;
 
-    if (t->read_ts == 0 || t->as_of)
-        return STATUS_OK;
-    TRY_RETURN(hlc_now(t->system->clock, &now));
-    st = prove_reads_unchanged(t, now);
-    if (status_code(st) == ST_SERIALIZATION) {
-        st_clear(st);
-        return STATUS_OK;
-    }
-    TRY_RETURN(st);
-    t->read_ts = 0;
-    return txn_ensure_read_ts(t, now);
+    TRY_RETURN(txn_advance_if_unchanged(t, &has_changed));
+    /* The caller must see commits that followed the start of its transaction, and their timestamps
+     * may be ahead of this node's clock. The old uncertainty window does not cover them. */
+    if (t->read_ts != before)
+        txn_begin_snapshot(t, t->read_ts);
+    return STATUS_OK;
 }
 
 static void give_own_value(const struct own_write *own, struct arena *a, slice *value, bool *found)

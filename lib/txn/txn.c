@@ -297,16 +297,20 @@ bool txn_has_writes(const struct txn *t)
     return !buffer_is_empty(&t->buffer) || t->spilled != NULL;
 }
 
+void txn_begin_snapshot(struct txn *t, hlc_ts ts)
+{
+    t->read_ts = ts;
+    t->kv.snapshot++;
+    t->limit_ts = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, ts) : ts;
+}
+
 status txn_ensure_read_ts(struct txn *t, hlc_ts ts)
 {
     if (t->read_ts != 0)
         return STATUS_OK;
     if (ts == 0)
         TRY_RETURN(hlc_now(t->system->clock, &ts));
-    t->read_ts = ts;
-    t->kv.snapshot++;
-    t->limit_ts =
-        t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, t->read_ts) : t->read_ts;
+    txn_begin_snapshot(t, ts);
     return STATUS_OK;
 }
 

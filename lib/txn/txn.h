@@ -180,7 +180,8 @@ status MAY_YIELD txn_get(struct txn *t, slice key, struct arena *a, slice *value
  * SERIALIZATION: it must, and earlier reads do not allow that. */
 status MAY_YIELD txn_catch_up(struct txn *t, slice start, slice end) MUST_CHECK;
 
-/* Between statements: move the snapshot up to now if all that was read is unchanged; else keep it. */
+/* Between statements: move the snapshot up to now if all that was read is unchanged; else keep it.
+ * After a move, reads see every commit that was acknowledged before the call. */
 status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 
 /* Lock first, then read: enum lock_strength and enum lock_wait are in kv/lock.h. */

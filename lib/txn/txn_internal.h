@@ -174,6 +174,8 @@ status MAY_YIELD txn_enter(struct txn *t) MUST_CHECK;
  * counts only if the transaction still has the lock that keeps such deletions away. */
 status MAY_YIELD txn_confirm_absence(struct txn *t) MUST_CHECK;
 status MAY_YIELD txn_check_write(struct txn *t, slice key, slice value) MUST_CHECK;
+/* Read at `ts` from here on, with a whole uncertainty window above it. */
+void             txn_begin_snapshot(struct txn *t, hlc_ts ts);
 /* Take the read timestamp if there is none: `ts`, or now when that is 0. */
 status MAY_YIELD txn_ensure_read_ts(struct txn *t, hlc_ts ts) MUST_CHECK;
 /* READ COMMITTED: the next read takes a new snapshot. */
@@ -187,8 +189,9 @@ bool             txn_is_private(const struct txn *t, slice key);
 /* ---- read.c ---- */
 /* Move the read timestamp up to `ts` (0: now) if nothing that was read has changed. */
 status MAY_YIELD txn_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
-/* The same, but SERIALIZATION leaves the transaction as it was. */
-status MAY_YIELD txn_try_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
+/* The same up to now, but a changed read is no error: the snapshot stays. So does one that is given,
+ * or not taken yet. Open cursors move too; the uncertainty window keeps its top. */
+status MAY_YIELD txn_advance_if_unchanged(struct txn *t, bool *has_changed) MUST_CHECK;
 /* Whether reads must be remembered for a refresh. */
 bool             txn_tracks_reads(const struct txn *t);
 void             txn_note_point(struct txn *t, struct readset *reads, slice key);
