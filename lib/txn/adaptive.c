@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/hash.h"
+#include "kv/keys.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -44,6 +45,8 @@ void txn_note_target(struct txn *t, uint32_t table)
     struct txn_trace *trace = t->trace;
 
     t->target = table;
+    t->must_guard_insert =
+        lessons_table_level(&t->system->lessons, t->system->env, table) == GUARD_TABLE;
     if (trace != NULL && trace->written_count < TRACE_TABLES_MAX && !has_written(trace, table))
         trace->written[trace->written_count++] = table;
 }
@@ -73,7 +76,8 @@ struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access
         g.shape = trace->shape = next_shape(trace->shape, table, access);
         g.level = lessons_count_run(&s->lessons, s->env, g.shape);
         trace->reads[trace->read_count++] = (struct traced_read){g.shape, table, g.level};
-    } else if (t->target == table && lessons_is_disputed(&s->lessons, s->env, table)) {
+    } else if (t->target == table &&
+               lessons_table_level(&s->lessons, s->env, table) != GUARD_NONE) {
         g.level = GUARD_KEYS;
     }
     return g;
@@ -91,7 +95,8 @@ static bool has_guard(const struct txn *t, uint64_t hash)
 }
 
 /* Ask for the guard of a prefix, unless the transaction has it or has enough of them. *l tells. */
-static status take_guard(struct txn *t, slice prefix, struct kv_lock *l)
+static status take_guard(struct txn *t, slice prefix, enum lock_strength strength,
+                         struct kv_lock *l)
 {
     static const char suffix[] = "\0guard";
     char              key[PREFIX_MAX + sizeof suffix];
@@ -101,7 +106,7 @@ static status take_guard(struct txn *t, slice prefix, struct kv_lock *l)
     memcpy(key, prefix.data, size);
     memcpy(key + size, suffix, sizeof suffix);
     *l = (struct kv_lock){.key = slice_make(key, size + sizeof suffix),
-                          .strength = LOCK_UPDATE,
+                          .strength = strength,
                           .wait = LOCK_WAIT,
                           .timeout_us = WAIT_US};
     l->hash = key_hash(l->key);
@@ -112,7 +117,8 @@ static status take_guard(struct txn *t, slice prefix, struct kv_lock *l)
     st = kv_lock(t->system->kv, &t->kv, l);
     l->key = SLICE_EMPTY;
     t->system->stats.guard_waits += l->waited;
-    TRY_RETURN(st);
+    if (!st_ok(st) || strength != LOCK_UPDATE) /* a later read still needs the guard for itself */
+        return st;
     if (t->guards == NULL)
         t->guards = ARENA_ARRAY(t->arena, uint64_t, TXN_GUARDS_MAX);
     t->guards[t->guard_count++] = l->hash;
@@ -155,12 +161,25 @@ status txn_guard(struct txn *t, const struct txn_guarding *g, slice table_prefix
     if (t->shuns_guards || txn_is_private(t, prefix))
         return STATUS_OK;
     if (g->level == GUARD_TABLE)
-        st = take_guard(t, table_prefix, &table);
+        st = take_guard(t, table_prefix, LOCK_UPDATE, &table);
     if (st_ok(st))
-        st = take_guard(t, prefix, &keys);
+        st = take_guard(t, prefix, LOCK_UPDATE, &keys);
     if (!st_ok(st))
         return give_up(t, g, st);
     if (g->shape == 0 || !(table.granted || keys.granted))
         return STATUS_OK;
     return catch_up(t, table.waited || keys.waited);
+}
+
+/* Inserts do not conflict with each other, so they share the guard. */
+status txn_guard_insert(struct txn *t, slice key)
+{
+    struct kv_lock l;
+    status         st;
+
+    t->must_guard_insert = false;
+    if (t->shuns_guards || txn_is_private(t, key))
+        return STATUS_OK;
+    st = take_guard(t, key_group(key), LOCK_SHARE, &l);
+    return st_ok(st) ? STATUS_OK : give_up(t, &(struct txn_guarding){.level = GUARD_TABLE}, st);
 }

@@ -14,7 +14,7 @@ enum { TRACE_READS_MAX = 32, TRACE_TABLES_MAX = 16 };
 enum guard_level {
     GUARD_NONE,
     GUARD_KEYS,  /* one guard for each row or gap */
-    GUARD_TABLE, /* those have not helped: one for the table comes first */
+    GUARD_TABLE, /* those have not helped: one for the table comes first; inserts wait too */
 };
 
 /* What a transaction block has done so far. The caller owns it, because it outlives a commit that

@@ -10,13 +10,14 @@ enum { LESSONS_MAX = 1024, DISPUTED_MAX = 64 };
 struct lessons {
     struct lesson {
         uint64_t         shape;
+        uint32_t         table;
         enum guard_level level;
         uint32_t         debt;     /* rises with each loss, falls with each run */
         uint64_t         until_us; /* of the level; of GUARD_NONE: nothing is learned before */
     } of_reads[LESSONS_MAX];
     struct disputed {
         uint32_t table;
-        uint64_t until_us;
+        uint64_t keys_until_us, table_until_us; /* of the levels of its reads */
     } disputed[DISPUTED_MAX];
 };
 
@@ -25,7 +26,7 @@ enum guard_level lessons_count_run(struct lessons *l, struct env *env, uint64_t 
 void lessons_count_loss(struct lessons *l, struct env *env, const struct traced_read *read);
 /* The read has waited for its guard in vain: leave it unguarded for a while. */
 void lessons_count_timeout(struct lessons *l, struct env *env, uint64_t shape);
-/* Whether some read of the table is guarded. */
-bool lessons_is_disputed(struct lessons *l, struct env *env, uint32_t table);
+/* The highest level among the reads of the table. */
+enum guard_level lessons_table_level(struct lessons *l, struct env *env, uint32_t table);
 
 #endif

@@ -382,6 +382,7 @@ void txn_step(struct txn *t)
 {
     t->must_confirm = true;
     t->target = 0;
+    t->must_guard_insert = false;
     next_command(t);
     if (t->isolation == TXN_READ_COMMITTED && !t->as_of)
         txn_forget_snapshot(t);

@@ -108,6 +108,7 @@ struct txn {
     struct txn_trace    *trace;  /* NULL: not followed */
     uint32_t             target; /* the table that the running statement writes; 0: none */
     bool                 shuns_guards;
+    bool                 must_guard_insert; /* reads of `target` take the guard of the table */
     size_t               guard_count;
     uint64_t            *guards; /* hashes of their keys, in `arena` */
 };
@@ -155,6 +156,11 @@ static inline struct readset *txn_plain_reads(struct txn *t)
 {
     return UNLIKELY(t->is_loose) && t->loose_cursor_count > 0 ? &t->loose_reads : &t->reads;
 }
+
+/* ---- adaptive.c ---- */
+/* Before a statement's first insert, which is that of a row with this key, if `must_guard_insert`:
+ * wait for the reader that has the table's guard. SERIALIZATION: the wait completes a deadlock. */
+status MAY_YIELD txn_guard_insert(struct txn *t, slice key) MUST_CHECK;
 
 /* ---- exempt.c ---- */
 /* Before a write of [start, end), or of the key `start` if `end` is empty. READ_ONLY_TRANSACTION. */

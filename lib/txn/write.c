@@ -241,6 +241,8 @@ status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct
 
     *out = (struct txn_existing){0};
     TRY_RETURN(txn_check_write(t, key, value));
+    if (UNLIKELY(t->must_guard_insert))
+        TRY_RETURN(txn_guard_insert(t, key));
     TRY_RETURN(txn_make_room(t));
     TRY_RETURN(lock_node(t, key, LOCK_UPDATE, a, true, &n, &l, &fresh));
     TRY_RETURN(find_own_at(t, n, key, a, &own));
