@@ -81,6 +81,12 @@ size_t      kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max);
 typedef void kv_system_write_fn(void *ctx, slice key);
 void         kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx);
 
+/* Send a hint to all other nodes, without a yield. It may be lost. */
+void         kv_send_hint(struct kv *kv, slice hint);
+/* Called for each hint of another node, which it borrows. Must not yield. NULL: ignore hints. */
+typedef void kv_hint_fn(void *ctx, slice hint);
+void         kv_on_hint(struct kv *kv, kv_hint_fn *fn, void *ctx);
+
 /* ---- transactions ---- */
 
 /* What replicator_holds() needs of a struct range_lease. */

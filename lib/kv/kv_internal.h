@@ -72,6 +72,8 @@ struct kv {
     void                *system_write_ctx;
     eval_oldest_read_fn *oldest_read; /* of this node's transactions */
     void                *oldest_read_ctx;
+    kv_hint_fn          *on_hint;
+    void                *on_hint_ctx;
 
     struct route **routes; /* in order of key, none over another */
     size_t         route_count;

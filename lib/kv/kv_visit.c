@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "kv/kv_locks.h"
+#include "kv/pb.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -144,6 +145,26 @@ static void report(struct kv *kv)
         if (nodes[i] != kv->options.node_id)
             report_to(kv, nodes[i], oldest);
     }
+}
+
+void kv_send_hint(struct kv *kv, slice hint)
+{
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, KV_NODES_MAX) : 0;
+    Kv__End  m;
+
+    kv__end__init(&m);
+    m.hint = pb_bytes(hint);
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] != kv->options.node_id)
+            (void)rpc_send(kv->options.rpc, nodes[i], RPC_KV_END, &m.base);
+    }
+}
+
+void kv_on_hint(struct kv *kv, kv_hint_fn *fn, void *ctx)
+{
+    kv->on_hint = fn;
+    kv->on_hint_ctx = ctx;
 }
 
 /* ---- at the store that is visited ---- */
@@ -373,6 +394,8 @@ static void on_end(void *ctx, const struct rpc_peer *from, const ProtobufCMessag
     struct kv     *kv = ctx;
     const Kv__End *m = (const Kv__End *)message;
 
+    if (m->hint.len > 0 && kv->on_hint != NULL)
+        kv->on_hint(kv->on_hint_ctx, pb_slice(m->hint));
     if (m->is_report)
         take_report(kv, from, m);
     if (m->undo != NULL)

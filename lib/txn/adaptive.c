@@ -33,11 +33,24 @@ static bool has_written(const struct txn_trace *trace, uint32_t table)
 
 void txn_system_learn(struct txn_system *s, const struct txn_trace *trace)
 {
+    SCOPED(buf) struct buf news = {0};
+
+    buf_init(&news, env_heap(s->env));
     for (size_t i = 0; i < trace->read_count; i++) {
         /* Guards can deadlock before the first write. */
         if (trace->reads[i].level != GUARD_NONE || has_written(trace, trace->reads[i].table))
-            lessons_count_loss(&s->lessons, s->env, &trace->reads[i]);
+            lessons_count_loss(&s->lessons, s->env, &trace->reads[i], &news);
     }
+    /* The winner may be at another node, which has no loss of its own to learn from. */
+    if (news.size > 0)
+        kv_send_hint(s->kv, buf_slice(&news));
+}
+
+void txn_system_hear(void *system, slice news)
+{
+    struct txn_system *s = system;
+
+    lessons_hear(&s->lessons, s->env, news);
 }
 
 void txn_note_target(struct txn *t, uint32_t table)

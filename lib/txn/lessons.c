@@ -1,5 +1,6 @@
 #include "txn/lessons.h"
 
+#include "base/codec.h"
 #include "env/env.h"
 
 enum {
@@ -43,25 +44,66 @@ enum guard_level lessons_count_run(struct lessons *l, struct env *env, uint64_t 
     if (n->shape != shape)
         return GUARD_NONE;
     n->debt -= n->debt > 0;
+    n->runs++;
     if (n->level != GUARD_NONE && env_mono_us(env) >= n->until_us)
         set_level(l, n, n->level == GUARD_TABLE ? GUARD_KEYS : GUARD_NONE, env_mono_us(env));
     return n->level;
 }
 
-void lessons_count_loss(struct lessons *l, struct env *env, const struct traced_read *read)
-{
-    struct lesson *n = slot_of(l, read->shape);
-    uint64_t       now_us = env_mono_us(env);
+/* A loss, as one node tells it to the others: five varints, in this order. */
+struct loss {
+    uint64_t shape, table;
+    uint64_t level;   /* of the read that lost */
+    uint64_t reached; /* the level of its shape at the sender, with this loss */
+    uint64_t runs;    /* of the shape at the sender, since its previous loss */
+};
 
-    if (n->shape != read->shape)
-        *n = (struct lesson){.shape = read->shape, .table = read->table};
-    if (read->level != n->level || n->level == GUARD_TABLE ||
-        (n->level == GUARD_NONE && now_us < n->until_us))
-        return;
-    n->debt += LOSS_DEBT;
-    if (n->debt < (n->level == GUARD_NONE ? KEYS_DEBT : TABLE_DEBT))
-        return;
-    set_level(l, n, n->level == GUARD_NONE ? GUARD_KEYS : GUARD_TABLE, now_us);
+static struct lesson *count_loss(struct lessons *l, const struct loss *loss, uint64_t now_us)
+{
+    struct lesson *n = slot_of(l, loss->shape);
+
+    if (n->shape != loss->shape)
+        *n = (struct lesson){.shape = loss->shape, .table = (uint32_t)loss->table};
+    if (n->level == GUARD_NONE && now_us < n->until_us)
+        return n;
+    if (loss->reached > n->level) {
+        set_level(l, n, (enum guard_level)loss->reached, now_us);
+    } else if (loss->level == n->level && n->level != GUARD_TABLE) {
+        n->debt -= (uint32_t)MIN((uint64_t)n->debt, loss->runs);
+        n->debt += LOSS_DEBT;
+        if (n->debt >= (n->level == GUARD_NONE ? KEYS_DEBT : TABLE_DEBT))
+            set_level(l, n, n->level == GUARD_NONE ? GUARD_KEYS : GUARD_TABLE, now_us);
+    }
+    return n;
+}
+
+void lessons_count_loss(struct lessons *l, struct env *env, const struct traced_read *read,
+                        struct buf *news)
+{
+    struct loss    loss = {.shape = read->shape, .table = read->table, .level = read->level};
+    struct lesson *n = count_loss(l, &loss, env_mono_us(env)); /* its runs have paid already */
+
+    buf_put_varint(news, loss.shape);
+    buf_put_varint(news, loss.table);
+    buf_put_varint(news, loss.level);
+    buf_put_varint(news, n->level);
+    buf_put_varint(news, n->runs);
+    n->runs = 0;
+}
+
+static bool take_loss(slice *news, struct loss *out)
+{
+    return take_varint(news, &out->shape) && take_varint(news, &out->table) &&
+           take_varint(news, &out->level) && take_varint(news, &out->reached) &&
+           take_varint(news, &out->runs) && out->reached <= GUARD_TABLE;
+}
+
+void lessons_hear(struct lessons *l, struct env *env, slice news)
+{
+    struct loss loss;
+
+    while (take_loss(&news, &loss))
+        count_loss(l, &loss, env_mono_us(env));
 }
 
 void lessons_count_timeout(struct lessons *l, struct env *env, uint64_t shape)

@@ -71,6 +71,7 @@ status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct 
         heap_free(s);
         return st;
     }
+    kv_on_hint(kv, txn_system_hear, s);
     *out = s;
     return STATUS_OK;
 }
@@ -91,6 +92,7 @@ void txn_system_free(struct txn_system *s)
     if (s == NULL)
         return;
     ASSERT(list_empty(&s->active));
+    kv_on_hint(s->kv, NULL, NULL);
     kv_gc_stop(s->kv);
     while ((link = list_pop_front(&s->pool)) != NULL)
         txn_destroy(CONTAINER_OF(link, struct txn, link));

@@ -158,6 +158,8 @@ static inline struct readset *txn_plain_reads(struct txn *t)
 }
 
 /* ---- adaptive.c ---- */
+/* For kv_on_hint(): what txn_system_learn() has sent from another node. */
+void             txn_system_hear(void *system, slice news);
 /* Before a statement's first insert, which is that of a row with this key, if `must_guard_insert`:
  * wait for the reader that has the table's guard. SERIALIZATION: the wait completes a deadlock. */
 status MAY_YIELD txn_guard_insert(struct txn *t, slice key) MUST_CHECK;
