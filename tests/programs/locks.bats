@@ -8,9 +8,8 @@ load dialogue
 setup() { export LINERA_CLUSTER; }
 
 teardown() {
-    disconnect_all
     [ -z "${PAUSED:-}" ] || resume
-    linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
+    end_all
 }
 
 admin() { linera-admin "$@" --http "http://$(field_of 2 http)"; }

@@ -8,10 +8,8 @@ load dialogue
 setup() { export LINERA_CLUSTER; }
 
 teardown() {
-    disconnect_all
     [ -z "${PAUSED:-}" ] || kill -CONT "$PAUSED"
-    [ ! -e "$BATS_TEST_TMPDIR/cluster/cluster.json" ] || linera-cluster stop --dir "$BATS_TEST_TMPDIR/cluster"
-    end_node
+    end_all
 }
 
 @test "dialogues about advisory locks, notifications, snapshots and encodings go as with PostgreSQL 15" {
