@@ -242,18 +242,6 @@ status txn_set_isolation(struct txn *t, enum txn_isolation isolation)
     return STATUS_OK;
 }
 
-status txn_set_read_only(struct txn *t, bool read_only)
-{
-    if (t->as_of && !read_only)
-        return status_new(ST_ACTIVE_TRANSACTION,
-                          "cannot set transaction read-write mode in a historical transaction");
-    if (t->read_only && !read_only && (t->has_read || txn_has_writes(t)))
-        return status_new(ST_ACTIVE_TRANSACTION,
-                          "transaction read-write mode must be set before any query");
-    t->read_only = read_only;
-    return STATUS_OK;
-}
-
 void txn_restore_read_only(struct txn *t, bool read_only)
 {
     t->read_only = read_only || t->as_of;

@@ -118,10 +118,9 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
 /* Read at the snapshot of `other`, which has not ended. Nothing was read or written yet. */
 void txn_read_as(struct txn *t, struct txn *other);
 
-/* Settings that PostgreSQL allows to change inside a transaction. Isolation and read_only only as
+/* Settings that PostgreSQL allows to change inside a transaction. The isolation level only as
  * long as nothing was read or written: ACTIVE_TRANSACTION (25001) otherwise. */
 status txn_set_isolation(struct txn *t, enum txn_isolation isolation) MUST_CHECK;
-status txn_set_read_only(struct txn *t, bool read_only) MUST_CHECK;
 /* What ROLLBACK TO brings back: at any time. */
 void   txn_restore_read_only(struct txn *t, bool read_only);
 void   txn_set_lock_timeout(struct txn *t, uint64_t timeout_us);
