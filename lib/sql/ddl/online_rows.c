@@ -6,7 +6,8 @@
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
 enum {
     LOGGED_PIECE_SIZE = 80 << 10,
-    FILL_ROWS = 4 << 20, /* for a partial index that few rows enter */
+    POLITE_PIECE_SIZE = 16 << 10, /* while the table has writers */
+    FILL_ROWS = 4 << 20,          /* for a partial index that few rows enter */
     VALIDATE_ROWS = 16384,
     REPAIR_ROWS = 4096,
     CHANGES_MAX = 128,
@@ -65,7 +66,9 @@ static status fill(struct work *w)
     TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
     if (!bypasses_log)
         TRY_RETURN(give_way_to_writers(o));
-    size = bypasses_log ? table_piece_size(o->d.c) : LOGGED_PIECE_SIZE;
+    size = bypasses_log         ? table_piece_size(o->d.c)
+           : o->step->gives_way ? POLITE_PIECE_SIZE
+                                : LOGGED_PIECE_SIZE;
     w->piece.rows_max = rows_max(o, FILL_ROWS);
     if (o->copy != NULL) {
         TRY_RETURN(table_fill_copy(w->table, &w->copy, size, &w->piece));
