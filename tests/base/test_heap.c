@@ -1,5 +1,7 @@
 #include "base/heap.h"
 
+#include <string.h>
+
 #include "base/compiler.h"
 #include "tests/common/test.h"
 
@@ -58,11 +60,35 @@ static void use_is_counted_until_it_is_freed(void **state)
     heap_destroy(heap);
 }
 
+static void owner_reuses_freed_blocks(void **state)
+{
+    struct heap *heap = heap_new();
+
+    (void)state;
+    heap_set_current(heap);
+    for (size_t size = 1; size < 5000; size++) {
+        char *small = heap_must_alloc(heap, 1, size), *other = heap_must_alloc(heap, 1, size);
+        char *grown = heap_realloc(heap, heap_must_alloc(heap, 1, 1), size);
+
+        memset(small, 1, size);
+        memset(grown, 2, size);
+        assert_true(other[0] == 0 && other[size - 1] == 0 && small[size - 1] == 1);
+        assert_int_equal(heap_used(heap), 3 * size);
+        heap_free(small);
+        heap_free(other);
+        heap_free(grown);
+    }
+    assert_int_equal(heap_used(heap), 0);
+    heap_set_current(NULL);
+    heap_destroy(heap);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         T("a dying heap closes what is attached to it, once", dying_heap_closes_what_is_attached),
         T("what is in use is counted until it is freed", use_is_counted_until_it_is_freed),
+        T("blocks that the owner reuses are large enough", owner_reuses_freed_blocks),
     };
 
     return cmocka_run_group_tests_name("base/heap", tests, NULL, NULL);

@@ -18,6 +18,18 @@ load common
     [ "$output" = off ]
 }
 
+@test "a queue is read by its partial index, whether it was full or nearly empty at the last ANALYZE" {
+    start_node
+    q 'create table job (id int primary key, worker int, payload text); create index waiting on job (id) where worker is null'
+    q 'insert into job select generate_series(1, 5000); analyze'
+    [[ "$(q 'explain select min(id) from job where worker is null')" == *"using waiting"* ]]
+    [[ "$(q 'explain select * from job where worker is null order by id limit 1 for update skip locked')" == *"using waiting"* ]]
+    [[ "$(q 'explain select * from job where worker is null')" == "Seq Scan"* ]]
+    q 'update job set worker = 1 where id <= 4990; analyze'
+    [[ "$(q 'explain select * from job where worker is null')" == *"using waiting"* ]]
+    [ "$(q 'select count(payload), min(id) from job where worker is null')" = '0|4991' ]
+}
+
 @test "EXPLAIN (FORMAT JSON) has PostgreSQL's field names" {
     start_node
     q "create table a (id int primary key, x int, t text); create table b (id int primary key, a int)"

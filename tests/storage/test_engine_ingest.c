@@ -371,12 +371,40 @@ static void commits_before_and_after(struct engine_world *w)
     assert_int_equal(count(w, NULL, "old"), 0);
 }
 
+static void pinned_values_stay(struct engine_world *w)
+{
+    struct engine_pins     pins = {0};
+    struct engine_iter    *it;
+    struct engine_builder *b;
+    slice                  values[KEYS];
+    size_t                 pinned = 0;
+
+    commit_keys(w, 0, KEYS, 10, "old");
+    flush(w);
+    assert_st_ok(engine_iter_open(w->e, &(struct engine_iter_options){.ts = HLC_TS_MAX}, &it));
+    for (assert_st_ok(engine_iter_first(it)); it->valid && engine_iter_pin(it, &pins);) {
+        values[pinned++] = it->value;
+        assert_st_ok(engine_iter_next(it));
+    }
+    engine_iter_close(it);
+    assert_int_equal(pinned > 0, has_tables(w));
+    b = builder(w, "k", "l");
+    build_keys(b, 0, KEYS, 20, "new");
+    assert_st_ok(engine_ingest(w->e, b, 0, 0));
+    engine_builder_close(b);
+    assert_int_equal(count(w, NULL, "new"), KEYS);
+    for (size_t i = 0; i < pinned; i++)
+        assert_true(slice_eq_cstr(values[i], "old"));
+    engine_unpin(&pins);
+}
+
 int main(void)
 {
     static const struct engine_case cases[] = {
         {"what is ingested is newer than what was there, and older than what comes",
          newest_at_its_moment},
         {"an ingestion takes the place of its span", replaces_its_span},
+        {"pinned values outlive their iterator and their table", pinned_values_stay},
         {"a span may be replaced by nothing", replaces_by_nothing},
         {"meta keys and the applied index go along", both_spaces_and_the_index},
         {"a builder takes entries in order only", order_is_checked},
