@@ -14,6 +14,12 @@
 #define UNUSED             __attribute__((unused))
 #define LIKELY(x)          __builtin_expect(!!(x), 1)
 #define UNLIKELY(x)        __builtin_expect(!!(x), 0)
+/* Ask for memory that is needed soon. Without the asm, gcc drops functions that do nothing else. */
+#define PREFETCH(p)                                                                                \
+    do {                                                                                           \
+        __builtin_prefetch((p), 0, 2);                                                             \
+        __asm__ volatile("");                                                                      \
+    } while (0)
 /* Compile one function for a CPU feature; the caller asks the CPU first. */
 #define TARGET(feature) __attribute__((target(feature)))
 #define FALLTHROUGH     __attribute__((fallthrough))

@@ -32,6 +32,7 @@
 #ifndef LINERA_SQL_EXEC_TABLE_H
 #define LINERA_SQL_EXEC_TABLE_H
 
+#include "base/footprint.h"
 #include "base/buf.h"
 #include "sql/bind/expr.h"
 #include "sql/catalog/descriptor.h"
@@ -101,6 +102,8 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
                   struct table **out) MUST_CHECK;
 /* Release what does not live in the arena (key buffers). Accepts NULL. */
 void   table_close(struct table *t);
+/* Note what each statement reads of the layout, unless `f` is NULL. */
+void   table_note_layout(struct footprint *f, const struct table_layout *l);
 
 const struct table_layout *table_layout_of(const struct table *t);
 

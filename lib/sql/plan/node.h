@@ -8,6 +8,7 @@
 #ifndef LINERA_SQL_PLAN_NODE_H
 #define LINERA_SQL_PLAN_NODE_H
 
+#include "base/footprint.h"
 #include "sql/bind/query.h"
 #include "sql/exec/exec.h"
 #include "sql/exec/table.h"
@@ -302,6 +303,7 @@ struct plan_guess {
 };
 
 struct plan {
+    struct footprint     *footprint; /* of an execution's start; the first one fills it in */
     size_t                guess_count;
     struct plan_guess    *guesses;
     struct plan_node     *root;

@@ -234,10 +234,8 @@ struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
 
 static void prefetch(const char *from, const char *to)
 {
-    for (; from <= to; from += LINE_SIZE) {
-        __builtin_prefetch(from, 0, 2);
-        __asm__ volatile(""); /* gcc drops calls of a function that does nothing but prefetch */
-    }
+    for (; from <= to; from += LINE_SIZE)
+        PREFETCH(from);
 }
 
 /* Without a look at the block, whose address is all that is known so far. */
