@@ -133,6 +133,7 @@ static status mend(struct work *w)
 {
     const struct online *o = w->o;
 
+    TRY_RETURN(give_way_to_writers(o)); /* this log no longer grows */
     TRY_RETURN(apply_changes(w, rows_max(o, CHANGES_MAX)));
     end_piece(w, o->table->indexes[o->index].unique && o->change->pieces > 1 ? STAGE_COUNT
                                                                              : STAGE_PUBLISH);
