@@ -17,7 +17,7 @@ static void ordered_numbers(void **state)
         uint64_t v = prng_next(&p) >> prng_below(&p, 64), back;
         char     text[KEY_ORDERED_U64_SIZE_MAX];
         size_t   size = key_put_ordered_u64(text, v);
-        slice    s = slice_make(text, size);
+        slice    s = slice_make(text, MIN(size, sizeof text));
         int      order = slice_cmp(s, slice_make(last_text, last_size));
 
         assert_int_equal((order > 0) - (order < 0), (v > last) - (v < last));
