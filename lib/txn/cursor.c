@@ -1,11 +1,11 @@
 /* Cursors: batches of stored rows merged with the transaction's own writes.
  *
  * No iterator is held between two calls: the batch at hand is a copy, except for wide values, which
- * are pinned. The next one starts where it ended, at the same timestamp. A plain cursor notes each batch as read
- * when it fetches it. A locking cursor locks a row before it relies on it, and notes reads row by
- * row: when a row turns out to be newer than the snapshot, everything before it is refreshed, which
- * the locks make succeed unless somebody has inserted there, and the scan goes on from the row at
- * the later timestamp. */
+ * are pinned. The next one starts where it ended, at the same timestamp. A plain cursor notes each
+ * batch as read when it fetches it. A locking cursor locks a row before it relies on it, and notes
+ * reads row by row: when a row turns out to be newer than the snapshot, everything before it is
+ * refreshed, which the locks make succeed unless somebody has inserted there, and the scan goes on
+ * from the row at the later timestamp. */
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/keys.h"
