@@ -5,7 +5,7 @@
  * true one. */
 #include "audit/audit_internal.h"
 #include "cluster/membership.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "rpc/message.h"
 #include "txn/txn.h"
 

@@ -3,7 +3,7 @@
  * The uses of a token are counted exactly. While one node alone has the authority's key, its file
  * counts them, so that a cluster can be founded. Afterwards a transaction does. */
 #include "certs/certs_internal.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn.h"
 
 /* One use of a token. */

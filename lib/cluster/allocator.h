@@ -16,7 +16,7 @@
 #ifndef LINERA_CLUSTER_ALLOCATOR_H
 #define LINERA_CLUSTER_ALLOCATOR_H
 
-#include "kv/store.h"
+#include "range/store.h"
 
 enum { ALLOCATOR_NODES_MAX = 256 };
 

@@ -7,7 +7,7 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum {
     LIST_US = 500 * 1000,         /* what a node has to answer in, or is left out */

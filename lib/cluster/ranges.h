@@ -9,7 +9,7 @@
 
 #include "base/arena.h"
 #include "cluster/membership.h"
-#include "kv/store_compare.h"
+#include "range/store_compare.h"
 
 struct ranges;
 

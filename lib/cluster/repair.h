@@ -6,7 +6,7 @@
 
 #include "cluster/membership.h"
 #include "cluster/ranges.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "txn/txn.h"
 
 struct repair;

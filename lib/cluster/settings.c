@@ -11,7 +11,7 @@
 #include "cluster/cluster_internal.h"
 #include "cluster/setting_read.h"
 #include "cluster/version.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 static status check_rules(struct arena *a, const char *value)
 {

@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "base/sort.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/context.h"
 #include "sql/exec/table.h"

@@ -1,9 +1,9 @@
 #include "jobs/job.h"
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.h"
-#include "kv/pb.h"
+#include "range/pb.h"
 #include "rpc/message.h"
 
 /* Subspaces of /system. Formats: docs/formats.md. */

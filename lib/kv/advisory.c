@@ -1,7 +1,7 @@
 #include "kv/advisory.h"
 
 #include "base/codec.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_locks.h"
 
 enum { SYSTEM_ADVISORY = 0x30 };

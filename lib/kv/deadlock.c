@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/buf.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/lock_internal.h"
 
 struct search {

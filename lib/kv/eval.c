@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/eval_internal.h"
 
 enum { GC_RETENTION_US = 4000000, GC_INTERVAL_US = 500000 };

@@ -20,7 +20,7 @@
 #include "hlc/hlc.h"
 #include "kv/latch.h"
 #include "kv/lock_table.h"
-#include "kv/replicator.h"
+#include "range/replicator.h"
 #include "kv/tscache.h"
 #include "storage/engine.h"
 

@@ -16,9 +16,9 @@
 #include "base/keyenc.h"
 #include "base/log.h"
 #include "kv/eval_internal.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.pb-c.h"
-#include "kv/pb.h"
+#include "range/pb.h"
 #include "kv/write_set.h"
 
 enum {

@@ -13,7 +13,7 @@
  */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/eval_internal.h"
 
 enum {

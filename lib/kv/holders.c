@@ -4,7 +4,7 @@
 #include "kv/holders.pb-c.h"
 #include "kv/kv_internal.h"
 #include "kv/leaseholder.h"
-#include "kv/pb.h"
+#include "range/pb.h"
 
 static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)

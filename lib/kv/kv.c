@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_locks.h"
 
 enum {

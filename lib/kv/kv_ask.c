@@ -5,7 +5,7 @@
  * it. */
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_internal.h"
 
 enum {

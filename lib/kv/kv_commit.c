@@ -10,7 +10,7 @@
  * latches all wait in one direction. */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_locks.h"
 #include "rpc/version.h"
 

@@ -15,7 +15,7 @@
 #include "base/hmap.h"
 #include "kv/kv.h"
 #include "kv/kv.pb-c.h"
-#include "kv/pb.h"
+#include "range/pb.h"
 #include "kv/write_set.h"
 
 /* The leaseholder of a range without a replica here, as it was last known. */

@@ -5,7 +5,7 @@
  * does no harm. */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_locks.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include "kv/hash.h"
 #include "kv/clocks.h"
 #include "kv/holders.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv_locks.h"
 
 struct served {

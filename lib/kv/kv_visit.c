@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "kv/kv_locks.h"
-#include "kv/pb.h"
+#include "range/pb.h"
 
 enum {
     SECOND_US = 1000 * 1000,

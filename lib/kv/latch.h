@@ -17,17 +17,7 @@
 #include "base/status.h"
 #include "env/env.h"
 #include "hlc/hlc.h"
-
-/* [start, end); `end` empty: no upper end. A single key is written {key, key and a zero byte}, both
- * slices with the same data. */
-struct kv_span {
-    slice start, end;
-};
-
-static inline bool kv_span_is_point(const struct kv_span *s)
-{
-    return s->end.data == s->start.data && s->end.size == s->start.size + 1;
-}
+#include "range/span.h"
 
 /* One key. `hash` is key_hash(key). The last two fields belong to the latch table. */
 struct latch_point {

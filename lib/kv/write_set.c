@@ -1,7 +1,7 @@
 #include "kv/write_set.h"
 
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 static status not_of_a_transaction(const char *what)
 {

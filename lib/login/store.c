@@ -1,5 +1,5 @@
 /* What logins read from the ranges, and how long they wait for it. */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "login/login_internal.h"
 
 slice login_key(struct arena *a, const char *name)

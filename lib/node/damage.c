@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "cluster/membership.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "node/node_internal.h"
 
 enum {

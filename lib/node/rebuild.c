@@ -8,7 +8,7 @@
 #include "cluster/membership.h"
 #include "cluster/settings.h"
 #include "env/file.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "storage/store_files.h"
 
 enum { PEERS_MAX = 16, FILE_MAX = 64 << 10, NODES_MIN = 3, RETRY_US = 500 * 1000 };

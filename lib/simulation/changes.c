@@ -1,8 +1,8 @@
 /* What operators and the cluster itself change while everything goes on: leases and replicas
  * move, ranges are split. All of it may fail, for whoever does it may be gone before it has ended.
  */
-#include "kv/keys.h"
-#include "kv/store.h"
+#include "range/keys.h"
+#include "range/store.h"
 #include "simulation/simulation_internal.h"
 
 enum { RANGES_MAX = 8, FIRST_ID = 1000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };

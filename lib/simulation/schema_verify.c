@@ -1,6 +1,6 @@
 /* What schema changes must leave behind: finished descriptors, and no key that belongs to none. */
 #include "jobs/job.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "simulation/schema.h"
 #include "sql/catalog/change.h"
 #include "sql/session/session.h"

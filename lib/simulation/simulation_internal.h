@@ -5,7 +5,7 @@
 #include "base/hmap.h"
 #include "client/workload.h"
 #include "env/sim.h"
-#include "kv/descriptor.h"
+#include "range/descriptor.h"
 #include "node/node.h"
 #include "simulation/simulation.h"
 

@@ -9,7 +9,7 @@
 #include "cluster/allocator.h"
 #include "cluster/membership.h"
 #include "control/decommission.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "simulation/simulation_internal.h"
 #include "storage/store_files.h"
 

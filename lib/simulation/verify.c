@@ -1,8 +1,8 @@
 /* What must be true of the nodes, whatever clients see of it. */
 #include "cluster/membership.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "rpc/rpc.h"
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"

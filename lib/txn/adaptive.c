@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn_internal.h"
 
 enum {

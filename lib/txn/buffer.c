@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 void buffer_init(struct buffer *b, struct arena *arena)
 {

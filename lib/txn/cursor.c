@@ -8,7 +8,7 @@
  * from the row at the later timestamp. */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn_internal.h"
 
 enum {

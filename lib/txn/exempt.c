@@ -1,6 +1,6 @@
 #include "txn/exempt.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn_internal.h"
 
 /* ---- loose reads ---- */

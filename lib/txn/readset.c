@@ -1,7 +1,7 @@
 #include "txn/readset.h"
 
 #include "base/sort.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 void readset_init(struct readset *s, struct heap *heap)
 {

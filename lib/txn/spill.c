@@ -7,7 +7,7 @@
  * The commit ingests the runs, which then have one timestamp, without passing the log. */
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn_internal.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* linera-dump log: the log of a store, or one of its segments. */
 #include "dump.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "storage/batch.h"
 #include "storage/log_scan.h"
 #include "storage/lsm/entry.h"

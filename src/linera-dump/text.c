@@ -5,7 +5,7 @@
 
 #include "base/keyenc.h"
 #include "dump.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "storage/lsm/entry.h"
 
 #define META_PREFIX "meta:"

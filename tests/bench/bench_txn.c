@@ -3,7 +3,7 @@
 #include "tests/common/txn_fixture.h"
 
 #include "base/prng.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum { ACCOUNTS = 100000, TELLERS = 10, ROW_SIZE = 100, BULK_ROWS = 1000000 };
 

@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "hlc/hlc.h"
-#include "kv/keys.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/store_internal.h"
 #include "storage/batch.h"
 
 enum { DEPTH_MAX = 5, REPEATED_MAX = 7, SMALL = 16 };

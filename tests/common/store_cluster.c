@@ -2,7 +2,7 @@
 
 #include "base/hmap.h"
 #include "base/log.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum { SOON_US = 100 * 1000 };
 

@@ -4,7 +4,7 @@
 #define LINERA_TESTS_COMMON_STORE_CLUSTER_H
 
 #include "env/sim.h"
-#include "kv/store.h"
+#include "range/store.h"
 #include "tests/env/sim_fixture.h"
 
 enum { CLUSTER_NODES_MAX = 5, CLUSTER_PORT = 7432 };

@@ -1,6 +1,6 @@
 #include "tests/common/txn_workload.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum { OPS_MAX = 5, BALANCE = 100 };
 

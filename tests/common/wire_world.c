@@ -4,7 +4,7 @@
 #include "hlc/hlc.h"
 #include "kv/lock_table.h"
 #include "kv/kv.h"
-#include "kv/replicator.h"
+#include "range/replicator.h"
 #include "login/login.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"

@@ -14,11 +14,11 @@
 #include "cluster/ranges.pb-c.h"
 #include "env/sim.h"
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.h"
 #include "kv/kv.pb-c.h"
-#include "kv/pb.h"
-#include "kv/store_internal.h"
+#include "range/pb.h"
+#include "range/store_internal.h"
 #include "tests/common/any_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,7 +6,7 @@
 #include "env/sim.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
-#include "kv/raft.pb-c.h"
+#include "range/raft.pb-c.h"
 #include "node/node.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"

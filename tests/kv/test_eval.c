@@ -2,7 +2,7 @@
 #include "tests/common/txn_fixture.h"
 
 #include "kv/hash.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 static struct latch_point point(const char *key)
 {

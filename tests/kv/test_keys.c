@@ -2,7 +2,7 @@
 
 #include "base/prng.h"
 #include "kv/keymap.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 static void ordered_numbers(void **state)
 {

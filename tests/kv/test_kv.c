@@ -3,7 +3,7 @@
  */
 #include "tests/common/lease_world.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum { NODES = 3, MS = 1000, SECOND_US = 1000 * MS };
 

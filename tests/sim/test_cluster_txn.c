@@ -6,7 +6,7 @@
 #include "tests/common/lease_world.h"
 #include "tests/common/lock_workload.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum {
     NODES = 4,

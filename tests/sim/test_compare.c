@@ -4,8 +4,8 @@
  * store of a stopped node. */
 #include "tests/common/store_faults.h"
 
-#include "kv/keys.h"
-#include "kv/store_compare.h"
+#include "range/keys.h"
+#include "range/store_compare.h"
 
 enum { NODES = 4, KEYS = 300, FAULTS = 12, WRITE_US = 10 * 1000, COMPARE_US = 100 * 1000 };
 

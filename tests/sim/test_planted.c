@@ -1,7 +1,7 @@
 /* Simulated clusters must notice the bugs that are planted in them. */
 #include "tests/sim/cluster_seeds.h"
 
-#include "kv/store.h"
+#include "range/store.h"
 
 enum { PLANTED_SEEDS = 500 };
 

@@ -1,5 +1,5 @@
 /* A range whose leader has room on its disk, and whose other replicas have none. */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "tests/common/store_cluster.h"
 
 enum { VALUE_SIZE = 10000, WRITES_MAX = 1000, LEFT = 3 << 20, PAUSE_US = 5000 };

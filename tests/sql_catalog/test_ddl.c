@@ -1,5 +1,5 @@
 /* Statements that change the catalog, from text to descriptors, messages and rows. */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/sequence.h"

@@ -3,7 +3,7 @@
 #include "storage/runs.h"
 
 #include "kv/eval.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "tests/common/engine_world.h"
 #include "tests/common/txn_model.h"
 

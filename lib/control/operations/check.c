@@ -8,7 +8,7 @@
 #include "control/call.h"
 #include "control/cursor.h"
 #include "control/tables.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/exec/table_check.h"
 
 struct step {

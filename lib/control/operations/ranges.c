@@ -6,7 +6,7 @@
 #include "control/cursor.h"
 #include "control/state.h"
 #include "control/tables.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "txn/txn.h"
 
 /* In the order of enum replica_type. */

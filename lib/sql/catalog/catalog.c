@@ -1,6 +1,6 @@
 #include "sql/catalog/internal.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named.h"
 #include "sql/types/user.h"

@@ -2,7 +2,7 @@
  * to it when the transaction ends or goes back to a savepoint. */
 #include "sql/catalog/change.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/policy.h"

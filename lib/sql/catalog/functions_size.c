@@ -1,7 +1,7 @@
 /* SQL functions that say how large relations and databases are: what the storage holds under their
  * keys, old versions included, so the number falls when garbage is collected. Like PostgreSQL's
  * they look at what is committed. */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/access/access.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"

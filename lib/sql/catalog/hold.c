@@ -4,7 +4,7 @@
  * keep the old one: their snapshot would find the new index empty. A job lets writers continue too,
  * and waits for those of the old version before it relies on the new one. */
 #include "kv/holders.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/temporary.h"
 

@@ -1,6 +1,6 @@
 /* Names as rows. The key is the name, so each is taken once; the value is the OID of the descriptor
  * that has it, which for an index is its table's. */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/temporary.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "kv/advisory.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/facts.h"
 #include "sql/types/network.h"
 #include "sql/catalog/rows.h"

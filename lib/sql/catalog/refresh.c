@@ -5,7 +5,7 @@
  *
  * Nodes of older versions do not write the head. While the cluster may have one, a refresh reads
  * all descriptors whenever there is a sign of such a change: catalog_note_change(). */
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/head.h"
 
 enum { RETRY_US = 1000 };

@@ -1,6 +1,6 @@
 #include "sql/catalog/temporary.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/internal.h"
 #include "txn/exempt.h"
 

@@ -6,7 +6,7 @@
 #include "sql/ddl/view.h"
 #include "sql/ddl/policy.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 /* ---- constraints ---- */
 

@@ -1,7 +1,7 @@
 /* CREATE TABLE, with LIKE. */
 #include "sql/ddl/internal.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/statistics_object.h"
 

@@ -1,6 +1,6 @@
 /* Which statements become jobs, and the first version of the table that such a statement commits. */
-#include "kv/keys.h"
-#include "kv/pb.h"
+#include "range/keys.h"
+#include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/online.h"

@@ -1,7 +1,7 @@
 /* The steps of a schema change's job that wait for writers or commit a version of the table. */
 #include "env/env.h"
-#include "kv/keys.h"
-#include "kv/pb.h"
+#include "range/keys.h"
+#include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/ddl/online.h"
 

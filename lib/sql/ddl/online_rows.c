@@ -1,6 +1,6 @@
 /* The steps of a schema change's job that work on rows, one piece each. */
-#include "kv/keys.h"
-#include "kv/pb.h"
+#include "range/keys.h"
+#include "range/pb.h"
 #include "sql/ddl/online.h"
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */

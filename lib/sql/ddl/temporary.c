@@ -2,7 +2,7 @@
 
 #include "cluster/version.h"
 #include "env/env.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.h"
 #include "sql/ddl/internal.h"
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/exec/table_internal.h"
 
 enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };

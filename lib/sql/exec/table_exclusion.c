@@ -3,7 +3,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"

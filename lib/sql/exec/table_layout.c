@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/temporary.h"

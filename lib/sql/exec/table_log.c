@@ -2,7 +2,7 @@
  * complete yet. The rules are in table_build.h. */
 #include "base/assert.h"
 #include "env/env.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/exec/table_internal.h"
 
 static slice row_full_key(struct table *t, slice row_key)

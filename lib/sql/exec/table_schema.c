@@ -1,7 +1,7 @@
 /* Filling and emptying whole indexes and copies of tables, for schema changes. */
 #include "base/assert.h"
 #include "env/env.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/temporary.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/entry_batch.h"

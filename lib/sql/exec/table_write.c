@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
 #include "sql/exec/disclose.h"

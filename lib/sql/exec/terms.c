@@ -8,7 +8,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "sql/types/array.h"
 
 enum { SCALAR_SIZE_MAX = 200 };

@@ -1,7 +1,7 @@
 #include "sql/session/lanes.h"
 
 #include "base/codec.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "kv/kv.h"
 
 enum {

@@ -1,9 +1,9 @@
-/* lib/kv/store_compare.h: compares the replicas of a range at one index of its log, while the range
+/* lib/range/store_compare.h: compares the replicas of a range at one index of its log, while the range
  * serves. Any node can do it, with or without a replica. */
-#ifndef LINERA_KV_STORE_COMPARE_H
-#define LINERA_KV_STORE_COMPARE_H
+#ifndef LINERA_RANGE_STORE_COMPARE_H
+#define LINERA_RANGE_STORE_COMPARE_H
 
-#include "kv/store.h"
+#include "range/store.h"
 
 enum { REPLICA_DIFFERENCES_MAX = 100 };
 

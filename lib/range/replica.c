@@ -1,6 +1,6 @@
 /* One replica: what its Raft state machine asks about this store, and the turns that do what it
  * wants. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 /* ---- what the state machine asks ---- */
 

@@ -1,15 +1,17 @@
-/* lib/kv/replicator.h: what the evaluator asks of whoever replicates: which range has a key,
+/* lib/range/replicator.h: what the evaluator asks of whoever replicates: which range has a key,
  * whether this store holds its lease, and to make a batch durable and applied.
  *
  * The evaluator (eval.h) works under latches; the replicator decides order and durability. The
  * local one has one range, always holds its lease, and commits to the engine. Raft's (store.h)
  * appends, waits for a quorum and for the apply. Applying depends on the batch and the engine
  * alone, and each proposal applies at most once. */
-#ifndef LINERA_KV_REPLICATOR_H
-#define LINERA_KV_REPLICATOR_H
+#ifndef LINERA_RANGE_REPLICATOR_H
+#define LINERA_RANGE_REPLICATOR_H
 
 #include "base/status.h"
-#include "kv/latch.h"
+#include "env/env.h"
+#include "hlc/hlc.h"
+#include "range/span.h"
 #include "storage/runs.h"
 
 struct replicator;

@@ -2,7 +2,7 @@
  * of application, and a hash over it. Ranges do not matter: a key may have gone through several of
  * them, by splits, before somebody asks. What is younger than REPLICATOR_MEMORY_US is never
  * forgotten; the ring grows for it. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum { RING_LEAST = 16 * 1024 }; /* entries, a power of two */
 

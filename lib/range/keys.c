@@ -1,4 +1,4 @@
-#include "kv/keys.h"
+#include "range/keys.h"
 
 #include <errno.h>
 #include <stdlib.h>

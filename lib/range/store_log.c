@@ -1,6 +1,6 @@
 /* The writer: entries and hard states of all groups go to the disk in one write with one sync.
  * Meanwhile the next write gathers. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum { RETRY_US = 20 * 1000 }; /* of a write that found no room on the disk */
 

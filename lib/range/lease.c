@@ -3,8 +3,8 @@
  * A replica may serve while it leads, has applied an entry of its term, and the stores of a quorum
  * support this store. The end of that time is kept and asked for again only when it has passed, so
  * a request costs one look at the clock, and not even that in a group of one replica. */
-#include "kv/keys.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/store_internal.h"
 
 enum {
     ORPHAN_US = 1000 * 1000, /* that a proposal waits for another leader's verdict */

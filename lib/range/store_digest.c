@@ -13,9 +13,9 @@
  * collects garbage at its own pace. */
 #include <xxhash.h>
 
-#include "kv/keys.h"
-#include "kv/pb.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/pb.h"
+#include "range/store_internal.h"
 
 enum {
     MARK = 'm',

@@ -1,7 +1,7 @@
 /* The store: its replicas by id and by key, opening and closing. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum {
     HEARTBEAT_US = 30 * 1000,

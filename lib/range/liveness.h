@@ -1,4 +1,4 @@
-/* lib/kv/liveness.h: stores support each other (docs/design/16-replication.md, "Store liveness").
+/* lib/range/liveness.h: stores support each other (docs/design/16-replication.md, "Store liveness").
  *
  * Support is what keeps a leader in office and its lease valid, for all ranges of two stores at
  * once: "I will not help to replace you for support_us from when I got this." The asker counts from
@@ -11,11 +11,11 @@
  * 2. An epoch never comes back: not after a lapse, and not in another life of the store.
  * 3. For the first support_us of its life a store helps nobody into office: it may have promised
  *    not to, and has forgotten. */
-#ifndef LINERA_KV_LIVENESS_H
-#define LINERA_KV_LIVENESS_H
+#ifndef LINERA_RANGE_LIVENESS_H
+#define LINERA_RANGE_LIVENESS_H
 
 #include "hlc/hlc.h"
-#include "kv/replicator.h"
+#include "range/replicator.h"
 #include "rpc/rpc.h"
 
 struct liveness;

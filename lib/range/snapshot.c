@@ -9,9 +9,9 @@
  * Installing: the replica is frozen; the tables come in one step with all that they
  * replace, the applied index, and a note of where the log is to begin; then the log is reset. A
  * crash between the two leaves the note, by which the next opening does the rest. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 #include "storage/ingest.h"
 
 enum {

@@ -3,8 +3,8 @@
  * An entry that was proposed cannot be taken back: if no quorum has room for it, it waits until one
  * has. So stores tell in their heartbeats when their log has no room left, and a leader refuses
  * what takes space while that is so on most disks. */
-#include "kv/keys.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/store_internal.h"
 
 enum {
     BOOKKEEPING_BYTES_MAX = 16 << 10,

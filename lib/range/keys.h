@@ -1,4 +1,4 @@
-/* lib/kv/keys.h: the key space: who owns which prefix, and how the numbers in it are written.
+/* lib/range/keys.h: the key space: who owns which prefix, and how the numbers in it are written.
  *
  *     01 28 <key> ...                        meta keys that belong to the range that has <key>
  *     01 ...                                 meta keys of the store's own, not replicated
@@ -8,8 +8,8 @@
  *
  * Ids are ordered numbers: one byte that counts the bytes that follow, then the number, big-endian,
  * without leading zero bytes. So they sort as numbers do and small ones take two bytes. */
-#ifndef LINERA_KV_KEYS_H
-#define LINERA_KV_KEYS_H
+#ifndef LINERA_RANGE_KEYS_H
+#define LINERA_RANGE_KEYS_H
 
 #include <stdbool.h>
 #include <stddef.h>

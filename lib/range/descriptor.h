@@ -1,7 +1,7 @@
-/* lib/kv/descriptor.h: what a range is: bounds and replicas. A part of the range's replicated
+/* lib/range/descriptor.h: what a range is: bounds and replicas. A part of the range's replicated
  * state, true there alone; whoever else has one has a copy that may be old. */
-#ifndef LINERA_KV_DESCRIPTOR_H
-#define LINERA_KV_DESCRIPTOR_H
+#ifndef LINERA_RANGE_DESCRIPTOR_H
+#define LINERA_RANGE_DESCRIPTOR_H
 
 #include "base/arena.h"
 #include "raft/raft.h"

@@ -5,9 +5,9 @@
  * from the log, or from the leader that has applied it. A replica that was unreachable at that time
  * asks the members it knows from time to time. While it hears no leader, or leads without a lease,
  * it asks all nodes, because the members that it knows may have been removed as well. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum {
     LOOK_US = 1000 * 1000, /* longer than an election takes */

@@ -1,8 +1,8 @@
-#include "kv/descriptor.h"
+#include "range/descriptor.h"
 
 #include "base/assert.h"
 #include "base/codec.h"
-#include "kv/keys.h"
+#include "range/keys.h"
 
 enum { VERSION = 1 };
 

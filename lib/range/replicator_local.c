@@ -1,4 +1,4 @@
-#include "kv/replicator.h"
+#include "range/replicator.h"
 
 struct replicator_local {
     struct replicator base;

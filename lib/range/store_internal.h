@@ -1,4 +1,4 @@
-/* lib/kv/store_internal.h: what the files of the store share.
+/* lib/range/store_internal.h: what the files of the store share.
  *
  *     propose, message, tick      ->  the replica is dirty
  *     store_turn()                    asks each dirty replica's raft_ready():
@@ -19,16 +19,16 @@
  *     votes.
  *  4. `begun` tells that the evaluator knows of the lease: this replica leads and may serve, and no
  *     other replica has served since. */
-#ifndef LINERA_KV_STORE_INTERNAL_H
-#define LINERA_KV_STORE_INTERNAL_H
+#ifndef LINERA_RANGE_STORE_INTERNAL_H
+#define LINERA_RANGE_STORE_INTERNAL_H
 
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/log.h"
-#include "kv/liveness.h"
-#include "kv/raft.pb-c.h"
-#include "kv/store.h"
+#include "range/liveness.h"
+#include "range/raft.pb-c.h"
+#include "range/store.h"
 
 enum store_entry_type {
     ENTRY_COMMAND = RAFT_ENTRY_DRIVER, /* transaction id, batch */

@@ -2,7 +2,7 @@
  * only on the entry and the state, so all replicas skip an invalid one alike.
  *
  * Consecutive commands share one batch of the engine, which has the applied index of the last. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum {
     APPLY_BYTES_MAX = 256 << 10, /* of a batch; after it other fibers have a turn */

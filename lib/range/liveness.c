@@ -8,12 +8,12 @@
  * counted, and whoever lets support lapse raises its clock to that first. It is the asker's clock
  * then, plus support_us, plus a slack for what timestamps of others do to it; when it has moved by
  * more than the slack, heartbeats of before do not count any more. */
-#include "kv/liveness.h"
+#include "range/liveness.h"
 
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
-#include "kv/raft.pb-c.h"
+#include "range/raft.pb-c.h"
 
 enum {
     CLOCK_RETRY_US = 20 * 1000, /* on a full disk each attempt makes a file, and deletes it */

@@ -1,10 +1,10 @@
 /* Each replica hashes its next keys. While the hashes agree, the comparison advances; when they do
  * not, it asks for half as many keys, down to the one that differs. */
-#include "kv/store_compare.h"
+#include "range/store_compare.h"
 
-#include "kv/keys.h"
-#include "kv/pb.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/pb.h"
+#include "range/store_internal.h"
 
 enum {
     KEYS_AT_ONCE = 8192,

@@ -4,7 +4,7 @@
  * happened. Whoever gets a replica later begins with a snapshot, which does, since every log begins
  * with an entry that only the first replicas have. Until the tables are in, no range that they
  * touch is changed. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum { PAUSE_US = 5 * 1000 };
 

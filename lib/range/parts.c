@@ -19,8 +19,8 @@
  * log.
  *
  * Parts whose last entry does not come are void with the first entry of the next term. */
-#include "kv/keys.h"
-#include "kv/store_internal.h"
+#include "range/keys.h"
+#include "range/store_internal.h"
 
 enum {
     WINDOW = 8,      /* parts of one command that are not applied yet */

@@ -1,5 +1,5 @@
 /* The invariants of store_internal.h. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 /* Invariant 1. The position in by_start is found by the keys, so this costs a binary search. */
 static void check_place(const struct replica *r)

@@ -1,6 +1,6 @@
 /* Replicated stores in the simulator, one promise at a time. tests/sim/test_replication.c is for
  * everything at once. */
-#include "kv/raft.pb-c.h"
+#include "range/raft.pb-c.h"
 #include "tests/common/store_cluster.h"
 
 #define KEY                                                                                        \

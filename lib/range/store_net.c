@@ -1,5 +1,5 @@
 /* Messages between the groups of two stores. All messages of a turn to one store are one RPC. */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum {
     LOG_READ_BYTES = 1 << 20, /* of entries that a follower gets from the log, per message */

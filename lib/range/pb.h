@@ -1,6 +1,6 @@
-/* lib/kv/pb.h: slices in protobuf-c messages; nothing is copied. */
-#ifndef LINERA_KV_PB_H
-#define LINERA_KV_PB_H
+/* lib/range/pb.h: slices in protobuf-c messages; nothing is copied. */
+#ifndef LINERA_RANGE_PB_H
+#define LINERA_RANGE_PB_H
 
 #include <protobuf-c/protobuf-c.h>
 

@@ -1,6 +1,6 @@
 /* Changes of ranges: splits, replicas, transfers of leases. All begin at the leaseholder. One
  * change of a range at a time computes the next descriptor from the last (r->is_changing). */
-#include "kv/store_internal.h"
+#include "range/store_internal.h"
 
 enum {
     CATCH_UP_US = 60 * 1000 * 1000, /* for a new replica */

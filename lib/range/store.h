@@ -1,15 +1,15 @@
-/* lib/kv/store.h: the replicas of one store: drives their Raft groups over one log, applies what is
+/* lib/range/store.h: the replicas of one store: drives their Raft groups over one log, applies what is
  * committed, holds leases, sends and installs snapshots.
  *
  * docs/design/16-replication.md has the rules. Everything belongs to the store's worker. */
-#ifndef LINERA_KV_STORE_H
-#define LINERA_KV_STORE_H
+#ifndef LINERA_RANGE_STORE_H
+#define LINERA_RANGE_STORE_H
 
 #include "base/arena.h"
 #include "base/metrics.h"
 #include "hlc/hlc.h"
-#include "kv/descriptor.h"
-#include "kv/replicator.h"
+#include "range/descriptor.h"
+#include "range/replicator.h"
 #include "raft/raft.h"
 #include "rpc/rpc.h"
 
