@@ -32,7 +32,10 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 2 };
     X(EXTENSIONS, 2, "extensions, collations and text search objects")                             \
     X(INDEXES, 2, "this kind of index or constraint")                                              \
     X(RELATIONS, 2, "this kind of relation")                                                       \
-    X(SIGNALS, 2, "advisory locks and notifications")
+    X(SIGNALS, 2, "advisory locks and notifications")                                              \
+    X(MERGES, 2, "merges of ranges")                                                               \
+    X(SHIPPING, 2, "transactions that run at their leaseholder")                                   \
+    X(SHARDED_KEYS, 2, "hash-sharded keys")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

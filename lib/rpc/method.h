@@ -23,10 +23,13 @@ enum rpc_class {
     X(SNAPSHOT_END, 12, SNAPSHOT, CALL, NODE, "installs it")                                       \
     X(KV, 20, KV, CALL, NODE, "a request of a transaction to the leaseholder of a range")          \
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
+    X(KV_BULK, 22, SNAPSHOT, CALL, NODE, "a piece of a write set that is larger than memory")      \
     X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(CLOCK, 26, KV, CALL, NODE, "a node's clock, for a snapshot without uncertainty")             \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
+    X(RANGE_MERGE, 32, KV, CALL, NODE, "what a replica must confirm before its range is merged")   \
+    X(RANGE_INDEX, 33, KV, CALL, NODE, "reads and writes the index of all ranges")                 \
     X(RANGE_DIGEST, 35, KV, CALL, NODE, "hashes of a replica's keys, to compare it with others")   \
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \
     X(GOSSIP, 41, KV, SEND, ANY, "addresses, capacities, versions, settings")                      \
@@ -37,7 +40,9 @@ enum rpc_class {
     X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
     X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")                    \
     X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")                     \
-    X(NOTIFY, 54, KV, SEND, NODE, "a transaction with notifications has committed")
+    X(NOTIFY, 54, KV, SEND, NODE, "a transaction with notifications has committed")                \
+    X(SHIP, 55, KV, CALL, NODE, "statements of a transaction that runs at its leaseholder")        \
+    X(SHIP_END, 56, KV, SEND, NODE, "cancels or ends what was shipped")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),
