@@ -1,0 +1,327 @@
+/* Three parts, which every node has: the keeper answers, the reporter tells the keepers of this
+ * node's leases, and meta_index_find() asks. */
+#include "range/meta_index.h"
+
+#include "base/assert.h"
+#include "range/descriptor.h"
+#include "range/meta_index.pb-c.h"
+#include "range/pb.h"
+#include "rpc/version.h"
+
+enum {
+    MS = 1000,
+    CALL_US = 400 * MS,
+    GATHER_US = 2 * MS,   /* leases that begin together share a report */
+    CHECK_US = 5000 * MS, /* a keeper that has restarted is noticed within this time */
+    SHUN_US = 10000 * MS, /* a keeper that has not answered is passed over for so long */
+    CANDIDATES = 16,      /* the nodes that may become keepers */
+    REPORT_ROUTES = 512,  /* in one call */
+    KEPT_MAX = 4 << 20,   /* routes */
+};
+
+/* One of the nodes with the lowest ids. */
+struct candidate {
+    uint64_t node;
+    uint64_t shunned_until_us;
+    uint64_t edition; /* of its index, which has this node's leases ... */
+    uint64_t told;    /* ... up to this mark */
+};
+
+struct meta_index {
+    struct env               *env;
+    struct meta_index_options o;
+    struct route_map         *kept;    /* as a keeper */
+    uint64_t                  edition; /* of `kept`; not 0 */
+    struct route_map         *led;     /* this node's leases, marked 1, 2, ... as they began */
+    uint64_t                  last_mark;
+    struct candidate          candidates[CANDIDATES];
+    struct fiber             *reporter;
+    struct env_cond           changed;
+    bool                      is_closing;
+};
+
+/* ---- messages ---- */
+
+static Linera__Meta__Route *route_pack(struct arena *a, const struct route *r)
+{
+    Linera__Meta__Route *m = ARENA_NEW(a, Linera__Meta__Route);
+
+    linera__meta__route__init(m);
+    m->start = pb_bytes(arena_copy(a, r->start));
+    m->end = pb_bytes(arena_copy(a, r->end));
+    m->node = r->node;
+    m->since = r->since;
+    return m;
+}
+
+/* False: no range can be like that. */
+static bool route_unpack(const Linera__Meta__Route *m, struct route *r)
+{
+    *r = (struct route){
+        .start = pb_slice(m->start), .end = pb_slice(m->end), .node = m->node, .since = m->since};
+    return r->node != 0 && MAX(r->start.size, r->end.size) <= RANGE_BOUND_SIZE_MAX &&
+           (r->end.size == 0 || slice_cmp(r->start, r->end) < 0);
+}
+
+/* ---- the keeper ---- */
+
+static status keep(struct meta_index *x, uint64_t node, const Linera__Meta__Route *m)
+{
+    struct route r;
+
+    /* This clock has followed the sender's. A later time would keep all other reports out. */
+    if (!route_unpack(m, &r) || r.node != node || r.since > hlc_last(rpc_clock(x->o.rpc)))
+        return status_new(ST_PROTOCOL_VIOLATION, "a route for the meta index is malformed");
+    if (route_map_put(x->kept, &r) && route_map_count(x->kept) > KEPT_MAX)
+        route_map_evict(x->kept, env_rand64(x->env));
+    return STATUS_OK;
+}
+
+static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                         struct arena *a, ProtobufCMessage **answer)
+{
+    struct meta_index           *x = ctx;
+    const Linera__Meta__Request *q = (const Linera__Meta__Request *)request;
+    Linera__Meta__Answer        *out = ARENA_NEW(a, Linera__Meta__Answer);
+    size_t                       wanted = MIN(q->wanted, (uint32_t)META_INDEX_ANSWER_MAX);
+
+    for (size_t i = 0; i < q->n_led; i++)
+        TRY_RETURN(keep(x, from->node_id, q->led[i]));
+    linera__meta__answer__init(out);
+    out->edition = x->edition;
+    out->routes = ARENA_ARRAY(a, Linera__Meta__Route *, wanted);
+    for (const struct route *r = route_map_at(x->kept, pb_slice(q->key));
+         r != NULL && out->n_routes < wanted; r = route_map_next(x->kept, r))
+        out->routes[out->n_routes++] = route_pack(a, r);
+    *answer = &out->base;
+    return STATUS_OK;
+}
+
+/* ---- who the keepers are ---- */
+
+/* The nodes with the lowest ids, this one included; returns their number. */
+static size_t list_lowest(const struct meta_index *x, uint64_t nodes[CANDIDATES + 1])
+{
+    size_t count = MIN(x->o.nodes(x->o.nodes_ctx, nodes, CANDIDATES), (size_t)CANDIDATES), at = 0;
+
+    while (at < count && nodes[at] < x->o.node_id)
+        at++;
+    if (at == count || nodes[at] != x->o.node_id) {
+        memmove(&nodes[at + 1], &nodes[at], (count++ - at) * sizeof *nodes);
+        nodes[at] = x->o.node_id;
+    }
+    return MIN(count, (size_t)CANDIDATES);
+}
+
+/* The keepers, as this node sees them; returns their number. The memory of a candidate is reused
+ * when nodes come or go, so look at its `node` again after a yield. */
+static size_t list_keepers(struct meta_index *x, struct candidate *out[META_INDEX_KEEPERS])
+{
+    uint64_t nodes[CANDIDATES + 1], now_us = env_mono_us(x->env);
+    size_t   count = list_lowest(x, nodes), found = 0;
+
+    if (count <= META_INDEX_KEEPERS || rpc_active_version(x->o.rpc) < 2)
+        return 0;
+    for (size_t i = 0; i < count && found < META_INDEX_KEEPERS; i++) {
+        struct candidate *c = &x->candidates[i];
+
+        if (c->node != nodes[i])
+            *c = (struct candidate){.node = nodes[i]};
+        if (c->shunned_until_us <= now_us)
+            out[found++] = c;
+    }
+    return found;
+}
+
+/* NULL: it has not answered, and is passed over from now on; or it is no candidate any more. */
+static const Linera__Meta__Answer *MAY_YIELD call_keeper(struct meta_index *x, struct candidate *c,
+                                                         const Linera__Meta__Request *q,
+                                                         struct arena                *a)
+{
+    uint64_t          node = c->node;
+    ProtobufCMessage *answer = NULL;
+    status st = rpc_call(x->o.rpc, node, RPC_RANGE_INDEX, &q->base, env_deadline(x->env, CALL_US),
+                         a, &linera__meta__answer__descriptor, &answer);
+
+    if (c->node != node) {
+        answer = NULL;
+    } else if (!st_ok(st) && !env_cancelled(x->env)) {
+        c->shunned_until_us = env_deadline(x->env, SHUN_US);
+        env_signal(x->env, &x->changed); /* its substitute must be told */
+    }
+    st_clear(st);
+    return (const Linera__Meta__Answer *)answer;
+}
+
+/* ---- the reporter ---- */
+
+void meta_index_lead(struct meta_index *x, slice start, slice end)
+{
+    if (x == NULL)
+        return;
+    (void)route_map_put(x->led, &(struct route){.start = start,
+                                                .end = end,
+                                                .node = x->o.node_id,
+                                                .since = hlc_last(rpc_clock(x->o.rpc)),
+                                                .mark = ++x->last_mark});
+    env_signal(x->env, &x->changed);
+}
+
+void meta_index_leave(struct meta_index *x, slice start, slice end)
+{
+    if (x != NULL)
+        route_map_clear(x->led, start, end);
+}
+
+/* Tell the keeper of the leases that it has not heard of. Makes at least one call. */
+static void MAY_YIELD report_to(struct meta_index *x, struct candidate *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(x->env), NULL);
+    uint64_t                    told = c->told, mark = x->last_mark;
+    size_t                      count = 0, sent = 0;
+    Linera__Meta__Route       **news = NULL;
+
+    if (told != mark) {
+        news = ARENA_ARRAY(a, Linera__Meta__Route *, route_map_count(x->led));
+        for (const struct route *r = route_map_from(x->led, SLICE_EMPTY); r != NULL;
+             r = route_map_next(x->led, r)) {
+            if (r->mark > told)
+                news[count++] = route_pack(a, r);
+        }
+    }
+    do {
+        Linera__Meta__Request       q = LINERA__META__REQUEST__INIT;
+        const Linera__Meta__Answer *answer;
+
+        q.n_led = MIN(count - sent, (size_t)REPORT_ROUTES);
+        q.led = q.n_led > 0 ? &news[sent] : NULL;
+        answer = call_keeper(x, c, &q, a);
+        if (answer == NULL)
+            return;
+        if (answer->edition != c->edition && (told != 0 || sent != 0))
+            mark = 0; /* it has forgotten what came before */
+        c->edition = answer->edition;
+        sent += q.n_led;
+    } while (sent < count);
+    c->told = mark;
+}
+
+/* A keeper that has not heard of all leases; NULL: none. */
+static struct candidate *keeper_behind(struct meta_index *x)
+{
+    struct candidate *keepers[META_INDEX_KEEPERS], *most = NULL;
+    size_t            count = list_keepers(x, keepers);
+
+    for (size_t i = 0; i < count; i++) {
+        if (keepers[i]->told != x->last_mark && (most == NULL || keepers[i]->told < most->told))
+            most = keepers[i];
+    }
+    return most;
+}
+
+static void MAY_YIELD check_keepers(struct meta_index *x)
+{
+    struct candidate *keepers[META_INDEX_KEEPERS];
+    size_t            count = route_map_count(x->led) > 0 ? list_keepers(x, keepers) : 0;
+
+    for (size_t i = 0; i < count && !x->is_closing; i++)
+        report_to(x, keepers[i]);
+}
+
+static void reporter_main(struct env *env, void *arg)
+{
+    struct meta_index *x = arg;
+    uint64_t           check_us = env_deadline(env, 1 + env_rand_below(env, CHECK_US));
+
+    while (!x->is_closing) {
+        struct candidate *c = keeper_behind(x);
+
+        if (env_mono_us(env) >= check_us) {
+            check_keepers(x);
+            check_us = env_deadline(env, CHECK_US);
+        } else if (c != NULL) {
+            report_to(x, c);
+        } else {
+            st_clear(env_wait(env, &x->changed, check_us));
+            st_clear(env_sleep_us(env, GATHER_US));
+        }
+    }
+}
+
+/* ---- asking ---- */
+
+static size_t take_routes(const Linera__Meta__Answer *answer, slice key, struct route *out)
+{
+    size_t count = 0;
+
+    while (count < MIN(answer->n_routes, (size_t)META_INDEX_ANSWER_MAX) &&
+           route_unpack(answer->routes[count], &out[count]))
+        count++;
+    if (count == 0 || slice_cmp(key, out->start) < 0 ||
+        (out->end.size > 0 && slice_cmp(key, out->end) >= 0))
+        return 0;
+    return count;
+}
+
+size_t meta_index_find(struct meta_index *x, slice key, struct arena *a,
+                       struct route out[META_INDEX_ANSWER_MAX])
+{
+    struct candidate     *keepers[META_INDEX_KEEPERS];
+    size_t                count = x != NULL ? list_keepers(x, keepers) : 0, found = 0;
+    Linera__Meta__Request q = LINERA__META__REQUEST__INIT;
+
+    q.key = pb_bytes(key);
+    q.wanted = META_INDEX_ANSWER_MAX;
+    for (size_t i = 0; i < count && found == 0 && !env_cancelled(x->env); i++) {
+        /* Nodes begin with different keepers, which spreads the questions. */
+        const Linera__Meta__Answer *answer =
+            call_keeper(x, keepers[(x->o.node_id + i) % count], &q, a);
+
+        if (answer != NULL)
+            found = take_routes(answer, key, out);
+    }
+    return found;
+}
+
+/* ---- life ---- */
+
+static void meta_index_free(struct meta_index *x)
+{
+    route_map_free(x->kept);
+    route_map_free(x->led);
+    env_cond_deinit(&x->changed);
+    heap_free(x);
+}
+
+status meta_index_open(struct env *env, const struct meta_index_options *options,
+                       struct meta_index **out)
+{
+    struct meta_index *x = heap_must_alloc(env_heap(env), 1, sizeof *x);
+    status             st;
+
+    x->env = env;
+    x->o = *options;
+    x->kept = route_map_new(env_heap(env));
+    x->led = route_map_new(env_heap(env));
+    x->edition = env_rand64(env) | 1;
+    env_cond_init(&x->changed);
+    TRY(st, env_spawn(env, "meta index", reporter_main, x, &x->reporter), fail);
+    rpc_on_call(x->o.rpc, RPC_RANGE_INDEX, &linera__meta__request__descriptor, on_request, x);
+    *out = x;
+    return STATUS_OK;
+
+fail:
+    meta_index_free(x);
+    return st;
+}
+
+void meta_index_close(struct meta_index *x)
+{
+    if (x == NULL)
+        return;
+    x->is_closing = true;
+    fiber_cancel(x->reporter);
+    fiber_join(x->reporter);
+    rpc_off(x->o.rpc, RPC_RANGE_INDEX);
+    meta_index_free(x);
+}

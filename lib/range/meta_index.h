@@ -1,0 +1,47 @@
+/* lib/range/meta_index.h: the index of all leases, which finds a range in one step
+ * (docs/design/49-routes.md).
+ *
+ * The three nodes with the lowest ids that answer are its keepers. Each has the whole index, in
+ * memory only. Every node tells them of the leases that it gets, and of all its leases when a
+ * keeper is new or has restarted. What the index says is a hint.
+ *
+ * A cluster of up to three nodes has no index, nor has one whose version is 1. */
+#ifndef LINERA_RANGE_META_INDEX_H
+#define LINERA_RANGE_META_INDEX_H
+
+#include "base/arena.h"
+#include "range/route_map.h"
+#include "rpc/rpc.h"
+
+enum { META_INDEX_KEEPERS = 3, META_INDEX_ANSWER_MAX = 16 };
+
+struct meta_index;
+
+/* Pointers are borrowed. */
+struct meta_index_options {
+    struct rpc *rpc;
+    uint64_t    node_id;
+    /* Lists the nodes in order of id, with or without this one, and returns their number. Must not
+     * yield. */
+    size_t (*nodes)(void *ctx, uint64_t *nodes, size_t max);
+    void *nodes_ctx;
+};
+
+/* Serve RPC_RANGE_INDEX, and start the fiber that tells the keepers. On success *out belongs to the
+ * caller. */
+status         meta_index_open(struct env *env, const struct meta_index_options *options,
+                               struct meta_index **out) MUST_CHECK;
+/* No lookup may be under way. Accepts NULL. */
+void MAY_YIELD meta_index_close(struct meta_index *x);
+
+/* This node has begun to lead the range [start, end), or no longer leads it. They do not yield, and
+ * accept NULL. */
+void meta_index_lead(struct meta_index *x, slice start, slice end);
+void meta_index_leave(struct meta_index *x, slice start, slice end);
+
+/* Ask a keeper for the route of `key`, and the routes that follow it. Returns their number; 0: the
+ * key's route is not known, or no keeper has answered. The bounds are in `a`. Accepts NULL. */
+size_t MAY_YIELD meta_index_find(struct meta_index *x, slice key, struct arena *a,
+                                 struct route out[META_INDEX_ANSWER_MAX]);
+
+#endif
