@@ -23,6 +23,7 @@ struct txn_system {
     size_t           buffer_size; /* of a transaction's writes in memory; 0: no limit */
     struct txn_stats stats;
     struct lessons   lessons;
+    struct bulk     *bulk; /* NULL: this node is alone */
 };
 
 /*           state         may end by commit */
@@ -56,6 +57,7 @@ struct hook {
 struct private_span {
     struct private_span *next;
     slice                start, end;
+    bool                 is_fresh; /* fresh.h */
 };
 
 enum { TXN_GUARDS_MAX = 32 };
