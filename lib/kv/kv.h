@@ -25,7 +25,11 @@ typedef size_t kv_nodes_fn(void *ctx, uint64_t *nodes, size_t max);
 /* Planted bugs, for simulations that must notice them; above those of store.h. Only where
  * LINERA_DEBUG is. */
 enum kv_bug {
-    KV_BUG_SILENT_LOSS = 1 << 20, /* a transaction continues without a lock that it has lost */
+    KV_BUG_SILENT_LOSS = 1 << 20,     /* a transaction continues without a lock that it has lost */
+    KV_BUG_BATCH_UNCLAIMED = 1 << 26, /* a gateway does not record the locks of a batch */
+    KV_BUG_BATCH_UNNOTED = 1 << 27,   /* a store does not record what a batch reads with a lock */
+    KV_BUG_BATCH_STALE = 1 << 28,     /* answers that were fetched ahead outlive their snapshot */
+    KV_BUG_BATCH_UNSETTLED = 1 << 29, /* deferred writes get no locks */
 };
 
 /* Zeroes mean the default. Pointers are borrowed. */
@@ -106,6 +110,8 @@ struct kv_txn {
     bool                has_ended;
     struct claims      *claims; /* its other locks; NULL: there never were any */
     struct lock_errand *errand; /* the lock that it is asking another store for */
+    struct kv_batch    *batch;  /* the one that is under way (batch.h) */
+    uint64_t            trips;  /* reads, locks and batches that other stores have answered */
     /* The leases of the locks of `owner`. */
     struct lease_id     leases[KV_TXN_LEASES], *more_leases;
     size_t              lease_count, more_capacity;
@@ -151,14 +157,17 @@ struct kv_lock {
     enum lock_strength  strength;
     enum lock_wait      wait;
     uint64_t            timeout_us;
-    bool                read;     /* give the newest version, too */
-    struct arena       *arena;    /* where its value goes; NULL: it is not wanted */
-    bool                note;     /* kv_note_read() will follow ... */
-    hlc_ts              read_ts;  /* ... at this time, if the version is not newer; 0: none yet */
-    bool                was_seen; /* the key has a value at read_ts: see eval_get_newest_seen() */
+    bool                read;      /* give the newest version, too */
+    struct arena       *arena;     /* where its value goes; NULL: it is not wanted */
+    bool                note;      /* kv_note_read() will follow ... */
+    hlc_ts              read_ts;   /* ... at this time, if the version is not newer; 0: none yet */
+    bool                was_seen;  /* the key has a value at read_ts: see eval_get_newest_seen() */
+    bool                only_here; /* do nothing if another store has the lease */
     /* Results. */
     bool                granted, waited;
-    struct engine_value newest; /* when granted and read */
+    bool                is_elsewhere; /* with `only_here`: nothing was done */
+    bool                is_released; /* granted, read and given back by a batch: see kv_item.keep */
+    struct engine_value newest;      /* when granted and read */
     /* Up to here the read is recorded already, which is not below any time that this node's clock
      * showed before the call; 0: kv_note_read() must do it. */
     hlc_ts              noted_ts;

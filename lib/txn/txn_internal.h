@@ -100,6 +100,11 @@ struct txn {
     txn_last_step_fn    *last_step;
     void                *last_step_arg;
     struct engine_batch  batch;
+    /* batch.h */
+    struct batches      *batches;     /* NULL until another store is asked */
+    uint32_t             defer_depth; /* of txn_defer_begin() */
+    uint32_t             steps;       /* calls of txn_step() */
+    uint32_t             asked_stage; /* of locks, when one was last asked for */
     /* exempt.c */
     struct readset       loose_reads; /* empty unless a cursor keeps them */
     size_t               loose_cursor_count;
@@ -129,8 +134,11 @@ struct txn_cursor {
     hlc_ts              limit; /* ... with its uncertainty */
     size_t              batch_rows;
     struct kv_scan      scan;
-    struct engine_pins *pins;        /* of that batch */
-    size_t              at;          /* next row of the batch */
+    struct engine_pins *pins;    /* of that batch */
+    size_t              at;      /* next row of the batch */
+    struct kv_scan      fetched; /* from another store: more rows than `scan` shows */
+    size_t              shown;   /* ... so many were in `scan` */
+    hlc_ts              fetched_ts;
     bool                done;        /* no batch behind this one */
     struct buf          from;        /* where the next batch begins (forward) or ends (reverse) */
     struct keymap_node *own;         /* next own write */
