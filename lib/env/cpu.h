@@ -1,0 +1,11 @@
+/* lib/env/cpu.h: how much a worker has computed. */
+#ifndef LINERA_ENV_CPU_H
+#define LINERA_ENV_CPU_H
+
+#include "env/env.h"
+
+/* Microseconds of CPU that the worker's thread has used, up to a few milliseconds ago. Always 0 in
+ * a simulation, where computing takes no time. */
+uint64_t env_cpu_us(const struct env *env);
+
+#endif

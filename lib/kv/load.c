@@ -1,0 +1,434 @@
+#include "kv/load.h"
+
+#include "base/hmap.h"
+#include "base/sort.h"
+#include "kv/eval.h"
+#include "range/keys.h"
+
+enum {
+    /* Estimated costs, with the SQL around them. Only their proportions matter. */
+    READ_US = 10,
+    ROWS_PER_US = 2,
+    COMMIT_US = 40,
+    WRITE_US = 3, /* of a key */
+    BYTES_PER_US = 128,
+
+    SAMPLES_PER_WINDOW = 2000,
+    PERIOD_US_MIN = 2 * READ_US,
+    BURST = 256,   /* so many samples between two calls of load_advance() double the period */
+    THINNING = 16, /* one sample in so many outlives its window */
+    WATCHES = 64,
+    CLIENTS_MAX = 16, /* that one sum tells apart */
+};
+
+struct entry {
+    struct load_sample sample;
+    struct entry      *earlier; /* of the same watch */
+    bool               is_thinned;
+};
+
+/* A transaction that has a new sample: its further requests show what is used together. */
+struct watch {
+    struct entry   *last;
+    struct load_key low, high;
+};
+
+struct entries {
+    struct entry **at;
+    size_t         count, capacity;
+};
+
+struct load {
+    int64_t        countdown_us; /* of work until the next sample */
+    uint64_t       total_us;     /* since load_advance() */
+    uint64_t       watched[WATCHES];
+    struct env    *env;
+    uint64_t       node_id, period_us, window_us, advanced_us, draws;
+    struct entries fresh, sorted;
+    struct watch   watches[WATCHES];
+};
+
+void load_key_set(struct load_key *k, slice key)
+{
+    k->size = (uint8_t)MIN(key.size, sizeof k->data);
+    if (k->size > 0)
+        memcpy(k->data, key.data, k->size);
+}
+
+struct load *load_new(struct env *env, uint64_t node_id)
+{
+    struct load *l = heap_must_alloc(env_heap(env), 1, sizeof *l);
+
+    l->env = env;
+    l->node_id = node_id;
+    l->countdown_us = INT64_MAX;
+    return l;
+}
+
+static void entries_free(struct entries *e)
+{
+    for (size_t i = 0; i < e->count; i++)
+        heap_free(e->at[i]);
+    heap_free(e->at);
+}
+
+void load_free(struct load *l)
+{
+    if (l == NULL)
+        return;
+    entries_free(&l->fresh);
+    entries_free(&l->sorted);
+    heap_free(l);
+}
+
+static void entries_add(const struct load *l, struct entries *e, struct entry *entry)
+{
+    if (e->count == e->capacity)
+        e->at = heap_double(env_heap(l->env), e->at, &e->capacity, sizeof(struct entry *));
+    e->at[e->count++] = entry;
+}
+
+static uint64_t draw_below(struct load *l, uint64_t bound)
+{
+    return hash_u64(++l->draws) % bound;
+}
+
+/* ---- requests ---- */
+
+void load_set_client(struct env *env, uint64_t node_id)
+{
+    fiber_set_local(fiber_self(env), (void *)(uintptr_t)node_id);
+}
+
+static size_t watch_of(uint64_t txn_id)
+{
+    return (size_t)(txn_id * UINT64_C(0x9e3779b97f4a7c15) >> 32) % WATCHES;
+}
+
+static void end_watch(struct load *l, size_t at)
+{
+    struct watch *w = &l->watches[at];
+
+    for (; w->last != NULL; w->last = w->last->earlier) {
+        w->last->sample.low = w->low;
+        w->last->sample.high = w->high;
+    }
+    l->watched[at] = 0;
+}
+
+static bool is_row(slice key)
+{
+    return key.size > 0 && key.data[0] == KEY_SPACE_TABLE;
+}
+
+/* Keys of the system do not count: they are used together with everything. */
+static void widen(struct load *l, uint64_t txn_id, slice key)
+{
+    size_t        at = watch_of(txn_id);
+    struct watch *w = &l->watches[at];
+
+    if (LIKELY(l->watched[at] != txn_id) || w->last == NULL || !is_row(key))
+        return;
+    if (slice_cmp(key, load_key_slice(&w->low)) < 0)
+        load_key_set(&w->low, key);
+    else if (slice_cmp(key, load_key_slice(&w->high)) > 0)
+        load_key_set(&w->high, key);
+}
+
+static void watch(struct load *l, uint64_t txn_id, struct entry *e)
+{
+    size_t        at = watch_of(txn_id);
+    struct watch *w = &l->watches[at];
+
+    if (l->watched[at] != txn_id) {
+        end_watch(l, at);
+        l->watched[at] = txn_id;
+        w->low = w->high = e->sample.key;
+    }
+    e->earlier = w->last;
+    w->last = e;
+}
+
+/* Whether the request is to be a sample. */
+static bool charge(struct load *l, uint64_t cost_us)
+{
+    l->total_us += cost_us;
+    l->countdown_us -= (int64_t)cost_us;
+    return UNLIKELY(l->countdown_us <= 0);
+}
+
+/* The countdown varies, or it might always end at the same step of a transaction. */
+static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cost_us, size_t bytes)
+{
+    struct entry       *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
+    struct load_sample *s = &e->sample;
+    const struct fiber *self = fiber_self(l->env);
+    uint64_t            client = self != NULL ? (uintptr_t)fiber_local(self) : 0;
+
+    load_key_set(&s->key, key);
+    s->low = s->high = s->key;
+    s->client = client != 0 ? client : l->node_id;
+    s->weight_us = (1 + (uint64_t)-l->countdown_us / l->period_us) * l->period_us;
+    s->cost_us = cost_us;
+    s->bytes = bytes;
+    l->countdown_us += (int64_t)(s->weight_us + draw_below(l, l->period_us) - l->period_us / 2);
+    if (txn_id != 0 && is_row(key))
+        watch(l, txn_id, e);
+    entries_add(l, &l->fresh, e);
+    if (l->fresh.count % BURST == 0)
+        l->period_us *= 2;
+}
+
+void load_note_read(struct load *l, uint64_t txn_id, slice key)
+{
+    if (l == NULL)
+        return;
+    if (charge(l, READ_US))
+        take_sample(l, txn_id, key, READ_US, 0);
+    widen(l, txn_id, key);
+}
+
+void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
+{
+    size_t   rows = scan->row_count;
+    uint64_t cost_us = READ_US + rows / ROWS_PER_US;
+
+    if (l == NULL || rows == 0) {
+        load_note_read(l, txn_id, scan->start);
+        return;
+    }
+    if (charge(l, cost_us))
+        take_sample(l, txn_id, scan->rows[draw_below(l, rows)].key, cost_us, 0);
+    widen(l, txn_id, scan->rows[0].key);
+    widen(l, txn_id, scan->rows[rows - 1].key);
+}
+
+static slice written_key(const struct latch *keys, size_t i)
+{
+    return keys->point_count > 0 ? keys->points[i].key : keys->spans[i].start;
+}
+
+void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, size_t bytes)
+{
+    size_t   count = keys->point_count > 0 ? keys->point_count : keys->span_count;
+    uint64_t cost_us = COMMIT_US + count * WRITE_US + bytes / BYTES_PER_US;
+
+    if (l == NULL || count == 0)
+        return;
+    if (charge(l, cost_us))
+        take_sample(l, txn_id, written_key(keys, draw_below(l, count)), cost_us,
+                    MAX(bytes, (size_t)1));
+    widen(l, txn_id, written_key(keys, 0));
+    widen(l, txn_id, written_key(keys, count - 1));
+}
+
+void load_note_partner(struct load *l, uint64_t txn_id, slice key)
+{
+    if (l != NULL)
+        widen(l, txn_id, key);
+}
+
+/* ---- aging ---- */
+
+static int compare_to_key(const void *element, const void *key, void *ctx)
+{
+    const struct entry *const *e = element;
+
+    (void)ctx;
+    return slice_cmp(load_key_slice(&(*e)->sample.key), *(const slice *)key);
+}
+
+static int compare_entries(const void *a, const void *b, void *ctx)
+{
+    const struct entry *const *other = b;
+    slice                      key = load_key_slice(&(*other)->sample.key);
+
+    return compare_to_key(a, &key, ctx);
+}
+
+/* Move all of `more` into l->sorted. */
+static void take_in(struct load *l, struct entries *more)
+{
+    struct entries *all = &l->sorted;
+    size_t          old = all->count;
+
+    sort_stable(env_heap(l->env), more->at, more->count, sizeof(struct entry *), compare_entries,
+                NULL);
+    for (size_t i = 0; i < more->count; i++)
+        entries_add(l, all, NULL);
+    for (size_t to = all->count; more->count > 0;) {
+        bool is_old =
+            old > 0 && compare_entries(&all->at[old - 1], &more->at[more->count - 1], NULL) > 0;
+
+        all->at[--to] = is_old ? all->at[--old] : more->at[--more->count];
+    }
+}
+
+static bool survives(struct load *l, struct entry *e, uint64_t passed_us)
+{
+    e->sample.age_us += passed_us;
+    if (e->sample.age_us >= l->window_us && !e->is_thinned) {
+        if (draw_below(l, THINNING) != 0)
+            return false;
+        e->is_thinned = true;
+        e->sample.weight_us *= THINNING;
+    }
+    return e->sample.age_us < LOAD_WINDOWS * l->window_us;
+}
+
+uint64_t load_advance(struct load *l, uint64_t window_us)
+{
+    uint64_t now_us = env_mono_us(l->env), total_us = l->total_us;
+    uint64_t passed_us = MAX(now_us - l->advanced_us, (uint64_t)1);
+    size_t   kept = 0;
+
+    l->window_us = window_us;
+    for (size_t i = 0; i < l->sorted.count; i++) {
+        if (survives(l, l->sorted.at[i], passed_us))
+            l->sorted.at[kept++] = l->sorted.at[i];
+        else
+            heap_free(l->sorted.at[i]);
+    }
+    l->sorted.count = kept;
+    for (size_t i = 0; i < WATCHES; i++)
+        end_watch(l, i);
+    for (size_t i = 0; i < l->fresh.count; i++)
+        l->fresh.at[i]->sample.age_us = MIN(passed_us, window_us) / 2;
+    take_in(l, &l->fresh);
+    l->period_us =
+        MAX(total_us * (window_us / SAMPLES_PER_WINDOW) / passed_us, (uint64_t)PERIOD_US_MIN);
+    l->countdown_us = (int64_t)(1 + draw_below(l, l->period_us));
+    l->advanced_us = now_us;
+    l->total_us = 0;
+    return total_us;
+}
+
+/* ---- sums ---- */
+
+struct positions {
+    size_t at, end;
+};
+
+static size_t position_of(const struct load *l, slice key)
+{
+    return sort_lower_bound(l->sorted.at, l->sorted.count, sizeof(struct entry *), &key,
+                            compare_to_key, NULL);
+}
+
+static struct positions find_span(const struct load *l, slice start, slice end)
+{
+    size_t at = position_of(l, start);
+
+    return (struct positions){at, end.size > 0 ? MAX(position_of(l, end), at) : l->sorted.count};
+}
+
+struct client {
+    uint64_t node_id, recent_us, lasting_us, age_us;
+};
+
+/* A node that has most of the work is nearly always among the first that are met. */
+static void count_client(struct client *clients, const struct entry *e)
+{
+    const struct load_sample *s = &e->sample;
+
+    for (struct client *c = clients; c < clients + CLIENTS_MAX; c++) {
+        if (c->node_id != 0 && c->node_id != s->client)
+            continue;
+        c->node_id = s->client;
+        c->recent_us += e->is_thinned ? 0 : s->weight_us;
+        c->lasting_us += s->weight_us;
+        c->age_us = MAX(c->age_us, s->age_us);
+        return;
+    }
+}
+
+static uint64_t per_second(double amount, uint64_t us)
+{
+    return (uint64_t)(amount * 1e6 / (double)us + 0.5);
+}
+
+void load_sum(const struct load *l, slice start, slice end, struct load_sum *out)
+{
+    struct client        clients[CLIENTS_MAX] = {0};
+    const struct client *first = clients;
+    uint64_t             recent_us = 0, lasting_us = 0;
+    double               reads = 0, writes = 0, bytes = 0;
+
+    *out = (struct load_sum){0};
+    for (struct positions p = find_span(l, start, end); p.at < p.end; p.at++) {
+        const struct entry *e = l->sorted.at[p.at];
+        double              requests = (double)e->sample.weight_us / (double)e->sample.cost_us;
+
+        count_client(clients, e);
+        lasting_us += e->sample.weight_us;
+        if (e->is_thinned)
+            continue;
+        recent_us += e->sample.weight_us;
+        *(e->sample.bytes > 0 ? &writes : &reads) += requests;
+        bytes += requests * (double)e->sample.bytes;
+    }
+    if (lasting_us == 0)
+        return;
+    for (size_t i = 1; i < CLIENTS_MAX; i++) {
+        if (clients[i].lasting_us > first->lasting_us)
+            first = &clients[i];
+    }
+    out->cpu_us = per_second((double)recent_us, l->window_us);
+    out->reads = per_second(reads, l->window_us);
+    out->writes = per_second(writes, l->window_us);
+    out->bytes = per_second(bytes, l->window_us);
+    out->lasting_cpu_us = per_second((double)lasting_us, LOAD_WINDOWS * l->window_us);
+    out->client = first->node_id;
+    out->client_percent = (unsigned)(100 * first->lasting_us / lasting_us);
+    if (recent_us > 0)
+        out->client_percent =
+            MIN(out->client_percent, (unsigned)(100 * first->recent_us / recent_us));
+    out->client_us = first->age_us;
+}
+
+/* One sample at every `step_us` of the running total of weights. */
+size_t load_pick(const struct load *l, slice start, slice end, bool recent, struct load_sample *out,
+                 size_t max)
+{
+    struct positions span = find_span(l, start, end);
+    uint64_t         total_us = 0, step_us, ahead_us;
+    size_t           count = 0;
+
+    for (size_t i = span.at; i < span.end; i++)
+        total_us += l->sorted.at[i]->is_thinned != recent ? l->sorted.at[i]->sample.weight_us : 0;
+    step_us = total_us / max + 1;
+    ahead_us = step_us / 2;
+    for (size_t i = span.at; i < span.end && count < max; i++) {
+        const struct entry *e = l->sorted.at[i];
+
+        ahead_us += e->is_thinned != recent ? e->sample.weight_us : 0;
+        if (ahead_us < step_us)
+            continue;
+        out[count] = e->sample;
+        out[count++].weight_us = ahead_us - ahead_us % step_us;
+        ahead_us %= step_us;
+    }
+    return count;
+}
+
+void load_replace(struct load *l, slice start, slice end, const struct load_sample *samples,
+                  size_t count)
+{
+    struct positions span = find_span(l, start, end);
+    struct entries   more = {0};
+
+    for (size_t i = span.at; i < span.end; i++)
+        heap_free(l->sorted.at[i]);
+    while (span.end < l->sorted.count)
+        l->sorted.at[span.at++] = l->sorted.at[span.end++];
+    l->sorted.count = span.at;
+    for (size_t i = 0; i < count && l->window_us != 0; i++) {
+        struct entry *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
+
+        e->sample = samples[i];
+        e->is_thinned = e->sample.age_us >= l->window_us;
+        entries_add(l, &more, e);
+    }
+    take_in(l, &more);
+    entries_free(&more);
+}
