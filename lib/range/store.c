@@ -506,7 +506,7 @@ static void tell(struct replica *r, struct range_info *out)
     *out = (struct range_info){
         .desc = r->desc,
         .leaseholder = lease_holds(r),
-        .is_changing = r->is_changing,
+        .is_changing = r->change != CHANGE_NONE,
         .leader_node = replica_node_of(r, r->leader),
         .writes = r->writes,
         .reads_per_s = r->reads_per_s,

@@ -36,6 +36,15 @@ struct store_options {
 enum store_bug {
     STORE_BUG_NO_SYNC = 1 << 16,     /* acknowledges what is not synced */
     STORE_BUG_STALE_LEASE = 1 << 17, /* serves under a lease that is over */
+    /* Each leaves out one step of a merge. */
+    STORE_BUG_MERGE_NO_SEAL = 1 << 18,       /* the right range continues to serve */
+    STORE_BUG_MERGE_NO_WAIT = 1 << 19,       /* does not wait until all replicas have the seal */
+    STORE_BUG_MERGE_NO_CATCH_UP = 1 << 20,   /* absorbs a replica with unapplied entries */
+    STORE_BUG_MERGE_EARLY_UNSEAL = 1 << 21,  /* unseals while the merge may still commit */
+    STORE_BUG_MERGE_NO_UNSEAL = 1 << 22,     /* an abandoned merge is not cleaned up */
+    STORE_BUG_MERGE_EARLY_REMOVAL = 1 << 23, /* removes a replica that is yet to be absorbed */
+    STORE_BUG_MERGE_EARLY_LOG = 1 << 24,     /* removes the right log before a flush */
+    STORE_BUG_MERGE_SAME_TERM = 1 << 25,     /* one term serves a key twice, with a gap */
 };
 
 /* Open the store: replay the log for every replica, and join their groups. `is_first`, for the
@@ -84,6 +93,16 @@ size_t store_range_peers(struct store *s, uint64_t range_id, struct raft_peer *o
 status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_id)
     MUST_CHECK;
 
+/* Let range `left_id` take over the keys of its right neighbour `right_id`, which ends for good
+ * (docs/design/43-merges.md). Both must have their voters on the same nodes, no other replicas, and
+ * their leases on this store. The right range serves nothing for two rounds of replication; locks
+ * and prepared records stay valid. The merged range has a higher generation than both.
+ * WRONG_STATE: a lease is elsewhere, or the nodes differ. INVALID_PARAMETER_VALUE: the ranges are
+ * no neighbours. OBJECT_IN_USE: one of them is being changed. TIMED_OUT: a replica is down or
+ * behind. FEATURE_NOT_SUPPORTED: the upgrade is not finalized. After any error the right range
+ * serves again by itself, unless the merge has committed after all (OUTCOME_UNKNOWN). */
+status MAY_YIELD store_merge(struct store *s, uint64_t left_id, uint64_t right_id) MUST_CHECK;
+
 /* Add replicas on `add` nodes and remove those on `remove` nodes: adds learners, sends snapshots,
  * waits until they have caught up, then changes all voters in one joint step (Raft §6). */
 struct replica_change {
@@ -97,7 +116,7 @@ status MAY_YIELD store_change_replicas(struct store *s, uint64_t range_id,
 status MAY_YIELD store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
     MUST_CHECK;
 
-/* Called before a transfer, a split, or the removal of this store's replica, while the lease still
+/* Called before a transfer, a split, a merge (for the right range), or the removal of this store's replica, while the lease still
  * serves (`begins`); and again when that has succeeded or failed. */
 typedef void MAY_YIELD store_hand_over_fn(void *ctx, uint64_t range_id, bool begins);
 /* One listener; NULL removes it. Waits for the changes that the former one was told of. */
@@ -128,8 +147,8 @@ void store_register_metrics(struct store *s, struct metrics *m, const char *labe
 
 /* Counters since the opening, so that tests can check that something happened. */
 struct store_stats {
-    uint64_t elections, proposals, applied, snapshots_sent, snapshots_installed, splits,
-        conf_changes, leases;
+    uint64_t elections, proposals, applied, snapshots_sent, snapshots_installed, splits, merges,
+        unseals, conf_changes, leases;
 };
 void store_stats(const struct store *s, struct store_stats *out);
 

@@ -28,10 +28,10 @@ static status begin_change(struct store *s, uint64_t range_id, struct replica **
 
     if (r == NULL || !lease_holds(r))
         return not_here(s, range_id);
-    if (r->is_changing || range_desc_is_joint(r->desc))
+    if (r->change != CHANGE_NONE || range_desc_is_joint(r->desc))
         return status_new(ST_OBJECT_IN_USE, "range %llu is being changed already",
                           (unsigned long long)range_id);
-    r->is_changing = true;
+    r->change = CHANGE_REPLICAS;
     *out = r;
     return STATUS_OK;
 }
@@ -40,8 +40,10 @@ static void end_change(struct store *s, uint64_t range_id, uint64_t replica_id)
 {
     struct replica *r = store_replica(s, range_id);
 
-    if (r != NULL && r->id == replica_id)
-        r->is_changing = r->is_splitting = false;
+    if (r != NULL && r->id == replica_id) {
+        r->change = CHANGE_NONE;
+        r->is_splitting = false;
+    }
 }
 
 /* ---- changes that may give keys to another leaseholder ---- */

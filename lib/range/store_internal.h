@@ -46,7 +46,12 @@ enum { MESSAGE_BYTES = 256 << 10, INFLIGHT_BYTES = 2 << 20 };
  * an empty log is not mistaken for one of them, and gets a snapshot. */
 enum { LOG_START_INDEX = 1, LOG_START_TERM = 1 };
 
+/* The call to this store that is changing the range. There is one at a time, because each computes
+ * the next descriptor from the current one. */
+enum range_change { CHANGE_NONE, CHANGE_REPLICAS, CHANGE_SPLIT, CHANGE_MERGE, CHANGE_INGEST };
+
 struct replica {
+    enum range_change  change;
     struct store      *s;
     struct raft       *raft; /* NULL while the store opens */
     struct raft_driver driver;
@@ -210,6 +215,12 @@ static inline bool store_has_bug(const struct store *s, enum store_bug bug)
     (void)s, (void)bug;
     return false;
 #endif
+}
+
+/* Whether the replica takes no messages, proposals or ticks. */
+static inline bool replica_is_halted(const struct replica *r)
+{
+    return r->is_frozen;
 }
 
 /* ---- store.c */
