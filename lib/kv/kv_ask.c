@@ -1,147 +1,19 @@
-/* Asking the leaseholder of a key on another node, and finding it.
+/* Asking the leaseholder of a key on another node.
  *
  * A local replica knows the leader. Without one a cached route is used, which is a hint only: a
  * store that does not hold the lease refuses the request and names the leaseholder if it knows
  * it. */
 #include "base/assert.h"
-#include "base/sort.h"
 #include "range/keys.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_route.h"
 
 enum {
     MS = 1000,
     ATTEMPT_US = 400 * MS, /* a read takes less; after a loss there is a new leader by then */
     ATTEMPT_MAX_US = 5000 * MS,
     PAUSE_MAX_US = 10 * MS, /* short, so that requests resume soon after an election */
-    NODES_MAX = 64,
     HOPS_MAX = 4,
 };
-
-/* ---- routes ---- */
-
-static int compare_start(const void *route, const void *key, void *ctx)
-{
-    (void)ctx;
-    return slice_cmp((*(struct route *const *)route)->start, *(const slice *)key) <= 0 ? -1 : 1;
-}
-
-/* The number of routes that begin at or below `key`. */
-static size_t routes_upto(const struct kv *kv, slice key)
-{
-    return sort_lower_bound(kv->routes, kv->route_count, sizeof *kv->routes, &key, compare_start,
-                            NULL);
-}
-
-static bool route_has(const struct route *r, slice key)
-{
-    return slice_cmp(key, r->start) >= 0 && (r->end.size == 0 || slice_cmp(key, r->end) < 0);
-}
-
-static const struct route *route_at(const struct kv *kv, slice key)
-{
-    size_t n = routes_upto(kv, key);
-
-    return n > 0 && route_has(kv->routes[n - 1], key) ? kv->routes[n - 1] : NULL;
-}
-
-static void route_remove(struct kv *kv, size_t at)
-{
-    heap_free(kv->routes[at]);
-    kv->route_count--;
-    memmove(&kv->routes[at], &kv->routes[at + 1], (kv->route_count - at) * sizeof *kv->routes);
-}
-
-void route_forget(struct kv *kv, slice key)
-{
-    size_t n = routes_upto(kv, key);
-
-    if (n > 0 && route_has(kv->routes[n - 1], key))
-        route_remove(kv, n - 1);
-}
-
-void routes_free(struct kv *kv)
-{
-    while (kv->route_count > 0)
-        heap_free(kv->routes[--kv->route_count]);
-    heap_free(kv->routes);
-    kv->routes = NULL;
-}
-
-static struct route *route_new(struct kv *kv, uint64_t node, slice start, slice end)
-{
-    struct route *r = heap_must_alloc(env_heap(kv->env), 1, sizeof *r + start.size + end.size + 1);
-    char         *bytes = (char *)(r + 1);
-
-    if (start.size > 0)
-        memcpy(bytes, start.data, start.size);
-    if (end.size > 0)
-        memcpy(bytes + start.size, end.data, end.size);
-    *r = (struct route){node, slice_make(bytes, start.size),
-                        slice_make(bytes + start.size, end.size)};
-    return r;
-}
-
-/* Add a route and remove those that it overlaps. */
-static void route_add(struct kv *kv, uint64_t node, slice start, slice end)
-{
-    size_t at;
-
-    if (kv->route_count == ROUTES_MAX)
-        routes_free(kv);
-    if (kv->routes == NULL)
-        kv->routes = heap_must_alloc(env_heap(kv->env), ROUTES_MAX, sizeof(struct route *));
-    route_forget(kv, start);
-    at = routes_upto(kv, start);
-    while (at < kv->route_count && (end.size == 0 || slice_cmp(kv->routes[at]->start, end) < 0))
-        route_remove(kv, at);
-    memmove(&kv->routes[at + 1], &kv->routes[at], (kv->route_count - at) * sizeof *kv->routes);
-    kv->routes[at] = route_new(kv, node, start, end);
-    kv->route_count++;
-}
-
-/* Ask one node which node holds the lease of the key. */
-static uint64_t look_up_at(struct kv *kv, slice key, uint64_t node)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    Kv__Lookup                  q;
-    ProtobufCMessage           *answer = NULL;
-    const Kv__Place            *place;
-    status                      st;
-
-    kv__lookup__init(&q);
-    q.key = pb_bytes(key);
-    st = rpc_call(kv->options.rpc, node, RPC_RANGE_LOOKUP, &q.base,
-                  env_deadline(kv->env, ATTEMPT_US), a, &kv__place__descriptor, &answer);
-    if (!st_ok(st)) {
-        st_clear(st);
-        return 0;
-    }
-    place = (const Kv__Place *)answer;
-    if (place->has_range && place->range != NULL)
-        route_add(kv, node, pb_slice(place->range->start), pb_slice(place->range->end));
-    return place->node;
-}
-
-/* Ask one node after the other, and the nodes that they name, until one holds the lease. */
-static uint64_t look_up(struct kv *kv, slice key)
-{
-    uint64_t nodes[NODES_MAX];
-    size_t   count = kv_nodes(kv, nodes, NODES_MAX);
-
-    for (size_t i = 0; i < count; i++) {
-        uint64_t node = nodes[i], next = 0;
-
-        for (int hops = 0; hops < HOPS_MAX && node != 0 && node != kv->options.node_id; hops++) {
-            next = look_up_at(kv, key, node);
-            if (next == node)
-                return node;
-            node = next;
-        }
-    }
-    return 0;
-}
-
-/* ---- asking ---- */
 
 void ask_init(struct ask *q, slice key, struct arena *arena)
 {
@@ -186,7 +58,7 @@ static uint64_t whom_to_ask(struct kv *kv, slice key, struct attempts *t)
     if (place == RANGE_UNKNOWN) {
         const struct route *r = route_at(kv, key);
 
-        node = r != NULL ? r->node : look_up(kv, key);
+        node = r != NULL ? r->node : route_look_up(kv, key);
     }
     return node == kv->options.node_id ? 0 : node;
 }
@@ -218,7 +90,7 @@ status range_bounds(struct kv *kv, slice key, struct arena *a, struct kv_span *o
         }
         TRY_RETURN(attempt_next(kv, key, &tries, &node));
         if (node != 0)
-            tries.hint = look_up_at(kv, key, node);
+            tries.hint = route_ask(kv, key, node);
         if (node != 0 && (tries.hint == 0 || tries.hint == node) && route_at(kv, key) == NULL)
             TRY_RETURN(attempt_pause(kv, &tries, key));
     }

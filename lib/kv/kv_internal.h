@@ -2,7 +2,7 @@
  *
  * kv.c       the door: here if the lease is, else elsewhere, until somebody has answered
  * kv_local.c what this store answers, whoever asks
- * kv_ask.c   asking the leaseholder on another node, and finding it
+ * kv_ask.c   asking the leaseholder on another node; kv_route.c finds it
  * kv_serve.c answering other nodes
  * kv_commit.c, kv_resolve.c: commits of one range and of several, and what comes after those
  * kv_deadlock.c deadlocks over several stores
@@ -18,13 +18,7 @@
 #include "range/pb.h"
 #include "kv/write_set.h"
 
-/* The leaseholder of a range without a replica here, as it was last known. */
-struct route {
-    uint64_t node;
-    slice    start, end; /* behind it, in the same allocation */
-};
-
-enum { ROUTES_MAX = 4096, KV_NODES_MAX = 1024 };
+enum { KV_NODES_MAX = 1024 };
 
 /* A transaction of another node that holds locks here, or has. */
 struct visitor {
@@ -75,9 +69,9 @@ struct kv {
     kv_hint_fn          *on_hint;
     void                *on_hint_ctx;
 
-    struct route **routes; /* in order of key, none over another */
-    size_t         route_count;
-    uint64_t       next_poll_us; /* clocks.c */
+    struct route_map  *route_cache;  /* kv_route.h; NULL: empty */
+    struct meta_index *meta_index;   /* NULL: this node is alone */
+    uint64_t           next_poll_us; /* clocks.c */
 
     struct list     travellers; /* struct kv_txn.link: this node's, with contacts */
     struct umap     visitors;   /* by transaction */
