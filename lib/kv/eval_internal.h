@@ -93,6 +93,7 @@ struct evaluator {
     hlc_ts                   certain_from;
     struct list              prepared, decisions, deciding;
     struct list              restoring;
+    struct fence            *fences; /* fence.h */
     struct env_cond          restore, restored, resolved;
     struct fiber            *restorer;
     bool                     closing;
