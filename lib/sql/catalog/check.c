@@ -1,5 +1,6 @@
 /* What code that uses a stored descriptor takes for granted, checked when the descriptor is read
  * back: numbers point at what is there, and enumerations have values of this version. */
+#include "range/shard.h"
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
 #include "sql/catalog/policy.h"
@@ -74,6 +75,9 @@ static status check_index(const struct table_desc *t, const struct index_desc *i
     if ((unsigned)ix->method >= METHOD_COUNT || (ix->unique && index_is_inverted(ix)) ||
         (ix->enforces != 0 && (ix->unique || holds_rows)))
         return damaged(t, "an index of an unknown kind");
+    if (ix->shard_count == 1 || ix->shard_count > SHARDS_MAX ||
+        (ix->shard_count > 0 && index_is_inverted(ix)))
+        return damaged(t, "an index with an invalid number of shards");
     if (ix->name == NULL && !(holds_rows && t->has_row_id))
         return damaged(t, "an index without a name");
     for (size_t i = 0; i < ix->part_count; i++) {

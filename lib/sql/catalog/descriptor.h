@@ -179,6 +179,7 @@ struct index_desc {
     /* An exclusion constraint, or a deferrable key, whose conflicts writers search for in this
      * index (exec/exclusion.c); 0: none. The index is then neither `unique` nor `primary`. */
     enum constraint_kind         enforces;
+    uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
     const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;
     const struct unknown_fields *unknown;

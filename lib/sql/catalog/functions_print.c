@@ -355,6 +355,9 @@ static void put_key(struct buf *out, const struct table_desc *t, const struct co
     buf_append_cstr(out, ")");
     if (x != NULL)
         put_includes(out, t, x);
+    /* PostgreSQL leaves storage parameters out, but a key that is made from this text needs them. */
+    if (x != NULL && x->shard_count > 0)
+        put_options(out, " WITH (", x->options_text);
 }
 
 static status put_constraint(struct fn_call *call, struct buf *out, const struct table_desc *t,

@@ -106,7 +106,9 @@ static status row_options(struct rows *r, const struct table_desc *t)
 {
     const char *text = "";
 
-    if (t->option_count == 0)
+    if (t->has_row_id && t->indexes[0].options_text != NULL) /* the shards of its row ids */
+        text = t->indexes[0].options_text;
+    else if (t->option_count == 0)
         return STATUS_OK;
     for (size_t i = 0; i < t->option_count; i++)
         text = arena_printf(r->a, "%s%s%s", text, i > 0 ? "," : "", t->options[i]);

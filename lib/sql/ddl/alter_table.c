@@ -3,6 +3,7 @@
 #include "sql/ddl/alter.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/policy.h"
 
@@ -99,6 +100,17 @@ static status alter_constraint(const struct ddl *d, const struct table_desc *bef
 
 /* ---- commands ---- */
 
+static status alter_options(const struct ddl *d, const struct table_desc *t,
+                            const PgQuery__AlterTableCmd *cmd)
+{
+    const PgQuery__List *list = cmd->def->list;
+
+    TRY_RETURN(cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions
+                   ? options_check(d, list->items, list->n_items, OPTIONS_OF_TABLE)
+                   : options_check_reset(list->items, list->n_items));
+    return shards_alter_table(d, t, cmd);
+}
+
 static status run_table_command(const struct ddl *d, const struct table_desc *t,
                                 const PgQuery__AlterTableCmd *cmd)
 {
@@ -114,13 +126,8 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
         return relation_set_owner(d, t, cmd->newowner);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
-        return t->kind == RELATION_VIEW ? view_alter_options(d, t, cmd)
-                                        : options_check(d, cmd->def->list->items,
-                                                        cmd->def->list->n_items, OPTIONS_OF_TABLE);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ResetRelOptions:
-        return t->kind == RELATION_VIEW
-                   ? view_alter_options(d, t, cmd)
-                   : options_check_reset(cmd->def->list->items, cmd->def->list->n_items);
+        return t->kind == RELATION_VIEW ? view_alter_options(d, t, cmd) : alter_options(d, t, cmd);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRowSecurity:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ForceRowSecurity:
@@ -187,6 +194,8 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
     const char              *schema;
     size_t                   position;
     struct table_desc       *changed;
+    struct alteration        al = {0};
+    struct ddl               at_work = *d;
 
     *done = false;
     TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
@@ -197,7 +206,12 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
     changed = table_desc_copy(d->a, t, 0);
     for (size_t i = 0; i < s->n_cmds; i++)
         TRY_RETURN(run_index_command(d, &changed->indexes[position], s->cmds[i]->alter_table_cmd));
-    return catalog_put_table(d->v, changed);
+    al.table = t->oid;
+    al.before = t;
+    at_work.alteration = &al;
+    alter_add_step(&at_work, &(struct alter_step){.command = s->cmds[0]->alter_table_cmd});
+    TRY_RETURN(shards_alter_index(&at_work, changed, position));
+    return alter_finish(&at_work);
 }
 
 static unsigned wanted(const PgQuery__AlterTableStmt *s)

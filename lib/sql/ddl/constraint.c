@@ -3,6 +3,7 @@
 
 #include "sql/catalog/index_class.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/shards.h"
 #include "sql/exec/key_match.h"
 
 /* ---- keys ---- */
@@ -108,6 +109,7 @@ static status replace_row_id(const struct ddl *d, struct table_desc *t, struct i
         *draft_add_index(d, t) = *x;
         return STATUS_OK;
     }
+    shards_inherit(d, &t->indexes[0], x);
     t->indexes[0] = *x;
     t->has_row_id = false;
     return d->alteration != NULL ? alter_new_storage(d, t) : STATUS_OK;
@@ -274,6 +276,7 @@ static status add_key(const struct ddl *d, struct table_desc *t, const PgQuery__
     TRY_RETURN(set_key_kind(d, k, x));
     TRY_RETURN(options_set(d, k->options, k->n_options, (enum option_owner)METHOD_BTREE,
                            &x->options_text));
+    TRY_RETURN(shards_settle(d, x));
     TRY_RETURN(key_parts(d, t, k, column, x));
     TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(refuse_second_primary(d, t, k));
@@ -324,6 +327,7 @@ static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQ
                                k->access_method);
     TRY_RETURN(key_parts(d, t, k, NULL, x)); /* only INCLUDE is left */
     x->enforces = CONSTRAINT_EXCLUSION;
+    TRY_RETURN(shards_settle(d, x));
     for (size_t i = 0; i < k->n_exclusions; i++) {
         const char *schema, *name;
 

@@ -1,5 +1,6 @@
 /* CREATE TABLE, with LIKE. */
 #include "sql/ddl/internal.h"
+#include "sql/ddl/shards.h"
 
 #include "range/keys.h"
 #include "sql/ddl/index.h"
@@ -324,6 +325,7 @@ status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
+    TRY_RETURN(shards_of_new_table(d, t, s->options, s->n_options));
     TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));

@@ -2,6 +2,7 @@
 #include "sql/ddl/index.h"
 
 #include "sql/ddl/online.h"
+#include "sql/ddl/shards.h"
 #include "sql/exec/table_exclusion.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
@@ -190,6 +191,7 @@ status index_describe(const struct ddl *d, const struct table_desc *t, const PgQ
     TRY_RETURN(index_choose_method(d, s, x));
     TRY_RETURN(
         options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
+    TRY_RETURN(shards_settle(d, x));
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
     if (x->nulls_not_distinct)

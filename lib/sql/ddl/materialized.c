@@ -1,6 +1,7 @@
 /* CREATE and REFRESH MATERIALIZED VIEW. Both run the stored query as the view's owner, into storage
  * that is private to the transaction. That storage then replaces the old one or, with CONCURRENTLY,
  * is compared with it, so that readers continue and only rows that differ are written. */
+#include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 
 #include "cluster/version.h"
@@ -280,6 +281,7 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     TRY_RETURN(view_store_query(d, q, t));
     t->is_unpopulated = s->into->skip_data;
     index_add_row_id(d, t);
+    TRY_RETURN(shards_of_new_table(d, t, s->into->options, s->into->n_options));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     if (t->is_unpopulated)

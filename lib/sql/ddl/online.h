@@ -3,10 +3,10 @@
  * The statement makes its change as always, but puts it in an unfinished state and leaves the rows
  * to a job (online_begin.c). The job goes through these stages (online_job.c, online_rows.c):
  *
- *     index:       | FILL -> OPEN | MEND [-> COUNT [-> REPAIR]] -> PUBLISH
- *     constraint:  | VALIDATE -> PUBLISH
- *     type:        | FILL -> CATCH_UP <-> SWAP
- *     reverting:   undo | remove the garbage
+ *     index:        | FILL -> OPEN | MEND [-> COUNT [-> REPAIR]] -> PUBLISH
+ *     constraint:   | VALIDATE -> PUBLISH
+ *     type, shards: | FILL -> CATCH_UP <-> SWAP
+ *     reverting:    undo | remove the garbage
  *
  * At each "|" it waits for the writers that may use the version before. So writers use at most two
  * versions of a table, and these are adjacent. */
@@ -51,7 +51,7 @@ struct online {
     online_change           *change;
     const struct table_desc *table;
     size_t                   index; /* position of the job's index; 0: it has none */
-    const struct table_desc *copy;  /* NULL: no type changes */
+    const struct table_desc *copy;  /* NULL: the rows stay where they are */
 };
 
 /* online_job.c */

@@ -4,6 +4,7 @@
 #include "rpc/message.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/online.h"
+#include "sql/ddl/shards.h"
 
 /* A smaller table is changed within the transaction: that takes less than a job's commits. */
 enum { ONLINE_FROM_SIZE = 1 << 20 };
@@ -31,7 +32,7 @@ static bool command_suits(const PgQuery__AlterTableCmd *cmd)
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType:
         return true;
     default:
-        return false;
+        return shards_is_command(cmd);
     }
 }
 
@@ -47,15 +48,25 @@ static const PgQuery__RangeVar *candidate(const PgQuery__Node *n)
     return NULL;
 }
 
+static status find_table(const struct ddl *d, const PgQuery__Node *n, const struct table_desc **out)
+{
+    const char *schema;
+    size_t      position;
+
+    TRY_RETURN(ddl_schema_name(d, candidate(n), &schema));
+    if (n->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT &&
+        n->alter_table_stmt->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_INDEX)
+        return catalog_index_by_name(d->v, schema, candidate(n)->relname, out, &position);
+    return catalog_hold_by_name(d->v, schema, candidate(n)->relname, HOLD_READ, out);
+}
+
 static status check_worth(const struct ddl *d, const PgQuery__Node *n)
 {
     const struct table_desc *t;
-    const char              *schema;
     uint64_t                 size;
     slice                    prefix;
 
-    TRY_RETURN(ddl_schema_name(d, candidate(n), &schema));
-    TRY_RETURN(catalog_hold_by_name(d->v, schema, candidate(n)->relname, HOLD_READ, &t));
+    TRY_RETURN(find_table(d, n, &t));
     if (t == NULL || t->kind != RELATION_TABLE || t->virtual_table != NULL ||
         !catalog_allows_jobs(d->v))
         return STATUS_NO_DATA;
@@ -242,33 +253,39 @@ static status check_keys_carry_over(const struct ddl *d, int16_t column, bool ke
     return computed[column - 1] || (is_key && !keeps_values) ? STATUS_NO_DATA : STATUS_OK;
 }
 
-static status begin_copy(const struct ddl *d, struct table_desc *copy, const struct column_desc *c,
-                         bool has_using)
+static status begin_copy(const struct ddl *d, struct table_desc *copy, online_change change)
 {
     struct table_desc     *t = table_desc_copy(d->a, d->alteration->before, 0);
-    struct expr           *e = d->alteration->computed[c->number - 1];
-    online_change          change = empty_change();
-    SCOPED(buf) struct buf text = {0}, stored = {0};
+    SCOPED(buf) struct buf stored = {0};
+
+    for (size_t i = 0; i < copy->constraint_count; i++)
+        TRY_RETURN(check_immutable(d, copy, &copy->constraints[i]));
+    for (size_t i = 0; i < copy->column_count; i++)
+        copy->columns[i].missing_text = NULL; /* every row is written with all its columns */
+    object_encode(OBJECT_TABLE, copy->oid, copy->version, copy, &stored);
+    change.copy = pb_bytes(buf_slice(&stored));
+    change.stage = STAGE_FILL;
+    t->is_being_copied = true;
+    return begin(d, t, &change);
+}
+
+static status begin_retyping(const struct ddl *d, struct table_desc *copy,
+                             const struct column_desc *c, bool has_using)
+{
+    const struct table_desc *t = d->alteration->before;
+    struct expr             *e = d->alteration->computed[c->number - 1];
+    online_change            change = empty_change();
+    SCOPED(buf) struct buf   text = {0};
 
     if (expr_volatility(e) != VOLATILITY_IMMUTABLE)
         return STATUS_NO_DATA;
     TRY_RETURN(check_keys_carry_over(d, c->number,
                                      !has_using && is_integer(c->type) &&
                                          is_integer(t->columns[c->number - 1].type)));
-    for (size_t i = 0; i < copy->constraint_count; i++)
-        TRY_RETURN(check_immutable(d, copy, &copy->constraints[i]));
-    for (size_t i = 0; i < copy->column_count; i++)
-        copy->columns[i].missing_text = NULL; /* every row is written with all its columns */
-    buf_init(&text, NULL);
-    buf_init(&stored, NULL);
     TRY_RETURN(deparse_expr(d->c, d->a, e, t, DEPARSE_STORED, &text));
-    object_encode(OBJECT_TABLE, copy->oid, copy->version, copy, &stored);
     change.column = c->number;
     change.conversion = arena_strdup(d->a, buf_cstr(&text));
-    change.copy = pb_bytes(buf_slice(&stored));
-    change.stage = STAGE_FILL;
-    t->is_being_copied = true;
-    return begin(d, t, &change);
+    return begin_copy(d, copy, change);
 }
 
 status online_begin_alteration(const struct ddl *d, const struct table_desc *now)
@@ -280,8 +297,11 @@ status online_begin_alteration(const struct ddl *d, const struct table_desc *now
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType)
         return t->storage_id == al->before->storage_id
                    ? STATUS_NO_DATA
-                   : begin_copy(d, t, draft_column(t, cmd->name),
-                                cmd->def->column_def->raw_default != NULL);
+                   : begin_retyping(d, t, draft_column(t, cmd->name),
+                                    cmd->def->column_def->raw_default != NULL);
+    if (shards_is_command(cmd))
+        return t->storage_id == al->before->storage_id ? STATUS_NO_DATA
+                                                       : begin_copy(d, t, empty_change());
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetNotNull)
         return al->null_check ? begin_not_null(d, t, draft_column(t, cmd->name)) : STATUS_NO_DATA;
     if (al->new_index_count == 1)

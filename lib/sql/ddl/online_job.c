@@ -200,7 +200,7 @@ static status work_as_owner(struct online *o)
     return st;
 }
 
-/* Rows of two types cannot be in use at once, so this step takes the table for itself. */
+/* Rows of two forms cannot be in use at once, so this step takes the table for itself. */
 static status swap(struct online *o)
 {
     struct txn *txn = o->d.c->txn;
@@ -223,7 +223,9 @@ static status swap(struct online *o)
     TRY_RETURN(st);
     txn_step(txn);
     TRY_RETURN(work_as_owner(o));
-    TRY_RETURN(alter_type_publish(&o->d, o->copy, (int16_t)o->change->column));
+    TRY_RETURN(o->change->column != 0
+                   ? alter_type_publish(&o->d, o->copy, (int16_t)o->change->column)
+                   : catalog_put_table(o->d.v, o->copy));
     job_end(o->job);
     return wipe(o, online_prefix(o->d.a, o->table->storage_id, 0));
 }

@@ -214,13 +214,16 @@ static status validate(struct work *w)
 
 static status open_copy(struct work *w)
 {
-    const struct online      *o = w->o;
-    const struct column_desc *c = &o->copy->columns[o->change->column - 1];
-    struct expr             **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
+    const struct online *o = w->o;
+    struct expr        **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
 
     TRY_RETURN(storage_is_new(&o->d, o->copy));
-    TRY_RETURN(bind_expression_text(o->d.c, o->d.a, o->change->conversion, o->table, c->type,
-                                    c->typmod, &computed[c->number - 1]));
+    if (o->change->column != 0) {
+        const struct column_desc *c = &o->copy->columns[o->change->column - 1];
+
+        TRY_RETURN(bind_expression_text(o->d.c, o->d.a, o->change->conversion, o->table, c->type,
+                                        c->typmod, &computed[c->number - 1]));
+    }
     return rewrite_open_copy(&o->d, o->table, o->copy, computed, &w->copy);
 }
 

@@ -1,9 +1,11 @@
 /* WITH (...) of tables and indexes: PostgreSQL's storage parameters, which must be right, but set
- * nothing: there are no pages and no vacuum to tune. */
+ * nothing: there are no pages and no vacuum to tune. Only our own "shards" has an effect. */
 #include "sql/ddl/internal.h"
 
 #include <float.h>
 #include <stdlib.h>
+
+#include "range/shard.h"
 
 enum option_kind { OPTION_BOOL, OPTION_INT, OPTION_REAL, OPTION_BOOL_OR_AUTO };
 
@@ -19,6 +21,7 @@ struct option_def {
 static const struct option_def known[] = {
     {"fillfactor", OPTION_INT, 10, 100,
      TABLES | BIT(METHOD_BTREE) | BIT(METHOD_HASH) | BIT(METHOD_GIST) | BIT(METHOD_SPGIST)},
+    {"shards", OPTION_INT, 1, SHARDS_MAX, TABLES | BIT(METHOD_BTREE)},
     {"deduplicate_items", OPTION_BOOL, 0, 0, BIT(METHOD_BTREE)},
     {"buffering", OPTION_BOOL_OR_AUTO, 0, 0, BIT(METHOD_GIST)},
     {"fastupdate", OPTION_BOOL, 0, 0, BIT(METHOD_GIN)},
@@ -135,10 +138,11 @@ static status check_one(const struct ddl *d, const PgQuery__DefElem *e, enum opt
         return STATUS_OK;
     }
     o = find(e->defname, owner);
-    if (o == NULL)
+    if (o == NULL || (given(e->defnamespace) && ddl_equal(o->name, "shards")))
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->defname);
     TRY_RETURN(check_value(o, text == NULL ? "" : text));
-    ddl_notice(d, status_new(ST_SUCCESS, "storage parameter \"%s\" has no effect", e->defname));
+    if (!ddl_equal(o->name, "shards"))
+        ddl_notice(d, status_new(ST_SUCCESS, "storage parameter \"%s\" has no effect", e->defname));
     return STATUS_OK;
 }
 

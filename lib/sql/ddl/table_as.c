@@ -1,5 +1,6 @@
 /* CREATE TABLE ... AS and SELECT ... INTO: a table made and filled from a query. */
 #include "sql/ddl/internal.h"
+#include "sql/ddl/shards.h"
 
 #include "sql/catalog/facts.h"
 #include "sql/exec/eval.h"
@@ -138,6 +139,7 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
         facts_note_relation(d->c, p->bound->table_oids[i], false);
     TRY_RETURN(table_columns_of_query(d, into, p->bound->query, t));
     index_add_row_id(d, t);
+    TRY_RETURN(shards_of_new_table(d, t, into->options, into->n_options));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     if (into->skip_data)

@@ -3,7 +3,9 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "range/shard.h"
 #include "sql/exec/guard.h"
+#include "sql/exec/table_shards.h"
 #include "sql/exec/spill.h"
 #include "sql/exec/term_search.h"
 #include "sql/types/array.h"
@@ -34,7 +36,10 @@ struct scan_op {
     struct op                **finders;   /* of the node's children */
     struct span               *spans;
     size_t                     span_count, span_capacity, span_at;
+    unsigned                   shard_count; /* to read each span from; 0: spans are whole keys */
+    unsigned                   shard;       /* that is being read */
     struct txn_cursor         *cursor;
+    struct shard_merge        *merge;      /* in place of the cursor */
     struct term_search        *search;     /* of an inverted index; NULL: the spans are read */
     const struct index_layout *index;      /* that the spans are of */
     size_t                     batch_rows; /* grows: a LIMIT above may want few */
@@ -84,6 +89,7 @@ static void scan_close(struct op *op)
     struct scan_op *o = (struct scan_op *)op;
 
     txn_cursor_close(o->cursor);
+    shard_merge_close(o->merge);
     term_search_close(o->search);
     for (size_t i = 0; o->finders != NULL && i < op->node->child_count; i++)
         op_close(o->finders[i]);
@@ -189,6 +195,18 @@ static status add_range_span(struct scan_op *o, size_t bound)
     return STATUS_OK;
 }
 
+/* o->key has all parts of a sharded index, so one shard has the entries. */
+static void add_span_of_shard(struct scan_op *o)
+{
+    shard_insert(&o->key, 0, o->index->desc->shard_count);
+    if (o->by_points)
+        add_span(o, buf_slice(&o->key), SLICE_EMPTY);
+    else
+        add_prefix_span(o);
+    o->key.size -= SHARD_SIZE;
+    memmove(o->key.data, o->key.data + SHARD_SIZE, o->key.size);
+}
+
 static status add_spans(struct scan_op *o, size_t bound);
 
 /* = ANY (array): each element is a value of the part. */
@@ -226,7 +244,9 @@ static status add_spans(struct scan_op *o, size_t bound)
     struct eval_row          row = {0};
 
     if (bound == s->bound_count) {
-        if (s->unique_point)
+        if (UNLIKELY(s->index->desc->shard_count > 0) && scan_names_shards(s))
+            add_span_of_shard(o);
+        else if (s->unique_point)
             add_span(o, buf_slice(&o->key), SLICE_EMPTY);
         else if (o->key.size > 0)
             add_prefix_span(o);
@@ -286,6 +306,9 @@ static status scan_rewind(struct op *op)
 
     txn_cursor_close(o->cursor);
     o->cursor = NULL;
+    shard_merge_close(o->merge);
+    o->merge = NULL;
+    o->shard = 0;
     term_search_close(o->search);
     o->search = NULL;
     o->spans = NULL;
@@ -397,6 +420,8 @@ static status find_spans(struct scan_op *o)
     o->index = o->op.node->scan.index;
     if (index_is_inverted(o->index->desc))
         return open_search(o);
+    if (UNLIKELY(o->index->desc->shard_count > 0))
+        o->shard_count = scan_shards_per_span(&o->op.node->scan);
     buf_reset(&o->key);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
     for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
@@ -495,16 +520,48 @@ static status next_point(struct scan_op *o, size_t *count)
     return STATUS_OK;
 }
 
-static status open_cursor(struct scan_op *o)
+static struct table_scan next_table_scan(struct scan_op *o)
 {
     const struct span *span = next_span(o);
-    struct table_scan  s = {.index = o->index,
-                            .start = span->start,
-                            .end = span->end,
-                            .reverse = o->op.node->scan.reverse,
-                            .limit_hint = o->limit_hint};
 
-    return table_scan_open(o->table, &s, &o->cursor);
+    return (struct table_scan){.index = o->index,
+                               .start = span->start,
+                               .end = span->end,
+                               .reverse = o->op.node->scan.reverse,
+                               .limit_hint = o->limit_hint};
+}
+
+/* All spans of one shard come before the next shard, so rows are locked in the order of keys. */
+static status open_cursor(struct scan_op *o)
+{
+    struct table_scan s = next_table_scan(o);
+    unsigned          shard = o->shard;
+
+    if (o->shard_count == 0)
+        return table_scan_open(o->table, &s, &o->cursor);
+    if (o->span_at == o->span_count && ++o->shard < o->shard_count)
+        o->span_at = 0;
+    return shard_scan_open(o->table, &s, shard, &o->cursor);
+}
+
+static status next_merged(struct scan_op *o, size_t *count)
+{
+    ASSERT(o->span_count <= 1); /* a list of values gives no order */
+    if (o->span_at < o->span_count) {
+        struct table_scan s = next_table_scan(o);
+
+        TRY_RETURN(shard_merge_open(o->table, &s, &o->merge));
+    }
+    while (o->merge != NULL && *count < o->batch_rows) {
+        slice  key, value;
+        status st = shard_merge_next(o->merge, &key, &value);
+
+        if (!st_ok(st))
+            return st == STATUS_NO_DATA ? STATUS_OK : st;
+        TRY_RETURN(read_entry(o, key, value, false));
+        put_row(o, (*count)++);
+    }
+    return STATUS_OK;
 }
 
 /* Wide rows are not copied: the batch ends where the cursor would give up their memory. */
@@ -561,6 +618,8 @@ static status read_rows(struct scan_op *o, size_t *count)
 {
     if (o->search != NULL)
         return next_searched(o, count);
+    if (o->op.node->scan.merges_shards)
+        return next_merged(o, count);
     return o->by_points ? next_point(o, count) : next_scanned(o, count);
 }
 

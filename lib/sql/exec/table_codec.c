@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "range/keys.h"
+#include "range/shard.h"
 #include "sql/exec/table_internal.h"
 
 enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
@@ -36,9 +37,13 @@ void table_encode_part(const struct layout_part *p, bool primary, datum value, b
 void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
                         size_t count, struct buf *out, bool *inexact)
 {
+    size_t from = out->size;
+
     ASSERT(count <= ix->part_count);
     for (size_t i = 0; i < count; i++)
         table_encode_part(&ix->parts[i], ix->desc->primary, values[i], nulls[i], out, inexact);
+    if (UNLIKELY(ix->desc->shard_count > 0) && count == ix->part_count)
+        shard_insert(out, from, ix->desc->shard_count);
 }
 
 bool table_key_successor(struct buf *key)
@@ -96,12 +101,15 @@ void row_encode_key(const struct table_layout *l, const struct table_row *row, s
                     bool *inexact)
 {
     const struct index_layout *primary = &l->indexes[0];
+    size_t                     from = out->size;
 
     for (size_t i = 0; i < primary->part_count; i++) {
         size_t column = (size_t)primary->parts[i].column - 1;
 
         table_encode_part(&primary->parts[i], true, row->values[column], false, out, inexact);
     }
+    if (UNLIKELY(primary->desc->shard_count > 0))
+        shard_insert(out, from, primary->desc->shard_count);
 }
 
 void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out)
@@ -274,6 +282,10 @@ static status decode_part_value(const struct layout_part *p, struct arena *a, sl
 static status decode_parts(const struct table_layout *l, const struct index_layout *ix,
                            struct arena *a, slice *key, struct table_row *row, bool *has_null)
 {
+    unsigned shard;
+
+    if (UNLIKELY(ix->desc->shard_count > 0) && !shard_take(key, &shard))
+        return corrupt(l, "index key");
     for (size_t i = 0; i < ix->part_count; i++) {
         const struct layout_part *p = &ix->parts[i];
         bool                      null = false;

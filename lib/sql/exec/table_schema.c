@@ -7,6 +7,7 @@
 #include "sql/exec/entry_batch.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
+#include "sql/exec/table_shards.h"
 
 enum { ROWS_PER_TURN = 64, PIECE_SIZE_MAX = 64 << 20 };
 
@@ -98,9 +99,14 @@ static status convert(const struct table_copy *copy, const struct table_row *row
 
     table_row_init(to->layout, a, out);
     TRY_RETURN(copy->convert(copy->arg, row, a, out));
-    out->key = row->key;
-    if (to->layout->desc->has_row_id)
+    if (to->layout->desc->has_row_id) {
+        if (row->key.size < sizeof(uint64_t))
+            return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged key",
+                              to->layout->desc->name);
+        out->key =
+            row_id_key(to->layout, a, get_u64be(row->key.data + row->key.size - sizeof(uint64_t)));
         return STATUS_OK;
+    }
     buf_reset(&to->key);
     row_encode_key(to->layout, out, &to->key, NULL);
     out->key = arena_copy(a, buf_slice(&to->key));

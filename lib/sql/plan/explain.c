@@ -135,9 +135,18 @@ const char *explain_scan_name(const struct plan_node *n)
         return "Key Union Scan";
     if (index_is_inverted(n->scan.index->desc))
         return "Inverted Index Scan";
-    if (primary && n->scan.bound_count == 0 && !n->scan.reverse)
+    if (primary && n->scan.bound_count == 0 && !n->scan.reverse && !n->scan.merges_shards)
         return explain_sample(n) != NULL ? "Sample Scan" : "Seq Scan";
     return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";
+}
+
+const char *explain_shards(const struct plan_node *n)
+{
+    if (n->scan.index->desc->shard_count == 0)
+        return NULL;
+    if (n->child_count > 0 || scan_names_shards(&n->scan))
+        return "one for each key";
+    return n->scan.merges_shards ? "all, merged" : "all";
 }
 
 static void put_scan(struct explain *x, const struct plan_node *n)
@@ -399,12 +408,22 @@ static void put_window_storage(struct explain *x, const struct plan_node *n, int
                kilobytes(s->disk_bytes));
 }
 
+static void put_shards(struct explain *x, const struct plan_node *n, int indent)
+{
+    if (explain_shards(n) == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Shards: %u  Read: %s\n", n->scan.index->desc->shard_count,
+               explain_shards(n));
+}
+
 static void put_details(struct explain *x, const struct plan_node *n, int indent)
 {
     switch (n->kind) {
     case PLAN_SCAN:
         put_sampling(x, n, indent);
         put_property(x, n, indent, "Index Cond", n->scan.condition);
+        put_shards(x, n, indent);
         break;
     case PLAN_HASH_JOIN:
     case PLAN_MERGE_JOIN:

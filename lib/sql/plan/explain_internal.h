@@ -21,6 +21,8 @@ void explain_key(struct explain *x, const struct plan_node *n, const struct plan
 const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n);
 /* "Seq Scan", "Index Scan", "Index Only Scan". */
 const char            *explain_scan_name(const struct plan_node *n);
+/* Which shards a scan reads; NULL: its index has none. */
+const char            *explain_shards(const struct plan_node *n);
 
 /* "quicksort", "top-N heapsort", "external merge". */
 const char *explain_sort_method(const struct op_stats *s);

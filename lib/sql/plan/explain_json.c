@@ -233,6 +233,10 @@ static void put_scan(struct json *j, const struct plan_node *n)
             put_string(j, "Index Name", n->scan.index->desc->name);
     }
     put_alias(j, "Relation Name", n->scan.layout->desc->name, n->scan.alias);
+    if (explain_shards(n) != NULL) {
+        put_number(j, "Shards", n->scan.index->desc->shard_count, 0);
+        put_string(j, "Shards Read", explain_shards(n));
+    }
 }
 
 static const char *join_type(const struct plan_node *n)

@@ -78,15 +78,31 @@ struct plan_scan {
     struct part_bound *bounds;
     struct expr       *condition; /* what the bounds say, for EXPLAIN */
     bool               reverse;
-    bool               covering;     /* the index alone gives all columns */
-    bool               unique_point; /* each key gives at most one row */
-    bool               keys_only;    /* only the rows' keys are wanted: nothing is read */
-    size_t             column_count; /* raw columns: attnums; ROW_KEY_COLUMN for the key */
+    bool               merges_shards; /* gives the order of a sharded index */
+    bool               covering;      /* the index alone gives all columns */
+    bool               unique_point;  /* each key gives at most one row */
+    bool               keys_only;     /* only the rows' keys are wanted: nothing is read */
+    size_t             column_count;  /* raw columns: attnums; ROW_KEY_COLUMN for the key */
     int16_t           *columns;
     bool              *wanted;       /* by attnum - 1 */
     bool               locked_above; /* the rows are locked and read by the node above */
     bool               reads_row;    /* !covering: wanted columns beyond the index's */
 };
+
+/* For a sharded index: whether the bounds give all parts, from which the shards follow. */
+static inline bool scan_names_shards(const struct plan_scan *s)
+{
+    return s->bound_count > 0 && s->bound_count == s->index->part_count &&
+           s->bounds[s->bound_count - 1].kind != PART_RANGE;
+}
+
+/* From how many shards each span of values is read. 0: it is one span of stored keys. */
+static inline unsigned scan_shards_per_span(const struct plan_scan *s)
+{
+    return scan_names_shards(s) || (s->bound_count == 0 && !s->merges_shards)
+               ? 0
+               : s->index->desc->shard_count;
+}
 
 /* A subquery in an expression: run for `arg_count` outer values, or once. */
 struct subplan {

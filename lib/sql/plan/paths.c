@@ -1,4 +1,5 @@
 /* Ways to read one relation: the whole table, an index by bounds, an index for its order. */
+#include <math.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -20,6 +21,7 @@ struct index_match {
     double            selectivity, seeks;
     bool              all_equal; /* every part is EQUAL or IN */
     bool              has_in;
+    bool              wants_order; /* of a sharded index too, which costs a merge */
 };
 
 static struct expr *part_expr(struct level *lv, const struct rel *r, const struct layout_part *p)
@@ -536,7 +538,8 @@ static void scan_order(struct level *lv, struct rel *r, const struct index_layou
 {
     size_t fixed = 0;
 
-    if (m->has_in || index_is_inverted(ix->desc))
+    if (m->has_in || index_is_inverted(ix->desc) ||
+        (ix->desc->shard_count > 0 && !n->scan.merges_shards))
         return;
     while (fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
         fixed++;
@@ -564,6 +567,20 @@ static bool is_switched_off(const struct sql_settings *settings, const struct pl
     if (s->index == &s->layout->indexes[0] && s->bound_count == 0)
         return settings->no_seqscan;
     return settings->no_indexscan && settings->no_bitmapscan;
+}
+
+/* Each shard costs a seek. A merge pays all before its first row, and then compares. */
+static void cost_shards(struct plan_node *n, double seeks, double matched)
+{
+    double shards = scan_shards_per_span(&n->scan);
+
+    if (shards == 0)
+        return;
+    n->total += seeks * (shards - 1) * COST_SEEK;
+    if (!n->scan.merges_shards)
+        return;
+    n->startup += (shards - 1) * COST_SEEK;
+    n->total += matched * log2(shards) * COST_OPERATOR / 4;
 }
 
 static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct index_layout *ix,
@@ -594,6 +611,8 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     if (s->condition != NULL)
         s->condition = plan_copy_expr(lv->p->a, s->condition);
     s->reverse = reverse;
+    s->merges_shards =
+        ix->desc->shard_count > 0 && m->wants_order && !m->has_in && !scan_names_shards(s);
     s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix, &m->used);
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
     matched = s->unique_point ? m->seeks : clamp_rows(r->raw_rows * m->selectivity);
@@ -609,6 +628,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
                (s->covering ? 0 : matched * COST_LOOKUP) +
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
     n->total += avoided(is_switched_off(&lv->p->c->settings, s));
+    cost_shards(n, m->seeks, matched);
     scan_order(lv, r, ix, m, reverse, n);
     return n;
 }
@@ -711,6 +731,7 @@ static struct plan_node *first_row_path(struct level *lv, struct rel *r,
     if (m.has_in || at == ix->part_count || !matches_part(lv, r, &ix->parts[at], arg) ||
         !encodes_alike(&ix->parts[at], arg))
         return NULL;
+    m.wants_order = true;
     m.bound_count = at + 1; /* even an open range leaves out the nulls */
     n = node_over(lv->p, PLAN_LIMIT,
                   scan_node(lv, r, ix, &m, &r->quals, is_max != ix->parts[at].descending));
@@ -747,6 +768,16 @@ static bool order_helps(const struct level *lv, const struct plan_node *n)
     return useful_order(lv, n) > 0;
 }
 
+static void add_forward_path(struct level *lv, struct rel *r, const struct index_layout *ix,
+                             const struct index_match *m, struct path_set *out)
+{
+    struct plan_node *n = scan_node(lv, r, ix, m, &r->quals, false);
+
+    if (m->bound_count > 0 || ix == &r->layout->indexes[0] || ix->predicate != NULL ||
+        n->scan.covering || order_helps(lv, n))
+        path_add(lv, out, n);
+}
+
 static void index_paths(struct level *lv, struct rel *r, const struct index_layout *ix,
                         struct path_set *out)
 {
@@ -758,10 +789,10 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     match_index(lv, r, ix, &r->quals, 0, &m);
     if (m.bound_count == 0 && index_is_inverted(ix->desc))
         return;
-    n = scan_node(lv, r, ix, &m, &r->quals, false);
-    if (m.bound_count > 0 || ix == &r->layout->indexes[0] || ix->predicate != NULL ||
-        n->scan.covering || order_helps(lv, n))
-        path_add(lv, out, n);
+    add_forward_path(lv, r, ix, &m, out);
+    m.wants_order = true;
+    if (ix->desc->shard_count > 0)
+        add_forward_path(lv, r, ix, &m, out);
     n = scan_node(lv, r, ix, &m, &r->quals, true);
     if (order_helps(lv, n))
         path_add(lv, out, n);
