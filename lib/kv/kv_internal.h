@@ -62,6 +62,7 @@ struct kv {
     struct kv_options    options;
     struct replicator   *replicator;
     struct evaluator    *evaluator;
+    struct load         *load; /* NULL: work is not counted */
     kv_system_write_fn  *system_write;
     void                *system_write_ctx;
     eval_oldest_read_fn *oldest_read; /* of this node's transactions */

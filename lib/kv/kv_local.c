@@ -7,12 +7,18 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
+#include "kv/load.h"
 
 enum {
     SUCCESSOR_US = 2 * 1000 * 1000, /* a lease that is given up: support_us and an election */
     TRANSFER_US = 500 * 1000,
     SUCCESSOR_LOOK_US = 2 * 1000,
 };
+
+void kv_set_load(struct kv *kv, struct load *l)
+{
+    kv->load = l;
+}
 
 static bool find_here(struct kv *kv, slice key, struct range_lease *lease)
 {
@@ -64,6 +70,7 @@ status local_get(struct kv *kv, const struct kv_read *read, slice key, uint64_t 
     *moved = true;
     if (UNLIKELY(!find_here(kv, key, &lease)))
         return STATUS_OK;
+    load_note_read(kv->load, read->txn_id, key);
     st = finish(kv, &lease, eval_get(kv->evaluator, read, key, hash, out), moved);
     if (st_ok(st) && !*moved)
         copy_value(out, a);
@@ -122,6 +129,8 @@ static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_sc
         cut = true;
     }
     st = finish(kv, lease, eval_scan(kv->evaluator, read, scan), moved);
+    if (st_ok(st) && !*moved)
+        load_note_scan(kv->load, read->txn_id, scan);
     scan->start = start;
     scan->end = end;
     if (cut && st_ok(st) && scan->ended == KV_SCAN_DONE) {
@@ -227,6 +236,7 @@ status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *
             break;
         TRY_RETURN(env_wait(kv->env, &kv->tenures_changed, 0));
     }
+    load_note_read(kv->load, o->id, l->key);
     st = lock_acquire(eval_locks(kv->evaluator), o, l->key, l->hash, l->strength, l->wait,
                       l->timeout_us, &got);
     l->waited |= got.waited;
@@ -302,7 +312,11 @@ status local_commit(struct kv *kv, struct local_commit *c, bool *moved)
     c->in_pieces = c->commit.tables == NULL && !lease_covers(lease, &c->commit.latch);
     if (c->in_pieces)
         return STATUS_OK;
-    return finish_write(kv, &c->commit, eval_commit(kv->evaluator, &c->commit), moved);
+    status st = eval_commit(kv->evaluator, &c->commit);
+
+    load_note_write(kv->load, c->commit.txn_id, &c->commit.latch,
+                    engine_batch_encoded(c->commit.batch).size);
+    return finish_write(kv, &c->commit, st, moved);
 }
 
 status local_prepare(struct kv *kv, struct local_prepare *p, bool *moved)
@@ -315,6 +329,8 @@ status local_prepare(struct kv *kv, struct local_prepare *p, bool *moved)
     p->in_pieces = !*moved && !lease_covers(&c.lease, p->latch);
     if (*moved || p->in_pieces)
         return STATUS_OK;
+    load_note_write(kv->load, p->txn_id, p->latch, p->batch.size);
+    load_note_partner(kv->load, p->txn_id, p->anchor);
     engine_batch_init(&batch, env_heap(kv->env));
     st = eval_prepare(kv->evaluator, &c, p->anchor, p->batch);
     engine_batch_deinit(&batch);

@@ -6,6 +6,7 @@
 #include "kv/holders.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
+#include "kv/load.h"
 
 struct served {
     struct kv             *kv;
@@ -695,6 +696,7 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
                        .answer = ARENA_NEW(arena, Kv__Answer)};
 
     kv__answer__init(s.answer);
+    load_set_client(s.kv->env, from->node_id);
     TRY_RETURN(serve(&s));
     if (s.answer->visit != 0)
         s.answer->clock_us = MAX(env_mono_us(s.kv->env), (uint64_t)1);
