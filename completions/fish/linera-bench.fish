@@ -1,6 +1,6 @@
 complete -c linera-bench -f
 complete -c linera-bench -n '__fish_is_nth_token 1' -a 'init run engine'
-complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpch jsonb'
+complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpcc tpch jsonb ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f insert scan'
 complete -c linera-bench -l url -x -d 'where to connect'
 complete -c linera-bench -l certs -r -d 'directory of certificates'
 complete -c linera-bench -s c -l clients -x -d connections
@@ -32,6 +32,11 @@ complete -c linera-bench -l documents -x -d 'jsonb: how many'
 complete -c linera-bench -l action -x -a 'update contains extract' -d 'jsonb: what each operation does'
 complete -c linera-bench -l step-by-step -d 'tpcb: a round trip a statement'
 complete -c linera-bench -l reference -x -d 'tpch: compare answers with this server'
+complete -c linera-bench -l spread -d 'share the clients out among the hosts of the URL'
+complete -c linera-bench -l no-check -d 'leave out the checks after the run'
+complete -c linera-bench -l warehouses -x -d 'tpcc: how many'
+complete -c linera-bench -l think -d 'tpcc: keying and think times'
+complete -c linera-bench -l shards -x -d 'insert: a hash-sharded key'
 complete -c linera-bench -s h -l help -d help
 complete -c linera-bench -l version -d version
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l path -x -a '(__fish_complete_directories)' -d 'of the store'
@@ -40,7 +45,7 @@ complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l rows -x -d '
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l batch -x -d 'puts in a commit'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l fibers -x -d 'at work at a time'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l sync -d 'commits are durable'
-complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l scan-length -x -d 'entries a seek'
+complete -c linera-bench -l scan-length -x -d 'rows of a scan, entries of a seek'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l cache -x -d 'memory for blocks'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l store-key -r -d 'encrypt the store'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l memtable-size -x -d 'not supported'

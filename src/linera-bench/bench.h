@@ -10,6 +10,7 @@
 #include "base/compiler.h"
 #include "client/cli.h"
 #include "client/table.h"
+#include "gateways.h"
 
 #define PROGRAM "linera-bench"
 
@@ -24,6 +25,7 @@ enum protocol {
 
 struct options {
     const char       *url;
+    bool              spread; /* clients over the hosts of the URL */
     uint64_t          clients;
     uint64_t          duration_us, warmup_us;
     uint64_t          operations; /* stop after so many; NOT_GIVEN: by time */
@@ -33,6 +35,7 @@ struct options {
     enum protocol     protocol;
     const char       *isolation; /* as SQL spells it; NULL: the server's default */
     bool              stop_on_error;
+    bool              no_check; /* of the tables after the run */
     bool              progress;
     bool              header;
     enum table_format format;
@@ -47,10 +50,14 @@ struct options {
     const char *locking;
     uint64_t    scale; /* tpcb */
     bool        step_by_step;
-    double      tpch_scale; /* tpch */
+    double      scale_factor; /* tpch, tpcc */
     const char *reference;
     uint64_t    documents; /* jsonb */
     const char *action;
+    uint64_t    warehouses; /* tpcc */
+    bool        think;
+    uint64_t    shards;      /* insert */
+    uint64_t    scan_length; /* scan */
 };
 
 struct workload;
@@ -60,6 +67,7 @@ struct bench {
     const struct workload *workload;
     void                  *state;        /* the workload's own */
     char                   database[64]; /* where the first connection arrived */
+    struct gateways        gateways;     /* with --spread */
     uint64_t               violations, violations_shown;
 };
 

@@ -36,6 +36,12 @@ static void advance(struct runner *r, struct client *c)
     runner_client_idle(r, c);
 }
 
+void client_choose(struct runner *r, struct client *c)
+{
+    c->op = (struct operation){.client = c->op.client, .memory = c->op.memory};
+    r->bench->workload->choose(r->bench, &c->prng, &c->op);
+}
+
 void client_begin(struct runner *r, struct client *c, uint64_t began_ns)
 {
     ASSERT(!c->active && c->session.state == SESSION_IDLE);
@@ -44,8 +50,6 @@ void client_begin(struct runner *r, struct client *c, uint64_t began_ns)
     r->begun++;
     c->began_ns = began_ns;
     c->tries = 1;
-    memset(&c->op, 0, sizeof c->op);
-    r->bench->workload->choose(r->bench, &c->prng, &c->op);
     advance(r, c);
 }
 

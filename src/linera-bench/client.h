@@ -5,7 +5,9 @@
 
 #include "runner.h"
 
-/* Begin an operation on an idle client; its latency counts from `began_ns`. */
+/* Choose the next operation of an idle client. It is not begun before c->op.pause_us are over. */
+void client_choose(struct runner *r, struct client *c);
+/* Begin the chosen operation; its latency counts from `began_ns`. */
 void client_begin(struct runner *r, struct client *c, uint64_t began_ns);
 /* The loop's news of the client's connection. */
 void client_on_event(struct runner *r, struct client *c, enum session_event event);

@@ -66,30 +66,46 @@ static status copy_rows(struct bench *b, PGconn *conn, const char *copy, uint64_
     return st;
 }
 
-status load_table(struct bench *b, PGconn *conn, const char *table, uint64_t rows, load_row_fn *row)
+status load_groups(struct bench *b, PGconn *conn, const char *table, uint64_t groups,
+                   uint64_t rows_each, load_row_fn *group)
 {
+    uint64_t               per_copy = ROWS_PER_COPY / rows_each;
     SCOPED(buf) struct buf copy = {0};
     struct progress        p = {
                .table = table,
-               .rows = rows,
+               .rows = groups * rows_each,
                .began_ns = clock_now_ns(),
                .terminal = isatty(STDERR_FILENO) != 0,
     };
 
     p.shown = p.terminal || b->options->progress;
     buf_printf(&copy, "copy %s from stdin", table);
-    for (uint64_t from = 0; from < rows; from += ROWS_PER_COPY) {
-        uint64_t to = MIN(from + ROWS_PER_COPY, rows);
-        status   st = copy_rows(b, conn, buf_cstr(&copy), from, to, row);
+    for (uint64_t from = 0; from < groups; from += per_copy) {
+        uint64_t to = MIN(from + per_copy, groups);
+        status   st = copy_rows(b, conn, buf_cstr(&copy), from, to, group);
 
         if (!st_ok(st))
             return status_wrap(st, "could not fill the table %s", table);
-        progress_show(&p, to);
+        progress_show(&p, to * rows_each);
     }
     return STATUS_OK;
 }
 
+status load_table(struct bench *b, PGconn *conn, const char *table, uint64_t rows, load_row_fn *row)
+{
+    return load_groups(b, conn, table, rows, 1, row);
+}
+
 /* ---- init ---- */
+
+status load_analyze(struct bench *b, PGconn *conn)
+{
+    SCOPED(buf) struct buf sql = {0};
+
+    for (size_t i = 0; b->workload->tables[i] != NULL; i++)
+        buf_printf(&sql, "%s %s", i == 0 ? "analyze" : ",", b->workload->tables[i]);
+    return connect_query(conn, buf_cstr(&sql), NULL);
+}
 
 static status table_exists(PGconn *conn, const char *table, bool *out)
 {

@@ -11,6 +11,13 @@ typedef void load_row_fn(struct bench *b, uint64_t row, struct buf *out);
 status load_table(struct bench *b, PGconn *conn, const char *table, uint64_t rows, load_row_fn *row)
     MUST_CHECK;
 
+/* The same where each call of `group` appends several rows, about `rows_each`. */
+status load_groups(struct bench *b, PGconn *conn, const char *table, uint64_t groups,
+                   uint64_t rows_each, load_row_fn *group) MUST_CHECK;
+
+/* Gather the planner's statistics of the workload's tables. */
+status load_analyze(struct bench *b, PGconn *conn) MUST_CHECK;
+
 /* The verb init; returns the exit code. */
 int load_init(struct bench *b);
 

@@ -69,6 +69,7 @@ static status prepare(struct run *run)
         TRY_RETURN(compare_load(&run->bench, o->compare_path, &run->earlier));
     TRY_RETURN(connect_open(o->url, PROGRAM, &run->conn));
     snprintf(run->bench.database, sizeof run->bench.database, "%s", PQdb(run->conn));
+    gateways_init(&run->bench.gateways, run->conn);
     TRY_RETURN(connect_query(run->conn, "select version()", &version));
     snprintf(run->result.server, sizeof run->result.server, "%s", PQgetvalue(version, 0, 0));
     run->result.server[strcspn(run->result.server, ",")] = '\0';
@@ -93,8 +94,8 @@ static status check(struct run *run)
 {
     status st;
 
-    if (run->bench.workload->check == NULL || run->runner.end == RUN_INTERRUPTED ||
-        run->runner.end == RUN_NO_CONNECTION)
+    if (run->bench.workload->check == NULL || run->bench.options->no_check ||
+        run->runner.end == RUN_INTERRUPTED || run->runner.end == RUN_NO_CONNECTION)
         return STATUS_OK;
     run->bench.violations_shown = 0; /* what is found now is the end's own */
     PQfinish(run->conn);
@@ -183,6 +184,7 @@ static void run_deinit(struct run *run)
     st_clear(st); /* only what had failed before is still open */
     runner_deinit(&run->runner);
     run->bench.workload->close(&run->bench);
+    gateways_deinit(&run->bench.gateways);
     cJSON_Delete(run->earlier);
     heap_free(run->assertions);
     PQfinish(run->conn);

@@ -28,35 +28,55 @@ static bool refused(int exit)
 
 /* ---- options of one workload ---- */
 
+/* An option of several workloads has a line for each; the first is named in errors. */
 struct owned_number {
-    const char *option, *workload;
+    const char *option, *workload; /* how its name begins */
     uint64_t   *value;
     uint64_t    in_init, in_run; /* when not given; NOT_GIVEN: the tables know */
 };
+
+static const struct owned_number *find_owned(const struct owned_number *numbers, size_t count,
+                                             const uint64_t *value, const char *workload)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (numbers[i].value == value &&
+            strncmp(numbers[i].workload, workload, strlen(numbers[i].workload)) == 0)
+            return &numbers[i];
+    }
+    return NULL;
+}
 
 static bool own_numbers(struct parsed *p)
 {
     struct options           *o = &p->options;
     const struct owned_number numbers[] = {
         {"keys", "kv", &o->keys, 100000, NOT_GIVEN},
+        {"keys", "ycsb", &o->keys, 100000, NOT_GIVEN},
+        {"keys", "scan", &o->keys, 1000000, NOT_GIVEN},
         {"value-size", "kv", &o->value_size, 100, 100},
+        {"value-size", "ycsb", &o->value_size, 100, 100},
+        {"value-size", "insert", &o->value_size, 100, 100},
         {"reads", "kv", &o->reads, 95, 95},
         {"accounts", "bank", &o->accounts, 1000, NOT_GIVEN},
         {"audits", "bank", &o->audits, 5, 5},
         {"scale", "tpcb", &o->scale, 1, NOT_GIVEN},
         {"documents", "jsonb", &o->documents, 100000, NOT_GIVEN},
+        {"warehouses", "tpcc", &o->warehouses, 1, NOT_GIVEN},
+        {"shards", "insert", &o->shards, NOT_GIVEN, NOT_GIVEN},
+        {"scan-length", "scan", &o->scan_length, 1000, 1000},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
         const struct owned_number *n = &numbers[i];
-        bool                       own = strcmp(n->workload, p->workload->name) == 0;
+        const struct owned_number *own =
+            find_owned(numbers, ARRAY_LEN(numbers), n->value, p->workload->name);
 
-        if (*n->value != NOT_GIVEN && !own) {
+        if (*n->value != NOT_GIVEN && own == NULL) {
             cli_usage_error(PROGRAM, "--%s belongs to the workload %s", n->option, n->workload);
             return false;
         }
-        if (*n->value == NOT_GIVEN && own)
-            *n->value = p->run ? n->in_run : n->in_init;
+        if (*n->value == NOT_GIVEN && own != NULL)
+            *n->value = p->run ? own->in_run : own->in_init;
     }
     return true;
 }
@@ -72,6 +92,8 @@ static bool own_words(struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--locking belongs to the workload bank"));
     if (o->step_by_step && p->workload != &workload_tpcb)
         return refused(cli_usage_error(PROGRAM, "--step-by-step belongs to the workload tpcb"));
+    if (o->think && p->workload != &workload_tpcc)
+        return refused(cli_usage_error(PROGRAM, "--think belongs to the workload tpcc"));
     if (o->action != NULL && p->workload != &workload_jsonb)
         return refused(cli_usage_error(PROGRAM, "--action belongs to the workload jsonb"));
     if (p->workload == &workload_jsonb && o->action == NULL)
@@ -107,23 +129,24 @@ static void take_words(struct options *o, const struct words *w)
     o->header = !w->no_header && (w->format != NULL || isatty(STDOUT_FILENO));
 }
 
-/* tpcb counts branches, tpch takes parts of its unit as well. */
+/* tpcb counts branches, tpch and tpcc take parts of their unit as well. */
 static bool take_scale(struct parsed *p, const char *text)
 {
     struct options *o = &p->options;
+    bool            fractional = p->workload == &workload_tpch || p->workload == &workload_tpcc;
     char           *end;
     double          scale;
 
-    o->tpch_scale = 1;
+    o->scale_factor = 1;
     if (text == NULL)
         return true;
     scale = strtod(text, &end);
     if (end == text || *end != '\0' || !(scale >= 0) || scale > 1e9 ||
-        (p->workload != &workload_tpch && scale != floor(scale)))
+        (!fractional && scale != floor(scale)))
         return refused(cli_usage_error(PROGRAM, "--scale: \"%s\" is not a number%s", text,
-                                       p->workload == &workload_tpch ? "" : " of branches"));
-    if (p->workload == &workload_tpch)
-        o->tpch_scale = scale;
+                                       fractional ? "" : " of branches"));
+    if (fractional)
+        o->scale_factor = scale;
     else
         o->scale = (uint64_t)scale;
     return true;
@@ -158,6 +181,8 @@ static bool accept(const struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--rate must be at most a billion a second"));
     if (o->drop && p->run)
         return refused(cli_usage_error(PROGRAM, "--drop belongs to init"));
+    if (o->shards != NOT_GIVEN && p->run)
+        return refused(cli_usage_error(PROGRAM, "--shards belongs to init"));
     return p->workload->accept(o);
 }
 
@@ -187,6 +212,9 @@ static void set_defaults(struct parsed *p)
                              .accounts = NOT_GIVEN,
                              .audits = NOT_GIVEN,
                              .scale = NOT_GIVEN,
+                             .warehouses = NOT_GIVEN,
+                             .shards = NOT_GIVEN,
+                             .scan_length = NOT_GIVEN,
                          }};
 }
 
@@ -201,6 +229,8 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         {"certs", 0, CLI_TEXT, "DIR",
          "use TLS with ca.crt and the role's certificate there; default LINERA_CERTS", NULL,
          &w.certs},
+        {"spread", 0, CLI_FLAG, NULL, "share the clients out among the hosts of the URL", NULL,
+         &o->spread},
         {"clients", 'c', CLI_NUMBER, "N", "connections, each with one operation at a time; 8", NULL,
          &o->clients},
         {"duration", 'd', CLI_DURATION, "TIME", "how long to measure; default 30s", NULL,
@@ -230,10 +260,12 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
          &o->compare_path},
         {"assert", 'a', CLI_LIST, "TEST",
          "exit 5 unless, say, p99<20ms; may be given several times", NULL, &o->assertions},
+        {"no-check", 0, CLI_FLAG, NULL, "leave out the checks after the run", NULL, &o->no_check},
         {"drop", 0, CLI_FLAG, NULL, "init: drop the workload's tables first", NULL, &o->drop},
-        {"keys", 0, CLI_NUMBER, "N", "kv: how many; init 100000, run all there are", NULL,
-         &o->keys},
-        {"value-size", 0, CLI_SIZE, "SIZE", "kv: of each value; default 100", NULL, &o->value_size},
+        {"keys", 0, CLI_NUMBER, "N",
+         "kv, ycsb, scan: how many; init 100000 (scan 1000000), run all there are", NULL, &o->keys},
+        {"value-size", 0, CLI_SIZE, "SIZE", "kv, ycsb, insert: of each value; default 100", NULL,
+         &o->value_size},
         {"reads", 0, CLI_NUMBER, "PERCENT", "kv: the others write; default 95", NULL, &o->reads},
         {"distribution", 0, CLI_CHOICE, "KIND", "kv: of keys; default uniform",
          "uniform|zipf|latest", &o->distribution},
@@ -244,8 +276,8 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         {"locking", 0, CLI_CHOICE, "HOW", "bank: how a transfer reads; default for-update",
          "for-update|none", &o->locking},
         {"scale", 's', CLI_TEXT, "N",
-         "init: N times 100000 accounts (tpcb) or 1500000 orders (tpch, say 0.1); default 1", NULL,
-         &w.scale},
+         "init: N times 100000 accounts (tpcb), 1500000 orders (tpch), 100000 items (tpcc); 1",
+         NULL, &w.scale},
         {"step-by-step", 0, CLI_FLAG, NULL, "tpcb: a round trip a statement, as pgbench", NULL,
          &o->step_by_step},
         {"reference", 0, CLI_TEXT, "URL", "tpch: compare answers with this server's", NULL,
@@ -254,13 +286,19 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
          &o->documents},
         {"action", 0, CLI_CHOICE, "WHAT", "jsonb: what each operation does; default update",
          "update|contains|extract", &o->action},
+        {"warehouses", 0, CLI_NUMBER, "N", "tpcc: how many; init 1, run all there are", NULL,
+         &o->warehouses},
+        {"think", 0, CLI_FLAG, NULL, "tpcc: wait for keying and think times", NULL, &o->think},
+        {"shards", 0, CLI_NUMBER, "N", "insert: init makes the key hash-sharded", NULL, &o->shards},
+        {"scan-length", 0, CLI_NUMBER, "N", "scan: rows of each; default 1000", NULL,
+         &o->scan_length},
         {0},
     };
-    const struct cli cli = {
-        PROGRAM, "init|run WORKLOAD [options], or engine [options]",
-        "Load for LineraDB and PostgreSQL; workloads: kv, bank, tpcb, tpch, jsonb.", table, 2};
-    const char **positional;
-    size_t       count;
+    const struct cli cli = {PROGRAM, "init|run WORKLOAD [options], or engine [options]",
+                            "Load for LineraDB and PostgreSQL; workloads: " WORKLOAD_NAMES ".",
+                            table, 2};
+    const char     **positional;
+    size_t           count;
 
     set_defaults(p);
     if (!cli_parse(&cli, argc, argv, &positional, &count, exit))
@@ -317,6 +355,12 @@ cJSON *parameters_json(const struct options *o, const struct workload *w)
     add_text(out, "locking", o->locking);
     add_number(out, "documents", o->documents);
     add_text(out, "action", o->action);
+    add_number(out, "warehouses", o->warehouses);
+    add_number(out, "scan_length", o->scan_length);
+    if (o->spread)
+        cJSON_AddTrueToObject(out, "spread");
+    if (w == &workload_tpcc)
+        cJSON_AddBoolToObject(out, "think", o->think);
     if (w == &workload_tpcb)
         cJSON_AddBoolToObject(out, "step_by_step", o->step_by_step);
     return out;

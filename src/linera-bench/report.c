@@ -123,6 +123,12 @@ static void print_heading(const struct result *r)
            r->server, r->generator_cpu * 100);
 }
 
+static void print_per_minute(const struct result *r, FILE *out)
+{
+    if (r->bench->workload->per_minute != NULL)
+        fprintf(out, "%s: %.1f\n", r->bench->workload->per_minute, r->rows[0].per_second * 60);
+}
+
 static void print_errors(const struct result *r, FILE *out)
 {
     const struct runner *run = r->runner;
@@ -223,6 +229,9 @@ static void add_run(cJSON *document, const struct result *r)
     cJSON_AddNumberToObject(document, "not_begun", (double)run->not_begun);
     cJSON_AddNumberToObject(document, "unfinished", (double)run->unfinished);
     cJSON_AddNumberToObject(document, "violations", (double)r->bench->violations);
+    if (r->bench->workload->per_minute != NULL)
+        cJSON_AddNumberToObject(document, r->bench->workload->per_minute,
+                                r->rows[0].per_second * 60);
 }
 
 static void print_json(const struct result *r, const cJSON *earlier,
@@ -252,6 +261,7 @@ void report_print(const struct result *r, const cJSON *earlier, const struct ass
         if (eyes)
             print_heading(r);
         print_operations(r, earlier);
+        print_per_minute(r, eyes ? stdout : stderr);
         print_errors(r, eyes ? stdout : stderr);
     }
     /* Beyond this the numbers are the generator's, not the server's. */

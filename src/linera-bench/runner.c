@@ -22,6 +22,7 @@ enum {
     CONNECTING_MAX = 64, /* at once, so that no server's queue of connections overflows */
     EVENTS_MAX = 256,
     LOOK_AGAIN_MS = 100, /* at connections that are down */
+    WAKE_AGAIN_MS = 5,   /* at least so long between two looks at all clients that pause */
     RECONNECT_AFTER_MS = 250,
     DRAIN_S = 10,
     DRAIN_INTERRUPTED_S = 1,
@@ -140,6 +141,37 @@ static bool may_begin(const struct runner *r)
     return is_running(r) && (r->phase == PHASE_WARMUP || r->begun < r->bench->options->operations);
 }
 
+static void wake_by(struct runner *r, uint64_t when)
+{
+    r->wake_ns = r->wake_ns == 0 ? when : MIN(r->wake_ns, when);
+}
+
+static void begin_or_pause(struct runner *r, struct client *c, uint64_t now)
+{
+    client_choose(r, c);
+    if (c->op.pause_us == 0) {
+        client_begin(r, c, now);
+        return;
+    }
+    c->wake_ns = now + c->op.pause_us * 1000;
+    wake_by(r, c->wake_ns);
+}
+
+static void wake_clients(struct runner *r, uint64_t now)
+{
+    r->wake_ns = 0;
+    for (size_t i = 0; i < r->client_count && may_begin(r); i++) {
+        struct client *c = &r->clients[i];
+
+        if (c->wake_ns > now) {
+            wake_by(r, MAX(c->wake_ns, now + WAKE_AGAIN_MS * 1000000));
+        } else if (c->wake_ns != 0) {
+            c->wake_ns = 0;
+            client_begin(r, c, now);
+        }
+    }
+}
+
 void runner_client_idle(struct runner *r, struct client *c)
 {
     if (c->session.state != SESSION_IDLE || c->active)
@@ -154,7 +186,7 @@ void runner_client_idle(struct runner *r, struct client *c)
     if (r->bench->options->rate > 0)
         r->idle[r->idle_count++] = c;
     else if (may_begin(r))
-        client_begin(r, c, clock_now_ns());
+        begin_or_pause(r, c, clock_now_ns());
 }
 
 static void forget_idle(struct runner *r, const struct client *c)
@@ -176,7 +208,7 @@ void runner_client_lost(struct runner *r, struct client *c)
         r->connecting--;
     else
         r->connected--;
-    c->since_ns = 0;
+    c->since_ns = c->wake_ns = 0;
     c->down_until_ns = clock_now_ns() + RECONNECT_AFTER_MS * 1000000;
     if (r->end != RUN_COMPLETE || r->phase == PHASE_DRAIN)
         return;
@@ -213,10 +245,12 @@ static void connect_clients(struct runner *r, uint64_t now)
 static void begin_due(struct runner *r, uint64_t now)
 {
     while (r->due_ns <= now && r->idle_count > 0 && may_begin(r)) {
-        uint64_t due = r->due_ns;
+        uint64_t       due = r->due_ns;
+        struct client *c = r->idle[--r->idle_count];
 
         r->due_ns = due_at(r, ++r->due_count);
-        client_begin(r, r->idle[--r->idle_count], due);
+        client_choose(r, c);
+        client_begin(r, c, due);
     }
 }
 
@@ -242,6 +276,8 @@ static void on_time(struct runner *r, uint64_t now)
     }
     if (is_running(r) && r->bench->options->rate > 0)
         begin_due(r, now);
+    if (r->wake_ns != 0 && now >= r->wake_ns)
+        wake_clients(r, now);
     if (r->phase == PHASE_WARMUP && now >= r->ends_ns)
         begin_measure(r, now);
     if (r->phase == PHASE_MEASURE && (now >= r->ends_ns || !may_begin(r)))
@@ -260,6 +296,8 @@ static uint64_t next_deadline(const struct runner *r)
         deadline = r->ends_ns;
     if (is_running(r) && r->bench->options->rate > 0 && r->idle_count > 0)
         deadline = MIN(deadline, r->due_ns);
+    if (r->wake_ns != 0)
+        deadline = MIN(deadline, r->wake_ns);
     if (!all_connected(r))
         deadline = MIN(deadline, r->look_again_ns);
     return deadline;
@@ -392,8 +430,13 @@ status runner_run(struct runner *r, struct bench *b, FILE *hdr)
     r->idle = heap_must_alloc(NULL, r->client_count, sizeof(struct client *));
     TRY_RETURN(open_descriptors(r));
     for (size_t i = 0; i < r->client_count; i++) {
-        session_init(&r->clients[i].session, b, r->epoll);
-        prng_init(&r->clients[i].prng, prng_splitmix(&seed));
+        struct client *c = &r->clients[i];
+
+        session_init(&c->session, b, (unsigned)i, r->epoll);
+        prng_init(&c->prng, prng_splitmix(&seed));
+        c->op.client = (unsigned)i;
+        if (b->workload->client_memory_size > 0)
+            c->op.memory = heap_must_alloc(NULL, 1, b->workload->client_memory_size);
     }
     loop(r);
     unblock_signals();
@@ -402,8 +445,10 @@ status runner_run(struct runner *r, struct bench *b, FILE *hdr)
 
 void runner_deinit(struct runner *r)
 {
-    for (size_t i = 0; i < r->client_count && r->clients != NULL; i++)
+    for (size_t i = 0; i < r->client_count && r->clients != NULL; i++) {
         session_deinit(&r->clients[i].session);
+        heap_free(r->clients[i].op.memory);
+    }
     stats_deinit(&r->stats);
     heap_free(r->clients);
     heap_free(r->idle);

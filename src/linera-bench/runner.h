@@ -11,15 +11,16 @@
 #include "stats.h"
 
 struct client {
-    struct session       session; /* first: the loop's events point to it */
-    struct prng          prng;
-    struct operation     op;
-    uint64_t             began_ns; /* of the operation: due, or sent first */
-    uint64_t             tries;
-    bool                 active;        /* has an operation */
-    bool                 rolling_back;  /* `failure` is why */
-    uint64_t             since_ns;      /* connecting since then; 0: it is not */
-    uint64_t             down_until_ns; /* DOWN: time to connect again */
+    struct session   session; /* first: the loop's events point to it */
+    struct prng      prng;
+    struct operation op;
+    uint64_t         began_ns; /* of the operation: due, or sent first */
+    uint64_t         tries;
+    uint64_t         wake_ns; /* it pauses until then, with an operation chosen; 0: it does not */
+    bool             active;  /* has an operation */
+    bool             rolling_back;  /* `failure` is why */
+    uint64_t         since_ns;      /* connecting since then; 0: it is not */
+    uint64_t         down_until_ns; /* DOWN: time to connect again */
     struct session_error failure;
 };
 
@@ -52,7 +53,8 @@ struct runner {
     struct client **idle; /* with a rate: a stack of those waiting for something due */
     size_t          idle_count;
 
-    uint64_t look_again_ns;         /* at connections that are down */
+    uint64_t wake_ns;       /* when to look for clients whose pause is over; 0: none pauses */
+    uint64_t look_again_ns; /* at connections that are down */
     uint64_t tick_ns, tick_last_ns; /* live line and intervals */
     uint64_t tick_errors, tick_retries;
     FILE    *hdr;

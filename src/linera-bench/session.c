@@ -1,5 +1,6 @@
 #include "session.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -7,9 +8,9 @@
 #include "base/assert.h"
 #include "client/connect.h"
 
-void session_init(struct session *s, const struct bench *bench, int epoll)
+void session_init(struct session *s, const struct bench *bench, unsigned client, int epoll)
 {
-    *s = (struct session){.bench = bench, .epoll = epoll, .socket = -1};
+    *s = (struct session){.bench = bench, .client = client, .epoll = epoll, .socket = -1};
     buf_init(&s->text, NULL);
 }
 
@@ -145,12 +146,14 @@ static void put_call(struct buf *out, const struct call *c)
 {
     for (const char *p = c->statement->sql; *p != '\0'; p++) {
         const struct parameter *parameter;
+        char                   *end;
 
         if (*p != '$') {
             buf_put_u8(out, (uint8_t)*p);
             continue;
         }
-        parameter = &c->parameters[*++p - '1'];
+        parameter = &c->parameters[strtol(p + 1, &end, 10) - 1];
+        p = end - 1;
         if (parameter->is_number)
             buf_append_slice(out, parameter->text);
         else
@@ -223,17 +226,34 @@ static bool take_results(struct session *s)
 
 /* ---- connecting ---- */
 
+static PGconn *start_connection(const struct session *s)
+{
+    const struct bench   *b = s->bench;
+    struct connect_target target = {
+        .program = PROGRAM, .url = b->options->url, .database = b->database};
+    struct gateways      own = {0};
+    struct connect_words w;
+    PGconn              *conn;
+
+    if (b->options->spread) {
+        gateways_rotate(&b->gateways, s->client, &own);
+        target.host = buf_cstr(&own.hosts);
+        target.port = buf_cstr(&own.ports);
+        if (target.url == NULL) /* a target with a host does not look at the variable */
+            target.url = getenv("LINERA_URL");
+    }
+    connect_words(&target, &w);
+    conn = PQconnectStartParams(w.names, w.values, 1);
+    gateways_deinit(&own);
+    return conn;
+}
+
 enum session_event session_open(struct session *s)
 {
-    const struct connect_target target = {
-        .program = PROGRAM, .url = s->bench->options->url, .database = s->bench->database};
-    struct connect_words w;
-
     ASSERT(s->state == SESSION_DOWN);
     s->error.sqlstate[0] = '\0';
     s->state = SESSION_CONNECTING;
-    connect_words(&target, &w);
-    s->conn = PQconnectStartParams(w.names, w.values, 1);
+    s->conn = start_connection(s);
     if (s->conn == NULL || PQstatus(s->conn) == CONNECTION_BAD)
         return lost(s);
     watch(s, EPOLLOUT);

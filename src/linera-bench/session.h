@@ -30,6 +30,7 @@ struct session_error {
 
 struct session {
     const struct bench  *bench;
+    unsigned             client; /* its position among all */
     int                  epoll;
     PGconn              *conn;
     enum session_state   state;
@@ -41,7 +42,7 @@ struct session {
     struct buf           text;    /* of the simple protocol */
 };
 
-void session_init(struct session *s, const struct bench *bench, int epoll);
+void session_init(struct session *s, const struct bench *bench, unsigned client, int epoll);
 void session_deinit(struct session *s);
 
 /* Begin to connect. SESSION_NOTHING or SESSION_LOST. */

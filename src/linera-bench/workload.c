@@ -8,12 +8,9 @@
 #include "base/assert.h"
 #include "client/connect.h"
 
-static const struct workload *const workloads[] = {&workload_kv, &workload_bank, &workload_tpcb,
-                                                   &workload_tpch, &workload_jsonb};
-
-/* Named by the program's description; what they would measure is not there yet. */
-static const char *const planned[] = {"ycsb-a", "ycsb-b", "ycsb-c", "ycsb-d", "ycsb-e",
-                                      "ycsb-f", "tpcc",   "insert", "scan"};
+static const struct workload *const workloads[] = {
+    &workload_kv,   &workload_bank,  &workload_tpcb,   &workload_tpcc,
+    &workload_tpch, &workload_jsonb, &workload_insert, &workload_scan};
 
 const struct workload *workload_find(const char *name)
 {
@@ -21,22 +18,23 @@ const struct workload *workload_find(const char *name)
         if (strcmp(workloads[i]->name, name) == 0)
             return workloads[i];
     }
+    for (size_t i = 0; i < YCSB_WORKLOADS; i++) {
+        if (strcmp(workloads_ycsb[i].name, name) == 0)
+            return &workloads_ycsb[i];
+    }
     if (strcmp(name, "engine") == 0) {
         cli_usage_error(PROGRAM,
                         "the storage engine has no init and run: say \"linera-bench engine\"");
         return NULL;
     }
-    for (size_t i = 0; i < ARRAY_LEN(planned); i++) {
-        if (strcmp(planned[i], name) == 0) {
-            cli_usage_error(
-                PROGRAM,
-                "the workload %s is not supported yet, only kv, bank, tpcb, tpch and jsonb", name);
-            return NULL;
-        }
-    }
-    cli_usage_error(PROGRAM, "there is no workload \"%s\", only kv, bank, tpcb, tpch and jsonb",
-                    name);
+    cli_usage_error(PROGRAM, "there is no workload \"%s\", only " WORKLOAD_NAMES, name);
     return NULL;
+}
+
+void workload_free_state(struct bench *b)
+{
+    heap_free(b->state);
+    b->state = NULL;
 }
 
 /* ---- batches ---- */
@@ -56,17 +54,31 @@ struct call *batch_call(struct batch *b, const struct statement *statement)
     return c;
 }
 
+/* The parameter's digits have been written. */
+static void end_number(struct call *c, int size)
+{
+    struct parameter *p = &c->parameters[c->count++];
+
+    p->text = slice_make(p->digits, (size_t)size);
+    p->is_number = true;
+    p->is_binary = false;
+}
+
 void call_number(struct call *c, int64_t value)
 {
     struct parameter *p = &c->parameters[c->count];
-    int               n;
 
     ASSERT(c->count < PARAMS_MAX);
-    n = snprintf(p->digits, sizeof p->digits, "%" PRId64, value);
-    p->text = slice_make(p->digits, (size_t)n);
-    p->is_number = true;
-    p->is_binary = false;
-    c->count++;
+    end_number(c, snprintf(p->digits, sizeof p->digits, "%" PRId64, value));
+}
+
+void call_cents(struct call *c, int64_t cents)
+{
+    struct parameter *p = &c->parameters[c->count];
+
+    ASSERT(c->count < PARAMS_MAX);
+    end_number(c, snprintf(p->digits, sizeof p->digits, "%" PRId64 ".%02" PRId64, cents / 100,
+                           cents % 100));
 }
 
 void call_text(struct call *c, slice text)

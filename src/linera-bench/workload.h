@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "bench.h"
 
-enum { KINDS_MAX = 22, CALLS_MAX = 8, PARAMS_MAX = 5, ARGUMENTS_MAX = 5, TABLES_MAX = 8 };
+enum { KINDS_MAX = 22, CALLS_MAX = 8, PARAMS_MAX = 11, ARGUMENTS_MAX = 5, TABLES_MAX = 9 };
 
 /* `name` is how connections prepare it; NULL: it is sent as a text with every protocol. */
 struct statement {
@@ -37,6 +37,8 @@ struct batch {
 
 struct call *batch_call(struct batch *b, const struct statement *statement);
 void         call_number(struct call *c, int64_t value);
+/* An amount of money that is not negative. */
+void         call_cents(struct call *c, int64_t cents);
 /* `text` is borrowed until the batch is sent. */
 void         call_text(struct call *c, slice text);
 /* The same for a value of any type, in its text form. */
@@ -47,14 +49,21 @@ struct operation {
     unsigned kind; /* position in the workload's kinds */
     unsigned step; /* how many batches have succeeded; 0 again at a retry */
     int64_t  arguments[ARGUMENTS_MAX];
+    uint64_t pause_us; /* the client waits so long before it begins; no part of the latency */
+
+    /* The same in all operations of a client. */
+    unsigned client; /* its position */
+    void    *memory; /* client_memory_size bytes for the workload, zero at first */
 };
 
 struct workload {
-    const char             *name;
-    const char             *kinds[KINDS_MAX + 1];   /* ended by NULL */
-    const char             *tables[TABLES_MAX + 1]; /* ended by NULL; in order of creation */
+    const char *name;
+    const char *kinds[KINDS_MAX + 1]; /* ended by NULL */
+    const char *per_minute; /* what the first kind's rate a minute is called; NULL: not reported */
+    const char *tables[TABLES_MAX + 1]; /* ended by NULL; in order of creation */
     const struct statement *statements;
     size_t                  statement_count;
+    size_t                  client_memory_size;
 
     /* Whether the options make sense; a line has been printed when not. */
     bool (*accept)(const struct options *o);
@@ -63,7 +72,7 @@ struct workload {
     /* Learn before a run what init has made, and set b->state. */
     status (*open)(struct bench *b, PGconn *conn);
     void (*close)(struct bench *b);
-    /* Begin: set kind and arguments. */
+    /* Begin: set kind, arguments and pause. */
     void (*choose)(struct bench *b, struct prng *prng, struct operation *op);
     /* Put the batch for op->step together; `rows` is what the batch before returned last (NULL in
      * step 0). False: the operation is done. */
@@ -73,15 +82,22 @@ struct workload {
     status (*check)(struct bench *b, PGconn *conn);
 };
 
-extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch,
-    workload_jsonb;
+enum { YCSB_WORKLOADS = 6 };
 
-/* NULL after a line on stderr when there is none, or none yet. */
+extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch,
+    workload_jsonb, workload_tpcc, workload_insert, workload_scan, workloads_ycsb[YCSB_WORKLOADS];
+
+#define WORKLOAD_NAMES "kv, bank, tpcb, tpcc, tpch, jsonb, ycsb-a to ycsb-f, insert and scan"
+
+/* NULL after a line on stderr when there is none. */
 const struct workload *workload_find(const char *name);
 
 /* ---- for workloads ---- */
 
 extern const struct statement statement_begin, statement_commit, statement_rollback;
+
+/* The `close` of a workload whose state is one allocation. */
+void workload_free_state(struct bench *b);
 
 /* Whole numbers in the first row of what `sql` returns; nulls are 0. */
 status query_numbers(PGconn *conn, const char *sql, int64_t *out, int count) MUST_CHECK;

@@ -8,21 +8,20 @@
 #include "client/connect.h"
 #include "client/distribution.h"
 #include "load.h"
+#include "values.h"
 
 enum { READ, WRITE };
-#define VALUE_SIZE_MAX ((uint64_t)1 << 20)
 
 enum distribution { UNIFORM, ZIPF, LATEST };
 
 struct kv {
-    uint64_t          reads, value_size;
+    uint64_t          reads;
     enum distribution distribution;
     uint64_t          keys; /* keys 1 to this one are there */
     uint64_t          key_next;
     uint64_t          misses; /* reads that found nothing */
     struct zipf       zipf;
-    struct prng       prng; /* of values */
-    char             *pool; /* random text; every value is a part of it */
+    struct values     values;
 };
 
 static const struct statement statements[] = {
@@ -39,31 +38,7 @@ static bool kv_accept(const struct options *o)
         cli_usage_error(PROGRAM, "--reads is a percentage, 0 to 100, not %" PRIu64, o->reads);
         return false;
     }
-    if (o->keys == 0) {
-        cli_usage_error(PROGRAM, "--keys must be at least 1");
-        return false;
-    }
-    if (o->value_size == 0 || o->value_size > VALUE_SIZE_MAX) {
-        cli_usage_error(PROGRAM, "--value-size must be from 1B to 1MiB");
-        return false;
-    }
-    return true;
-}
-
-/* ---- values: random, so that no storage engine compresses them beyond what text allows ---- */
-
-static void pool_fill(struct kv *kv)
-{
-    static const char letters[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-";
-
-    for (uint64_t i = 0; i < 2 * VALUE_SIZE_MAX; i++)
-        kv->pool[i] = letters[prng_next(&kv->prng) % 64];
-}
-
-static slice value_next(struct kv *kv)
-{
-    return slice_make(kv->pool + prng_below(&kv->prng, VALUE_SIZE_MAX), kv->value_size);
+    return values_accept(o);
 }
 
 static struct kv *kv_new(struct bench *b)
@@ -72,34 +47,22 @@ static struct kv *kv_new(struct bench *b)
     struct kv            *kv = heap_must_alloc(NULL, 1, sizeof *kv);
 
     kv->reads = o->reads;
-    kv->value_size = o->value_size;
     kv->distribution = strcmp(o->distribution, "zipf") == 0     ? ZIPF
                        : strcmp(o->distribution, "latest") == 0 ? LATEST
                                                                 : UNIFORM;
-    kv->pool = heap_must_alloc(NULL, 1, 2 * VALUE_SIZE_MAX);
-    prng_init(&kv->prng, o->seed);
-    pool_fill(kv);
+    values_init(&kv->values, o);
     b->state = kv;
     return kv;
-}
-
-static void kv_close(struct bench *b)
-{
-    struct kv *kv = b->state;
-
-    if (kv == NULL)
-        return;
-    heap_free(kv->pool);
-    heap_free(kv);
-    b->state = NULL;
 }
 
 /* ---- init ---- */
 
 static void kv_row(struct bench *b, uint64_t row, struct buf *out)
 {
+    struct kv *kv = b->state;
+
     buf_printf(out, "%" PRIu64 "\t", row + 1);
-    buf_append_slice(out, value_next(b->state));
+    buf_append_slice(out, values_next(&kv->values));
     buf_put_u8(out, '\n');
 }
 
@@ -171,7 +134,7 @@ static bool kv_next(struct bench *b, struct operation *op, const PGresult *rows,
     c = batch_call(out, &statements[op->kind == READ ? KV_READ : insert ? KV_INSERT : KV_UPDATE]);
     call_number(c, op->arguments[0]);
     if (op->kind == WRITE)
-        call_text(c, value_next(kv));
+        call_text(c, values_next(&kv->values));
     return true;
 }
 
@@ -197,7 +160,7 @@ const struct workload workload_kv = {
     .accept = kv_accept,
     .create = kv_create,
     .open = kv_open,
-    .close = kv_close,
+    .close = workload_free_state,
     .choose = kv_choose,
     .next = kv_next,
     .check = kv_check,

@@ -102,12 +102,6 @@ static status tpcb_open(struct bench *b, PGconn *conn)
     return query_numbers(conn, sums_sql, t->sums, SUMS);
 }
 
-static void tpcb_close(struct bench *b)
-{
-    heap_free(b->state);
-    b->state = NULL;
-}
-
 /* Arguments: account, branch, teller, delta; drawn apart from each other, as in pgbench. */
 static void tpcb_choose(struct bench *b, struct prng *prng, struct operation *op)
 {
@@ -206,7 +200,7 @@ const struct workload workload_tpcb = {
     .accept = tpcb_accept,
     .create = tpcb_create,
     .open = tpcb_open,
-    .close = tpcb_close,
+    .close = workload_free_state,
     .choose = tpcb_choose,
     .next = tpcb_next,
     .check = tpcb_check,

@@ -27,7 +27,7 @@ struct tpch {
 
 static bool tpch_accept(const struct options *o)
 {
-    if (o->tpch_scale >= SCALE_MIN && o->tpch_scale <= SCALE_MAX)
+    if (o->scale_factor >= SCALE_MIN && o->scale_factor <= SCALE_MAX)
         return true;
     cli_usage_error(PROGRAM, "--scale must be from %g to %g", SCALE_MIN, SCALE_MAX);
     return false;
@@ -123,7 +123,7 @@ static status tpch_create(struct bench *b, PGconn *conn)
     struct tpch *t = heap_must_alloc(NULL, 1, sizeof *t);
 
     b->state = t;
-    tpch_data_init(&t->data, b->options->tpch_scale, b->options->seed);
+    tpch_data_init(&t->data, b->options->scale_factor, b->options->seed);
     TRY_RETURN(run_all(conn, create_sql, ARRAY_LEN(create_sql)));
     TRY_RETURN(fill(b, conn));
     return run_all(conn, finish_sql, ARRAY_LEN(finish_sql));

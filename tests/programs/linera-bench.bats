@@ -61,6 +61,85 @@ end_of_background() {
     [ "$(q 'select count(*) > 1050 from bench_kv')" = t ] # latest inserts
 }
 
+@test "tpcc: the five transactions keep the consistency conditions, and each condition notices its damage" {
+    node
+    linera-bench init tpcc --warehouses 2 --scale 0.01
+    for protocol in prepared simple; do
+        run_json tpcc --protocol $protocol --clients 3 --operations 120
+        [ "$status" -eq 0 ]
+        [ "$(jq '[.operations[].count] | min' <<<"$output")" -gt 0 ]
+        [ "$(jq '.tpmC - 60 * .operations[0].per_second | fabs < 1' <<<"$output")" = true ]
+    done
+    [ "$(q 'select count(*) > 0 from tpcc_history where h_c_w_id <> h_w_id')" = t ]
+
+    # CONDITIONS DAMAGE REPAIR. No transaction begins in so short a time with --think.
+    breaks() {
+        q "$2"
+        run --separate-stderr linera-bench run tpcc --think --clients 1 --duration 1ms
+        [ "$(grep -oP 'condition \K\d+' <<<"$stderr" | xargs)" = "$1" ] || { echo "$2: $stderr"; return 1; }
+        [ "$status" -eq 5 ]
+        q "$3"
+    }
+    local district='where d_w_id = 1 and d_id = 1' order='where o_w_id = 1 and o_d_id = 1 and o_id = 1'
+    breaks '1 2 9' "update tpcc_district set d_ytd = d_ytd + 1, d_next_o_id = d_next_o_id + 1 $district" \
+        "update tpcc_district set d_ytd = d_ytd - 1, d_next_o_id = d_next_o_id - 1 $district"
+    breaks '3 5 11' 'insert into tpcc_new_order values (1, 1, 1)' 'delete from tpcc_new_order where no_o_id = 1'
+    breaks '4 5 6 7' "update tpcc_order set o_ol_cnt = o_ol_cnt + 1, o_carrier_id = null $order" \
+        "update tpcc_order set o_ol_cnt = o_ol_cnt - 1, o_carrier_id = 1 $order"
+    breaks '1 8 10 12' 'update tpcc_warehouse set w_ytd = 0; update tpcc_customer set c_balance = c_balance + 1 where c_id = 1' 'select'
+}
+
+@test "tpcc --think: clients key their input for 2 s or more, which is no part of the latency" {
+    node
+    linera-bench init tpcc --scale 0.01
+    run_json tpcc --think --clients 30 --operations 1 --no-check
+    [ "$status" -eq 0 ]
+    [ "$(total count)" -eq 1 ]
+    [ "$(jq '.measured_s - .operations[-1].max_us / 1e6 > 1.99' <<<"$output")" = true ]
+}
+
+@test "ycsb: each workload has its mix, and a record that is gone is a violation" {
+    node
+    linera-bench init ycsb-a --keys 200 --value-size 10
+    for mix in 'a read 50' 'b read 95' 'c read 100' 'f read 50' 'd read 95' 'e scan 95 --protocol simple'; do
+        read -r letter kind percent flags <<<"$mix"
+        # shellcheck disable=SC2086
+        run_json "ycsb-$letter" --clients 1 --operations 200 $flags
+        [ "$status" -eq 0 ]
+        [ "$(jq -r ".operations[0] | select(.count / 2 - $percent | fabs < 10) | .operation" <<<"$output")" = "$kind" ]
+    done
+    [ "$(q 'select count(*) > 200, min(length(field9)) from bench_ycsb')" = 't|10' ]
+    q "delete from bench_ycsb where key < 'user09'"
+    run_json ycsb-c --operations 200
+    [ "$status" -eq 5 ]
+}
+
+@test "scan: the server makes the rows, and a gap in them is a violation" {
+    node
+    linera-bench init scan --keys 500
+    run_json scan --scan-length 100 --operations 20
+    [ "$status" -eq 0 ]
+    q 'delete from bench_scan where key = 250'
+    run_json scan --operations 1
+    [ "$status" -eq 5 ]
+    [[ "$stderr" == *'did not return the keys 1 to 500'* ]]
+}
+
+@test "insert --spread: the clients take the hosts of the URL in turn" {
+    node
+    linera-bench init insert
+    local first=$SQL_PORT
+    node
+    linera-bench init insert
+    LINERA_URL=postgresql://postgres@127.0.0.1:$first,127.0.0.1:$SQL_PORT/postgres
+    run_json insert --spread --clients 4 --operations 4 --no-check # two databases: the first lacks rows
+    [ "$status" -eq 0 ]
+    [ "$(q 'select client from bench_insert order by 1' | xargs)" = '1 3' ]
+    run_json insert --spread --clients 4 --operations 4
+    [ "$status" -eq 5 ]
+    [[ "$stderr" == *'4 inserts were acknowledged, the table grew by 2'* ]]
+}
+
 @test "bank: money neither appears nor vanishes, by locks and by SERIALIZABLE alone" {
     node
     linera-bench init bank --accounts 50
@@ -370,17 +449,17 @@ PY
 }
 
 @test "wrong usage is one line that says what would be right, and exits 2" {
-    for words in '' 'run' 'go kv' 'run nothing' 'run ycsb-a' 'run tpcc' 'run kv more' 'run kv --nosuch' 'run kv --scale 2' \
+    for words in '' 'run' 'go kv' 'run nothing' 'run ycsb-g' 'run ycsb' 'run kv more' 'run kv --nosuch' 'run kv --scale 2' \
         'run bank --keys 3' 'run kv --clients 0' 'run kv --duration 5' 'run kv --rate x' 'run kv --reads 101' \
         'run kv --assert p99' 'run kv --assert p98<1ms' 'run kv --assert p99<5' 'run kv --assert nope.p99<5ms' \
-        'run kv --format xml' 'run kv --drop' 'init bank --accounts 1' 'init tpcb --scale 0'; do
+        'run kv --format xml' 'run kv --drop' 'init bank --accounts 1' 'init tpcb --scale 0' \
+        'init tpcc --warehouses 0' 'init tpcc --scale 2' 'run tpcc --think --rate 5' 'run kv --think' 'run insert --shards 2' \
+        'run insert --keys 5' 'run scan --scan-length 0'; do
         # shellcheck disable=SC2086
         run --separate-stderr linera-bench $words --url postgresql://127.0.0.1:1/x
         [ "$status" -eq 2 ] || { echo "$words: $status $stderr"; return 1; }
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    run --separate-stderr linera-bench run tpcc
-    [[ "$stderr" == *'tpcc is not supported yet'* ]]
 }
 
 @test "the man page and the completions of linera-bench name every option" {
