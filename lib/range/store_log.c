@@ -63,7 +63,7 @@ static void note_written(struct store *s, struct log_write *w)
 
         ASSERT(r != NULL && r->id == w->items[i].replica_id); /* a removal waits for the write */
         r->writes_pending--;
-        if (r->is_frozen)
+        if (replica_is_halted(r))
             env_broadcast(s->env, &s->idle);
         raft_written(r->raft, w->items[i].write_id);
         replica_mark(r);

@@ -300,7 +300,7 @@ static void take_message(struct store *s, struct arena *arena, uint64_t node_id,
     } else if (r->id > m->to) {
         if (raft_is_ack((enum raft_message_type)m->type))
             store_resign(s, node_id, m->range_id, m->to, m->from, m->term);
-    } else if (r->raft == NULL || r->is_frozen) {
+    } else if (r->raft == NULL || replica_is_halted(r)) {
         return;
     } else if (is_vote(m) && replica_has_removed(r, m->from)) {
         replica_tell_removed(r, node_id, m->from);
