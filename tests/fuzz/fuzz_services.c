@@ -6,6 +6,7 @@
 #include "env/sim.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
+#include "range/meta_index.pb-c.h"
 #include "range/raft.pb-c.h"
 #include "node/node.h"
 #include "rpc/rpc.h"
@@ -26,6 +27,7 @@ static const struct service {
     {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor},
     {RPC_CLOCK, &linera__clocks__poll__descriptor},
     {RPC_RANGE_DIGEST, &kv__digest_request__descriptor},
+    {RPC_RANGE_INDEX, &linera__meta__request__descriptor},
     {RPC_CATALOG, &linera__catalog__revoke__descriptor},
     {RPC_SEQUENCE, &sequence__request__descriptor},
     {RPC_SESSIONS, &sessions__request__descriptor},
