@@ -154,7 +154,7 @@ FN(statement_timestamp)
 FN(clock_timestamp)
 {
     out->i = call->context != NULL && call->context->env != NULL
-                 ? (int64_t)env_wall_us(call->context->env) - UNIX_EPOCH_US
+                 ? sql_now_us(call->context->env) + call->context->clock_offset_us
                  : 0;
     return STATUS_OK;
 }

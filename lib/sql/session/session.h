@@ -62,6 +62,8 @@ struct sql_counters {
     uint64_t                       sessions, statements, errors, rows, memory_bytes;
     /* Transactions that were run again unseen: tries, and how they ended. */
     uint64_t                       replays_attempted, replays_succeeded, replays_diverged;
+    /* Transactions that went to another node, those lost there, and those of other nodes here. */
+    uint64_t                       shipped, shipped_lost, hosted;
     const struct metric_histogram *statement_us; /* lives as long as the server */
 };
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
