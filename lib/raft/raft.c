@@ -366,6 +366,15 @@ void raft_campaign(struct raft *r)
         begin_pre_vote(r);
 }
 
+void raft_renew(struct raft *r)
+{
+    raft_enter(r);
+    if (r->role != RAFT_LEADER)
+        return;
+    raft_become_follower(r, r->hard.term, RAFT_NONE);
+    raft_campaign(r);
+}
+
 uint64_t raft_entry_term(const struct raft *r, uint64_t index)
 {
     uint64_t term;

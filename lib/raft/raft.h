@@ -184,6 +184,8 @@ void raft_peer_changed(struct raft *r, uint64_t id);
 
 /* Campaign now, unless a leader is supported or an applied state forbids it. */
 void     raft_campaign(struct raft *r);
+/* The leader resigns and campaigns at once, to lead a new term. Others do nothing. */
+void     raft_renew(struct raft *r);
 /* Hand leadership to a voter once it has all entries; nothing can be proposed meanwhile. Gives up
  * after some ticks. False: not the leader, or `to` is no other voter that stays one, cannot be
  * reached, or is behind by more than what is on its way. */
