@@ -15,11 +15,15 @@
 #define LIKELY(x)          __builtin_expect(!!(x), 1)
 #define UNLIKELY(x)        __builtin_expect(!!(x), 0)
 /* Ask for memory that is needed soon. Without the asm, gcc drops functions that do nothing else. */
-#define PREFETCH(p)                                                                                \
+#define PREFETCH_AS(p, write, locality)                                                            \
     do {                                                                                           \
-        __builtin_prefetch((p), 0, 2);                                                             \
+        __builtin_prefetch((p), (write), (locality));                                              \
         __asm__ volatile("");                                                                      \
     } while (0)
+#define PREFETCH(p)       PREFETCH_AS(p, 0, 3)
+#define PREFETCH_WRITE(p) PREFETCH_AS(p, 1, 3)
+#define PREFETCH_LATER(p) PREFETCH_AS(p, 0, 2) /* not into the first cache, which is small */
+#define CACHE_LINE_SIZE   64
 /* Compile one function for a CPU feature; the caller asks the CPU first. */
 #define TARGET(feature) __attribute__((target(feature)))
 #define FALLTHROUGH     __attribute__((fallthrough))

@@ -1,15 +1,13 @@
 #include "base/footprint.h"
 
-enum { LINE_SIZE = 64 };
-
 void footprint_add(struct footprint *f, const void *p, size_t size)
 {
     uintptr_t end = (uintptr_t)p + size;
 
     if (p == NULL || size == 0)
         return;
-    for (uintptr_t line = (uintptr_t)p / LINE_SIZE * LINE_SIZE;
-         line < end && f->count < FOOTPRINT_LINES; line += LINE_SIZE) {
+    for (uintptr_t line = (uintptr_t)p / CACHE_LINE_SIZE * CACHE_LINE_SIZE;
+         line < end && f->count < FOOTPRINT_LINES; line += CACHE_LINE_SIZE) {
         uint32_t at = 0;
 
         while (at < f->count && f->lines[at] != line)
@@ -22,5 +20,5 @@ void footprint_add(struct footprint *f, const void *p, size_t size)
 void footprint_prefetch(const struct footprint *f)
 {
     for (uint32_t i = 0; i < f->count; i++)
-        PREFETCH((const void *)f->lines[i]);
+        PREFETCH_LATER((const void *)f->lines[i]);
 }
