@@ -205,6 +205,8 @@ static bool equal_subquery(const struct expr *a, const struct expr *b)
 
 static bool equal_same_kind(const struct expr *a, const struct expr *b)
 {
+    if (a->is_ascii != b->is_ascii)
+        return false;
     switch (a->kind) {
     case EXPR_CONST:
         if (a->constant.is_null || b->constant.is_null)

@@ -179,6 +179,9 @@ struct index_desc {
     /* An exclusion constraint, or a deferrable key, whose conflicts writers search for in this
      * index (exec/exclusion.c); 0: none. The index is then neither `unique` nor `primary`. */
     enum constraint_kind         enforces;
+    /* Its expressions know only ASCII in the locale C. False for entries of the first release: these
+     * keep their meaning, and serve no query that has another, until REINDEX. */
+    bool                         heeds_locale_c;
     uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
     const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;

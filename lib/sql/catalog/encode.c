@@ -62,6 +62,7 @@ struct unknown_fields {
     N(state)                                                                                       \
     N(method)                                                                                      \
     N(enforces)                                                                                    \
+    N(heeds_locale_c)                                                                              \
     N(shard_count)                                                                                 \
     S(options_text)                                                                                \
     S(predicate_text)                                                                              \

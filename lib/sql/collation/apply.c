@@ -1,6 +1,7 @@
 #include "sql/collation/apply.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/catalog/first_release.h"
 #include "sql/collation/collated.h"
 #include "sql/collation/collation.h"
 
@@ -563,40 +564,118 @@ static void apply_to_query(struct collating *g, struct query *q)
                        add_hidden(g, q, wrap(g, rules[i], expr_copy(g->a, q->targets[i].expr))));
 }
 
-/* ---- entry points ---- */
+/* ---- the locale C ---- */
 
-static bool clause_lacks_icu(struct expr **e, int levels, void *ctx);
-
-static bool lacks_icu(struct expr **e, void *ctx)
+/* The built-in functions of case, ILIKE and regular expressions. */
+static bool asks_locale(const struct function *fn)
 {
-    return !collation_may_be_icu((*e)->collation) &&
-           ((*e)->kind != EXPR_CALL || (*e)->call.fn->oid != FN_COLLATION_FOR) &&
-           expr_walk_children(*e, lacks_icu, ctx) &&
-           ((*e)->kind != EXPR_SUBQUERY ||
-            query_walk((*e)->subquery.query, 0, clause_lacks_icu, ctx));
+    static const char *const names[] = {"lower", "upper", "initcap", NULL};
+
+    if (fn->oid >= OID_FIRST_EXTENSION || fn->arg_count == 0 || !is_string(fn->arg_types[0]))
+        return false;
+    if (strcmp(fn->name, "substring") == 0)
+        return fn->arg_types[1] == OID_TEXT;
+    return is_one_of(fn->name, names) || strstr(fn->name, "regex") != NULL ||
+           strstr(fn->name, "iclike") != NULL || strstr(fn->name, "icnlike") != NULL;
 }
 
-static bool clause_lacks_icu(struct expr **e, UNUSED int levels, void *ctx)
+static bool has_locale_c(const struct collating *g, struct expr *call)
 {
-    return lacks_icu(e, ctx);
+    struct choice    of_operands = {0};
+    struct collation c;
+
+    expr_walk_children(call, choose, &of_operands);
+    return of_operands.oid > OID_COLLATION_DEFAULT &&
+           collation_by_oid(g->c->catalog, g->a, of_operands.oid, &c) &&
+           c.provider == PROVIDER_LIBC &&
+           (strcmp(c.ctype, "C") == 0 || strcmp(c.ctype, "POSIX") == 0);
+}
+
+static bool mark_clause(struct expr **e, int levels, void *ctx);
+
+static bool mark_ascii(struct expr **child, void *ctx)
+{
+    struct expr           *e = *child;
+    const struct function *fn = e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL ? e->call.fn
+                                : e->kind == EXPR_ARRAY_OP                       ? e->binary.op->fn
+                                                                                 : NULL;
+
+    e->is_ascii = fn != NULL && asks_locale(fn) && has_locale_c(ctx, e);
+    return expr_walk_children(e, mark_ascii, ctx) &&
+           (e->kind != EXPR_SUBQUERY || query_walk(e->subquery.query, 0, mark_clause, ctx));
+}
+
+static bool mark_clause(struct expr **e, UNUSED int levels, void *ctx)
+{
+    return mark_ascii(e, ctx);
+}
+
+/* ---- entry points ---- */
+
+/* Which kinds of collations appear. */
+struct survey {
+    bool has_other, has_icu; /* other than the default */
+};
+
+static bool survey_clause(struct expr **e, int levels, void *ctx);
+
+static bool survey(struct expr **e, void *ctx)
+{
+    struct survey *s = ctx;
+
+    s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT;
+    s->has_icu |= collation_may_be_icu((*e)->collation) ||
+                  ((*e)->kind == EXPR_CALL && (*e)->call.fn->oid == FN_COLLATION_FOR);
+    return expr_walk_children(*e, survey, ctx) &&
+           ((*e)->kind != EXPR_SUBQUERY || query_walk((*e)->subquery.query, 0, survey_clause, ctx));
+}
+
+static bool survey_clause(struct expr **e, UNUSED int levels, void *ctx)
+{
+    return survey(e, ctx);
+}
+
+/* The first release changes the case of all letters in every locale. All nodes must agree. */
+static bool heeds_locale_c(const struct sql_context *c)
+{
+    return !first_release_may_run(c->catalog);
 }
 
 status collate_query(struct sql_context *c, struct arena *a, struct query *q)
 {
     struct collating g = {.c = c, .a = a};
+    struct survey    s = {0};
 
-    if (!query_walk(q, 0, clause_lacks_icu, NULL))
+    (void)query_walk(q, 0, survey_clause, &s);
+    if (s.has_other && heeds_locale_c(c))
+        (void)query_walk(q, 0, mark_clause, &g);
+    if (s.has_icu)
         apply_to_query(&g, q);
+    return g.st;
+}
+
+static status collate(struct sql_context *c, struct arena *a, struct expr *e, bool heeds_c)
+{
+    struct collating g = {.c = c, .a = a};
+    struct survey    s = {0};
+
+    (void)survey(&e, &s);
+    if (s.has_other && heeds_c)
+        (void)mark_ascii(&e, &g);
+    if (s.has_icu)
+        apply(&e, &g);
     return g.st;
 }
 
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e)
 {
-    struct collating g = {.c = c, .a = a};
+    return collate(c, a, e, heeds_locale_c(c));
+}
 
-    if (!lacks_icu(&e, NULL))
-        apply(&e, &g);
-    return g.st;
+status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
+                        struct expr *e)
+{
+    return collate(c, a, e, x->heeds_locale_c);
 }
 
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
@@ -617,7 +696,7 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
                           x->name);
     if (key != NULL) {
         r = part->collation != 0 ? rule_of(&g, part->collation, key->type) : rule_for(&g, &key, 1);
-        TRY_RETURN(collate_expression(c, a, key));
+        TRY_RETURN(collate_in_index(c, a, x, key));
     } else {
         r = rule_of(&g, named, t->columns[part->column - 1].type);
     }

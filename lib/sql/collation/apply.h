@@ -2,6 +2,8 @@
  * compared, sorted or grouped becomes a value of the type `collated`. Works in place. The result is
  * for planning and evaluation, and must not be printed for storage.
  *
+ * Calls that know the case or the class of characters get `is_ascii` if their locale is C.
+ *
  * FEATURE_NOT_SUPPORTED: a nondeterministic collation stands where it cannot work. */
 #ifndef LINERA_SQL_COLLATION_APPLY_H
 #define LINERA_SQL_COLLATION_APPLY_H
@@ -10,6 +12,10 @@
 
 status collate_query(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e) MUST_CHECK;
+
+/* For an expression or the predicate of an index, whose entries may be older than `is_ascii`. */
+status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
+                        struct expr *e) MUST_CHECK;
 
 /* *e is the bound expression of an index part, or NULL for a column. It becomes the expression whose
  * values the index keeps, and stays NULL if these are the column's. An index keeps sort keys for a

@@ -1,6 +1,7 @@
 /* PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
 #include "sql/ddl/alter.h"
 
+#include "sql/catalog/first_release.h"
 #include "sql/catalog/index_class.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/shards.h"
@@ -290,6 +291,7 @@ status index_add_copy(const struct ddl *d, struct table_desc *t, const struct ta
     int                 at = draft_constraint(from, x->name);
 
     x->state = INDEX_PUBLIC;
+    x->heeds_locale_c = !first_release_may_run(d->v);
     if (at < 0 || from->constraints[at].index_oid != x->oid ||
         !constraint_owns_index(from->constraints[at].kind)) {
         x->name = choose_relation_name(d, t, index_name_parts(d, t, x), "idx");

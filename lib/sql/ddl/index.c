@@ -1,6 +1,7 @@
 /* Indexes: CREATE INDEX, REINDEX, and the parts that constraints share. DROP INDEX is in drop.c. */
 #include "sql/ddl/index.h"
 
+#include "sql/catalog/first_release.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
 #include "sql/exec/table_exclusion.h"
@@ -192,6 +193,7 @@ status index_describe(const struct ddl *d, const struct table_desc *t, const PgQ
     TRY_RETURN(
         options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
     TRY_RETURN(shards_settle(d, x));
+    x->heeds_locale_c = !first_release_may_run(d->v);
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
     if (x->nulls_not_distinct)
@@ -291,6 +293,7 @@ static status rebuild(const struct ddl *d, struct table_desc *t, size_t position
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
+    t->indexes[position].heeds_locale_c = !first_release_may_run(d->v);
     return fill(d, t, position);
 }
 

@@ -107,7 +107,7 @@ static status layout_index(struct sql_context *c, struct arena *a, struct table_
     if (d->predicate_text != NULL) {
         TRY_RETURN(
             bind_expression_text(c, a, d->predicate_text, l->desc, OID_BOOL, -1, &ix->predicate));
-        TRY_RETURN(collate_expression(c, a, ix->predicate));
+        TRY_RETURN(collate_in_index(c, a, d, ix->predicate));
         l->has_expressions = true;
     }
     l->has_expressions |= d->enforces == CONSTRAINT_EXCLUSION;

@@ -28,6 +28,7 @@ struct fn_call {
     const uint32_t            *arg_types; /* the actual ones, where fn has pseudo-types */
     uint32_t                   result_type;
     uint32_t                   collation;
+    bool                       is_ascii; /* the locale is C: only A to Z are letters with a case */
     bool                       variadic_array; /* VARIADIC arr was written: of a function that takes
                                               VARIADIC "any", the last argument is the array */
     void                      *state;          /* NULL at first */

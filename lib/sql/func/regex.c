@@ -21,6 +21,7 @@ struct regex {
     slice                 anywhere; /* the pattern behind a prefix that matches every text */
     enum regex_preference preference;
     bool                  choices;
+    uint32_t              options; /* of PCRE2, for every form of the pattern */
     size_t                groups;
     int                  *workspace;
 };
@@ -78,9 +79,8 @@ static status compile_translated(struct arena *a, slice pattern, struct regex *r
     if (context == NULL)
         return STATUS_OOM;
     pcre2_set_newline(context, PCRE2_NEWLINE_LF);
-    r->code = pcre2_compile((PCRE2_SPTR)pattern.data, pattern.size,
-                            PCRE2_UTF | PCRE2_NO_UTF_CHECK | PCRE2_UCP | backtrack, &code, &offset,
-                            context);
+    r->code = pcre2_compile((PCRE2_SPTR)pattern.data, pattern.size, r->options | backtrack, &code,
+                            &offset, context);
     if (r->code == NULL)
         return compile_error(code);
     pcre2_pattern_info(r->code, PCRE2_INFO_CAPTURECOUNT, &groups);
@@ -96,6 +96,7 @@ status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, s
     status        st;
     uint32_t      back_reference = 0;
 
+    r->options = PCRE2_UTF | PCRE2_NO_UTF_CHECK | (flags.ascii ? 0 : PCRE2_UCP);
     buf_init_in(&whole, a);
     buf_init_in(&body, a);
     TRY(st, regex_translate(pattern, flags, &body, &r->preference, &r->choices), out);
@@ -208,8 +209,7 @@ static bool matches_in_one_pass(struct search *s, size_t from, bool *found)
         return false;
     pcre2_set_newline(context, PCRE2_NEWLINE_LF);
     code = pcre2_compile((PCRE2_SPTR)s->r->anywhere.data, s->r->anywhere.size,
-                         PCRE2_UTF | PCRE2_NO_UTF_CHECK | PCRE2_UCP | PCRE2_NO_AUTO_POSSESS, &n,
-                         &offset, context);
+                         s->r->options | PCRE2_NO_AUTO_POSSESS, &n, &offset, context);
     pcre2_compile_context_free(context);
     if (code == NULL)
         return false;

@@ -12,6 +12,7 @@ struct regex_flags {
     bool newline_stops; /* n, p: . and [^...] do not match a newline */
     bool newline_ends;  /* n, w: ^ and $ match at line breaks */
     bool literal;       /* q: no character is special */
+    bool ascii;         /* no other character has a case or belongs to a class */
     bool global;        /* g: every match */
 };
 

@@ -25,6 +25,7 @@ static status compiled(struct fn_call *call, slice pattern, struct regex_flags f
 {
     struct cached_pattern *c = call->state;
 
+    flags.ascii = call->is_ascii;
     if (c == NULL) {
         c = ARENA_NEW(call->call_arena, struct cached_pattern);
         TRY_RETURN(regex_compile(call->call_arena, pattern, flags, &c->regex));

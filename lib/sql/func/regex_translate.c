@@ -104,6 +104,32 @@ static void put_character(struct translation *t, uint32_t c)
         buf_printf(t->out, "\\x{%x}", c);
 }
 
+/* PCRE2 would ignore the case of all letters, so for ASCII alone both cases are written out. */
+static bool spells_cases(const struct translation *t)
+{
+    return t->flags.ignore_case && t->flags.ascii;
+}
+
+/* Within brackets: the other case of the letters from `from` to `to`. */
+static void put_other_cases(struct translation *t, uint32_t from, uint32_t to)
+{
+    for (const char *a = "aA"; spells_cases(t) && *a != '\0'; a++) {
+        uint32_t first = MAX(from, (uint32_t)*a), last = MIN(to, (uint32_t)*a + 'z' - 'a');
+
+        if (first <= last)
+            buf_printf(t->out, "%c-%c", (char)(first ^ 0x20), (char)(last ^ 0x20));
+    }
+}
+
+/* Outside of brackets. */
+static void put_literal(struct translation *t, uint32_t c)
+{
+    if (spells_cases(t) && is_alnum(c) && c > '9')
+        buf_printf(t->out, "[%c%c]", (char)c, (char)(c ^ 0x20));
+    else
+        put_character(t, c);
+}
+
 static status take_character(struct translation *t, uint32_t *out)
 {
     return utf8_take(&t->rest, out) ? STATUS_OK : bad("invalid multibyte character");
@@ -192,12 +218,12 @@ static status take_back_reference(struct translation *t)
             c = c * 8 + (uint32_t)(t->rest.data[0] - '0');
             skip(t, 1);
         }
-        put_character(t, c);
+        put_literal(t, c);
         return STATUS_OK;
     }
     if (!is_closed(t, n) || t->lookarounds > 0)
         return bad("invalid backreference number");
-    buf_printf(t->out, "\\g{%u}", n);
+    buf_printf(t->out, spells_cases(t) ? "(?i:\\g{%u})" : "\\g{%u}", n);
     return STATUS_OK;
 }
 
@@ -247,7 +273,7 @@ static status escape(struct translation *t, bool *is_constraint)
     TRY_RETURN(take_character_escape(t, &value, &is_one));
     if (!is_one)
         return bad("invalid escape \\ sequence");
-    put_character(t, value);
+    put_literal(t, value);
     return STATUS_OK;
 }
 
@@ -317,6 +343,7 @@ static status bracket_range(struct translation *t, uint32_t from)
         return bad("invalid character range");
     buf_put_u8(t->out, '-');
     put_character(t, to);
+    put_other_cases(t, from, to);
     return STATUS_OK;
 }
 
@@ -341,6 +368,8 @@ static status bracket(struct translation *t)
         if (!is_class)
             put_character(t, c);
         may_be_range = t->rest.size > 1 && t->rest.data[0] == '-' && t->rest.data[1] != ']';
+        if (!may_be_range && !is_class)
+            put_other_cases(t, c, c);
         if (!may_be_range)
             continue;
         if (is_class)
@@ -493,7 +522,7 @@ static status atom(struct translation *t, enum regex_preference *preference, boo
         return STATUS_OK;
     }
     TRY_RETURN(take_character(t, &c));
-    put_character(t, c);
+    put_literal(t, c);
     return STATUS_OK;
 }
 
@@ -617,14 +646,14 @@ status regex_translate(slice pattern, struct regex_flags flags, struct buf *out,
                           pattern.size, PATTERN_SIZE_MAX);
     if (!flags.literal)
         TRY_RETURN(directors(&t));
-    if (t.flags.ignore_case)
+    if (t.flags.ignore_case && !spells_cases(&t))
         put(&t, "(?i)");
     if (t.flags.literal) {
         while (t.rest.size > 0) {
             uint32_t c;
 
             TRY_RETURN(take_character(&t, &c));
-            put_character(&t, c);
+            put_literal(&t, c);
         }
         return STATUS_OK;
     }

@@ -1,5 +1,5 @@
 /* lower, upper, initcap: character by character, by Unicode's simple mappings (ICU's data), as the
- * C.UTF-8 locale does. Nothing here enters keys. */
+ * C.UTF-8 locale does. The locale C knows only the letters of ASCII. */
 #include <unicode/uchar.h>
 
 #include "base/utf8.h"
@@ -32,8 +32,10 @@ static status change_case(struct fn_call *call, slice s, enum text_case how, sli
     /* Two bytes may become three (and back): no mapping grows by more. */
     TRY_RETURN(text_alloc(call, 2 * s.size + UTF8_SIZE_MAX, &p));
     while (utf8_take(&s, &c)) {
-        n += utf8_put(p + n, map_case(c, how, in_word));
-        in_word = how == CASE_INITCAP && u_isalnum((UChar32)c);
+        bool is_known = c < 0x80 || !call->is_ascii;
+
+        n += utf8_put(p + n, is_known ? map_case(c, how, in_word) : c);
+        in_word = how == CASE_INITCAP && is_known && u_isalnum((UChar32)c);
         TRY_RETURN(fn_work(call, 1));
     }
     *out = slice_make(p, n);
