@@ -10,6 +10,7 @@
 #include "sql/catalog/facts.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
+#include "sql/exec/table_shards.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
 #include "sql/types/user.h"
@@ -515,6 +516,26 @@ static status search_index(struct write_session *s, const struct table_layout *l
     return STATUS_OK;
 }
 
+/* Look at the entries of a cursor, and close it. */
+static status search_entries(struct write_session *s, struct write_target *child,
+                             const struct search *q, struct txn_cursor *cursor, bool first_only,
+                             struct found_rows *out)
+{
+    slice  key, value;
+    status st = STATUS_OK;
+
+    while (st_ok(st) && !(first_only && out->count > 0)) {
+        st = txn_cursor_next(cursor, &key, &value);
+        arena_reset(child->scratch);
+        if (st_ok(st))
+            st = note_found(s, child->plan->layout, q, key, value, child->scratch, out);
+        if (st_ok(st))
+            st = sql_check_interrupts(s->c);
+    }
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 /* Rows of the child that point at the event's old values; one is enough where `first_only`. */
 static status find_children(struct write_session *s, struct write_target *child,
                             const struct fk_event *e, bool first_only, struct found_rows *out)
@@ -526,17 +547,13 @@ static status find_children(struct write_session *s, struct write_target *child,
     const struct index_layout *ix;
     struct table_scan          scan = {0};
     struct txn_cursor         *cursor = NULL;
-    struct buf                 start, end;
-    slice                      key, value;
-    status                     st;
+    SCOPED(buf) struct buf     start = {0}, end = {0};
 
     TRY_RETURN(matches_of(s, e->child, e->target->plan->layout->desc, e->constraint, &q.match));
     TRY_RETURN(search_index(s, l, &q, parts, &ix, &none));
     if (none)
         return STATUS_OK;
     scan.index = q.index = ix != NULL ? ix : &l->indexes[0];
-    buf_init(&start, NULL);
-    buf_init(&end, NULL);
     if (ix != NULL) {
         table_encode_parts(ix, parts, nulls, e->constraint->column_count, &start, NULL);
         buf_append_slice(&end, buf_slice(&start));
@@ -545,19 +562,15 @@ static status find_children(struct write_session *s, struct write_target *child,
     }
     scan.start = buf_slice(&start);
     scan.end = buf_slice(&end);
-    st = table_scan_open(child->table, &scan, &cursor);
-    while (st_ok(st) && !(first_only && out->count > 0)) {
-        st = txn_cursor_next(cursor, &key, &value);
-        arena_reset(child->scratch);
-        if (st_ok(st))
-            st = note_found(s, l, &q, key, value, child->scratch, out);
-        if (st_ok(st))
-            st = sql_check_interrupts(s->c);
+    if (ix == NULL || ix->desc->shard_count == 0 || ix->part_count == e->constraint->column_count) {
+        TRY_RETURN(table_scan_open(child->table, &scan, &cursor));
+        return search_entries(s, child, &q, cursor, first_only, out);
     }
-    txn_cursor_close(cursor);
-    buf_deinit(&start);
-    buf_deinit(&end);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    for (unsigned shard = 0; shard < ix->desc->shard_count; shard++) {
+        TRY_RETURN(shard_scan_open(child->table, &scan, shard, &cursor));
+        TRY_RETURN(search_entries(s, child, &q, cursor, first_only, out));
+    }
+    return STATUS_OK;
 }
 
 /* ---- actions ---- */

@@ -20,6 +20,9 @@
  * slice. Behind them the value is built as a row's: inexact parts, inexact primary key columns and
  * INCLUDE.
  *
+ * A sharded index has the shard (range/shard.h) of the parts in front of them. The shard of the
+ * primary index belongs to the primary key's bytes, wherever these stand.
+ *
  * Inverted indexes have an entry for each term (terms.h) of each part that is not null:
  *
  *     part's position u8 | term | primary key's bytes -> varint size of these bytes
@@ -110,7 +113,8 @@ const struct table_layout *table_layout_of(const struct table *t);
 /* ---- keys ---- */
 
 /* Append the key bytes of leading parts of an index. Nulls get their marker. *inexact (may be NULL)
- * turns true when a value is not given back by its key. */
+ * turns true when a value is not given back by its key. All parts of a sharded index get their
+ * shard in front; fewer may lie in any shard (table_shards.h). */
 void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
                         size_t count, struct buf *out, bool *inexact);
 /* One part without looking at the others; `primary` leaves the marker out. */

@@ -9,6 +9,7 @@
 #include "sql/exec/disclose.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/table_internal.h"
+#include "sql/exec/table_shards.h"
 
 /* ---- texts ---- */
 
@@ -91,10 +92,7 @@ static void assign_key(struct table *t, struct arena *a, struct table_row *row)
     struct buf b;
 
     if (t->layout->desc->has_row_id) {
-        char *id = arena_alloc(a, sizeof(uint64_t));
-
-        put_u64be(id, (uint64_t)next_row_id(t));
-        row->key = slice_make(id, sizeof(uint64_t));
+        row->key = row_id_key(t->layout, a, (uint64_t)next_row_id(t));
         return;
     }
     buf_init(&b, arena_heap(a));
