@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "range/keys.h"
+#include "range/meta_index.h"
 #include "kv/kv_locks.h"
 
 enum {
@@ -45,6 +46,7 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
     static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
     struct kv        *kv = ctx;
 
+    meta_index_lead(kv->meta_index, e->start, e->end);
     if (!kv_is_alone(kv))
         announce_lease(kv, e, tenure_begin(kv, e));
     if (kv->system_write != NULL && slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
@@ -55,25 +57,42 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
 /* The locks stay where they are, but the next lease will accept only stamps of the new range. */
 static void on_lease_continues(void *ctx, const struct lease_event *e)
 {
-    tenure_rename(ctx, e);
-    announce_lease(ctx, e, 0);
+    struct kv *kv = ctx;
+
+    meta_index_lead(kv->meta_index, e->start, e->end);
+    tenure_rename(kv, e);
+    announce_lease(kv, e, 0);
 }
 
 static void on_lease_ends(void *ctx, const struct lease_event *e)
 {
-    claims_take_over(ctx, e);
-    tenure_end(ctx, e);
+    struct kv *kv = ctx;
+
+    meta_index_leave(kv->meta_index, e->start, e->end);
+    claims_take_over(kv, e);
+    tenure_end(kv, e);
 }
 
 static void kv_free(struct kv *kv)
 {
     eval_close(kv->evaluator);
+    meta_index_close(kv->meta_index);
     routes_free(kv);
     visitors_free(kv);
     announce_free(kv);
     tenures_free(kv);
     grants_free(kv);
     heap_free(kv);
+}
+
+static status open_meta_index(struct kv *kv)
+{
+    const struct kv_options  *o = &kv->options;
+    struct meta_index_options index = {o->rpc, o->node_id, o->nodes, o->nodes_ctx};
+
+    if (o->rpc == NULL || o->nodes == NULL)
+        return STATUS_OK;
+    return meta_index_open(kv->env, &index, &kv->meta_index);
 }
 
 status kv_open(struct env *env, const struct kv_options *options, struct kv **out)
@@ -99,6 +118,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     env_cond_init(&kv->grants_changed);
     env_cond_init(&kv->tenures_changed);
     env_cond_init(&kv->background_ended);
+    TRY(st, open_meta_index(kv), fail);
     TRY(st,
         eval_open(env, options->clock, options->engine, options->replicator, &kv->options.eval,
                   &kv->evaluator),
