@@ -1,5 +1,6 @@
 #include "sql/catalog/sequence.h"
 
+#include "base/buf.h"
 #include "sql/access/access.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/rows.h"
@@ -37,6 +38,7 @@ struct sequence_session {
     struct heap *heap;
     struct umap  taken; /* OID -> struct taken * */
     uint32_t     last_oid;
+    uint64_t     version;
 };
 
 struct sequence_session *sequence_session_new(struct heap *heap)
@@ -58,6 +60,7 @@ void sequence_session_reset(struct sequence_session *s)
         heap_free(t);
     umap_reset(&s->taken);
     s->last_oid = 0;
+    s->version++;
 }
 
 void sequence_session_free(struct sequence_session *s)
@@ -99,15 +102,70 @@ static status refuse_read_only(struct sql_context *c, const struct table_desc *d
     return STATUS_OK;
 }
 
-static struct taken *taken_of(struct sequence_session *s, const struct table_desc *d)
+/* For a change. */
+static struct taken *taken_of(struct sequence_session *s, uint32_t oid)
 {
-    struct taken *t = umap_get(&s->taken, d->oid);
+    struct taken *t = umap_get(&s->taken, oid);
 
+    s->version++;
     if (t == NULL) {
         t = heap_must_alloc(s->heap, 1, sizeof *t);
-        umap_put(&s->taken, d->oid, t);
+        umap_put(&s->taken, oid, t);
     }
     return t;
+}
+
+uint64_t sequence_session_version(const struct sequence_session *s)
+{
+    return s->version;
+}
+
+enum { SAVED_FIELDS = 9 };
+
+void sequence_session_save(const struct sequence_session *s, struct buf *out)
+{
+    uint64_t oid;
+    void    *value;
+
+    buf_put_varint(out, s->last_oid);
+    for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
+        const struct taken         *t = value;
+        const struct sequence_desc *d = &t->definition;
+        const int64_t               fields[SAVED_FIELDS] = {(int64_t)oid, (int64_t)t->storage_id,
+                                                            t->current,   t->last,
+                                                            d->increment, d->min,
+                                                            d->max,       d->cache,
+                                                            d->cycle};
+
+        for (size_t i = 0; i < SAVED_FIELDS; i++)
+            buf_put_varint(out, zigzag(fields[i]));
+    }
+}
+
+bool sequence_session_load(struct sequence_session *s, slice saved)
+{
+    uint64_t number;
+
+    sequence_session_reset(s);
+    if (!take_varint(&saved, &number))
+        return false;
+    s->last_oid = (uint32_t)number;
+    while (saved.size > 0) {
+        int64_t f[SAVED_FIELDS];
+
+        for (size_t i = 0; i < SAVED_FIELDS; i++) {
+            if (!take_varint(&saved, &number))
+                return false;
+            f[i] = unzigzag(number);
+        }
+        *taken_of(s, (uint32_t)f[0]) = (struct taken){
+            .storage_id = (uint64_t)f[1],
+            .current = f[2],
+            .last = f[3],
+            .definition = {
+                .increment = f[4], .min = f[5], .max = f[6], .cache = f[7], .cycle = f[8] != 0}};
+    }
+    return true;
 }
 
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
@@ -123,15 +181,16 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
         sequence_steps_alike(&t->definition, &d->sequence)) {
         t->current += d->sequence.increment;
+        c->sequences->version++;
         c->sequences->last_oid = oid;
         *out = t->current;
         return STATUS_OK;
     }
     TRY_RETURN(sequence_ask_next(catalog, d, &run));
-    *taken_of(c->sequences, d) = (struct taken){.storage_id = d->storage_id,
-                                                .current = run.first,
-                                                .last = run.last,
-                                                .definition = d->sequence};
+    *taken_of(c->sequences, oid) = (struct taken){.storage_id = d->storage_id,
+                                                  .current = run.first,
+                                                  .last = run.last,
+                                                  .definition = d->sequence};
     c->sequences->last_oid = oid;
     *out = run.first;
     return STATUS_OK;
@@ -203,7 +262,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     c->touched_outside = true;
     TRY_RETURN(sequence_ask_set(catalog, d, (struct sequence_position){value, is_called}));
     if (is_called || umap_has(&c->sequences->taken, oid)) {
-        struct taken *t = taken_of(c->sequences, d);
+        struct taken *t = taken_of(c->sequences, oid);
 
         t->storage_id = d->storage_id;
         if (is_called)

@@ -14,6 +14,13 @@ struct sequence_session *sequence_session_new(struct heap *heap);
 void                     sequence_session_free(struct sequence_session *s);  /* Accepts NULL. */
 void                     sequence_session_reset(struct sequence_session *s); /* DISCARD SEQUENCES */
 
+struct buf;
+/* For a session that continues on another node. The version grows with each change. */
+uint64_t sequence_session_version(const struct sequence_session *s);
+void     sequence_session_save(const struct sequence_session *s, struct buf *out);
+/* Replace all by what was saved. False: the bytes are malformed. */
+bool     sequence_session_load(struct sequence_session *s, slice saved) MUST_CHECK;
+
 struct function;
 /* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL
  * cannot name it. */
