@@ -282,25 +282,38 @@ static void await(struct store *s, struct proposal *p, uint64_t range_id)
     env_set_cancellable(s->env, cancellable);
 }
 
-status replica_propose(struct replica *r, uint64_t term, uint8_t type, slice data)
+/* Append the entry to the log. On success conclude() must follow. */
+static status submit(struct replica *r, uint64_t term, uint8_t type, slice data, struct proposal *p)
 {
-    struct store   *s = r->s;
-    uint64_t        range_id = r->range_id;
-    struct proposal p = {.term = term, .index = raft_propose(r->raft, term, type, data)};
+    struct store *s = r->s;
 
-    if (p.index == 0)
+    *p = (struct proposal){.term = term, .index = raft_propose(r->raft, term, type, data)};
+    if (p->index == 0)
         return lost(r);
-    p.from_us = env_mono_us(s->env);
-    env_cond_init(&p.done);
-    list_push_back(&r->waiters, &p.link);
+    p->from_us = env_mono_us(s->env);
+    env_cond_init(&p->done);
+    list_push_back(&r->waiters, &p->link);
     metric_add(&s->metrics.proposals, 1);
     replica_mark(r);
     store_want_turn(s);
-    await(s, &p, range_id);
-    env_cond_deinit(&p.done);
-    if (st_ok(p.st))
-        metric_observe(&s->metrics.commit_us, env_mono_us(s->env) - p.from_us);
-    return p.st;
+    return STATUS_OK;
+}
+
+static status conclude(struct store *s, struct proposal *p, uint64_t range_id)
+{
+    await(s, p, range_id);
+    env_cond_deinit(&p->done);
+    if (st_ok(p->st))
+        metric_observe(&s->metrics.commit_us, env_mono_us(s->env) - p->from_us);
+    return p->st;
+}
+
+status replica_propose(struct replica *r, uint64_t term, uint8_t type, slice data)
+{
+    struct proposal p;
+
+    TRY_RETURN(submit(r, term, type, data, &p));
+    return conclude(r->s, &p, r->range_id);
 }
 
 /* ---- the replicator ---- */
@@ -388,15 +401,17 @@ status lease_is_gone(const struct range_lease *lease)
 
 /* Wait while the leader has too much uncommitted: a refused proposal would not be repeated. Do not
  * wait for full disks. */
-static status await_room(struct store *s, const struct range_lease *lease,
-                         const struct engine_batch *b, struct replica **out)
+static status await_room(struct store *s, const struct replicator_proposal *q, struct replica **out)
 {
+    const struct range_lease  *lease = &q->lease;
+    const struct engine_batch *b = q->batch;
+
     for (;;) {
         struct replica *r = store_replica(s, lease->range_id);
 
         if (!may_propose(r, lease, b) || s->is_closing)
             return lease_is_gone(lease);
-        TRY_RETURN(replica_check_room(r, engine_batch_encoded(b)));
+        TRY_RETURN(replica_check_room(r, q->purpose));
         *out = r;
         if (!raft_is_busy(r->raft) &&
             !(r->is_splitting && parts_wanted(s, engine_batch_encoded(b))))
@@ -405,37 +420,58 @@ static status await_room(struct store *s, const struct range_lease *lease,
     }
 }
 
-static status propose(struct store *s, const struct range_lease *lease, uint64_t txn_id,
-                      const struct engine_batch *batch)
+static uint64_t room_for(const struct replicator_proposal *q)
 {
-    struct replica *r = NULL;
-
-    TRY_RETURN(await_room(s, lease, batch, &r));
-    r->writes++;
-    if (parts_wanted(s, engine_batch_encoded(batch)))
-        return parts_propose(r, lease, txn_id, engine_batch_encoded(batch));
-    buf_reset(&s->scratch);
-    buf_put_varint(&s->scratch, txn_id);
-    buf_append_slice(&s->scratch, engine_batch_encoded(batch));
-    return replica_propose(r, lease->term, ENTRY_COMMAND, buf_slice(&s->scratch));
+    return engine_batch_encoded(q->batch).size + ENTRY_OVERHEAD;
 }
 
 /* A proposal cannot be taken back when the disk turns out to be full. So reserve room for all
  * proposals under way before proposing. */
+static status begin_proposal(struct store *s, struct replicator_proposal *q, struct proposal *p)
+{
+    slice           encoded = engine_batch_encoded(q->batch);
+    struct replica *r = NULL;
+
+    q->is_appended = false;
+    s->promised += room_for(q);
+    TRY_RETURN(raft_log_reserve(s->log, s->promised, store_takes_no_space(q->purpose)));
+    TRY_RETURN(await_room(s, q, &r));
+    r->writes++;
+    if (parts_wanted(s, encoded))
+        return parts_propose(r, &q->lease, q->txn_id, encoded);
+    buf_reset(&s->scratch);
+    buf_put_varint(&s->scratch, q->txn_id);
+    buf_append_slice(&s->scratch, encoded);
+    TRY_RETURN(submit(r, q->lease.term, ENTRY_COMMAND, buf_slice(&s->scratch), p));
+    q->is_appended = true;
+    return STATUS_OK;
+}
+
+static void op_propose_all(struct replicator *base, struct replicator_proposal *all, size_t count)
+{
+    struct store    *s = store_of(base);
+    struct proposal  only;
+    struct proposal *waits = count > 1 ? heap_must_alloc(s->heap, count, sizeof *waits) : &only;
+
+    for (size_t i = 0; i < count; i++)
+        all[i].st = begin_proposal(s, &all[i], &waits[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].is_appended)
+            all[i].st = conclude(s, &waits[i], all[i].lease.range_id);
+        s->promised -= room_for(&all[i]);
+    }
+    if (waits != &only)
+        heap_free(waits);
+}
+
 static status op_propose(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
                          const struct engine_batch *batch)
 {
-    struct store *s = store_of(base);
-    slice         encoded = engine_batch_encoded(batch);
-    uint64_t      bytes = encoded.size + ENTRY_OVERHEAD;
-    status        st;
+    struct replicator_proposal q = {
+        .lease = *lease, .txn_id = txn_id, .batch = batch, .purpose = engine_batch_encoded(batch)};
 
-    s->promised += bytes;
-    st = raft_log_reserve(s->log, s->promised, store_takes_no_space(encoded));
-    if (st_ok(st))
-        st = propose(s, lease, txn_id, batch);
-    s->promised -= bytes;
-    return st;
+    op_propose_all(base, &q, 1);
+    return q.st;
 }
 
 static status op_outcome(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
@@ -479,6 +515,7 @@ const struct replicator_ops store_replicator_ops = {
     .find = op_find,
     .holds = op_holds,
     .propose = op_propose,
+    .propose_all = op_propose_all,
     .outcome = op_outcome,
     .health = op_health,
     .may_ingest = store_may_ingest,

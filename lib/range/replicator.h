@@ -84,12 +84,25 @@ struct write_tables {
     size_t                          clear_count;
 };
 
+/* One of the batches of replicator_propose_all(). */
+struct replicator_proposal {
+    struct range_lease         lease;
+    uint64_t                   txn_id;
+    const struct engine_batch *batch;
+    slice  purpose; /* a full disk refuses the batch if it refuses these writes */
+    /* Set while the call runs: what is proposed to the range from now on applies only behind this
+     * batch. A very large batch never gets it. */
+    bool   is_appended;
+    status st; /* out, the caller's: as of replicator_propose() */
+};
+
 struct replicator_ops {
     enum range_place (*find)(struct replicator *r, slice key, struct range_lease *out,
                              uint64_t *leader_node);
     bool (*holds)(struct replicator *r, const struct range_lease *lease);
     status (*propose)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       const struct engine_batch *batch);
+    void (*propose_all)(struct replicator *r, struct replicator_proposal *all, size_t count);
     status (*outcome)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       struct commit_outcome *out);
     enum peer_health (*health)(struct replicator *r, uint64_t node_id); /* may be NULL */
@@ -128,6 +141,14 @@ static inline status MAY_YIELD replicator_propose(struct replicator        *r,
                                                   const struct engine_batch *b)
 {
     return r->ops->propose(r, lease, txn_id, b);
+}
+
+/* Propose several batches at once: they share a write of the log, and messages. Each applies or
+ * fails by itself. */
+static inline void MAY_YIELD replicator_propose_all(struct replicator          *r,
+                                                    struct replicator_proposal *all, size_t count)
+{
+    r->ops->propose_all(r, all, count);
 }
 
 /* Under a lease of now: whether a batch that commits the transaction, proposed under an earlier

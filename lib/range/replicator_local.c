@@ -33,6 +33,12 @@ static status local_propose(struct replicator *r, const struct range_lease *leas
     return engine_commit(l->engine, batch, true);
 }
 
+static void local_propose_all(struct replicator *r, struct replicator_proposal *all, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        all[i].st = local_propose(r, &all[i].lease, all[i].txn_id, all[i].batch);
+}
+
 /* There are no earlier leases: what became of a proposal was known when it returned. */
 static status local_outcome(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                             struct commit_outcome *out)
@@ -76,6 +82,7 @@ static const struct replicator_ops local_ops = {
     .find = local_find,
     .holds = local_holds,
     .propose = local_propose,
+    .propose_all = local_propose_all,
     .outcome = local_outcome,
     .may_ingest = local_may_ingest,
     .ingest = local_ingest,
