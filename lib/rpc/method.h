@@ -42,7 +42,8 @@ enum rpc_class {
     X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")                     \
     X(NOTIFY, 54, KV, SEND, NODE, "a transaction with notifications has committed")                \
     X(SHIP, 55, KV, CALL, NODE, "statements of a transaction that runs at its leaseholder")        \
-    X(SHIP_END, 56, KV, SEND, NODE, "cancels or ends what was shipped")
+    X(SHIP_END, 56, KV, SEND, NODE, "cancels or ends what was shipped")                            \
+    X(HOT_INDEX, 57, KV, SEND, NODE, "one range takes all inserts of an index")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),
