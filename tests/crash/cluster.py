@@ -45,10 +45,10 @@ def has_three_voters(r):
 
 
 @contextlib.contextmanager
-def running_cluster(nodes):
+def running_cluster(nodes, *options):
     """A cluster that is stopped in the end; after a failure its directory stays, with the logs."""
     directory = tempfile.mkdtemp(prefix="linera-")
-    cluster = Cluster(directory, nodes)
+    cluster = Cluster(directory, nodes, *options)
     try:
         yield cluster
     except BaseException:
