@@ -125,7 +125,7 @@ static void grow(struct lock_table *t)
     t->buckets = buckets;
     t->bucket_count = 2 * old_count;
     for (size_t i = 0; i < old_count; i++) {
-        __builtin_prefetch(old[(i + 64) & (old_count - 1)]);
+        PREFETCH(old[(i + 64) & (old_count - 1)]);
         for (struct lock *l = old[i], *next; l != NULL; l = next) {
             struct lock **bucket = bucket_of(t, l->hash);
 

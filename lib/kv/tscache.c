@@ -86,7 +86,7 @@ void tscache_add_point(struct tscache *c, uint64_t hash, hlc_ts ts, uint64_t own
 
     *e = merge(*e, c->late.entry);
     c->late = (struct late_read){(uint32_t)hash & c->point_mask, {ts, owner}};
-    __builtin_prefetch(&c->points[c->late.slot], 1);
+    PREFETCH_WRITE(&c->points[c->late.slot]);
     c->point_max = MAX(c->point_max, ts);
 }
 

@@ -54,7 +54,7 @@ bool entry_batch_get(const struct entry_batch *b, size_t position, slice *key, s
     const struct batch_entry *e = b->items[position].entry;
 
     if (position + PREFETCH_AHEAD < b->count)
-        __builtin_prefetch(b->items[position + PREFETCH_AHEAD].entry);
+        PREFETCH(b->items[position + PREFETCH_AHEAD].entry);
     *key = key_of(&b->items[position]);
     *value = slice_make(e->bytes + e->key_size, e->value_size);
     return e->is_unique;

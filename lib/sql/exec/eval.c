@@ -318,7 +318,8 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
                                .arg_count = count,
                                .arg_types = types,
                                .result_type = e->expr->type,
-                               .collation = e->expr->collation};
+                               .collation = e->expr->collation,
+                               .is_ascii = e->expr->is_ascii};
 }
 
 /* Most volatile functions change or read state, as nextval() and currval() do. */

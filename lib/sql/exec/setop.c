@@ -369,7 +369,8 @@ static status project_set_open(struct op *op)
                                    .arg_count = e->call.arg_count,
                                    .arg_types = types,
                                    .result_type = e->type,
-                                   .collation = e->collation};
+                                   .collation = e->collation,
+                                   .is_ascii = e->is_ascii};
         fields_init(x, e, s);
     }
     return STATUS_OK;

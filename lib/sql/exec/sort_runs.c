@@ -85,8 +85,8 @@ status sort_runs_add(struct sort_runs *r, const struct kept_row *rows, size_t co
     push_run(r, t);
     for (size_t i = 0; i < count; i++) {
         if (i + PREFETCH_ROWS < count) { /* sorted rows are scattered in memory */
-            __builtin_prefetch(rows[i + PREFETCH_ROWS].values);
-            __builtin_prefetch(rows[i + PREFETCH_ROWS].nulls);
+            PREFETCH(rows[i + PREFETCH_ROWS].values);
+            PREFETCH(rows[i + PREFETCH_ROWS].nulls);
         }
         TRY_RETURN(spill_write(t, 0, rows[i].values, rows[i].nulls));
     }

@@ -178,6 +178,7 @@ static status function_source_open(struct op *op, const struct expr *e, struct f
                                .arg_types = types,
                                .result_type = e->type,
                                .collation = e->collation,
+                               .is_ascii = e->is_ascii,
                                .variadic_array = e->call.variadic_array,
                                .result_shape = e->call.shape};
     return STATUS_OK;
