@@ -116,6 +116,7 @@ static inline bool kv_has_bug(const struct kv *kv, enum kv_bug bug)
 struct kv_contact {
     struct kv_contact *next;
     uint64_t           node, visit;
+    uint64_t           requests;    /* sent there so far */
     bool               locks;       /* it may hold locks there */
     bool               is_old;      /* of the previous release: it gives no stamps */
     uint64_t clock_us, answered_us; /* its monotonic clock in an answer, and when that came */
