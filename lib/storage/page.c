@@ -6,7 +6,6 @@ enum {
     CHUNK_GROWTH = 4,         /* a chunk is so small a part of the pool, until it is that large */
     LARGE_CHUNK_PAGES = 2047, /* 8 MiB */
     LARGE_CHUNK_FROM = 16 << 20,
-    CACHE_LINE = 64,
     PAGE_SIZE_LARGEST = 0xfff0,
 };
 
@@ -51,14 +50,14 @@ static unsigned chunk_pages(const struct page_pool *pool)
 static struct page_chunk *chunk_new(struct page_pool *pool)
 {
     unsigned           count = chunk_pages(pool);
-    size_t             size = sizeof(struct page_chunk) + CACHE_LINE + count * PAGE_SIZE_USUAL;
+    size_t             size = sizeof(struct page_chunk) + CACHE_LINE_SIZE + count * PAGE_SIZE_USUAL;
     struct page_chunk *c = must_alloc(pool->heap, size);
     uintptr_t          at = (uintptr_t)(c + 1);
 
     if (count == LARGE_CHUNK_PAGES)
         heap_advise_huge(c, size);
     *c = (struct page_chunk){.count = count, .size = size};
-    c->pages = (char *)(c + 1) + (CACHE_LINE - at % CACHE_LINE) % CACHE_LINE;
+    c->pages = (char *)(c + 1) + (CACHE_LINE_SIZE - at % CACHE_LINE_SIZE) % CACHE_LINE_SIZE;
     list_push_front(&pool->chunks_with_room, &c->link);
     pool->size += size;
     pool->spare += (uint64_t)count * PAGE_SIZE_USUAL;

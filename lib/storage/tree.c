@@ -57,9 +57,9 @@ static unsigned child_for(const struct page *p, const struct page_target *target
 static void prefetch(const struct page *p)
 {
     for (int line = 0; line < 5; line++)
-        __builtin_prefetch((const char *)p + line * 64);
+        PREFETCH((const char *)p + line * CACHE_LINE_SIZE);
     /* Its prefix, which is compared first. Usual pages have it at their end. */
-    __builtin_prefetch((const char *)p + PAGE_SIZE_USUAL - 1);
+    PREFETCH((const char *)p + PAGE_SIZE_USUAL - 1);
 }
 
 /* ---- reading ---- */

@@ -10,8 +10,7 @@ enum {
     USES_MAX = 3,
     SMALL_PART = 10, /* the small queue has a tenth */
     SLOTS_LEAST = 64,
-    LINE_SIZE = 64, /* of the CPU's caches */
-    EDGE_SIZE = 2 * LINE_SIZE,
+    EDGE_SIZE = 2 * CACHE_LINE_SIZE,
     PREFETCH_MAX = 8 << 10,
     HUGE_FROM = 64 << 20,
     REGION_SIZE = 32 << 20, /* what the allocator takes from the system at once */
@@ -85,8 +84,8 @@ static struct slot *place_of(const struct cache *c, uint64_t table, uint64_t off
             return s;
         if (s->hash != hash)
             continue;
-        __builtin_prefetch(s->block);
-        __builtin_prefetch((const char *)s->block + 2 * LINE_SIZE);
+        PREFETCH(s->block);
+        PREFETCH((const char *)s->block + 2 * CACHE_LINE_SIZE);
         if (s->cached->table == table && s->cached->offset == offset)
             return s;
     }
@@ -234,8 +233,8 @@ struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
 
 static void prefetch(const char *from, const char *to)
 {
-    for (; from <= to; from += LINE_SIZE)
-        PREFETCH(from);
+    for (; from <= to; from += CACHE_LINE_SIZE)
+        PREFETCH_LATER(from);
 }
 
 /* Without a look at the block, whose address is all that is known so far. */
@@ -247,7 +246,7 @@ static void expect_ends(const struct cache *c, uint64_t hash, size_t size)
 
         if (s->hash != hash)
             continue;
-        __builtin_prefetch(s->cached, 1);
+        PREFETCH_WRITE(s->cached);
         prefetch(start, start + EDGE_SIZE);
         prefetch(start + size, start + size + EDGE_SIZE);
         return;
@@ -274,7 +273,7 @@ void cache_expect(const struct cache *c, uint64_t table,
 {
     const struct cached *first = place_of(c, table, next[0].offset)->cached;
 
-    __builtin_prefetch(slot_at(c, hash_of(table, next[2].offset)));
+    PREFETCH(slot_at(c, hash_of(table, next[2].offset)));
     expect_ends(c, hash_of(table, next[1].offset), next[1].raw_size);
     if (first != NULL)
         expect_entries(first->block);
