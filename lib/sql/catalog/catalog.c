@@ -296,6 +296,7 @@ void catalog_close(struct catalog *c)
 
     if (c == NULL)
         return;
+    hot_keys_close(c);
     lease_close(c);
     sequences_close(c);
     LIST_FOR_EACH (it, &c->views_free) {

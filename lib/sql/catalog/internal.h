@@ -28,6 +28,13 @@ struct catalog_lease {
     bool            ignores_revocations; /* a planted bug */
 };
 
+/* See hot_keys.c. */
+enum { HOT_INDEXES_MAX = 16 };
+struct hot_index {
+    uint64_t storage_id, key_id;
+    uint64_t until_us; /* a session is to be warned before then */
+};
+
 struct catalog {
     struct env        *env;
     struct heap       *heap;
@@ -44,6 +51,8 @@ struct catalog {
     struct env_mutex   oid_mutex;
     struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
     size_t             due_count; /* of those, that want new statistics; at least */
+    struct hot_index   hot[HOT_INDEXES_MAX];
+    bool               has_hot; /* false: all have been told, or have expired */
     struct sequences   sequences;
     struct list        views_free; /* closed views, kept for reuse */
     size_t             views_free_count;
@@ -165,6 +174,10 @@ status MAY_YIELD view_confirm_holds(struct catalog_view *v) MUST_CHECK;
 status           catalog_concurrent_change(const struct table_desc *t) MUST_CHECK;
 /* The transaction gives back the locks that it has taken since the savepoint. */
 void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
+
+/* hot_keys.c: begin and stop to hear the reports of other nodes. */
+void           hot_keys_listen(struct catalog *c);
+void MAY_YIELD hot_keys_close(struct catalog *c);
 
 /* change.c: have the view hear of its transaction's end, and of rollbacks to savepoints. */
 status view_hook(struct catalog_view *v) MUST_CHECK;

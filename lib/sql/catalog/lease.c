@@ -213,6 +213,7 @@ void catalog_share(struct catalog *c)
     struct rpc *rpc = kv_rpc(kv_of(c));
 
     c->shared = true;
+    hot_keys_listen(c);
     env_cond_init(&c->lease.wake);
     env_cond_init(&c->lease.done);
     if (rpc != NULL)

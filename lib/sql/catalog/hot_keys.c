@@ -1,0 +1,193 @@
+#include "sql/catalog/hot_keys.h"
+
+#include "cluster/version.h"
+#include "kv/kv.h"
+#include "range/keys.h"
+#include "range/shard.h"
+#include "rpc/rpc.h"
+#include "sql/catalog/head.pb-c.h"
+#include "sql/catalog/internal.h"
+#include "sql/types/regtypes.h"
+
+enum {
+    SHARDS_ADVISED = 8,
+    NODES_MAX = 1024,
+    WARN_WITHIN_US = 60 * 1000 * 1000, /* a range that stays hot is reported again by then */
+};
+
+/* ---- words ---- */
+
+struct advice {
+    const char *problem, *remedy;
+};
+
+static const char *qualified(const struct catalog_view *v, struct arena *a,
+                             const struct table_desc *t, const char *name)
+{
+    const struct object   *schema = view_peek(v, OBJECT_SCHEMA, t->schema_oid);
+    SCOPED(buf) struct buf text = {0};
+
+    if (schema != NULL) {
+        reg_quote_identifier(slice_cstr(schema->schema->name), &text);
+        buf_put_u8(&text, '.');
+    }
+    reg_quote_identifier(slice_cstr(name), &text);
+    return arena_cstr(a, buf_slice(&text));
+}
+
+/* False: the table has no such index, or shards are no way out for it. */
+static bool advise(const struct catalog_view *v, struct arena *a, const struct table_desc *t,
+                   uint64_t key_id, struct advice *out)
+{
+    const struct index_desc *x = t->indexes, *end = x + t->index_count;
+    unsigned                 shards;
+
+    while (x < end && x->key_id != key_id)
+        x++;
+    if (x == end || x->state != INDEX_PUBLIC || index_is_inverted(x) ||
+        x->enforces == CONSTRAINT_EXCLUSION || x->shard_count == SHARDS_MAX)
+        return false;
+    shards = MIN(MAX(2 * x->shard_count, (unsigned)SHARDS_ADVISED), (unsigned)SHARDS_MAX);
+    out->problem = arena_printf(
+        a, "inserts into table \"%s\" are limited by one range, because %s ascend", t->name,
+        x->oid == 0 ? "its hidden row ids" : arena_printf(a, "the keys of index \"%s\"", x->name));
+    if (x->method != METHOD_BTREE)
+        out->remedy =
+            arena_printf(a, "replace the index by a btree index WITH (shards = %u)", shards);
+    else
+        out->remedy = arena_printf(
+            a, "run ALTER %s %s SET (shards = %u)%s", x->oid == 0 ? "TABLE" : "INDEX",
+            qualified(v, a, t, x->oid == 0 ? t->name : x->name), shards,
+            x->unique || x->enforces != 0
+                ? ""
+                : "; equal keys share a shard, so add a column to the index if most are equal");
+    return true;
+}
+
+/* ---- reports ---- */
+
+static void note(struct catalog *c, uint64_t storage_id, uint64_t key_id)
+{
+    struct hot_index *place = &c->hot[0];
+
+    for (struct hot_index *h = c->hot; h < c->hot + HOT_INDEXES_MAX; h++) {
+        if (h->storage_id == storage_id && h->key_id == key_id) {
+            place = h;
+            break;
+        }
+        if (h->until_us < place->until_us)
+            place = h;
+    }
+    *place = (struct hot_index){storage_id, key_id, env_deadline(c->env, WARN_WITHIN_US)};
+    c->has_hot = true;
+}
+
+static void tell_nodes(struct catalog *c, struct arena *a, uint64_t storage_id, uint64_t key_id)
+{
+    Linera__Catalog__HotIndex m = LINERA__CATALOG__HOT_INDEX__INIT;
+    struct kv                *kv = txn_system_kv(c->txns);
+    uint64_t                 *nodes = ARENA_ARRAY(a, uint64_t, NODES_MAX);
+    size_t                    count = kv_rpc(kv) != NULL ? kv_nodes(kv, nodes, NODES_MAX) : 0;
+
+    m.storage_id = storage_id;
+    m.key_id = key_id;
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] != kv_node_id(kv))
+            (void)rpc_send(kv_rpc(kv), nodes[i], RPC_HOT_INDEX, &m.base);
+}
+
+static const char *words_for_operators(struct catalog_view *v, struct arena *a, uint64_t storage_id,
+                                       uint64_t key_id)
+{
+    size_t          count;
+    struct object **tables = view_list(v, a, OBJECT_TABLE, 0, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t = tables[i]->table;
+        const struct object     *database;
+        struct advice            advice;
+
+        if (t->storage_id != storage_id || t->is_temporary || !advise(v, a, t, key_id, &advice))
+            continue;
+        database = view_peek(v, OBJECT_DATABASE, t->database_oid);
+        return arena_printf(a, "%s; in database \"%s\", %s", advice.problem,
+                            database != NULL ? database->database->name : "?", advice.remedy);
+    }
+    return NULL;
+}
+
+const char *hot_keys_report(struct catalog *c, struct arena *a, slice key)
+{
+    struct catalog_view *v;
+    uint64_t             storage_id, key_id;
+    const char          *words;
+    status               st;
+
+    if (!key_take_index(&key, &storage_id, &key_id) || !gate_is_open(c->txns, GATE_SHARDED_KEYS))
+        return NULL;
+    st = catalog_view_open_cached(c, &v);
+    if (!st_ok(st)) {
+        st_clear(st);
+        return NULL;
+    }
+    words = words_for_operators(v, a, storage_id, key_id);
+    catalog_view_close(v);
+    if (words != NULL) {
+        note(c, storage_id, key_id);
+        tell_nodes(c, a, storage_id, key_id);
+    }
+    return words;
+}
+
+static void on_report(void *catalog, UNUSED const struct rpc_peer *from,
+                      const ProtobufCMessage *message)
+{
+    const Linera__Catalog__HotIndex *m = (const Linera__Catalog__HotIndex *)message;
+
+    note(catalog, m->storage_id, m->key_id);
+}
+
+void hot_keys_listen(struct catalog *c)
+{
+    struct rpc *rpc = kv_rpc(txn_system_kv(c->txns));
+
+    if (rpc != NULL)
+        rpc_on_message(rpc, RPC_HOT_INDEX, &linera__catalog__hot_index__descriptor, on_report, c);
+}
+
+void hot_keys_close(struct catalog *c)
+{
+    if (c->shared && kv_rpc(txn_system_kv(c->txns)) != NULL)
+        rpc_off(kv_rpc(txn_system_kv(c->txns)), RPC_HOT_INDEX);
+}
+
+/* ---- sessions ---- */
+
+static void warn(struct sql_context *c, const struct table_desc *t, uint64_t key_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    struct advice               advice;
+
+    if (advise(c->catalog, a, t, key_id, &advice))
+        c->notice(c, "WARNING",
+                  status_hint(status_new(ST_SUCCESS, "%s", advice.problem),
+                              "To spread them over the nodes, %s.", advice.remedy));
+}
+
+void hot_keys_warn(struct sql_context *c, const struct table_desc *t)
+{
+    struct catalog *catalog = c->catalog->catalog;
+    uint64_t        now_us;
+
+    if (LIKELY(!catalog->has_hot) || c->session == NULL)
+        return;
+    now_us = env_mono_us(c->env);
+    catalog->has_hot = false;
+    for (struct hot_index *h = catalog->hot; h < catalog->hot + HOT_INDEXES_MAX; h++) {
+        if (h->until_us > now_us && h->storage_id == t->storage_id) {
+            h->until_us = 0;
+            warn(c, t, h->key_id);
+        }
+        catalog->has_hot |= h->until_us > now_us;
+    }
+}
