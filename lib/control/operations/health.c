@@ -46,6 +46,10 @@ status serve_ready(struct call *c)
     X(COUNTER, errors, "sql_errors_total", "Statements that failed.")                              \
     X(COUNTER, rows, "sql_rows_total", "Rows returned or changed.")                                \
     X(GAUGE, memory_bytes, "sql_memory_bytes", "Memory held by sessions and statements.")          \
+    X(COUNTER, shipped, "sql_shipped_total", "Transactions that were sent to another node.")       \
+    X(COUNTER, shipped_lost, "sql_shipped_lost_total",                                             \
+      "Shipped transactions whose node was lost.")                                                 \
+    X(COUNTER, hosted, "sql_hosted_total", "Transactions that other nodes have sent here.")        \
     X(COUNTER, replays_attempted, "sql_replays_attempted_total",                                   \
       "Tries to run a transaction again unseen after a conflict.")                                 \
     X(COUNTER, replays_succeeded, "sql_replays_succeeded_total",                                   \
