@@ -42,8 +42,7 @@ status attempt_pause(struct kv *kv, struct attempts *t, slice key)
     return env_sleep_us(kv->env, t->pause_us / 2 + env_rand_below(kv->env, t->pause_us));
 }
 
-/* The node to ask next; 0: there is none yet, or it is this one. */
-static uint64_t whom_to_ask(struct kv *kv, slice key, struct attempts *t)
+uint64_t attempt_guess(struct kv *kv, slice key, struct attempts *t)
 {
     struct range_lease lease;
     uint64_t           node = 0, hint = t->hint;
@@ -65,7 +64,7 @@ static uint64_t whom_to_ask(struct kv *kv, slice key, struct attempts *t)
 
 status attempt_next(struct kv *kv, slice key, struct attempts *t, uint64_t *node)
 {
-    while ((*node = whom_to_ask(kv, key, t)) == 0 && !t->here)
+    while ((*node = attempt_guess(kv, key, t)) == 0 && !t->here)
         TRY_RETURN(attempt_pause(kv, t, key));
     return STATUS_OK;
 }

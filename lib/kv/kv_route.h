@@ -9,6 +9,9 @@
 /* The route of the key, borrowed until the caller yields. NULL: none is known, or it has failed. */
 const struct route *route_at(const struct kv *kv, slice key);
 
+/* As attempt_next(), without waiting. 0: there is none yet, or it is this store. */
+uint64_t MAY_YIELD attempt_guess(struct kv *kv, slice key, struct attempts *t);
+
 /* Find the leaseholder of a key for which route_at() has nothing. 0: not now. */
 uint64_t MAY_YIELD route_look_up(struct kv *kv, slice key);
 /* Ask `node` who holds the lease of the key; 0: it does not say. If it holds the lease itself, its

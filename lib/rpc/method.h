@@ -24,11 +24,11 @@ enum rpc_class {
     X(KV, 20, KV, CALL, NODE, "a request of a transaction to the leaseholder of a range")          \
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
     X(KV_BULK, 22, SNAPSHOT, CALL, NODE, "a piece of a write set that is larger than memory")      \
+    X(BLANKET, 23, KV, CALL, NODE, "takes, recalls and returns a gateway's shared lock")           \
     X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(CLOCK, 26, KV, CALL, NODE, "a node's clock, for a snapshot without uncertainty")             \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
-    X(RANGE_MERGE, 32, KV, CALL, NODE, "what a replica must confirm before its range is merged")   \
     X(RANGE_INDEX, 33, KV, CALL, NODE, "reads and writes the index of all ranges")                 \
     X(RANGE_DIGEST, 35, KV, CALL, NODE, "hashes of a replica's keys, to compare it with others")   \
     X(JOIN, 40, KV, CALL, ANY, "a store asks to become a node of the cluster")                     \

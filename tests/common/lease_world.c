@@ -345,7 +345,7 @@ static void node_main(struct env *env, void *arg)
     kv.engine = n->engine;
     kv.rpc = n->rpc;
     kv.promise_us = n->w->promise_us;
-    kv.bugs = n->w->bug == LEASE_BUG_LOSES_LOCKS ? KV_BUG_SILENT_LOSS : 0;
+    kv.bugs = n->w->bug == LEASE_BUG_LOSES_LOCKS ? KV_BUG_SILENT_LOSS : n->w->kv_bugs;
     assert_st_ok(kv_open(env, &kv, &n->kv));
     assert_st_ok(txn_system_new(env, n->clock, n->kv, &n->txns));
     n->is_open = true;

@@ -72,6 +72,7 @@ enum lease_bug {
 struct lease_world {
     struct sim         *sim;
     enum lease_bug      bug;
+    uint32_t            kv_bugs; /* enum kv_bug */
     struct eval_options eval;
     uint32_t           lost_answers; /* one proposal in so many tells nothing of its end; 0: none */
     uint64_t           memory_us;    /* for how long stores remember commits; UINT64_MAX */
