@@ -6,6 +6,7 @@
 #include "base/keyenc.h"
 #include "dump.h"
 #include "range/keys.h"
+#include "range/shard.h"
 #include "storage/lsm/entry.h"
 
 #define META_PREFIX "meta:"
@@ -168,11 +169,13 @@ const char *dump_columns(struct arena *a, slice key)
     uint64_t    storage, index;
     struct buf  out;
     const char *text = NULL;
+    unsigned    shard;
     bool        good;
 
     if (key.size == 0 || (uint8_t)key.data[0] != LSM_SPACE_DATA ||
         !key_take_index(&rest, &storage, &index))
         return NULL;
+    (void)shard_take(&rest, &shard); /* the key shows it */
     buf_init(&out, NULL);
     for (good = true; good && rest.size > 0;) {
         buf_append_cstr(&out, out.size > 0 ? ", " : "");

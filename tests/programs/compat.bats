@@ -86,6 +86,7 @@ SQL
         "create index on named (t) where n << '::/0'" 'create view v1 as select distinct j from named'
         'create view v2 as select count(*) over () from named' 'create view v3 as select t from named group by rollup (t)'
         'create view v4 as select t from named tablesample system (1)' 'create view v5 as select (select list[1][1]) from named'
+        'create index on named (t) with (shards = 2)' 'alter table named set (shards = 2)' 'create table keyed (k int primary key with (shards = 2))'
     )
     unpack febc419-clean
     start_node "$BATS_TEST_TMPDIR/old/store"
@@ -108,6 +109,22 @@ SQL
     start_node "$BATS_TEST_TMPDIR/old/store"
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     for statement in "${later[@]}"; do q "$statement"; done
+}
+
+@test "an index from before the upgrade keeps the meaning of lower() in the locale C, and serves queries again after REINDEX" {
+    local query="set enable_seqscan = off; explain select from word where lower(w) = 'Ä'"
+    unpack febc419-clean
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    q "create table word (w text collate \"C\"); create index folded on word (lower(w)); insert into word values ('Ä'), ('Ö')"
+    [ "$(q "select w from word where lower(w) = 'ä'")" = Ä ]
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
+    [[ $(q "$query") != *'Index Cond'* ]]
+    q "delete from word where w = 'Ö'"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table word
+    q 'reindex index folded'
+    [[ $(q "$query") == *'Index Cond'* ]]
+    [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
 }
 
 @test "a store whose febc419 was killed opens with what was committed" { opens febc419-killed; }

@@ -20,6 +20,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds 20; }
 
+@test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
+
 @test "random sequences of messages get the answers of PostgreSQL 15" { agrees messages --seed 1 --rounds 400; }
 
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
