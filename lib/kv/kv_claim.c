@@ -1,11 +1,13 @@
 /* A claim is the gateway's record of a lock that is not in its own lock table: key, strength,
  * stage, and the stamp of the lease that has the lock. To reclaim is to show claims to a store,
- * which gives each a new stamp or refuses it.
+ * which gives each a new stamp or refuses it. The lock is on one key or on a span. A claim on a span
+ * never changes its keys: to cut it is to drop it and to add two.
  *
  * The transaction's own fiber and fibers that follow announcements may reclaim at the same time. A
  * verdict counts only for a claim that still has the stamp with which it was sent. */
 #include "base/assert.h"
-#include "kv/kv_locks.h"
+#include "kv/span_claims.h"
+#include "range/keys.h"
 
 enum {
     RECLAIM_US = 500 * 1000,
@@ -19,6 +21,7 @@ struct claim {
     struct share      *share; /* NULL: it was undone, or the lock is in this store's table */
     size_t             key_at;
     uint32_t           key_size;
+    uint32_t           end_size; /* of a span, behind the key; 0: the lock is on the key alone */
     uint32_t           stage;
     uint32_t           added_stage; /* of the transaction; never falls from one claim to the next */
     enum lock_strength strength;
@@ -27,6 +30,11 @@ struct claim {
 static slice key_of(const struct claims *c, const struct claim *m)
 {
     return slice_make(c->keys.data + m->key_at, m->key_size);
+}
+
+static slice end_of(const struct claims *c, const struct claim *m)
+{
+    return slice_make(c->keys.data + m->key_at + m->key_size, m->end_size);
 }
 
 static bool has_stamp(const struct share *s, const struct stamp *stamp)
@@ -81,29 +89,61 @@ static struct claims *claims_of(struct kv *kv, struct kv_txn *t)
     return t->claims;
 }
 
+/* The keys of `lock` must not lie in the record. Its end is empty for a row lock. */
+static struct grant *append(struct kv *kv, struct claims *c, const struct stamp *stamp,
+                            const struct span_lock *lock)
+{
+    struct share *s = share_join(kv, c, stamp);
+
+    HEAP_GROW(env_heap(kv->env), c->all, c->count, c->capacity);
+    c->all[c->count++] = (struct claim){.share = s,
+                                        .key_at = c->keys.size,
+                                        .key_size = (uint32_t)lock->start.size,
+                                        .end_size = (uint32_t)lock->end.size,
+                                        .stage = lock->stage,
+                                        .added_stage = c->txn->owner.stage,
+                                        .strength = lock->strength};
+    buf_append_slice(&c->keys, lock->start);
+    buf_append_slice(&c->keys, lock->end);
+    return s->grant;
+}
+
 struct grant *claim_add(struct kv *kv, struct kv_txn *t, const struct stamp *stamp, slice key,
                         enum lock_strength strength, uint32_t stage)
 {
     struct claims *c = claims_of(kv, t);
-    struct share  *s;
+    /* A load comes in order of key, and repeats no lock. */
+    bool is_loading = c->count > FEW && slice_cmp(key, key_of(c, &c->all[c->count - 1])) > 0;
 
-    for (size_t i = c->count - MIN(c->count, (size_t)RECENT); i < c->count; i++) {
+    for (size_t i = c->count - MIN(c->count, (size_t)RECENT); i < c->count && !is_loading; i++) {
         const struct claim *m = &c->all[i];
 
         if (m->strength >= strength && m->stage <= stage && slice_eq(key_of(c, m), key) &&
             has_stamp(m->share, stamp))
             return m->share->grant;
     }
-    s = share_join(kv, c, stamp);
-    HEAP_GROW(env_heap(kv->env), c->all, c->count, c->capacity);
-    c->all[c->count++] = (struct claim){.share = s,
-                                        .key_at = c->keys.size,
-                                        .key_size = (uint32_t)key.size,
-                                        .stage = stage,
-                                        .added_stage = t->owner.stage,
-                                        .strength = strength};
-    buf_append_slice(&c->keys, key);
-    return s->grant;
+    return append(kv, c, stamp, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
+}
+
+/* Replace the claim on a span by two that meet at `key`, at the end of the record. Returns the
+ * first. */
+static struct claim *cut_claim(struct kv *kv, struct claims *c, size_t position, slice key)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct claim                m = c->all[position];
+    slice start = arena_copy(a, key_of(c, &m)), end = arena_copy(a, end_of(c, &m));
+
+    (void)append(kv, c, &m.share->grant->stamp,
+                 &(struct span_lock){start, key, m.strength, m.stage});
+    (void)append(kv, c, &m.share->grant->stamp, &(struct span_lock){key, end, m.strength, m.stage});
+    claim_move(kv, &c->all[position], NULL);
+    return &c->all[c->count - 2];
+}
+
+/* Whether the claim is on a span that has keys on both sides of `key`. */
+static bool is_across(const struct claims *c, const struct claim *m, slice key)
+{
+    return slice_cmp(key_of(c, m), key) < 0 && slice_cmp(key, end_of(c, m)) < 0;
 }
 
 size_t kv_claims_size(const struct kv_txn *t)
@@ -163,6 +203,113 @@ void claims_end(struct kv *kv, struct kv_txn *t)
     tidy(c);
 }
 
+/* ---- from many claims to few ---- */
+
+slice claims_key_of(const struct claims *c, const struct share *s)
+{
+    size_t at = c->count;
+
+    while (c->all[--at].share != s)
+        ASSERT(at > 0);
+    return key_of(c, &c->all[at]);
+}
+
+/* What one span of the store replaces. */
+struct hull {
+    const struct claim *first, *last;
+    enum lock_strength  strength;
+    uint32_t            stage;
+};
+
+static bool is_covered(const struct claims *c, const struct claim *m, const struct span_lock *s)
+{
+    return m->strength <= s->strength && m->stage >= s->stage &&
+           slice_cmp(key_of(c, m), s->start) >= 0 && slice_cmp(key_of(c, m), s->end) < 0 &&
+           slice_cmp(end_of(c, m), s->end) <= 0;
+}
+
+static bool ends_later(const struct claims *c, const struct claim *m, const struct claim *other)
+{
+    int order = slice_cmp(m->end_size > 0 ? end_of(c, m) : key_of(c, m),
+                          other->end_size > 0 ? end_of(c, other) : key_of(c, other));
+
+    return order > 0 || (order == 0 && m->end_size == 0);
+}
+
+static void hull_add(const struct claims *c, struct hull *h, const struct claim *m)
+{
+    if (h->first == NULL)
+        *h = (struct hull){m, m, m->strength, m->stage};
+    if (slice_cmp(key_of(c, m), key_of(c, h->first)) < 0)
+        h->first = m;
+    if (ends_later(c, m, h->last))
+        h->last = m;
+    h->strength = MAX(h->strength, m->strength);
+    h->stage = MIN(h->stage, m->stage);
+}
+
+/* Close the gaps of dropped claims. */
+static void compact(struct claims *c)
+{
+    size_t count = 0, size = 0;
+
+    ASSERT(c->pins == 0);
+    for (size_t i = 0; i < c->count; i++) {
+        struct claim m = c->all[i];
+
+        if (m.share == NULL)
+            continue;
+        memmove(c->keys.data + size, c->keys.data + m.key_at, (size_t)m.key_size + m.end_size);
+        m.key_at = size;
+        size += (size_t)m.key_size + m.end_size;
+        c->all[count++] = m;
+    }
+    c->count = count;
+    c->keys.size = size;
+}
+
+/* The new claims are no wider than the old ones together. Keys beyond them may have followed
+ * another lease while the store's answer was on its way. */
+void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
+                     const struct span_lock *spans, size_t count)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct hull                *hulls = ARENA_ARRAY(a, struct hull, count + 1);
+    struct span_lock           *made = ARENA_ARRAY(a, struct span_lock, count + 1);
+    bool                       *is_replaced = ARENA_ARRAY(a, bool, c->count + 1);
+    size_t                      before = c->count, made_count = 0, at = 0;
+
+    if (c->pins > 0)
+        return;
+    for (size_t i = 0; i < before; i++) {
+        const struct claim *m = &c->all[i];
+
+        /* Begin with the span of the claim before. */
+        for (size_t n = 0; n < count && !is_replaced[i] && has_stamp(m->share, stamp); n++) {
+            is_replaced[i] = is_covered(c, m, &spans[at]);
+            if (is_replaced[i])
+                hull_add(c, &hulls[at], m);
+            else
+                at = (at + 1) % count;
+        }
+    }
+    for (const struct hull *h = hulls; h < hulls + count; h++) {
+        if (h->first != NULL)
+            made[made_count++] =
+                (struct span_lock){arena_copy(a, key_of(c, h->first)),
+                                   h->last->end_size > 0 ? arena_copy(a, end_of(c, h->last))
+                                                         : key_next(a, key_of(c, h->last)),
+                                   h->strength, h->stage};
+    }
+    for (size_t i = 0; i < made_count; i++) /* first, so that the grant stays */
+        (void)append(kv, c, stamp, &made[i]);
+    for (size_t i = 0; i < before; i++) {
+        if (is_replaced[i])
+            claim_move(kv, &c->all[i], NULL);
+    }
+    compact(c);
+}
+
 /* ---- the end of a lease of this store ---- */
 
 struct ending {
@@ -171,8 +318,7 @@ struct ending {
     uint64_t     now_us;
 };
 
-static bool keep_claim(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
-                       uint32_t stage)
+static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
 {
     const struct ending *e = ctx;
     struct kv_txn       *t;
@@ -181,8 +327,14 @@ static bool keep_claim(void *ctx, struct lock_owner *o, slice key, enum lock_str
         return visitor_has_claims(CONTAINER_OF(o, struct visitor, owner));
     t = CONTAINER_OF(o, struct kv_txn, owner);
     if (!t->has_ended)
-        grant_note(claim_add(e->kv, t, &e->stamp, key, strength, stage), e->now_us, false);
+        grant_note(append(e->kv, claims_of(e->kv, t), &e->stamp, lock), e->now_us, false);
     return true;
+}
+
+static bool keep_claim(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+                       uint32_t stage)
+{
+    return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
 }
 
 void claims_take_over(struct kv *kv, const struct lease_event *ended)
@@ -192,6 +344,7 @@ void claims_take_over(struct kv *kv, const struct lease_event *ended)
                                  .lease = {ended->range_id, ended->term, VERSION_UNKNOWN}},
                        .now_us = env_mono_us(kv->env)};
 
+    lock_spans_take(eval_locks(kv->evaluator), ended->start, ended->end, keep_span, &e);
     lock_table_drop(eval_locks(kv->evaluator), ended->start, ended->end, keep_claim, &e);
 }
 
@@ -233,6 +386,8 @@ static void batch_add(struct batch *b, size_t position)
 
     kv__claim__init(out);
     out->key = pb_bytes(arena_copy(b->arena, key_of(b->claims, m)));
+    if (m->end_size > 0)
+        out->end = pb_bytes(arena_copy(b->arena, end_of(b->claims, m)));
     out->strength = m->strength;
     out->stage = m->stage;
     out->stamp = stamp_put(b->arena, &m->share->grant->stamp);
@@ -272,6 +427,8 @@ static void take_verdicts(struct batch *b, const Kv__Verdicts *verdicts)
         b->is_served |= v->serves;
         if (!has_stamp(m->share, &sent))
             continue;
+        if (v->stamp != NULL && is_across(b->claims, m, pb_slice(v->end)))
+            m = cut_claim(b->kv, b->claims, b->positions[i], pb_slice(v->end));
         /* Compare the times again: the request may have been on its way for long. */
         if (v->stamp != NULL && (v->kept || overdue_us(b->kv, m->share->grant) <= v->age_us))
             accept_stamp(b, m, v);
@@ -333,8 +490,19 @@ bool claims_may_follow(const struct claims *c, const Kv__Announce *m)
     bool may = c->count > FEW;
 
     for (size_t i = 0; i < c->count && !may; i++)
-        may = must_follow(c, i, m);
+        may = c->all[i].end_size > 0 || must_follow(c, i, m);
     return may && !c->txn->owner.lost;
+}
+
+/* Cut a claim on a span where an announced lease begins inside it. */
+static void cut_at_news(struct kv *kv, struct claims *c, size_t position, const Kv__Announce *news)
+{
+    for (size_t i = 0; i < news->n_leases && c->all[position].end_size > 0; i++) {
+        slice start = pb_slice(news->leases[i]->start);
+
+        if (c->all[position].share != NULL && is_across(c, &c->all[position], start))
+            (void)cut_claim(kv, c, position, start);
+    }
 }
 
 status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__Announce *m)
@@ -347,6 +515,7 @@ status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__A
 
         batch_init(&b, kv, c, node, a);
         for (; at < end && b.message.n_claims < BATCH_CLAIMS; at++) {
+            cut_at_news(kv, c, at, m);
             if (must_follow(c, at, m))
                 batch_add(&b, at);
         }

@@ -2,7 +2,7 @@
 #ifndef LINERA_KV_LOCK_INTERNAL_H
 #define LINERA_KV_LOCK_INTERNAL_H
 
-#include "kv/lock_table.h"
+#include "kv/lock_span.h"
 
 struct lock;
 

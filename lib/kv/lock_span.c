@@ -82,16 +82,98 @@ void lock_spans_release(struct lock_table *t, const struct lock_owner *o, uint32
     }
 }
 
-void lock_spans_drop(struct lock_table *t, slice start, slice end)
+/* A span of [start, end); `more` says that each bound is just behind the key that is given. */
+struct bounds {
+    slice start, end;
+    bool  start_more, end_more;
+};
+
+static void span_add(struct lock_table *t, struct lock_owner *o, const struct bounds *b,
+                     enum lock_strength strength, uint32_t stage)
+{
+    size_t            start_size = b->start.size + b->start_more;
+    size_t            end_size = b->end.size + b->end_more;
+    struct lock_span *s = heap_must_alloc(env_heap(t->env), 1, sizeof *s + start_size + end_size);
+    char *at = (char *)(s + 1); /* zeroed: a key and a zero byte is just behind the key */
+
+    memcpy(at, b->start.data, b->start.size);
+    memcpy(at + start_size, b->end.data, b->end.size);
+    s->owner = o;
+    s->strength = strength;
+    s->stage = stage;
+    s->start = slice_make(at, start_size);
+    s->end = slice_make(at + start_size, end_size);
+    list_push_front(&t->spans, &s->link);
+}
+
+/* ---- at the bounds of leases ---- */
+
+static struct span_lock lock_of(const struct lock_span *s)
+{
+    return (struct span_lock){s->start, s->end, s->strength, s->stage};
+}
+
+bool lock_span_next(const struct lock_table *t, const struct lock_owner *o, const struct list **at,
+                    struct span_lock *out)
+{
+    for (struct list *it = *at != NULL ? (*at)->next : t->spans.next; it != &t->spans;
+         it = it->next) {
+        if (span_of(it)->owner == o) {
+            *at = it;
+            *out = lock_of(span_of(it));
+            return true;
+        }
+    }
+    return false;
+}
+
+void lock_span_restore(struct lock_table *t, struct lock_owner *o, const struct span_lock *lock)
+{
+    span_add(t, o, &(struct bounds){.start = lock->start, .end = lock->end}, lock->strength,
+             lock->stage);
+}
+
+/* Make two of each span that has keys on both sides of `key`. */
+static void cut_spans(struct lock_table *t, slice key)
 {
     LIST_FOR_EACH (it, &t->spans) {
         struct lock_span *s = span_of(it);
 
-        if (slice_cmp(s->end, start) <= 0 || (end.size > 0 && slice_cmp(s->start, end) >= 0))
+        if (slice_cmp(s->start, key) >= 0 || slice_cmp(key, s->end) >= 0)
             continue;
-        s->owner->lost = true;
+        span_add(t, s->owner, &(struct bounds){.start = s->start, .end = key}, s->strength,
+                 s->stage);
+        span_add(t, s->owner, &(struct bounds){.start = key, .end = s->end}, s->strength, s->stage);
         span_free(s);
     }
+}
+
+/* For a span that was cut at both bounds; an empty `end`: no upper end. */
+static bool is_between(const struct lock_span *s, slice start, slice end)
+{
+    return slice_cmp(s->start, start) >= 0 && (end.size == 0 || slice_cmp(s->start, end) < 0);
+}
+
+void lock_spans_take(struct lock_table *t, slice start, slice end, lock_keep_span_fn *keep,
+                     void *ctx)
+{
+    cut_spans(t, start);
+    cut_spans(t, end);
+    LIST_FOR_EACH (it, &t->spans) {
+        struct lock_span *s = span_of(it);
+        struct span_lock  lock = lock_of(s);
+
+        if (!is_between(s, start, end))
+            continue;
+        if (keep == NULL || !keep(ctx, s->owner, &lock))
+            s->owner->lost = true;
+        span_free(s);
+    }
+}
+
+void lock_spans_drop(struct lock_table *t, slice start, slice end)
+{
+    lock_spans_take(t, start, end, NULL, NULL);
 }
 
 /* ---- from locks to spans ---- */
@@ -106,12 +188,6 @@ struct cover {
     slice              group, start, last;
     enum lock_strength strength;
     uint32_t           stage;
-};
-
-/* A span of [start, end); `more` says that each bound is just behind the key that is given. */
-struct bounds {
-    slice start, end;
-    bool  start_more, end_more;
 };
 
 struct condensing {
@@ -140,15 +216,17 @@ static bool is_condensed(const struct condensing *c, const struct lock *l)
 /* The cover of the key's group, made if need be. */
 static struct cover *cover_of(struct condensing *c, slice key)
 {
-    if (c->count > 0 && slice_starts_with(key, c->covers[c->found].group))
+    slice group = c->group(key);
+
+    if (c->count > 0 && slice_eq(group, c->covers[c->found].group))
         return &c->covers[c->found];
     for (c->found = 0; c->found < c->count; c->found++) {
-        if (slice_starts_with(key, c->covers[c->found].group))
+        if (slice_eq(group, c->covers[c->found].group))
             return &c->covers[c->found];
     }
     HEAP_GROW(env_heap(c->table->env), c->covers, c->count, c->capacity);
     c->covers[c->count++] =
-        (struct cover){.group = c->group(key), .start = key, .last = key, .stage = UINT32_MAX};
+        (struct cover){.group = group, .start = key, .last = key, .stage = UINT32_MAX};
     return &c->covers[c->found];
 }
 
@@ -213,24 +291,6 @@ static int compare_starts(const void *a, const void *b, void *ctx)
     return slice_cmp(((const struct bounds *)a)->start, ((const struct bounds *)b)->start);
 }
 
-static void make_span(struct condensing *c, const struct bounds *b, const struct cover *v)
-{
-    size_t            start_size = b->start.size + b->start_more;
-    size_t            end_size = b->end.size + b->end_more;
-    struct lock_span *s =
-        heap_must_alloc(env_heap(c->table->env), 1, sizeof *s + start_size + end_size);
-    char *at = (char *)(s + 1); /* zeroed: a key and a zero byte is just behind the key */
-
-    memcpy(at, b->start.data, b->start.size);
-    memcpy(at + start_size, b->end.data, b->end.size);
-    s->owner = c->owner;
-    s->strength = v->strength;
-    s->stage = v->stage;
-    s->start = slice_make(at, start_size);
-    s->end = slice_make(at + start_size, end_size);
-    list_push_back(&c->table->spans, &s->link);
-}
-
 static void make_spans(struct condensing *c, const struct cover *v)
 {
     struct bounds b = {.start = v->start};
@@ -243,14 +303,14 @@ static void make_spans(struct condensing *c, const struct cover *v)
             continue;
         b.end = f->start;
         if (slice_cmp(b.start, b.end) < 0)
-            make_span(c, &b, v);
+            span_add(c->table, c->owner, &b, v->strength, v->stage);
         b.start = f->end;
         b.start_more = f->end_more;
     }
     b.end = v->last;
-    b.end_more = true;
-    if (slice_cmp(b.start, b.end) < (b.start_more ? 0 : 1))
-        make_span(c, &b, v);
+    b.end_more = c->end.size == 0 || slice_cmp(v->last, c->end) < 0; /* see last_key() */
+    if (slice_cmp(b.start, b.end) < (b.start_more || !b.end_more ? 0 : 1))
+        span_add(c->table, c->owner, &b, v->strength, v->stage);
 }
 
 static bool span_replaces(const struct lock_table *t, const struct lock_hold *h)
@@ -281,10 +341,16 @@ static size_t release_condensed(struct condensing *c, const struct lock_hold *re
     return before - c->owner->hold_count;
 }
 
-/* An end is just behind a key, or a key of somebody else, which is then looked at again. */
+/* An end is just behind a key. Or it is a key of somebody else or the bound of a lease, which is
+ * then looked at again. */
 static slice last_key(slice end)
 {
     return end.data[end.size - 1] == 0 ? slice_make(end.data, end.size - 1) : end;
+}
+
+static bool is_replaced(const struct condensing *c, const struct lock_span *s)
+{
+    return s->owner == c->owner && is_between(s, c->start, c->end);
 }
 
 /* The new spans have what the old ones had: these are freed when their bounds are copied. */
@@ -294,7 +360,7 @@ static void replace_spans(struct condensing *c)
 
     list_init(&old);
     LIST_FOR_EACH (it, &c->table->spans) {
-        if (span_of(it)->owner != c->owner)
+        if (!is_replaced(c, span_of(it)))
             continue;
         list_remove(it);
         list_push_back(&old, it);
@@ -311,7 +377,7 @@ static bool extend_spans(struct condensing *c)
     LIST_FOR_EACH (it, &c->table->spans) {
         const struct lock_span *s = span_of(it);
 
-        if (s->owner == c->owner)
+        if (is_replaced(c, s))
             cover(c, s->start, last_key(s->end), s->strength, s->stage);
     }
     if (!find_foreign(c))
@@ -322,30 +388,33 @@ static bool extend_spans(struct condensing *c)
     return true;
 }
 
-/* Add the newest row locks to the spans. True: another round is worth it. */
-static bool condense_some(struct condensing *c)
+/* Adds the newest row locks to the spans. */
+bool lock_table_condense_some(struct lock_table *t, struct lock_owner *o, slice start, slice end,
+                              slice (*group)(slice key))
 {
-    const struct lock_hold *h = c->owner->holds;
+    struct condensing c = {.table = t, .owner = o, .start = start, .end = end, .group = group};
+    const struct lock_hold *h = o->holds;
+    bool                    more;
 
-    c->count = c->foreign_count = 0;
+    cut_spans(t, start);
+    cut_spans(t, end);
     for (size_t taken = 0; h != NULL && taken < ROUND_LOCKS; h = h->owner_next) {
-        if (!is_condensed(c, h->lock))
+        if (!is_condensed(&c, h->lock))
             continue;
-        cover(c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
+        cover(&c, lock_key(h->lock), lock_key(h->lock), h->strength, h->stages[0]);
         taken++;
     }
-    return extend_spans(c) && release_condensed(c, h) > 0 && h != NULL;
+    more = extend_spans(&c) && release_condensed(&c, h) > 0 && h != NULL;
+    heap_free(c.covers);
+    heap_free(c.foreign);
+    return more;
 }
 
 void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start, slice end,
                          slice (*group)(slice key))
 {
-    struct condensing c = {.table = t, .owner = o, .start = start, .end = end, .group = group};
-
-    while (condense_some(&c))
+    while (lock_table_condense_some(t, o, start, end, group))
         env_yield(t->env);
-    heap_free(c.covers);
-    heap_free(c.foreign);
 }
 
 /* ---- a span at once ---- */

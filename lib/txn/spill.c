@@ -4,15 +4,18 @@
  * Reads look into the buffer first, then into the runs. An entry's revision is the number of its
  * statement, and below it the number of its run, which tells what a range deletion has found there.
  * What a rollback to a savepoint undoes stays in the runs; its statements are remembered as dead.
- * The commit ingests the runs, which then have one timestamp, without passing the log. */
+ * A node that has the only replicas ingests the runs at the commit, without passing the log.
+ * Otherwise the commit reads them in order, and sends them in pieces (kv/bulk.h). */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/bulk.h"
 #include "range/keys.h"
 #include "txn/txn_internal.h"
 
 enum {
     SPILL_LEAST = 1 << 20, /* bytes that are worth a run when memory is short */
     LOCK_SIZE = 1024,      /* one for so many bytes of buffer is kept as it is */
+    YIELD_EVERY = 1024,    /* entries of runs that do not count */
 };
 
 /* Statements [from, to] whose writes do not count. */
@@ -26,9 +29,8 @@ struct spilled {
     uint32_t            run_count;
     struct dead        *dead; /* in order */
     size_t              dead_count, dead_capacity;
-    size_t              locks_max;    /* row locks; more become locks on spans */
-    bool                is_by_choice; /* txn_expect_bulk(): another attempt can do without */
-    bool                has_claim;    /* of txn_lock_seen_span(), on [claim_start, claim_end) */
+    size_t              locks_max; /* row locks; more become locks on spans */
+    bool                has_claim; /* of txn_lock_seen_span(), on [claim_start, claim_end) */
     struct buf          claim_start, claim_end;
     uint32_t            claim_stage;
 };
@@ -288,11 +290,10 @@ static status begin_spilling(struct txn *t)
 
 status txn_expect_bulk(struct txn *t, bool *bypasses_log)
 {
-    if (t->spilled == NULL && !t->stays_here && t->system->buffer_size != 0)
+    *bypasses_log = bulk_can_ingest(t->system->bulk);
+    if (*bypasses_log && t->spilled == NULL && !t->stays_here && t->system->buffer_size != 0)
         TRY_RETURN(begin_spilling(t));
-    *bypasses_log = t->spilled != NULL;
-    if (*bypasses_log)
-        t->spilled->is_by_choice = true;
+    *bypasses_log &= t->spilled != NULL;
     if (*bypasses_log && t->buffer.bulk == NULL)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     return STATUS_OK;
@@ -350,18 +351,19 @@ static status check_share(const struct txn *t)
 }
 
 /* Some may have to stay, so what is left is let grow before the next time. */
-static void condense_locks(struct txn *t)
+static status condense_locks(struct txn *t)
 {
-    kv_condense_locks(t->system->kv, &t->kv);
-    t->spilled->locks_max = 2 * t->kv.owner.hold_count + t->system->buffer_size / LOCK_SIZE;
+    TRY_RETURN(txn_fail(t, bulk_condense_locks(t->system->bulk, &t->kv)));
+    t->spilled->locks_max = 2 * bulk_lock_count(&t->kv) + t->system->buffer_size / LOCK_SIZE;
+    return STATUS_OK;
 }
 
 status txn_spill_if_large(struct txn *t)
 {
     size_t size = arena_size(t->buffer.bulk), limit = t->system->buffer_size;
 
-    if (t->spilled != NULL && t->kv.owner.hold_count > t->spilled->locks_max)
-        condense_locks(t);
+    if (t->spilled != NULL && bulk_lock_count(&t->kv) > t->spilled->locks_max)
+        TRY_RETURN(condense_locks(t));
     if (LIKELY(size < limit && (size < SPILL_LEAST || !memory_is_short(t->account))))
         return STATUS_OK;
     if (keymap_first(&t->buffer.map) == NULL)
@@ -513,14 +515,11 @@ static void collect_clears(struct txn *t, struct write_tables *out)
     out->clear_count = kept;
 }
 
-status spill_commit(struct txn *t, struct kv_commit *c)
+static status ingest_runs(struct txn *t, struct kv_commit *c)
 {
-    struct engine_runs_filter filter = {.ctx = t, .counts = entry_counts, .all_count = all_count};
-    struct write_tables       tables = {.runs = t->spilled->runs};
-    status                    st;
+    struct write_tables tables = {.runs = t->spilled->runs};
+    status              st;
 
-    TRY_RETURN(spill(t));
-    TRY_RETURN(engine_runs_settle(t->spilled->runs, &filter));
     latch_runs(t, &c->latch);
     if (c->latch.span_count == 0)
         return STATUS_OK; /* all was undone */
@@ -528,10 +527,96 @@ status spill_commit(struct txn *t, struct kv_commit *c)
     c->tables = &tables;
     st = kv_commit(t->system->kv, &t->kv, c);
     c->tables = NULL;
-    if (status_code(st) == ST_LIMIT_EXCEEDED && t->spilled->is_by_choice) {
-        st_clear(st);
-        return status_new(ST_SERIALIZATION,
-                          "could not serialize access: the range has got a replica");
+    if (status_code(st) != ST_LIMIT_EXCEEDED)
+        return st;
+    st_clear(st);
+    return status_new(ST_SERIALIZATION, "could not serialize access: the range has got a replica");
+}
+
+/* Of each key of the runs the newest entry that counts. */
+struct reading {
+    struct txn              *txn;
+    struct engine_runs_iter *it;
+    struct buf               key; /* that was given last */
+    bool                     has_begun;
+};
+
+static status next_write(void *ctx, struct batch_op *out)
+{
+    struct reading                *r = ctx;
+    struct env                    *env = r->txn->system->env;
+    const struct engine_run_entry *e;
+    size_t                         passed = 0;
+
+    do {
+        if (++passed % YIELD_EVERY == 0)
+            env_yield(env);
+        TRY_RETURN(r->has_begun ? engine_runs_next(r->it, &e)
+                                : engine_runs_seek(r->it, SLICE_EMPTY, &e));
+        r->has_begun = true;
+        if (e == NULL)
+            return STATUS_NO_DATA;
+    } while (slice_eq(e->key, buf_slice(&r->key)) || !entry_counts(r->txn, e->key, e->revision));
+    buf_set(&r->key, e->key);
+    *out = (struct batch_op){
+        .kind = e->tombstone ? BATCH_DELETE : BATCH_PUT, .key = e->key, .value = e->value};
+    return STATUS_OK;
+}
+
+static int compare_spans(const void *a, const void *b, void *ctx)
+{
+    const struct kv_span *x = a, *y = b;
+
+    (void)ctx;
+    return slice_cmp(x->start, y->start);
+}
+
+static void collect_spans(struct txn *t, struct bulk_writes *out)
+{
+    struct write_tables tables = {0};
+    struct kv_span     *clears, *fresh = NULL;
+    size_t              capacity = 0;
+
+    collect_clears(t, &tables);
+    out->clears = clears = ARENA_ARRAY(t->arena, struct kv_span, tables.clear_count + 1);
+    for (const struct engine_runs_clear *c = tables.clears; out->clear_count < tables.clear_count;
+         c++)
+        clears[out->clear_count++] = (struct kv_span){c->start, c->end};
+    for (const struct private_span *p = t->privates; p != NULL; p = p->next) {
+        if (!p->is_fresh)
+            continue;
+        ARENA_GROW(t->arena, fresh, out->fresh_count, capacity);
+        fresh[out->fresh_count++] = (struct kv_span){p->start, p->end};
     }
+    sort_stable(t->spilled->heap, fresh, out->fresh_count, sizeof *fresh, compare_spans, NULL);
+    out->fresh = fresh;
+}
+
+static status send_runs(struct txn *t, struct kv_commit *c)
+{
+    struct reading     r = {.txn = t};
+    struct bulk_writes writes = {
+        .next = next_write,
+        .ctx = &r,
+        .piece_size = MAX(MIN(t->system->buffer_size, (size_t)BULK_PIECE_SIZE), (size_t)1)};
+    status st;
+
+    collect_spans(t, &writes);
+    TRY_RETURN(engine_runs_iter_open(t->spilled->runs, SLICE_EMPTY, SLICE_EMPTY, &r.it));
+    buf_init(&r.key, t->spilled->heap);
+    st = bulk_commit(t->system->bulk, &t->kv, c, &writes);
+    buf_deinit(&r.key);
+    engine_runs_iter_close(r.it);
     return st;
+}
+
+status spill_commit(struct txn *t, struct kv_commit *c)
+{
+    struct engine_runs_filter filter = {.ctx = t, .counts = entry_counts, .all_count = all_count};
+
+    TRY_RETURN(spill(t));
+    if (!bulk_can_ingest(t->system->bulk))
+        return send_runs(t, c);
+    TRY_RETURN(engine_runs_settle(t->spilled->runs, &filter));
+    return ingest_runs(t, c);
 }

@@ -2,8 +2,10 @@
 #include "txn/txn.h"
 
 #include "base/assert.h"
+#include "kv/bulk.h"
 #include "kv/clocks.h"
 #include "txn/exempt.h"
+#include "txn/fresh.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -66,8 +68,11 @@ status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct 
     list_init(&s->active);
     list_init(&s->pool);
     list_init(&s->cursors);
-    st = kv_gc_start(kv, oldest_read, s);
+    st = bulk_open(kv, &s->bulk);
+    if (st_ok(st))
+        st = kv_gc_start(kv, oldest_read, s);
     if (!st_ok(st)) {
+        bulk_close(s->bulk);
         heap_free(s);
         return st;
     }
@@ -94,6 +99,7 @@ void txn_system_free(struct txn_system *s)
     ASSERT(list_empty(&s->active));
     kv_on_hint(s->kv, NULL, NULL);
     kv_gc_stop(s->kv);
+    bulk_close(s->bulk);
     while ((link = list_pop_front(&s->pool)) != NULL)
         txn_destroy(CONTAINER_OF(link, struct txn, link));
     while ((link = list_pop_front(&s->cursors)) != NULL)
@@ -592,6 +598,14 @@ status txn_mark_private(struct txn *t, slice start, slice end)
     p->next = t->privates;
     t->privates = p;
     return txn_charge(t);
+}
+
+status txn_mark_fresh(struct txn *t, slice start, slice end)
+{
+    ASSERT(end.size > 0);
+    TRY_RETURN(txn_mark_private(t, start, end));
+    t->privates->is_fresh = true;
+    return STATUS_OK;
 }
 
 bool txn_is_private(const struct txn *t, slice key)

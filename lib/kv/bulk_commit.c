@@ -1,0 +1,445 @@
+/* The commit of a large transaction at its gateway, up to the decision.
+ *
+ * Each write takes one of three ways:
+ *
+ *     in place   to fresh storage
+ *     kept       for the commit that decides: the system's keys, whose readers must hear of them
+ *     staged     all others; they are kept too if they are less than one piece together */
+#include "base/assert.h"
+#include "base/sort.h"
+#include "kv/bulk_internal.h"
+#include "kv/hash.h"
+#include "range/keys.h"
+#include "rpc/message.h"
+
+enum { FENCE_PAUSE_US = 20 * 1000 }; /* while the fence of another transaction is in the way */
+
+struct spans {
+    struct kv_span *all;
+    size_t          count, capacity;
+};
+
+/* Writes on their way to consecutive ranges. */
+struct stream {
+    struct engine_batch batch;  /* not sent yet */
+    uint64_t            ticket; /* 0: there is none */
+    struct buf          end;    /* of the keys that the ticket covers */
+};
+
+struct large {
+    struct bulk              *bulk;
+    struct kv                *kv;
+    struct kv_txn            *txn;
+    const struct bulk_writes *writes;
+    struct arena             *arena;
+    struct spans              fresh, clears;
+    struct spans              groups; /* from the first key of `rest` in a group to the last */
+    struct buf                last;   /* of the last group, whose span has no end yet */
+    size_t                    fresh_at;
+    struct stream             in_place, staged;
+    struct engine_batch       system, rest, decision;
+    uint64_t                  staged_count;
+    slice                     key; /* of the record */
+    Bulk__Record              record;
+    hlc_ts                    ts; /* of all that is written before the decision; 0: nothing is */
+};
+
+static void spans_add(struct arena *a, struct spans *s, struct kv_span span)
+{
+    ARENA_GROW(a, s->all, s->count, s->capacity);
+    s->all[s->count++] = span;
+}
+
+static bool span_has(struct kv_span span, slice key)
+{
+    return slice_cmp(key, span.start) >= 0 && (span.end.size == 0 || slice_cmp(key, span.end) < 0);
+}
+
+/* ---- pieces ---- */
+
+/* Get a ticket for the range of the span's first key. *end, in `a`, is where the range or the span
+ * ends. */
+static status admit(struct large *l, struct kv_span span, struct arena *a, uint64_t *ticket,
+                    slice *end)
+{
+    Bulk__Request       q = bulk_request(BULK__REQUEST__KIND__ADMIT, l->txn->owner.id, span);
+    const Bulk__Answer *answer;
+
+    TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
+    *ticket = answer->ticket;
+    *end = pb_slice(answer->resume);
+    /* Invariant 3: cleaning up begins later, if at all, and makes the ticket void. */
+    return kv_confirm_locks(l->kv, l->txn, KV_LOCKS_CURRENT);
+}
+
+/* Send the first writes that lie in one range, and take them off *ops; or get a ticket for that. */
+static status send_some(struct large *l, struct stream *s, slice *ops, slice end, hlc_ts ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
+    slice                       rest = *ops;
+    const Bulk__Answer         *answer;
+    struct batch_op             first;
+    Bulk__Request               q;
+
+    if (!batch_take_op(&rest, &first))
+        return status_new(ST_CORRUPT, "the writes of a transaction are damaged");
+    if (s->ticket == 0 || slice_cmp(first.key, buf_slice(&s->end)) >= 0) {
+        TRY_RETURN(admit(l, (struct kv_span){first.key, end}, a, &s->ticket, &end));
+        buf_set(&s->end, end);
+    }
+    rest = *ops;
+    q = bulk_request(BULK__REQUEST__KIND__WRITE, l->txn->owner.id,
+                     (struct kv_span){first.key, buf_slice(&s->end)});
+    q.ticket = s->ticket;
+    q.ts = ts;
+    q.batch = pb_bytes(batch_take_below(&rest, buf_slice(&s->end)));
+    TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
+    s->ticket = answer->ticket;
+    if (s->ticket != 0)
+        *ops = rest;
+    return STATUS_OK;
+}
+
+/* No key of the stream is at or above `end`. */
+static status send_all(struct large *l, struct stream *s, slice end, hlc_ts ts)
+{
+    for (slice ops = engine_batch_encoded(&s->batch); ops.size > 0;)
+        TRY_RETURN(send_some(l, s, &ops, end, ts));
+    engine_batch_reset(&s->batch);
+    return STATUS_OK;
+}
+
+static void stream_init(struct stream *s, struct heap *heap)
+{
+    s->ticket = 0;
+    engine_batch_init(&s->batch, heap);
+    buf_init(&s->end, heap);
+}
+
+static void stream_deinit(struct stream *s)
+{
+    buf_deinit(&s->end);
+    engine_batch_deinit(&s->batch);
+}
+
+/* ---- the record ---- */
+
+static status write_record(struct large *l, hlc_ts ts)
+{
+    struct stream s;
+    status        st;
+
+    stream_init(&s, env_heap(l->kv->env));
+    st = engine_batch_put(&s.batch, l->key, 0, message_pack(&l->record.base, l->arena));
+    if (st_ok(st))
+        st = send_all(l, &s, key_next(l->arena, l->key), ts);
+    stream_deinit(&s);
+    return st;
+}
+
+/* Before anything is sent. */
+static status begin(struct large *l)
+{
+    struct kv_lock lock = {.key = l->key, .hash = key_hash(l->key), .strength = LOCK_UPDATE};
+
+    if (l->ts != 0)
+        return STATUS_OK;
+    if (!bulk_has_bug(l->bulk, BULK_BUG_NO_LOCK))
+        TRY_RETURN(kv_lock(l->kv, l->txn, &lock));
+    l->record.n_fresh = l->fresh.count;
+    l->record.fresh = put_spans(l->arena, l->fresh.all, l->fresh.count);
+    TRY_RETURN(hlc_now(l->kv->options.clock, &l->ts));
+    return write_record(l, l->ts);
+}
+
+/* ---- the ways of the writes ---- */
+
+static bool is_within(struct kv_span inner, struct kv_span outer)
+{
+    return slice_cmp(inner.start, outer.start) >= 0 && inner.end.size > 0 &&
+           slice_cmp(inner.end, outer.end) <= 0;
+}
+
+/* A clear within fresh storage has nothing to clear. One that reaches beyond would take the writes
+ * in place away, so that storage counts as any other. */
+static void sort_out_clears(struct large *l)
+{
+    const struct bulk_writes *w = l->writes;
+    bool                     *is_needless = ARENA_ARRAY(l->arena, bool, w->clear_count + 1);
+    size_t                    first = 0;
+
+    for (size_t i = 0; i < w->fresh_count; i++) {
+        struct kv_span fresh = w->fresh[i];
+        bool           is_reached = false;
+
+        while (first < w->clear_count && w->clears[first].end.size > 0 &&
+               slice_cmp(w->clears[first].end, fresh.start) <= 0)
+            first++;
+        for (size_t k = first; k < w->clear_count && slice_cmp(w->clears[k].start, fresh.end) < 0;
+             k++) {
+            is_needless[k] = is_within(w->clears[k], fresh);
+            is_reached |= !is_needless[k];
+        }
+        if (!is_reached)
+            spans_add(l->arena, &l->fresh, fresh);
+    }
+    for (size_t k = 0; k < w->clear_count; k++) {
+        if (!is_needless[k])
+            spans_add(l->arena, &l->clears, w->clears[k]);
+    }
+}
+
+/* Keys come in order. */
+static bool is_fresh(struct large *l, slice key)
+{
+    while (l->fresh_at < l->fresh.count && slice_cmp(key, l->fresh.all[l->fresh_at].end) >= 0)
+        l->fresh_at++;
+    return l->fresh_at < l->fresh.count && slice_cmp(key, l->fresh.all[l->fresh_at].start) >= 0;
+}
+
+static status append(struct engine_batch *out, const struct batch_op *op)
+{
+    return op->kind == BATCH_PUT ? engine_batch_put(out, op->key, 0, op->value)
+                                 : engine_batch_delete(out, op->key, 0);
+}
+
+static status send_in_place(struct large *l)
+{
+    if (engine_batch_is_empty(&l->in_place.batch))
+        return STATUS_OK;
+    TRY_RETURN(begin(l));
+    return send_all(l, &l->in_place, l->fresh.all[l->fresh.count - 1].end, l->ts);
+}
+
+/* Stage `rest` as values that each fit an entry of the log. */
+static status stage(struct large *l)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
+    uint64_t                    id = l->txn->owner.id;
+
+    TRY_RETURN(begin(l));
+    for (slice ops = engine_batch_encoded(&l->rest); ops.size > 0;) {
+        slice key = bulk_staged_key(a, id, l->staged_count++);
+
+        TRY_RETURN(
+            engine_batch_put(&l->staged.batch, key, 0, batch_take_size(&ops, BULK_ENTRY_SIZE)));
+    }
+    engine_batch_reset(&l->rest);
+    return send_all(l, &l->staged, bulk_staged_key(a, id, UINT64_MAX), l->ts);
+}
+
+static void end_group(struct large *l)
+{
+    if (l->groups.count > 0)
+        l->groups.all[l->groups.count - 1].end = key_next(l->arena, buf_slice(&l->last));
+}
+
+static void note_group(struct large *l, slice key)
+{
+    if (l->groups.count == 0 || !slice_eq(bulk_group(key), bulk_group(buf_slice(&l->last)))) {
+        end_group(l);
+        spans_add(l->arena, &l->groups, (struct kv_span){.start = arena_copy(l->arena, key)});
+    }
+    buf_set(&l->last, key);
+}
+
+static status take(struct large *l, const struct batch_op *op)
+{
+    size_t piece_size = l->writes->piece_size;
+
+    if (key_is_system(op->key))
+        return append(&l->system, op);
+    if (is_fresh(l, op->key)) {
+        if (op->kind == BATCH_PUT)
+            TRY_RETURN(append(&l->in_place.batch, op));
+        return engine_batch_size(&l->in_place.batch) >= piece_size ? send_in_place(l) : STATUS_OK;
+    }
+    note_group(l, op->key);
+    TRY_RETURN(append(&l->rest, op));
+    return engine_batch_size(&l->rest) >= piece_size ? stage(l) : STATUS_OK;
+}
+
+static status send_writes(struct large *l)
+{
+    struct batch_op op;
+    status          st;
+
+    while (st_ok(st = l->writes->next(l->writes->ctx, &op)))
+        TRY_RETURN(take(l, &op));
+    if (st != STATUS_NO_DATA)
+        return st;
+    end_group(l);
+    TRY_RETURN(send_in_place(l));
+    return l->staged_count > 0 ? stage(l) : STATUS_OK;
+}
+
+/* ---- fences ---- */
+
+static int compare_starts(const void *a, const void *b, void *ctx)
+{
+    (void)ctx;
+    return slice_cmp(((const struct kv_span *)a)->start, ((const struct kv_span *)b)->start);
+}
+
+static void join_spans(struct heap *heap, struct spans *s)
+{
+    size_t kept = 0;
+
+    sort_stable(heap, s->all, s->count, sizeof *s->all, compare_starts, NULL);
+    for (size_t i = 0; i < s->count; i++) {
+        if (kept > 0 && slice_cmp(s->all[i].start, s->all[kept - 1].end) <= 0)
+            s->all[kept - 1].end = key_max(s->all[kept - 1].end, s->all[i].end);
+        else
+            s->all[kept++] = s->all[i];
+    }
+    s->count = kept;
+}
+
+/* Stage the clears too, except those of the system's keys, and put all spans into the record. The
+ * decision must not wait for the transaction's own fences. */
+static status plan_fences(struct large *l)
+{
+    static const char tables[] = {KEY_SPACE_TABLE};
+    struct spans      kept = {0}, staged = {0};
+
+    for (size_t i = 0; i < l->clears.count; i++) {
+        struct kv_span clear = l->clears.all[i];
+
+        if (clear.end.size > 0 && slice_cmp(clear.end, slice_make(tables, 1)) <= 0) {
+            spans_add(l->arena, &kept, clear);
+            continue;
+        }
+        if (clear.end.size == 0 || slice_cmp(clear.start, slice_make(tables, 1)) < 0 ||
+            span_has(clear, l->key))
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "a transaction that is larger than memory cannot delete all keys");
+        spans_add(l->arena, &staged, clear);
+        spans_add(l->arena, &l->groups, clear);
+    }
+    join_spans(env_heap(l->kv->env), &l->groups);
+    l->clears = kept;
+    l->record.n_clears = staged.count;
+    l->record.clears = put_spans(l->arena, staged.all, staged.count);
+    l->record.n_fenced = l->groups.count;
+    l->record.fenced = put_spans(l->arena, l->groups.all, l->groups.count);
+    return write_record(l, l->ts + 1);
+}
+
+/* Fence the last span and take it off; or cut it where its first range ends. */
+static status fence_last(struct large *l, struct spans *todo, hlc_ts *ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
+    struct kv_span              span = todo->all[todo->count - 1];
+    Bulk__Request       q = bulk_request(BULK__REQUEST__KIND__FENCE, l->txn->owner.id, span);
+    const Bulk__Answer *answer;
+    slice               end;
+
+    TRY_RETURN(admit(l, span, a, &q.ticket, &end));
+    if (slice_cmp(end, span.end) < 0) {
+        todo->all[todo->count - 1].end = span.start = arena_copy(l->arena, end);
+        spans_add(l->arena, todo, span);
+        return STATUS_OK;
+    }
+    q.ts = *ts;
+    TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
+    if (answer->ts == 0)
+        return answer->ticket == 0 ? STATUS_OK : env_sleep_us(l->kv->env, FENCE_PAUSE_US);
+    if (!bulk_has_bug(l->bulk, BULK_BUG_NO_FLOOR))
+        *ts = MAX(*ts, answer->ts);
+    todo->count--;
+    return STATUS_OK;
+}
+
+/* From the last key to the first, the direction in which all commits wait for latches. *ts becomes
+ * the lowest timestamp that suits all fences. */
+static status raise_fences(struct large *l, hlc_ts *ts)
+{
+    TRY_RETURN(plan_fences(l));
+    while (l->groups.count > 0)
+        TRY_RETURN(fence_last(l, &l->groups, ts));
+    return STATUS_OK;
+}
+
+/* ---- the decision ---- */
+
+static status encode_decision(void *arg, hlc_ts ts, struct engine_batch *out)
+{
+    const struct large *l = arg;
+
+    return batch_append_at(l->kv->env, out, engine_batch_encoded(&l->decision), ts);
+}
+
+static status put_decision(struct large *l)
+{
+    Bulk__Record decided = l->record;
+    slice        rest = engine_batch_encoded(&l->rest);
+
+    for (size_t i = 0; i < l->clears.count; i++)
+        TRY_RETURN(
+            engine_batch_clear_range(&l->decision, l->clears.all[i].start, l->clears.all[i].end));
+    TRY_RETURN(engine_batch_append_encoded(&l->decision, engine_batch_encoded(&l->system)));
+    TRY_RETURN(engine_batch_append_encoded(&l->decision, batch_take_below(&rest, l->key)));
+    decided.committed = true;
+    if (l->ts != 0)
+        TRY_RETURN(
+            engine_batch_put(&l->decision, l->key, 0, message_pack(&decided.base, l->arena)));
+    return engine_batch_append_encoded(&l->decision, rest);
+}
+
+static status decide(struct large *l, struct kv_commit *c)
+{
+    sort_out_clears(l);
+    TRY_RETURN(send_writes(l));
+    if (l->ts != 0) {
+        if (c->ts == 0)
+            TRY_RETURN(hlc_now(l->kv->options.clock, &c->ts));
+        c->ts = MAX(c->ts, l->ts + 2); /* above both versions of the record */
+        c->keep_locks = true;
+    }
+    if (l->staged_count > 0)
+        TRY_RETURN(raise_fences(l, &c->ts));
+    TRY_RETURN(put_decision(l));
+    if (engine_batch_is_empty(&l->decision)) /* all was undone */
+        return kv_confirm_locks(l->kv, l->txn, KV_LOCKS_CURRENT);
+    TRY_RETURN(batch_latch(l->kv->env, engine_batch_encoded(&l->decision), l->arena, &c->latch));
+    c->encode = encode_decision;
+    c->encode_arg = l;
+    engine_batch_reset(c->batch);
+    return kv_commit(l->kv, l->txn, c);
+}
+
+status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
+                   const struct bulk_writes *w)
+{
+    struct heap                *heap = env_heap(b->kv->env);
+    SCOPED(arena) struct arena *a = arena_new(heap, NULL);
+    struct large                l = {.bulk = b,
+                                     .kv = b->kv,
+                                     .txn = t,
+                                     .writes = w,
+                                     .arena = a,
+                                     .key = bulk_record_key(a, t->owner.id),
+                                     .record = BULK__RECORD__INIT};
+    status                      st;
+
+    ASSERT(w->piece_size > 0 && w->piece_size <= BULK_PIECE_SIZE);
+    buf_init(&l.last, heap);
+    stream_init(&l.in_place, heap);
+    stream_init(&l.staged, heap);
+    engine_batch_init(&l.system, heap);
+    engine_batch_init(&l.rest, heap);
+    engine_batch_init(&l.decision, heap);
+    st = decide(&l, c);
+    l.record.committed = st_ok(st);
+    b->stats.commits += l.ts != 0 && st_ok(st);
+    /* What is left undone here is done by the leaseholder of the record. */
+    if (l.ts != 0 && status_code(st) != ST_OUTCOME_UNKNOWN)
+        st_clear(bulk_finish(b, t, t->owner.id, &l.record, c->ts));
+    engine_batch_deinit(&l.decision);
+    engine_batch_deinit(&l.rest);
+    engine_batch_deinit(&l.system);
+    stream_deinit(&l.staged);
+    stream_deinit(&l.in_place);
+    buf_deinit(&l.last);
+    return st;
+}

@@ -1,0 +1,313 @@
+/* What follows the decision of a large transaction. Its gateway does this at once. If the gateway
+ * is gone, the leaseholder of the record does it: it tries the lock of each record twice a second.
+ * Every step may be repeated, also by both at the same time. */
+#include "base/log.h"
+#include "kv/bulk_internal.h"
+#include "kv/hash.h"
+#include "kv/leaseholder.h"
+#include "range/keys.h"
+#include "rpc/message.h"
+
+enum {
+    SWEEP_US = 500 * 1000,
+    TICKET_US = 10 * 1000 * 1000,
+    STAGED_ROWS = BULK_PIECE_SIZE / BULK_ENTRY_SIZE, /* read at once */
+};
+
+/* ---- keys ---- */
+
+static slice prefix_of(struct arena *a, uint64_t index_id)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    buf_init(&key, arena_heap(a));
+    key_append_index(&key, BULK_STORAGE, index_id);
+    return arena_copy(a, buf_slice(&key));
+}
+
+static slice key_of(struct arena *a, uint64_t index_id, uint64_t number)
+{
+    slice prefix = prefix_of(a, index_id);
+    char *key = arena_alloc(a, prefix.size + sizeof number);
+
+    memcpy(key, prefix.data, prefix.size);
+    put_u64be(key + prefix.size, number);
+    return slice_make(key, prefix.size + sizeof number);
+}
+
+slice bulk_record_key(struct arena *a, uint64_t txn_id)
+{
+    return key_of(a, 0, txn_id);
+}
+
+slice bulk_staged_key(struct arena *a, uint64_t txn_id, uint64_t number)
+{
+    return key_of(a, txn_id, number);
+}
+
+static struct kv_span span_of(const Kv__Span *m)
+{
+    return (struct kv_span){pb_slice(m->start), pb_slice(m->end)};
+}
+
+/* ---- finishing ---- */
+
+struct finish {
+    struct bulk        *bulk;
+    struct kv_txn      *txn;
+    uint64_t            txn_id;
+    const Bulk__Record *record;
+    hlc_ts              ts; /* 0: it has not committed */
+    struct arena       *arena;
+    struct buf          at;     /* the first key that the current step has not dealt with */
+    struct buf          staged; /* writes that were read ... */
+    slice               ahead;  /* ... and of them, those that are not applied yet */
+    struct buf          unread; /* the key of the next staged writes; empty: there are none */
+    slice               staged_end;
+    struct engine_batch batch;
+};
+
+/* Fill `ahead` if it is empty. It stays so when all is applied. */
+static status read_staged(struct finish *f)
+{
+    struct kv *kv = f->bulk->kv;
+
+    while (f->ahead.size == 0 && f->unread.size > 0) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+        struct kv_read              read = {.untracked = true};
+        struct kv_scan              scan = {.start = buf_slice(&f->unread),
+                                            .end = f->staged_end,
+                                            .rows_max = STAGED_ROWS,
+                                            .bytes_max = BULK_PIECE_SIZE,
+                                            .arena = a};
+
+        /* Now, since stores refuse reads of long ago. The staged writes are older than the commit. */
+        TRY_RETURN(hlc_now(kv->options.clock, &read.ts));
+        read.limit = read.ts = MAX(read.ts, f->ts);
+        TRY_RETURN(kv_scan(kv, f->txn, &read, &scan));
+        buf_reset(&f->staged);
+        for (size_t i = 0; i < scan.row_count; i++)
+            buf_append_slice(&f->staged, scan.rows[i].value);
+        f->ahead = buf_slice(&f->staged);
+        if (!batch_is_valid(f->ahead))
+            return status_new(ST_CORRUPT, "the staged writes of a transaction are damaged");
+        buf_set(&f->unread, scan.ended == KV_SCAN_LIMIT ? scan.resume : SLICE_EMPTY);
+    }
+    return STATUS_OK;
+}
+
+/* Put the clears and the next writes of the span into the batch. The span then ends with them. */
+static status gather(struct finish *f, struct kv_span *span, struct arena *a)
+{
+    slice           rest, points;
+    struct batch_op op = {0};
+
+    TRY_RETURN(read_staged(f));
+    rest = f->ahead;
+    points = batch_take_below(&rest, span->end);
+    if (rest.size == 0 && points.size > 0) { /* further writes of the span may be unread */
+        for (rest = points; rest.size > 0 && batch_take_op(&rest, &op);)
+            ;
+        span->end = key_next(a, op.key);
+    }
+    for (size_t i = 0; i < f->record->n_clears; i++) {
+        struct kv_span clear = span_of(f->record->clears[i]);
+
+        if (slice_cmp(clear.start, span->end) < 0 && slice_cmp(span->start, clear.end) < 0)
+            TRY_RETURN(engine_batch_clear_range(&f->batch, clear.start, clear.end));
+    }
+    return engine_batch_append_encoded(&f->batch, points);
+}
+
+/* Send requests of one kind until all ranges of the span are dealt with. */
+static status cover(struct finish *f, Bulk__Request__Kind kind, struct kv_span span)
+{
+    for (buf_set(&f->at, span.start); slice_cmp(buf_slice(&f->at), span.end) < 0;) {
+        SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), NULL);
+        struct kv_span              part = {buf_slice(&f->at), span.end};
+        const Bulk__Answer         *answer;
+        Bulk__Request               q;
+
+        engine_batch_reset(&f->batch);
+        if (kind == BULK__REQUEST__KIND__APPLY && f->ts != 0)
+            TRY_RETURN(gather(f, &part, a));
+        q = bulk_request(kind, f->txn_id, part);
+        q.ts = f->ts;
+        q.batch = pb_bytes(engine_batch_encoded(&f->batch));
+        TRY_RETURN(bulk_call(f->bulk, &q, a, &answer));
+        (void)batch_take_below(&f->ahead, pb_slice(answer->resume));
+        buf_set(&f->at, arena_copy(a, pb_slice(answer->resume)));
+    }
+    return STATUS_OK;
+}
+
+static status finish(struct finish *f)
+{
+    const Bulk__Record *r = f->record;
+    slice               staged = prefix_of(f->arena, f->txn_id);
+    slice               key = bulk_record_key(f->arena, f->txn_id);
+
+    buf_set(&f->unread, staged);
+    f->staged_end = key_prefix_end(f->arena, staged);
+    for (size_t i = 0; i < r->n_fenced; i++)
+        TRY_RETURN(cover(f, BULK__REQUEST__KIND__APPLY, span_of(r->fenced[i])));
+    for (size_t i = 0; i < r->n_fresh && !r->committed; i++)
+        TRY_RETURN(cover(f, BULK__REQUEST__KIND__CLEAR, span_of(r->fresh[i])));
+    if (r->n_fenced > 0 || !r->committed)
+        TRY_RETURN(cover(f, BULK__REQUEST__KIND__CLEAR, (struct kv_span){staged, f->staged_end}));
+    return cover(f, BULK__REQUEST__KIND__CLEAR, (struct kv_span){key, key_next(f->arena, key)});
+}
+
+status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk__Record *record,
+                   hlc_ts ts)
+{
+    struct heap                *heap = env_heap(b->kv->env);
+    SCOPED(arena) struct arena *a = arena_new(heap, NULL);
+    struct finish               f = {.bulk = b,
+                                     .txn = t,
+                                     .txn_id = txn_id,
+                                     .record = record,
+                                     .ts = record->committed ? ts : 0,
+                                     .arena = a};
+    status                      st;
+
+    buf_init(&f.at, heap);
+    buf_init(&f.staged, heap);
+    buf_init(&f.unread, heap);
+    engine_batch_init(&f.batch, heap);
+    st = finish(&f);
+    engine_batch_deinit(&f.batch);
+    buf_deinit(&f.unread);
+    buf_deinit(&f.staged);
+    buf_deinit(&f.at);
+    return st;
+}
+
+/* ---- for gateways that are gone ---- */
+
+static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_id, struct arena *a)
+{
+    struct kv_lock    l = {.key = bulk_record_key(a, txn_id),
+                           .strength = LOCK_UPDATE,
+                           .wait = LOCK_SKIP,
+                           .read = true,
+                           .arena = a};
+    ProtobufCMessage *m;
+
+    if (leaseholder_range(b->kv, l.key) == 0)
+        return STATUS_OK;
+    l.hash = key_hash(l.key);
+    TRY_RETURN(kv_lock(b->kv, t, &l));
+    if (!l.granted || !l.newest.found)
+        return STATUS_OK;
+    TRY_RETURN(message_from_row(&bulk__record__descriptor, l.newest.value,
+                                "the record of a large transaction", a, &m));
+    TRY_RETURN(bulk_finish(b, t, txn_id, (const Bulk__Record *)m, l.newest.ts));
+    if (((const Bulk__Record *)m)->committed)
+        b->stats.completed++;
+    else
+        b->stats.rolled_back++;
+    return STATUS_OK;
+}
+
+/* The transactions whose records this store has, as leaseholder or not; in `a`. */
+static status list_records(struct bulk *b, struct arena *a, uint64_t **ids, size_t *count)
+{
+    struct engine_iter_options o = {.prefix = prefix_of(a, 0), .ts = HLC_TS_MAX};
+    struct engine_iter        *it;
+    size_t                     capacity = 0;
+    status                     st;
+
+    TRY_RETURN(engine_iter_open(b->kv->options.engine, &o, &it));
+    for (st = engine_iter_first(it); st_ok(st) && it->valid; st = engine_iter_next(it)) {
+        if (it->key.size != o.prefix.size + sizeof **ids)
+            continue;
+        ARENA_GROW(a, *ids, *count, capacity);
+        (*ids)[(*count)++] = get_u64be(it->key.data + o.prefix.size);
+    }
+    engine_iter_close(it);
+    return st;
+}
+
+static void sweep(struct bulk *b)
+{
+    struct env                 *env = b->kv->env;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    uint64_t                   *ids = NULL;
+    size_t                      count = 0;
+
+    st_clear(list_records(b, a, &ids, &count)); /* errors of the store are reported elsewhere */
+    for (size_t i = 0; i < count && !env_cancelled(env); i++) {
+        struct kv_txn t = {.owner.id = env_rand64(env) | 1};
+        status        st = finish_if_unlocked(b, &t, ids[i], a);
+
+        kv_end(b->kv, &t, false);
+        if (!st_ok(st) && !env_cancelled(env))
+            log_warn(env_log(env), "could not finish a large transaction; trying again",
+                     kv_u64("transaction", ids[i]), kv_status(st));
+        st_clear(st);
+    }
+}
+
+static void sweeper_main(struct env *env, void *arg)
+{
+    struct bulk *b = arg;
+
+    while (!env_cancelled(env)) {
+        bulk_expire_tickets(b, TICKET_US);
+        if (!bulk_has_bug(b, BULK_BUG_NO_SWEEP))
+            sweep(b);
+        st_clear(env_sleep_us(env, SWEEP_US));
+    }
+}
+
+/* ---- opening ---- */
+
+status bulk_open(struct kv *kv, struct bulk **out)
+{
+    struct bulk *b = heap_must_alloc(env_heap(kv->env), 1, sizeof *b);
+    status       st = STATUS_OK;
+
+    b->kv = kv;
+    list_init(&b->passes);
+    env_cond_init(&b->pass_left);
+    if (!kv_is_alone(kv)) {
+        rpc_on_call(kv_rpc(kv), RPC_KV_BULK, &bulk__request__descriptor, bulk_serve, b);
+        st = env_spawn(kv->env, "bulk sweeper", sweeper_main, b, &b->sweeper);
+    }
+    if (st_ok(st))
+        *out = b;
+    else
+        bulk_close(b);
+    return st;
+}
+
+void bulk_close(struct bulk *b)
+{
+    if (b == NULL)
+        return;
+    if (b->sweeper != NULL) {
+        fiber_cancel(b->sweeper);
+        fiber_join(b->sweeper);
+    }
+    if (!kv_is_alone(b->kv))
+        rpc_off(kv_rpc(b->kv), RPC_KV_BULK);
+    bulk_expire_tickets(b, 0);
+    env_cond_deinit(&b->pass_left);
+    heap_free(b);
+}
+
+bool bulk_can_ingest(const struct bulk *b)
+{
+    return replicator_may_ingest(b->kv->replicator);
+}
+
+void bulk_plant(struct bulk *b, enum bulk_bug bug)
+{
+    b->bug = bug;
+}
+
+const struct bulk_stats *bulk_stats(const struct bulk *b)
+{
+    return &b->stats;
+}
