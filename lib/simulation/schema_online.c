@@ -253,6 +253,11 @@ static const struct change changes[] = {
      "select tag from item where w + 0 is null", "w = null"},
     {.make = "alter table item add if not exists x int default 7",
      .undo = "alter table item drop if exists x"},
+    {.make = "alter index item_pkey set (shards = 3)", .undo = "alter table item reset (shards)"},
+    {"create unique index spread_u on item (u) include (tag) with (shards = 4)",
+     "drop index if exists spread_u",
+     "select 1 from pg_index where indisvalid and indexrelid = to_regclass('spread_u')", DUPLICATES,
+     DUPLICATE},
 };
 
 /* The first read holds the table, so the constraint cannot be dropped between the other two. */
