@@ -60,8 +60,8 @@ static status find_ranges(struct store *s, const struct kv_span *spans, size_t c
 
             if (r == NULL || !r->is_alone)
                 return not_alone();
-            *busy =
-                *busy || r->is_changing || r->is_frozen || r->split_at != NULL || !lease_holds(r);
+            *busy = *busy || r->change != CHANGE_NONE || replica_is_halted(r) ||
+                    r->split_at != NULL || !lease_holds(r);
             if (!is_among(range_ids, *found, r->range_id))
                 range_ids[(*found)++] = r->range_id;
             if (r->desc->end.size == 0 ||
@@ -79,7 +79,7 @@ static void set_changing(struct store *s, const uint64_t *range_ids, size_t coun
         struct replica *r = store_replica(s, range_ids[i]);
 
         if (r != NULL)
-            r->is_changing = changing;
+            r->change = changing ? CHANGE_INGEST : CHANGE_NONE;
     }
 }
 

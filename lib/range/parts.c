@@ -42,7 +42,7 @@ static struct replica *proposer(struct store *s, const struct range_lease *lease
 {
     struct replica *r = store_replica(s, lease->range_id);
 
-    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !r->is_frozen &&
+    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !replica_is_halted(r) &&
                    !s->is_closing
                ? r
                : NULL;
