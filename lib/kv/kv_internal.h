@@ -30,8 +30,9 @@ struct visitor {
     struct env_cond   idle;
     size_t            users; /* fibers that use it across a yield */
     bool              ended;
-    struct buf        writes; /* that came in pieces */
-    uint64_t first_report;    /* of its gateway that can know of it; 0: they have no numbers */
+    bool              is_blanket; /* it is no transaction: blanket.h */
+    struct buf        writes;     /* that came in pieces */
+    uint64_t first_report;        /* of its gateway that can know of it; 0: they have no numbers */
 };
 
 /* A gateway of the previous release keeps no claims: its locks end with their lease. */
@@ -89,17 +90,19 @@ struct kv {
     bool            has_old_peers; /* of the previous release, which do not wait for promise_us */
 
     /* kv_locks.h, as a store. */
-    uint64_t        era;
-    struct tenure **tenures;
-    size_t          tenure_count, tenure_capacity;
-    size_t          collecting; /* leases that grant no locks yet */
-    struct env_cond tenures_changed;
-    struct round   *next_round; /* leases that are not announced yet */
-    size_t          rounds;     /* under way */
+    uint64_t         era;
+    struct tenure  **tenures;
+    size_t           tenure_count, tenure_capacity;
+    size_t           collecting; /* leases that grant no locks yet */
+    struct env_cond  tenures_changed;
+    struct round    *next_round; /* leases that are not announced yet */
+    size_t           rounds;     /* under way */
+    size_t           recalls;    /* of blankets, under way */
     /* ... and as a gateway. */
-    struct list     claimants; /* struct claims.link */
-    struct umap     grantors;  /* by node */
-    struct env_cond grants_changed;
+    struct blankets *blankets;  /* NULL: this node is alone */
+    struct list      claimants; /* struct claims.link */
+    struct umap      grantors;  /* by node */
+    struct env_cond  grants_changed;
 };
 
 static inline bool kv_has_bug(const struct kv *kv, enum kv_bug bug)
