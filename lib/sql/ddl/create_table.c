@@ -5,6 +5,7 @@
 #include "range/keys.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/statistics_object.h"
+#include "txn/fresh.h"
 
 /* ---- LIKE ---- */
 
@@ -294,7 +295,7 @@ status storage_is_new(const struct ddl *d, const struct table_desc *t)
     buf_init(&end, NULL);
     key_append_table(&start, t->storage_id);
     key_append_prefix_end(&end, buf_slice(&start));
-    return txn_mark_private(d->c->txn, buf_slice(&start), buf_slice(&end));
+    return txn_mark_fresh(d->c->txn, buf_slice(&start), buf_slice(&end));
 }
 
 /* The foreign keys, or all other constraints. */
