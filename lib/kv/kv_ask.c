@@ -99,6 +99,7 @@ void ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node
 {
     struct kv_contact *c = contact_add(kv, t, node, q->key);
 
+    c->requests++;
     c->locks |= q->waits;
     q->request.next_report = kv->reports + 1;
     q->request.txn_id = t->owner.id;
