@@ -1,6 +1,6 @@
 complete -c linera-bench -f
-complete -c linera-bench -n '__fish_is_nth_token 1' -a 'init run engine'
-complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from engine' -a 'kv bank tpcb tpcc tpch jsonb ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f insert scan'
+complete -c linera-bench -n '__fish_is_nth_token 1' -a 'init run demo engine'
+complete -c linera-bench -n '__fish_is_nth_token 2; and not __fish_seen_subcommand_from demo engine' -a 'kv bank tpcb tpcc tpch jsonb ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f insert scan'
 complete -c linera-bench -l url -x -d 'where to connect'
 complete -c linera-bench -l certs -r -d 'directory of certificates'
 complete -c linera-bench -s c -l clients -x -d connections
@@ -37,6 +37,8 @@ complete -c linera-bench -l no-check -d 'leave out the checks after the run'
 complete -c linera-bench -l warehouses -x -d 'tpcc: how many'
 complete -c linera-bench -l think -d 'tpcc: keying and think times'
 complete -c linera-bench -l shards -x -d 'insert: a hash-sharded key'
+complete -c linera-bench -l ranges -x -d 'demo: of the table'
+complete -c linera-bench -l http -x -d 'demo: the control plane'
 complete -c linera-bench -s h -l help -d help
 complete -c linera-bench -l version -d version
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l path -x -a '(__fish_complete_directories)' -d 'of the store'

@@ -16,6 +16,7 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from run workload check' -l 
 complete -c linera-chaos -n '__fish_seen_subcommand_from run sim workload inject' -l seed -x -d 'of random choices'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run workload' -s p -l progress -d 'lines on stderr'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run sim' -s w -l workload -x -a "$models" -d 'what clients do'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run' -l ranges -x -d 'split, merge and move so many'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run' -l history -r -d 'keep the histories'
 complete -c linera-chaos -n '__fish_seen_subcommand_from workload' -s n -l operations -x -d 'end after so many'
 complete -c linera-chaos -n '__fish_seen_subcommand_from workload' -s k -l keys -x -d 'in use at a time'

@@ -58,6 +58,8 @@ struct options {
     bool        think;
     uint64_t    shards;      /* insert */
     uint64_t    scan_length; /* scan */
+    uint64_t    ranges;      /* demo */
+    const char *http;
 };
 
 struct workload;

@@ -119,7 +119,7 @@ static status table_exists(PGconn *conn, const char *table, bool *out)
 }
 
 /* Somebody may have filled these tables for hours, so they go only when asked. */
-static status make_room(struct bench *b, PGconn *conn)
+status load_make_room(struct bench *b, PGconn *conn)
 {
     const char *const     *tables = b->workload->tables;
     SCOPED(buf) struct buf drop = {0};
@@ -147,7 +147,7 @@ int load_init(struct bench *b)
     status  st;
 
     TRY(st, connect_open(b->options->url, PROGRAM, &conn), fail);
-    TRY(st, make_room(b, conn), fail);
+    TRY(st, load_make_room(b, conn), fail);
     TRY(st, b->workload->create(b, conn), fail);
     PQfinish(conn);
     return CLI_DONE;

@@ -18,6 +18,9 @@ status load_groups(struct bench *b, PGconn *conn, const char *table, uint64_t gr
 /* Gather the planner's statistics of the workload's tables. */
 status load_analyze(struct bench *b, PGconn *conn) MUST_CHECK;
 
+/* Drop the workload's tables with --drop. DUPLICATE_TABLE: one exists without it. */
+status load_make_room(struct bench *b, PGconn *conn) MUST_CHECK;
+
 /* The verb init; returns the exit code. */
 int load_init(struct bench *b);
 

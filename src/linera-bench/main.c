@@ -10,6 +10,7 @@
 #include "assertion.h"
 #include "client/connect.h"
 #include "compare.h"
+#include "demo.h"
 #include "engine.h"
 #include "load.h"
 #include "parameters.h"
@@ -204,7 +205,9 @@ int main(int argc, char **argv)
         return code;
     run.bench = (struct bench){.options = &parsed.options, .workload = parsed.workload};
     run.runner.epoll = run.runner.timer = run.runner.signals = -1;
-    code = parsed.run ? bench_run(&run) : load_init(&run.bench);
+    code = parsed.run    ? bench_run(&run)
+           : parsed.demo ? demo_run(&run.bench)
+                         : load_init(&run.bench);
     run_deinit(&run);
     return cli_finish(PROGRAM, code);
 }

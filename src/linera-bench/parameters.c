@@ -8,6 +8,7 @@
 
 #include "assertion.h"
 #include "client/credentials.h"
+#include "demo.h"
 #include "tpch.h"
 
 enum { CLIENTS_DEFAULT = 8, CLIENTS_MAX = 20000, DURATION_DEFAULT_US = 30000000 };
@@ -183,17 +184,28 @@ static bool accept(const struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--drop belongs to init"));
     if (o->shards != NOT_GIVEN && p->run)
         return refused(cli_usage_error(PROGRAM, "--shards belongs to init"));
+    if (!p->demo && (o->ranges != NOT_GIVEN || o->http != NULL))
+        return refused(cli_usage_error(PROGRAM, "--ranges and --http belong to demo"));
+    if (p->demo && (o->ranges < 1 || o->ranges > MIN(o->keys, (uint64_t)DEMO_RANGES_MAX)))
+        return refused(cli_usage_error(PROGRAM, "--ranges must be from 1 to %d, and at most --keys",
+                                       DEMO_RANGES_MAX));
     return p->workload->accept(o);
 }
 
 static bool take_positional(struct parsed *p, const char **positional, size_t count)
 {
+    p->demo = count > 0 && strcmp(positional[0], "demo") == 0;
+    if (p->demo) {
+        p->workload = &workload_scan;
+        return count == 1 || refused(cli_usage_error(PROGRAM, "demo takes no workload"));
+    }
     if (count < 2)
-        return refused(cli_usage_error(PROGRAM, "say init or run, and a workload, or engine"));
+        return refused(
+            cli_usage_error(PROGRAM, "say init or run, and a workload, or demo or engine"));
     p->run = strcmp(positional[0], "run") == 0;
     if (!p->run && strcmp(positional[0], "init") != 0)
-        return refused(cli_usage_error(PROGRAM, "the first word is init, run or engine, not \"%s\"",
-                                       positional[0]));
+        return refused(cli_usage_error(
+            PROGRAM, "the first word is init, run, demo or engine, not \"%s\"", positional[0]));
     p->workload = workload_find(positional[1]);
     return p->workload != NULL;
 }
@@ -214,6 +226,7 @@ static void set_defaults(struct parsed *p)
                              .scale = NOT_GIVEN,
                              .warehouses = NOT_GIVEN,
                              .shards = NOT_GIVEN,
+                             .ranges = NOT_GIVEN,
                              .scan_length = NOT_GIVEN,
                          }};
 }
@@ -292,13 +305,16 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         {"shards", 0, CLI_NUMBER, "N", "insert: init makes the key hash-sharded", NULL, &o->shards},
         {"scan-length", 0, CLI_NUMBER, "N", "scan: rows of each; default 1000", NULL,
          &o->scan_length},
+        {"ranges", 0, CLI_NUMBER, "N", "demo: of the table; default 10", NULL, &o->ranges},
+        {"http", 0, CLI_TEXT, "URL", "demo: the control plane; default LINERA_HTTP", NULL,
+         &o->http},
         {0},
     };
-    const struct cli cli = {PROGRAM, "init|run WORKLOAD [options], or engine [options]",
-                            "Load for LineraDB and PostgreSQL; workloads: " WORKLOAD_NAMES ".",
-                            table, 2};
-    const char     **positional;
-    size_t           count;
+    const struct cli cli = {
+        PROGRAM, "init|run WORKLOAD [options], demo [options], or engine [options]",
+        "Load for LineraDB and PostgreSQL; workloads: " WORKLOAD_NAMES ".", table, 2};
+    const char **positional;
+    size_t       count;
 
     set_defaults(p);
     if (!cli_parse(&cli, argc, argv, &positional, &count, exit))
@@ -309,6 +325,10 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
     take_words(o, &w);
     if (w.certs != NULL)
         setenv(CERTS_VARIABLE, w.certs, 1);
+    if (o->url == NULL) /* also for connections that name a host of their own */
+        o->url = getenv("LINERA_URL");
+    if (p->demo && o->ranges == NOT_GIVEN)
+        o->ranges = DEMO_RANGES_DEFAULT;
     tpch_defaults(p);
     if (o->clients == NOT_GIVEN)
         o->clients = CLIENTS_DEFAULT;

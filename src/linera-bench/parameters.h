@@ -9,7 +9,7 @@
 
 struct parsed {
     struct options         options;
-    bool                   run; /* false: init */
+    bool                   run, demo; /* neither: init */
     const struct workload *workload;
 };
 

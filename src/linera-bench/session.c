@@ -239,8 +239,6 @@ static PGconn *start_connection(const struct session *s)
         gateways_rotate(&b->gateways, s->client, &own);
         target.host = buf_cstr(&own.hosts);
         target.port = buf_cstr(&own.ports);
-        if (target.url == NULL) /* a target with a host does not look at the variable */
-            target.url = getenv("LINERA_URL");
     }
     connect_words(&target, &w);
     conn = PQconnectStartParams(w.names, w.values, 1);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/connect.h"
+#include "demo.h"
 #include "load.h"
 
 struct scan {
@@ -23,17 +24,27 @@ static bool scan_accept(const struct options *o)
     return false;
 }
 
-static status scan_create(struct bench *b, PGconn *conn)
+status scan_create_table(PGconn *conn)
+{
+    return connect_query(
+        conn, "create table bench_scan (key bigint primary key, value text not null)", NULL);
+}
+
+status scan_fill(struct bench *b, PGconn *conn)
 {
     SCOPED(buf) struct buf sql = {0};
 
-    TRY_RETURN(connect_query(
-        conn, "create table bench_scan (key bigint primary key, value text not null)", NULL));
     buf_printf(&sql,
                "insert into bench_scan select n, md5(n::text) "
                "from generate_series(1, %" PRIu64 ") n",
                b->options->keys);
-    TRY_RETURN(connect_query(conn, buf_cstr(&sql), NULL));
+    return connect_query(conn, buf_cstr(&sql), NULL);
+}
+
+static status scan_create(struct bench *b, PGconn *conn)
+{
+    TRY_RETURN(scan_create_table(conn));
+    TRY_RETURN(scan_fill(b, conn));
     return load_analyze(b, conn);
 }
 

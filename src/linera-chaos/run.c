@@ -13,6 +13,7 @@
 #include "judge.h"
 #include "load.h"
 #include "nemesis.h"
+#include "reshape.h"
 
 enum { LOADS_MAX = 9, TICK_US = 20000, CLIENTS_MAX = 1000 };
 
@@ -38,6 +39,8 @@ struct run {
     bool                progress, json;
     struct cluster      cluster;
     struct nemesis      nemesis;
+    uint64_t            ranges; /* 0: they are left to the cluster */
+    struct reshape      reshape;
     struct part         parts[LOADS_MAX];
     size_t              part_count;
     const char         *directory; /* of the histories */
@@ -234,8 +237,10 @@ static status prepare(struct run *r, const char *where, const struct workload *c
         struct part *p = &r->parts[r->part_count];
 
         TRY_RETURN(open_part(r, p, workloads[r->part_count++]));
+        reshape_add(&r->reshape, &p->load);
     }
-    return STATUS_OK;
+    return r->ranges > 0 ? reshape_start(&r->reshape, &r->cluster, r->ranges, r->options.seed)
+                         : STATUS_OK;
 }
 
 /* Whatever happened, the cluster is left in health; and health means that clients get on, which the
@@ -274,6 +279,7 @@ static status perform(struct run *r)
     wait_for(r, choose_time(r) / 2);
     while (st_ok(st) && !is_over(r))
         st = torment(r);
+    reshape_stop(&r->reshape);
     recovered = recover(r);
     if (!st_ok(st)) {
         st_clear(recovered);
@@ -295,6 +301,10 @@ static void print_faults(const struct run *r)
             separator = ", ";
         }
     }
+    for (enum reshape_kind k = 0; k < RESHAPE_KINDS && r->ranges > 0; k++) {
+        printf("%s%zu %s", separator, r->reshape.done[k], reshape_name(k));
+        separator = ", ";
+    }
     printf("%s; well again within %.1f s\n", separator[0] == ' ' ? " no faults" : "",
            (double)r->recovery_us / 1e6);
 }
@@ -311,6 +321,8 @@ static void print_json(const struct run *r)
         if (r->faults[k] > 0)
             cJSON_AddNumberToObject(faults, fault_name(k), (double)r->faults[k]);
     }
+    for (enum reshape_kind k = 0; k < RESHAPE_KINDS && r->ranges > 0; k++)
+        cJSON_AddNumberToObject(faults, reshape_name(k), (double)r->reshape.done[k]);
     cJSON_AddNumberToObject(document, "recovery_ms", (double)(r->recovery_us / 1000));
     checks = cJSON_AddArrayToObject(document, "checks");
     for (size_t i = 0; i < r->part_count; i++) {
@@ -434,6 +446,8 @@ int run_main(int argc, char **argv)
          "serializable|repeatable-read|read-committed", &r->options.isolation},
         {"url", 0, CLI_TEXT, "URL[,URL...]", "for the clients; default all nodes", NULL,
          &r->options.url},
+        {"ranges", 0, CLI_NUMBER, "N",
+         "keep about so many, and split, merge and move them all the time", NULL, &r->ranges},
         {"history", 0, CLI_TEXT, "DIR", "keep the histories there", NULL, &r->directory},
         {"format", 'F', CLI_CHOICE, "FORMAT", "default: in words", "json", &format},
         {"progress", 'p', CLI_FLAG, NULL, "a line for each fault even if stderr is no terminal",
@@ -467,6 +481,8 @@ int run_main(int argc, char **argv)
         cli_usage_error(PROGRAM, "--workload is one of " CHECK_MODELS ", each once");
     else if (r->options.clients == 0 || r->options.clients > CLIENTS_MAX)
         cli_usage_error(PROGRAM, "--clients must be from 1 to %d", CLIENTS_MAX);
+    else if (r->ranges > RESHAPE_RANGES_MAX)
+        cli_usage_error(PROGRAM, "--ranges must be at most %d", RESHAPE_RANGES_MAX);
     else
         code = run(r, where, workloads, count);
 

@@ -165,6 +165,15 @@ def metric(node, name):
         return float(re.search(rf"^{name} (\S+)", answer.read().decode(), re.M)[1])
 
 
+def check_ranges(cluster):
+    """How many replicas and indexes differ, or could not be compared. They are named on stderr."""
+    addresses = ",".join("http://" + node["http"] for node in cluster.nodes.values())
+    check = start(PROGRAMS + "/linera-admin", "range", "check", "--http", addresses)
+    findings = finish(check, (0, 1, 5))
+    sys.stderr.write(findings)
+    return max(len(findings.splitlines()), int(check.returncode != 0))
+
+
 def has_all_leases(cluster, k):
     return all(r["leaseholder"] == cluster.nodes[k]["id"] for r in ranges(cluster, k))
 
@@ -206,6 +215,8 @@ def ratio(values, others):
 
 
 def number(value):
+    if value is None:
+        return "never"
     return f"{value:,.0f}" if value >= 100 or value == int(value) else f"{value:#.3g}"
 
 
@@ -222,7 +233,7 @@ class Verdicts:
         self.rows = []
 
     def _add(self, what, value, bound, holds):
-        self.rows.append((what, "never" if value is None else number(value), bound, "met" if holds else "MISSED"))
+        self.rows.append((what, number(value), bound, "met" if holds else "MISSED"))
 
     def at_least(self, what, value, bound):
         self._add(what, value, f"at least {bound:,g}", value >= bound)
@@ -232,6 +243,7 @@ class Verdicts:
         self._add(what, value, f"at most {bound:,g}", value is not None and value <= bound)
 
     def conclude(self):
-        """Print them, and exit with 5 if a bound is missed."""
+        """Print them, and exit with 5 if a bound is missed. Inside of linera(), that keeps the cluster's directory."""
         table(("figure", "measured", "bound", "verdict"), self.rows)
-        sys.exit(5 if any(row[-1] != "met" for row in self.rows) else 0)
+        if any(row[-1] != "met" for row in self.rows):
+            sys.exit(5)

@@ -140,6 +140,14 @@ end_of_background() {
     [[ "$stderr" == *'4 inserts were acknowledged, the table grew by 2'* ]]
 }
 
+@test "demo: one statement fills ranges on all nodes, and each node counts all rows" {
+    eval "$(linera-cluster start --dir "$BATS_TEST_TMPDIR/cluster" -- --user postgres --log-level warn 3>&-)"
+    run --separate-stderr linera-bench demo --keys 1000 --ranges 4 --format ndjson
+    [ "$status" -eq 0 ]
+    [ "$(jq -sc '[length, (map(.leaseholder) | unique)]' <<<"$output")" = '[4,[1,2,3]]' ]
+    [ "$(grep -c 'counts 1000 rows' <<<"$stderr")" -eq 3 ]
+}
+
 @test "bank: money neither appears nor vanishes, by locks and by SERIALIZABLE alone" {
     node
     linera-bench init bank --accounts 50
@@ -454,7 +462,7 @@ PY
         'run kv --assert p99' 'run kv --assert p98<1ms' 'run kv --assert p99<5' 'run kv --assert nope.p99<5ms' \
         'run kv --format xml' 'run kv --drop' 'init bank --accounts 1' 'init tpcb --scale 0' \
         'init tpcc --warehouses 0' 'init tpcc --scale 2' 'run tpcc --think --rate 5' 'run kv --think' 'run insert --shards 2' \
-        'run insert --keys 5' 'run scan --scan-length 0'; do
+        'run insert --keys 5' 'run scan --scan-length 0' 'demo scan' 'demo --keys 5' 'init scan --ranges 2'; do
         # shellcheck disable=SC2086
         run --separate-stderr linera-bench $words --url postgresql://127.0.0.1:1/x
         [ "$status" -eq 2 ] || { echo "$words: $status $stderr"; return 1; }

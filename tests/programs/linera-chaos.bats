@@ -131,6 +131,16 @@ END
     [ "$status" -eq 1 ]
 }
 
+@test "run --ranges cuts the workloads' tables, and changes the ranges while clients work" {
+    cluster
+    run --separate-stderr linera-chaos run pause --ranges 8 --duration 2s --clients 2 --workload bank --history "$BATS_TEST_TMPDIR/h" --format json 3>&-
+    echo "$stderr"
+    [ "$status" -eq 0 ]
+    [ "$(jq '.faults | .split + .merge > 0' <<<"$output")" = true ]
+    [ "$(linera-admin range list --http "http://$(cluster_file | jq -r .nodes[0].http)" --table chaos_bank | wc -l)" -ge 7 ]
+    grep -q '"f":"split","value":{"table":"defaultdb.public.chaos_bank"' "$BATS_TEST_TMPDIR/h/bank.ndjson"
+}
+
 @test "faults of network, clock and disk are sent to the nodes as docs/openapi.yaml says" {
     local log=$BATS_TEST_TMPDIR/log
     coproc ENDPOINTS { "$BATS_TEST_DIRNAME/fault-endpoints" 3 "$log" 3>&-; }
