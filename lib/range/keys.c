@@ -6,6 +6,9 @@
 #include "base/ascii.h"
 #include "base/compiler.h"
 #include "base/keyenc.h"
+#include "range/shard.h"
+
+#define SHARD_WORD "/shard"
 
 size_t key_put_ordered_u64(void *p, uint64_t v)
 {
@@ -188,6 +191,7 @@ const char *key_print(struct arena *a, slice key)
     const char       *head;
     slice             rest = key;
     uint64_t          storage_id, index_id;
+    unsigned          shard;
     char             *hex;
 
     if (key.size == 0)
@@ -197,6 +201,8 @@ const char *key_print(struct arena *a, slice key)
     if (key_take_index(&rest, &storage_id, &index_id)) {
         head = arena_printf(a, "/table/%llu/%llu", (unsigned long long)storage_id,
                             (unsigned long long)index_id);
+        if (shard_take(&rest, &shard))
+            head = arena_printf(a, "%s" SHARD_WORD "%u", head, shard);
     } else {
         /* A table's key without its ids would read as one that has them. */
         head = key.data[0] == KEY_SPACE_TABLE ? "" : space_name((uint8_t)key.data[0]);
@@ -228,6 +234,23 @@ static bool take_id(const char **text, struct buf *b)
     return true;
 }
 
+/* "/shard<number>" off the front, if it is there. */
+static void take_shard(const char **text, struct buf *b)
+{
+    const char   *digits;
+    char         *end;
+    unsigned long shard;
+
+    if (strncmp(*text, SHARD_WORD, strlen(SHARD_WORD)) != 0)
+        return;
+    digits = *text + strlen(SHARD_WORD);
+    shard = strtoul(digits, &end, 10);
+    if (!ascii_is_digit(*digits) || shard > UINT8_MAX)
+        return;
+    shard_append(b, (unsigned)shard);
+    *text = end;
+}
+
 /* "/<hex>", "/" or nothing, to the end. */
 static bool take_hex(const char *text, struct buf *b)
 {
@@ -255,6 +278,8 @@ static bool parse_key(const char *text, struct buf *b)
         if (spaces[i].space == KEY_SPACE_TABLE && *text != '\0' &&
             (!take_id(&text, b) || (*text != '\0' && !take_id(&text, b))))
             return false;
+        if (spaces[i].space == KEY_SPACE_TABLE)
+            take_shard(&text, b);
         break;
     }
     return (*text == '/' || *text == '\0') && take_hex(text, b);

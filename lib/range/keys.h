@@ -66,7 +66,8 @@ slice key_prefix_end(struct arena *a, slice prefix);
 /* The first key behind `key`: `key` with a zero byte. */
 slice key_next(struct arena *a, slice key);
 
-/* For people: /table/52/1/<hex>, /table/52 for the first key of a table, /system/<hex>. In `a`. */
+/* For people: /table/52/1/<hex>, /table/52 for the first key of a table, /system/<hex>; with a
+ * shard (shard.h) /table/52/1/shard3/<hex>. In `a`. */
 const char *key_print(struct arena *a, slice key);
 /* Read what key_print() writes, and what is shorter: /table/52/1, /table/52, /table, /system. In
  * `a`. INVALID_PARAMETER_VALUE says what would be right. */
