@@ -8,7 +8,6 @@ enum {
     APPLY_BYTES_MAX = 256 << 10, /* of a batch; after it other fibers have a turn */
     CUT_BYTES = 256 << 10,       /* applied between two attempts to shorten the log */
     CUT_ENTRIES = 1024,          /* the same */
-    LOG_BYTES_MAX = 64 << 20,    /* kept for a follower that is behind; then it gets a snapshot */
 };
 
 /* A command of the batch that is being built. */
@@ -57,10 +56,11 @@ static void add_command(struct applier *a, const struct raft_entry *e)
     a->last = e->index;
 }
 
+/* No entry changes a sealed range: its replicas are absorbed at different indexes. */
 static bool is_command(const struct replica *r, const struct raft_entry *e)
 {
     return e->type == ENTRY_COMMAND || e->type == ENTRY_PART ||
-           (e->type == RAFT_ENTRY_EMPTY && !r->may_keep_parts);
+           (e->type == RAFT_ENTRY_EMPTY && (!r->may_keep_parts || r->desc->sealed_for != 0));
 }
 
 /* Wake the proposer of each command; tell the evaluator about commands that other nodes have
@@ -129,8 +129,7 @@ static bool take_next_desc(const struct replica *r, slice *data, struct range_de
            out->generation == r->desc->generation + 1 && slice_eq(out->start, r->desc->start);
 }
 
-/* Apply what the entry at `index` changes, unless `st` is an error, and free the batch. */
-static status apply_changes(struct replica *r, uint64_t index, struct engine_batch *b, status st)
+status replica_apply_batch(struct replica *r, uint64_t index, struct engine_batch *b, status st)
 {
     ASSERT(index == r->applied + 1);
     if (st_ok(st))
@@ -154,7 +153,7 @@ static status apply_descs(struct replica *r, uint64_t index, const struct range_
     st = first != NULL ? range_desc_put(&b, first) : STATUS_OK;
     if (st_ok(st) && second != NULL)
         st = range_desc_put(&b, second);
-    return apply_changes(r, index, &b, st);
+    return replica_apply_batch(r, index, &b, st);
 }
 
 /* Store the descriptor that no longer has this replica, together with the replica's id, which a
@@ -168,7 +167,7 @@ static status apply_own_end(struct replica *r, uint64_t index, const struct rang
     st = range_desc_put(&b, next);
     if (st_ok(st))
         st = store_put_out(r->s, &b, r->range_id, r->id);
-    return apply_changes(r, index, &b, st);
+    return replica_apply_batch(r, index, &b, st);
 }
 
 /* Remember the removed replicas: the leader tells them once a quorum knows. */
@@ -196,16 +195,21 @@ static status apply_conf(struct replica *r, const struct raft_entry *e)
     else
         TRY_RETURN(apply_descs(r, e->index, &desc, NULL));
     note_removed(r, &desc);
+    if (r->desc->sealed_for != 0)
+        metric_add(&r->s->metrics.unseals, 1);
+    else if (desc.sealed_for != 0)
+        replica_end_split(r); /* the descriptor withholds the keys from now on */
+    else
+        metric_add(&r->s->metrics.conf_changes, 1);
     replica_set_desc(r, &desc);
-    metric_add(&r->s->metrics.conf_changes, 1);
-    if (r->raft == NULL)
+    if (r->raft == NULL || r->state == REPLICA_ABSORBED)
         return STATUS_OK;
     range_desc_conf(&desc, &conf);
     raft_set_conf(r->raft, &conf);
-    r->has_news = true;
     env_broadcast(r->s->env, &r->s->changed);
     replica_leave_joint(r);
-    replica_await_end(r);
+    if (r->state == REPLICA_MEMBER && range_desc_replica(&desc, r->id) == NULL)
+        replica_await_end(r);
     return STATUS_OK;
 }
 
@@ -223,6 +227,13 @@ static bool take_division(const struct replica *r, slice data, struct division *
            range_desc_on_node(&d->right, r->s->o.node_id) != NULL;
 }
 
+static void note_split(struct replica *left, uint64_t index)
+{
+    left->split_index = left->bounds_index = index;
+    if (left->split_from == 0)
+        left->split_from = ++left->s->versions;
+}
+
 /* The right range was already removed from this store when the left replica applied the split:
  * delete the keys that are left. */
 static status apply_without_right(struct replica *r, uint64_t index, const struct division *d)
@@ -234,8 +245,8 @@ static status apply_without_right(struct replica *r, uint64_t index, const struc
     st = engine_batch_clear_range(&b, d->right.start, d->right.end);
     if (st_ok(st))
         st = range_desc_put(&b, &d->left);
-    TRY_RETURN(apply_changes(r, index, &b, st));
-    r->split_index = index;
+    TRY_RETURN(replica_apply_batch(r, index, &b, st));
+    note_split(r, index);
     replica_set_desc(r, &d->left);
     return STATUS_OK;
 }
@@ -244,10 +255,11 @@ static status apply_without_right(struct replica *r, uint64_t index, const struc
  * provided that its first leader is this store's replica. */
 static void inherit(struct replica *right, const struct replica *left)
 {
-    right->begun = left->begun;
-    if (right->begun)
+    if (left->lease != LEASE_NONE) {
+        right->lease = LEASE_INHERITED;
+        right->held_from = left->held_from;
         metric_gauge_add(&right->s->metrics.held, 1);
-    right->begun_term = 0;
+    }
     right->remembers_us = left->remembers_us;
 }
 
@@ -255,19 +267,13 @@ static void inherit(struct replica *right, const struct replica *left)
  * disk. */
 static status end_early(struct store *s, uint64_t range_id)
 {
-    struct replica *early;
+    struct replica *early = store_await_replica(s, range_id);
 
-    /* Wait for a replica that is being removed. */
-    while ((early = store_replica(s, range_id)) != NULL && early->is_frozen && !s->is_closing &&
-           !s->is_stopped)
-        env_wait_uncancelled(s->env, &s->idle);
     if (early == NULL)
         return STATUS_OK;
     ASSERT(early->desc == NULL);
-    if (!early->is_frozen)
-        replica_freeze(early);
-    if (s->is_closing || s->is_stopped)
-        return status_new(ST_ADMIN_SHUTDOWN, "the store is closing");
+    replica_halt(early, REPLICA_DYING);
+    TRY_RETURN(store_check_running(s));
     replica_free(early);
     return STATUS_OK;
 }
@@ -278,14 +284,13 @@ static status begin_right(struct replica *right, struct replica *left, uint64_t 
 
     right->applied = MAX(engine_applied(s->o.engine, right->range_id), (uint64_t)LOG_START_INDEX);
     inherit(right, left);
-    left->split_index = index;
+    note_split(left, index);
     metric_add(&s->metrics.splits, 1);
-    if (left->raft == NULL)
+    if (!s->is_open)
         return STATUS_OK;
     TRY_RETURN(replica_join(right));
-    if (left->role == RAFT_LEADER && liveness_may_vote(s->live))
+    if (left->role == RAFT_LEADER && !replica_is_halted(left) && liveness_may_vote(s->live))
         raft_campaign(right->raft);
-    left->has_news = true;
     env_broadcast(s->env, &s->changed);
     return STATUS_OK;
 }
@@ -341,6 +346,24 @@ static status apply_split(struct replica *r, const struct raft_entry *e)
     return st;
 }
 
+/* ---- merges ---- */
+
+static status apply_merge(struct replica *r, const struct raft_entry *e)
+{
+    struct merge_entry m;
+
+    /* A new leader may send entries to a replica whose removal it has not applied yet. That store
+     * has no replica of the right range, so its replica stays before the merge until it goes. */
+    if (range_desc_replica(r->desc, r->id) == NULL) {
+        r->apply_end = e->index;
+        return STATUS_OK;
+    }
+    if (merge_take(r, e->data, &m))
+        return replica_absorb(r, e->index, &m);
+    warn_of_entry(r, e);
+    return apply_descs(r, e->index, NULL, NULL);
+}
+
 /* ---- entries ---- */
 
 static status apply_parts(struct replica *r, const struct raft_entry *e)
@@ -359,6 +382,8 @@ static status apply_special(struct replica *r, const struct raft_entry *e)
         return apply_conf(r, e);
     if (e->type == ENTRY_SPLIT)
         return apply_split(r, e);
+    if (e->type == ENTRY_MERGE)
+        return apply_merge(r, e);
     if (e->type == ENTRY_WHOLE)
         return apply_parts(r, e);
     if (e->type == RAFT_ENTRY_EMPTY)
@@ -402,6 +427,11 @@ static status apply_alone(struct applier *a, const struct raft_entry *entry)
     return st;
 }
 
+static uint64_t next_index(const struct applier *a)
+{
+    return (a->count > 0 ? a->last : a->r->applied) + 1;
+}
+
 /* Apply entries that are no longer in memory. */
 static status apply_from_log(struct applier *a, uint64_t index)
 {
@@ -414,7 +444,7 @@ static status apply_from_log(struct applier *a, uint64_t index)
     if (st_ok(st))
         st = raft_log_read(r->s->log, r->range_id, index, r->apply_end, APPLY_BYTES_MAX, arena,
                            &entries, &count);
-    for (size_t i = 0; st_ok(st) && i < count; i++) {
+    for (size_t i = 0; st_ok(st) && i < count && entries[i].index == next_index(a); i++) {
         if (is_command(r, &entries[i]))
             st = apply_command(a, &entries[i]);
         else
@@ -426,7 +456,7 @@ static status apply_from_log(struct applier *a, uint64_t index)
 
 static status apply_next(struct applier *a)
 {
-    uint64_t                 index = (a->count > 0 ? a->last : a->r->applied) + 1;
+    uint64_t                 index = next_index(a);
     const struct raft_entry *e = raft_entry(a->r->raft, index);
 
     if (e == NULL)
@@ -455,7 +485,7 @@ static void cut_log(struct replica *r)
 {
     uint64_t index = r->role == RAFT_LEADER ? needed_by_none(r) : MIN(r->compacted, r->applied);
 
-    if (r->log_bytes >= LOG_BYTES_MAX && r->snapshots == 0)
+    if (r->log_bytes >= r->s->o.log_size_max && r->snapshots == 0)
         index = r->applied;
     if (index > r->compacted)
         r->compacted = index;
@@ -466,7 +496,7 @@ static void cut_log(struct replica *r)
     }
     raft_log_compact(r->s->log, r->range_id, index);
     r->cut_at_index = r->applied + CUT_ENTRIES;
-    r->cut_at_bytes = r->log_bytes + CUT_BYTES;
+    r->cut_at_bytes = r->log_bytes + MIN((uint64_t)CUT_BYTES, r->s->o.log_size_max);
 }
 
 /* ---- the fiber ---- */
@@ -476,8 +506,8 @@ void replica_want_apply(struct replica *r)
     struct store *s = r->s;
 
     /* A replica without a descriptor only votes: it has no state yet. */
-    if (r->desc == NULL || r->is_applying || r->is_frozen || !list_empty(&r->applying) ||
-        r->applied + 1 >= r->apply_end)
+    if (r->desc == NULL || s->applying_now == r || replica_is_halted(r) ||
+        !list_empty(&r->applying) || r->applied + 1 >= r->apply_end)
         return;
     list_push_back(&s->applying, &r->applying);
     env_signal(s->env, &s->apply_wake);
@@ -488,8 +518,7 @@ static status apply_all(struct applier *a)
     struct replica *r = a->r;
     status          st = STATUS_OK;
 
-    while (st_ok(st) && (a->count > 0 ? a->last : r->applied) + 1 < r->apply_end && !r->is_frozen &&
-           !r->s->is_closing)
+    while (st_ok(st) && next_index(a) < r->apply_end && !replica_is_halted(r) && !r->s->is_closing)
         st = apply_next(a);
     return st_ok(st) ? finish_commands(a) : st;
 }
@@ -499,12 +528,12 @@ static void apply(struct applier *a)
     struct replica *r = a->r;
     status          st;
 
-    r->is_applying = true;
+    r->s->applying_now = r;
     st = apply_all(a);
-    r->is_applying = false;
+    r->s->applying_now = NULL;
     engine_batch_reset(&a->batch);
     a->count = 0;
-    if (!st_ok(st) && r->s->is_closing) {
+    if (!st_ok(st) && store_is_ending(r->s)) {
         st_clear(st);
         return;
     }

@@ -4,14 +4,17 @@
 #include "base/codec.h"
 #include "range/keys.h"
 
-enum { VERSION = 1 };
+/* A descriptor that no merge has touched keeps the first format. */
+enum { FORMAT_PLAIN = 1, FORMAT_MERGES = 2 };
 
 static const char KEY_SUFFIX[] = "range";
 
 void range_desc_encode(const struct range_desc *d, struct buf *out)
 {
+    bool is_plain = !d->has_merged && d->sealed_for == 0;
+
     ASSERT(d->replica_count <= REPLICAS_MAX);
-    buf_put_u8(out, VERSION);
+    buf_put_u8(out, is_plain ? FORMAT_PLAIN : FORMAT_MERGES);
     buf_put_varint(out, d->id);
     buf_put_varint(out, d->generation);
     buf_put_sized(out, d->start);
@@ -23,6 +26,22 @@ void range_desc_encode(const struct range_desc *d, struct buf *out)
         buf_put_varint(out, d->replicas[i].replica_id);
         buf_put_u8(out, (uint8_t)d->replicas[i].type);
     }
+    if (is_plain)
+        return;
+    buf_put_varint(out, d->has_merged);
+    buf_put_varint(out, d->right_id);
+    buf_put_varint(out, d->sealed_for);
+}
+
+static bool take_merges(slice *bytes, struct range_desc *d)
+{
+    uint64_t has_merged;
+
+    if (!take_varint(bytes, &has_merged) || !take_varint(bytes, &d->right_id) ||
+        !take_varint(bytes, &d->sealed_for))
+        return false;
+    d->has_merged = has_merged == 1;
+    return d->has_merged || (has_merged == 0 && d->right_id == 0);
 }
 
 static bool take_replica(slice *bytes, const struct range_desc *d, struct replica_desc *out)
@@ -42,7 +61,8 @@ bool range_desc_take(slice *bytes, struct range_desc *out)
     slice             rest = *bytes, version;
     uint64_t          count;
 
-    if (!take_bytes(&rest, 1, &version) || version.data[0] != VERSION ||
+    if (!take_bytes(&rest, 1, &version) ||
+        (version.data[0] != FORMAT_PLAIN && version.data[0] != FORMAT_MERGES) ||
         !take_varint(&rest, &d.id) || !take_varint(&rest, &d.generation) ||
         !take_sized(&rest, &d.start) || !take_sized(&rest, &d.end) ||
         !take_varint(&rest, &d.next_replica_id) || !take_varint(&rest, &count) ||
@@ -53,6 +73,8 @@ bool range_desc_take(slice *bytes, struct range_desc *out)
         if (!take_replica(&rest, &d, &d.replicas[d.replica_count]))
             return false;
     }
+    if (version.data[0] == FORMAT_MERGES && !take_merges(&rest, &d))
+        return false;
     *out = d;
     *bytes = rest;
     return true;
@@ -83,6 +105,30 @@ bool range_desc_overlaps(const struct range_desc *d, slice start, slice end)
 {
     return (end.size == 0 || slice_cmp(d->start, end) < 0) &&
            (d->end.size == 0 || slice_cmp(start, d->end) < 0);
+}
+
+static bool ends_at(const struct range_desc *d, slice key)
+{
+    return key.size > 0 && slice_eq(d->end, key);
+}
+
+bool range_desc_precedes(const struct range_desc *left, const struct range_desc *right)
+{
+    return ends_at(left, right->start) && (left->right_id == 0 || left->right_id == right->id);
+}
+
+/* A range keeps its first key for life, and the generation of a key only grows. */
+bool range_desc_outlives(const struct range_desc *d, const struct range_desc *old)
+{
+    return d->id != old->id && d->generation > old->generation &&
+           (range_desc_has(d, old->start) ||
+            (ends_at(d, old->start) && !range_desc_precedes(d, old)));
+}
+
+bool range_desc_releases(const struct range_desc *d, const struct range_desc *sealed)
+{
+    return sealed->sealed_for != 0 && d->generation > sealed->sealed_for &&
+           range_desc_precedes(d, sealed);
 }
 
 const struct replica_desc *range_desc_on_node(const struct range_desc *d, uint64_t node_id)

@@ -45,9 +45,15 @@ bool range_desc_take(slice *bytes, struct range_desc *out);
 /* A copy in one block of `heap`, which the caller frees. */
 struct range_desc *range_desc_copy(struct heap *heap, const struct range_desc *d);
 
-bool                       range_desc_has(const struct range_desc *d, slice key);
+bool range_desc_has(const struct range_desc *d, slice key);
 /* Whether [start, end) and the range have a key in common. */
-bool                       range_desc_overlaps(const struct range_desc *d, slice start, slice end);
+bool range_desc_overlaps(const struct range_desc *d, slice start, slice end);
+/* Whether `left` ends at `right`: at its start, and not at an earlier or later range there. */
+bool range_desc_precedes(const struct range_desc *left, const struct range_desc *right);
+/* Whether `d` proves that the range which had the descriptor `old` was merged away. */
+bool range_desc_outlives(const struct range_desc *d, const struct range_desc *old);
+/* Whether `d` proves that the merge for which `sealed` is sealed will never commit. */
+bool range_desc_releases(const struct range_desc *d, const struct range_desc *sealed);
 const struct replica_desc *range_desc_on_node(const struct range_desc *d, uint64_t node_id);
 const struct replica_desc *range_desc_replica(const struct range_desc *d, uint64_t replica_id);
 bool                       range_desc_is_joint(const struct range_desc *d);

@@ -23,7 +23,7 @@ bool lease_holds(struct replica *r)
     struct store *s = r->s;
     uint64_t      now_us;
 
-    if (!r->begun || r->begun_term != r->term || r->is_frozen)
+    if (r->lease != LEASE_OWN || r->lease_term != r->term || replica_is_halted(r))
         return false;
     if (r->lease_until_us == UINT64_MAX)
         return true;
@@ -43,7 +43,7 @@ static struct lease_event event_of(const struct replica *r)
     return (struct lease_event){.start = r->desc->start,
                                 .end = r->desc->end,
                                 .range_id = r->range_id,
-                                .term = r->begun_term != 0 ? r->begun_term : LOG_START_TERM};
+                                .term = r->lease == LEASE_OWN ? r->lease_term : LOG_START_TERM};
 }
 
 /* A leader serves only after an entry of its term is committed, and every later leader has that
@@ -54,7 +54,7 @@ static uint64_t previous_term(const struct replica *r)
     uint64_t           term;
 
     raft_status(r->raft, &st);
-    if (st.role != RAFT_LEADER || st.term != r->begun_term)
+    if (st.role != RAFT_LEADER || r->lease != LEASE_OWN || st.term != r->lease_term)
         return 0;
     term = raft_entry_term(r->raft, st.term_start - 1);
     return term != 0 ? term : st.term - 1;
@@ -67,8 +67,8 @@ static void find_parent(const struct replica *r, struct lease_event *e)
     for (size_t i = 1; i < r->s->replica_count; i++) {
         const struct replica *left = r->s->by_start[i - 1];
 
-        if (r->s->by_start[i] != r || left->raft == NULL || left->is_frozen ||
-            left->split_index == 0 || !slice_eq(left->desc->end, r->desc->start))
+        if (r->s->by_start[i] != r || replica_is_halted(left) || left->split_index == 0 ||
+            !slice_eq(left->desc->end, r->desc->start))
             continue;
         e->parent_range_id = left->range_id;
         e->parent_term = raft_entry_term(left->raft, left->split_index);
@@ -93,7 +93,8 @@ static void continue_after_split(struct replica *r)
     const struct replicator_events *events = r->s->events;
     struct lease_event              e;
 
-    r->begun_term = r->term;
+    r->lease = LEASE_OWN;
+    r->lease_term = r->term;
     e = event_of(r);
     if (events != NULL)
         events->lease_continues(events->ctx, &e);
@@ -103,13 +104,21 @@ static void begin(struct replica *r)
 {
     struct store *s = r->s;
 
-    r->begun = true;
-    r->begun_term = r->term;
+    r->lease = LEASE_OWN;
+    r->lease_term = r->term;
+    r->held_from = ++s->versions;
+    r->split_from = 0;
     metric_add(&s->metrics.leases, 1);
     metric_gauge_add(&s->metrics.held, 1);
     tell_begun(r);
-    r->has_news = true;
     replica_leave_joint(r);
+}
+
+static void drop(struct replica *r)
+{
+    r->lease = LEASE_NONE;
+    metric_gauge_add(&r->s->metrics.held, -1);
+    replica_end_split(r);
 }
 
 void lease_end(struct replica *r)
@@ -117,24 +126,45 @@ void lease_end(struct replica *r)
     const struct replicator_events *events = r->s->events;
     struct lease_event              e;
 
-    if (!r->begun)
+    if (r->lease == LEASE_NONE)
         return;
-    r->begun = false;
-    metric_gauge_add(&r->s->metrics.held, -1);
-    replica_end_split(r);
     e = event_of(r);
+    drop(r);
     if (events != NULL)
         events->lease_ends(events->ctx, &e);
+}
+
+uint64_t lease_give_up(struct replica *right, const struct replica *left)
+{
+    if (right->lease == LEASE_NONE || left->lease != LEASE_OWN) {
+        lease_end(right);
+        return 0;
+    }
+    drop(right);
+    return right->held_from;
+}
+
+void lease_extend(struct replica *r, slice start, uint64_t held_from)
+{
+    const struct replicator_events *events = r->s->events;
+    struct lease_event              e = event_of(r);
+
+    if (r->lease == LEASE_NONE)
+        return;
+    r->held_from = held_from != 0 ? MAX(r->held_from, held_from) : ++r->s->versions;
+    e.start = start;
+    if (events != NULL && held_from != 0)
+        events->lease_continues(events->ctx, &e);
+    else if (events != NULL)
+        events->lease_begins(events->ctx, &e);
 }
 
 /* Whether nobody else can have served since the evaluator was told of the lease. */
 static bool goes_on(const struct replica *r, const struct raft_status *st)
 {
     /* Also while it cannot serve: a second lease in the same term would have the same stamp. */
-    if (r->begun_term == st->term)
-        return st->role == RAFT_LEADER;
-    if (r->begun_term != 0)
-        return false;
+    if (r->lease == LEASE_OWN)
+        return r->lease_term == st->term && st->role == RAFT_LEADER;
     /* A lease that came with a split lasts until the new group has its first leader, and continues
      * if that is this replica. */
     return st->role == RAFT_LEADER ? st->term_start == LOG_START_INDEX + 1
@@ -149,11 +179,11 @@ void lease_update(struct replica *r, const struct raft_status *st)
 
     r->lease_until_us = until_us;
     r->lease_serial = s->lease_serial;
-    if (r->begun && !goes_on(r, st))
+    if (r->lease != LEASE_NONE && !goes_on(r, st))
         lease_end(r);
-    if (may_serve && !r->begun)
+    if (may_serve && r->lease == LEASE_NONE)
         begin(r);
-    else if (may_serve && r->begun_term == 0)
+    else if (may_serve && r->lease == LEASE_INHERITED)
         continue_after_split(r);
 }
 
@@ -321,7 +351,15 @@ status replica_propose(struct replica *r, uint64_t term, uint8_t type, slice dat
 /* Whether this replica will serve soon, as far as it can tell. */
 static bool is_coming(const struct replica *r)
 {
-    return r->role == RAFT_LEADER || r->begun || (r->role != RAFT_FOLLOWER && r->is_alone);
+    return r->role == RAFT_LEADER || r->lease != LEASE_NONE ||
+           (r->role != RAFT_FOLLOWER && r->is_alone);
+}
+
+/* Whether a split or a merge is taking the key out of the range. */
+static bool is_withheld(const struct replica *r, slice key)
+{
+    return (r->desc->sealed_for != 0 && !store_has_bug(r->s, STORE_BUG_MERGE_NO_SEAL)) ||
+           (r->split_at != NULL && slice_cmp(buf_slice(r->split_at), key) <= 0);
 }
 
 static enum range_place op_find(struct replicator *base, slice key, struct range_lease *out,
@@ -338,7 +376,7 @@ static enum range_place op_find(struct replicator *base, slice key, struct range
         *leader_node = replica_node_of(r, r->leader);
         return RANGE_ELSEWHERE;
     }
-    if (UNLIKELY(r->split_at != NULL && slice_cmp(buf_slice(r->split_at), key) <= 0))
+    if (UNLIKELY(is_withheld(r, key)))
         return RANGE_SOON;
     *out = (struct range_lease){
         .range_id = r->range_id,
@@ -372,6 +410,8 @@ static bool serves_batch(const struct replica *r, slice encoded)
 {
     struct batch_op op;
 
+    if (is_withheld(r, r->desc->start))
+        return false;
     while (batch_take_op(&encoded, &op)) {
         bool is_span = op.kind == BATCH_CLEAR_RANGE;
 
@@ -379,8 +419,7 @@ static bool serves_batch(const struct replica *r, slice encoded)
             op.kind == BATCH_CLEAR_META)
             return false; /* a new evaluation will put these into the right range */
         if (is_span ? !serves_span(r, op.key, op.end)
-                    : !range_desc_has(r->desc, op.key) ||
-                          (r->split_at != NULL && slice_cmp(buf_slice(r->split_at), op.key) <= 0))
+                    : !range_desc_has(r->desc, op.key) || is_withheld(r, op.key))
             return false;
     }
     return true;
@@ -389,7 +428,7 @@ static bool serves_batch(const struct replica *r, slice encoded)
 static bool may_propose(const struct replica *r, const struct range_lease *lease,
                         const struct engine_batch *b)
 {
-    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !r->is_frozen &&
+    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !replica_is_halted(r) &&
            (r->version == lease->version || serves_batch(r, engine_batch_encoded(b)));
 }
 
@@ -413,8 +452,8 @@ static status await_room(struct store *s, const struct replicator_proposal *q, s
             return lease_is_gone(lease);
         TRY_RETURN(replica_check_room(r, q->purpose));
         *out = r;
-        if (!raft_is_busy(r->raft) &&
-            !(r->is_splitting && parts_wanted(s, engine_batch_encoded(b))))
+        if (!raft_is_busy(r->raft) && !((r->change == CHANGE_SPLIT || r->change == CHANGE_MERGE) &&
+                                        parts_wanted(s, engine_batch_encoded(b))))
             return STATUS_OK;
         TRY_RETURN(env_sleep_us(s->env, 1000));
     }
@@ -495,7 +534,7 @@ static void op_set_events(struct replicator *base, const struct replicator_event
 
     s->events = events;
     for (size_t i = 0; events != NULL && i < s->replica_count; i++) {
-        if (s->by_start[i]->begun)
+        if (s->by_start[i]->lease != LEASE_NONE)
             tell_begun(s->by_start[i]);
     }
 }

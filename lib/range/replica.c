@@ -136,10 +136,9 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
     store_index_add(r->s, r);
     watch_nodes(r, r->desc, liveness_watch);
     watch_nodes(r, was, liveness_unwatch);
-    if (was == NULL || !slice_eq(was->end, r->desc->end))
+    if (was == NULL || !slice_eq(was->end, r->desc->end) || was->sealed_for != r->desc->sealed_for)
         lease_change_bounds(r);
     r->lease_until_us = 0;
-    r->knows_removed = false; /* until the next turn */
     replica_note_room(r);
     note_company(r);
     heap_free(was);
@@ -148,7 +147,7 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
 void replica_free(struct replica *r)
 {
     ASSERT(list_empty(&r->waiters));
-    ASSERT(!r->is_applying);
+    ASSERT(r->s->applying_now != r);
     list_remove(&r->dirty);
     list_remove(&r->ticking);
     list_remove(&r->applying);
@@ -185,8 +184,7 @@ status replica_join(struct replica *r)
     /* The only voter need not wait: it cannot have promised its vote to another. */
     if (conf.voter_count == 1 && conf.outgoing_count == 0)
         raft_campaign(r->raft);
-    replica_mark(r);
-    replica_await_end(r);
+    replica_resume(r);
     return STATUS_OK;
 }
 
@@ -194,13 +192,18 @@ status replica_join(struct replica *r)
 
 void replica_mark(struct replica *r)
 {
-    if (list_empty(&r->dirty) && !r->is_frozen && r->raft != NULL)
+    if (list_empty(&r->dirty) && !replica_is_halted(r))
         list_push_back(&r->s->dirty, &r->dirty);
 }
 
 void store_want_turn(struct store *s)
 {
     env_signal(s->env, &s->turn_wake);
+}
+
+static bool is_sealed(const struct replica *r)
+{
+    return r->desc != NULL && r->desc->sealed_for != 0;
 }
 
 static void want_ticks(struct replica *r)
@@ -215,7 +218,6 @@ static void want_ticks(struct replica *r)
  * it. */
 static void tell_news(struct replica *r)
 {
-    r->has_news = false;
     for (size_t i = 0; i < r->removed_count; i++)
         replica_tell_removed(r, r->removed[i].node_id, r->removed[i].replica_id);
     r->removed_count = 0;
@@ -240,11 +242,10 @@ static void note_status(struct replica *r)
         r->leader = st.leader;
         env_broadcast(s->env, &s->changed);
     }
-    r->knows_removed = st.role == RAFT_LEADER && !st.conf_pending;
-    if (r->has_news && r->knows_removed)
+    if (r->removed_count > 0 && st.role == RAFT_LEADER && !st.conf_pending)
         tell_news(r);
     lease_update(r, &st);
-    if (raft_needs_tick(r->raft))
+    if (raft_needs_tick(r->raft) || is_sealed(r))
         want_ticks(r);
 }
 
@@ -299,12 +300,12 @@ static void tick_all(struct store *s)
     LIST_FOR_EACH (link, &s->ticking) {
         struct replica *r = CONTAINER_OF(link, struct replica, ticking);
 
-        if (r->is_frozen || r->raft == NULL)
-            continue;
+        if (is_sealed(r))
+            seal_tick(r);
         if (raft_needs_tick(r->raft)) {
             raft_tick(r->raft);
             replica_mark(r);
-        } else {
+        } else if (!is_sealed(r)) {
             list_remove(&r->ticking);
         }
     }

@@ -64,9 +64,9 @@ enum peer_health { PEER_UNKNOWN, PEER_ALIVE, PEER_SILENT };
 /* What the evaluator must hear. Called outside of any request, and must not yield. */
 struct replicator_events {
     void *ctx;
-    /* A lease begins: others may have read its keys up to now. */
+    /* A lease begins, or grows by a merge: others may have read these keys up to now. */
     void (*lease_begins)(void *ctx, const struct lease_event *e);
-    /* A range that was split off continues the lease of its keys, under its own id and term. */
+    /* After a split or a merge: the lease of these keys continues under another id and term. */
     void (*lease_continues)(void *ctx, const struct lease_event *e);
     /* A lease is over: this store's row locks and latches on its keys are void. */
     void (*lease_ends)(void *ctx, const struct lease_event *e);

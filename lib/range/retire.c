@@ -8,6 +8,8 @@
 #include "range/store_internal.h"
 
 #include "range/keys.h"
+#include "range/pb.h"
+#include "rpc/version.h"
 
 enum {
     LOOK_US = 1000 * 1000, /* longer than an election takes */
@@ -84,9 +86,9 @@ uint64_t store_spent_ids(const struct store *s, uint64_t range_id)
     return (uint64_t)(uintptr_t)umap_get(&s->spent, range_id);
 }
 
-static void note_spent(struct store *s, uint64_t range_id, uint64_t below)
+void store_note_spent(struct store *s, uint64_t range_id, uint64_t spent)
 {
-    umap_put(&s->spent, range_id, (void *)(uintptr_t)below);
+    umap_put(&s->spent, range_id, (void *)(uintptr_t)spent);
 }
 
 static status load_spent(struct store *s, slice prefix)
@@ -101,7 +103,7 @@ static status load_spent(struct store *s, slice prefix)
         uint64_t range_id;
 
         if (key_take_ordered_u64(&rest, &range_id) && it->value.size == 8)
-            note_spent(s, range_id, get_u64le(it->value.data));
+            store_note_spent(s, range_id, get_u64le(it->value.data));
     }
     engine_iter_close(it);
     return st;
@@ -130,77 +132,64 @@ status store_get_out(struct store *s, uint64_t range_id, uint64_t *replica_id)
     return get_own(s, "out", range_id, replica_id);
 }
 
-/* ---- standing still ---- */
-
-void replica_freeze(struct replica *r)
+status store_put_gone(struct store *s, struct engine_batch *b, uint64_t range_id, uint64_t spent)
 {
-    struct store *s = r->s;
-
-    ASSERT(!r->is_frozen);
-    r->is_frozen = true;
-    list_remove(&r->dirty);
-    list_remove(&r->applying);
-    list_remove(&r->ticking);
-    lease_end(r);
-    proposals_fail(r);
-    while ((r->is_applying || r->writes_pending > 0) && !s->is_stopped && !s->is_closing)
-        env_wait_uncancelled(s->env, &s->idle);
+    TRY_RETURN(delete_own(s, b, "log", range_id));
+    TRY_RETURN(delete_own(s, b, "out", range_id));
+    return put_own(s, b, "gone", range_id, spent);
 }
 
-void replica_thaw(struct replica *r)
-{
-    ASSERT(r->is_frozen);
-    r->is_frozen = false;
-    env_broadcast(r->s->env, &r->s->idle);
-    replica_mark(r);
-    replica_want_apply(r);
-}
+/* ---- bounds that only the logs know ---- */
 
-status store_settle_splits(struct store *s)
+static bool are_bounds_settled(const struct store *s)
 {
     for (size_t i = 0; i < s->replica_count; i++) {
         const struct replica *r = s->by_start[i];
 
-        if (r->split_index > engine_applied_flushed(s->o.engine, r->range_id))
-            return store_checkpoint(s);
+        if (r->bounds_index > engine_applied_flushed(s->o.engine, r->range_id))
+            return false;
     }
-    return STATUS_OK;
+    return true;
+}
+
+status store_settle_bounds(struct store *s)
+{
+    return are_bounds_settled(s) ? STATUS_OK : store_checkpoint(s);
 }
 
 /* ---- removal ---- */
 
-static status clear_range(struct store *s, struct engine_batch *b, const struct range_desc *d)
+static status clear_range(struct store *s, struct engine_batch *b, slice from, slice to)
 {
     struct buf start, end;
     status     st;
 
     buf_init(&start, s->heap);
     buf_init(&end, s->heap);
-    key_append_local(&start, d->start);
-    key_append_local_end(&end, d->end);
+    key_append_local(&start, from);
+    key_append_local_end(&end, to);
     st = engine_batch_clear_meta(b, buf_slice(&start), buf_slice(&end));
     if (st_ok(st))
-        st = engine_batch_clear_range(b, d->start, d->end);
+        st = engine_batch_clear_range(b, from, to);
     buf_deinit(&start);
     buf_deinit(&end);
     return st;
 }
 
 /* Delete data, records and descriptor in one batch, so that a crash leaves all or nothing. */
-static status forget_range(struct replica *r)
+status replica_forget(struct replica *r, const slice *from, uint64_t spent)
 {
     struct store       *s = r->s;
     struct engine_batch b;
     status              st;
 
     engine_batch_init(&b, s->heap);
-    st = r->desc != NULL ? clear_range(s, &b, r->desc) : STATUS_OK;
-    if (st_ok(st))
-        st = delete_own(s, &b, "log", r->range_id);
-    if (st_ok(st))
-        st = delete_own(s, &b, "out", r->range_id);
-    if (st_ok(st))
-        st = put_own(s, &b, "gone", r->range_id, r->id + 1);
+    if (from == NULL) /* the replica may yet be opened again, and need its other records */
+        st = put_own(s, &b, "gone", r->range_id, spent);
+    else
+        st = store_put_gone(s, &b, r->range_id, spent);
+    if (st_ok(st) && from != NULL && r->desc != NULL && range_desc_has(r->desc, *from))
+        st = clear_range(s, &b, *from, r->desc->end);
     if (st_ok(st)) {
         do
             st = engine_commit(s->o.engine, &b, true);
@@ -208,7 +197,7 @@ static status forget_range(struct replica *r)
     }
     engine_batch_deinit(&b);
     if (st_ok(st))
-        note_spent(s, r->range_id, r->id + 1);
+        store_note_spent(s, r->range_id, spent);
     return st;
 }
 
@@ -228,12 +217,14 @@ static status remove_log(struct store *s, uint64_t range_id)
 static status remove_replica(struct replica *r)
 {
     struct store *s = r->s;
+    slice         start;
 
-    replica_freeze(r);
-    if (s->is_stopped || s->is_closing)
+    replica_halt(r, REPLICA_DYING);
+    if (store_is_ending(s))
         return STATUS_OK;
-    TRY_RETURN(store_settle_splits(s));
-    TRY_RETURN(forget_range(r));
+    start = r->desc != NULL ? r->desc->start : SLICE_EMPTY;
+    TRY_RETURN(store_settle_bounds(s));
+    TRY_RETURN(replica_forget(r, &start, MAX(r->id + 1, store_spent_ids(s, r->range_id))));
     TRY_RETURN(remove_log(s, r->range_id));
     if (r->desc != NULL) /* frees the space now instead of by compactions */
         st_clear(engine_drop_span(s->o.engine, r->desc->start, r->desc->end));
@@ -252,14 +243,16 @@ struct retirement {
 };
 
 /* Wait until a removed leader has handed over: the others follow it as long as its store answers.
- * Without a lease there is nothing to hand over, and another replica may have led for long. */
+ * Without a lease there is nothing to hand over, and another replica may have led for long.
+ * The leader of a range that was merged away has no successor. */
 static void await_successor(const struct retirement *t)
 {
     struct store   *s = t->s;
     struct replica *r;
 
     while ((r = store_replica(s, t->range_id)) != NULL && r->id == t->replica_id &&
-           r->role == RAFT_LEADER && lease_holds(r) && !s->is_closing && !s->is_stopped)
+           r->role == RAFT_LEADER && lease_holds(r) && r->desc->sealed_for == 0 &&
+           !store_is_ending(s))
         st_clear(env_wait(s->env, &s->changed, env_deadline(s->env, LOOK_US)));
 }
 
@@ -270,12 +263,10 @@ static void retire_fiber(struct env *env, void *arg)
     struct replica    *r;
     status             st = STATUS_OK;
 
+    (void)env;
     await_successor(t);
-    /* Wait while a snapshot replaces the replica's state. */
-    while ((r = store_replica(s, t->range_id)) != NULL && r->is_frozen && !s->is_closing &&
-           !s->is_stopped)
-        env_wait_uncancelled(env, &s->idle);
-    if (r != NULL && r->id == t->replica_id && !r->is_frozen)
+    r = store_replica(s, t->range_id);
+    if (r != NULL && r->id == t->replica_id && r->state == REPLICA_RETIRING)
         st = remove_replica(r);
     if (!st_ok(st))
         store_fail(s, status_wrap(st, "could not remove a replica"));
@@ -289,13 +280,14 @@ void replica_retire(struct replica *r)
     struct retirement *t;
     status             st;
 
-    if (r->is_retiring)
+    if (r->state == REPLICA_RETIRING || replica_is_halted(r))
         return;
     t = heap_must_alloc(s->heap, 1, sizeof *t);
     *t = (struct retirement){.s = s, .range_id = r->range_id, .replica_id = r->id};
     st = store_spawn(s, "replica removal", retire_fiber, t);
-    r->is_retiring = st_ok(st);
-    if (!st_ok(st))
+    if (st_ok(st))
+        replica_move(r, REPLICA_RETIRING);
+    else
         heap_free(t); /* tried again by the next opening or question */
     st_clear(st);
 }
@@ -311,10 +303,10 @@ static void end_fiber(struct env *env, void *arg)
     uint64_t           pause_us = ASK_US;
 
     while ((r = store_replica(s, t->range_id)) != NULL && r->id == t->replica_id &&
-           !r->is_retiring && !s->is_closing && !s->is_stopped) {
+           r->state == REPLICA_FORMER && !store_is_ending(s)) {
         if (r->role == RAFT_LEADER) { /* raft.c hands over first */
             pause_us = ASK_US;
-        } else if (!r->is_frozen) {
+        } else {
             replica_doubt(r);
             pause_us = MIN(2 * pause_us, (uint64_t)SWEEP_US);
         }
@@ -329,14 +321,12 @@ void replica_await_end(struct replica *r)
     struct retirement *t;
     status             st;
 
-    if (r->desc == NULL || range_desc_replica(r->desc, r->id) != NULL || r->is_ending)
-        return;
+    replica_move(r, REPLICA_FORMER);
     t = heap_must_alloc(r->s->heap, 1, sizeof *t);
     *t = (struct retirement){.s = r->s, .range_id = r->range_id, .replica_id = r->id};
     st = store_spawn(r->s, "replica end", end_fiber, t);
-    r->is_ending = st_ok(st);
     if (!st_ok(st))
-        heap_free(t);
+        heap_free(t); /* the sweeper asks, too */
     st_clear(st);
 }
 
@@ -357,17 +347,27 @@ status store_make_way(struct store *s, uint64_t range_id, uint64_t replica_id)
     return STATUS_OK;
 }
 
-/* Remove logs of ranges that were removed: a crash may come between the removal of the range and of
- * its log. */
+/* A crash may come between the removal of a replica and of its log. The log of an absorbed replica
+ * stays until the merge is in the engine's tables, because a replay needs it. */
+static bool is_orphan(const struct store *s, uint64_t range_id, bool is_settled)
+{
+    uint64_t spent = store_spent_ids(s, range_id);
+
+    if (spent == 0 || store_replica(s, range_id) != NULL)
+        return false;
+    return spent == SPENT_ALL ? is_settled : !s->is_open;
+}
+
 status store_remove_orphans(struct store *s)
 {
     struct arena *arena = arena_new(s->heap, NULL);
     size_t        count = 0, position = 0;
     uint64_t      id, *ids = NULL;
     status        st = STATUS_OK;
+    bool          is_settled = are_bounds_settled(s) || store_has_bug(s, STORE_BUG_MERGE_EARLY_LOG);
 
     while (raft_log_next_range(s->log, &position, &id)) {
-        if (store_replica(s, id) != NULL || store_spent_ids(s, id) == 0)
+        if (!is_orphan(s, id, is_settled))
             continue;
         ids = arena_realloc(arena, ids, count * sizeof id, (count + 1) * sizeof id);
         ids[count++] = id;
@@ -399,17 +399,23 @@ static void ask_strangers(const struct replica *r, const Kv__RaftMessages *quest
             rpc_send(o->rpc, nodes[i], RPC_RAFT, &question->base);
 }
 
-/* Whether the replica hears no leader, or leads without a lease. */
+/* Whether the replica hears no leader, leads without a lease, or waits for a merge. */
 static bool is_lonely(struct replica *r)
 {
+    if (r->desc->sealed_for != 0)
+        return true;
     return r->role == RAFT_LEADER ? !lease_holds(r) : !raft_hears_leader(r->raft);
 }
 
 void replica_doubt(struct replica *r)
 {
-    Kv__ReplicaNotice n = KV__REPLICA_NOTICE__INIT, *notices[] = {&n};
-    Kv__RaftMessages  m = KV__RAFT_MESSAGES__INIT;
+    Kv__ReplicaNotice      n = KV__REPLICA_NOTICE__INIT, *notices[] = {&n};
+    Kv__RaftMessages       m = KV__RAFT_MESSAGES__INIT;
+    SCOPED(buf) struct buf desc = {0};
 
+    if (rpc_active_version(r->s->o.rpc) >= VERSION_MERGES)
+        range_desc_encode(r->desc, &desc);
+    n.descriptor = pb_bytes(buf_slice(&desc));
     n.range_id = r->range_id;
     n.replica_id = r->id;
     n.term = r->term;
@@ -430,7 +436,12 @@ void replica_doubt(struct replica *r)
 
 bool replica_has_removed(const struct replica *r, uint64_t id)
 {
-    return r->knows_removed && id < r->desc->next_replica_id &&
+    struct raft_status now;
+
+    if (replica_is_halted(r) || r->desc == NULL)
+        return false;
+    raft_status(r->raft, &now);
+    return now.role == RAFT_LEADER && !now.conf_pending && id < r->desc->next_replica_id &&
            range_desc_replica(r->desc, id) == NULL;
 }
 
@@ -465,6 +476,7 @@ static void answer_question(struct store *s, uint64_t node_id, const Kv__Replica
 {
     const struct replica *r = store_replica(s, n->range_id);
 
+    seal_answer(s, n->node_id != 0 ? n->node_id : node_id, n);
     if (n->leader != 0 && (r == NULL || r->id > n->leader))
         store_resign(s, node_id, n->range_id, n->leader, n->replica_id, n->term);
     else if (r != NULL && replica_has_removed(r, n->replica_id))
@@ -477,6 +489,8 @@ void store_take_notices(struct store *s, uint64_t node_id, const Kv__RaftMessage
 {
     for (size_t i = 0; i < m->n_asks; i++)
         answer_question(s, node_id, m->asks[i]);
+    for (size_t i = 0; i < m->n_fates; i++)
+        seal_take_fate(s, m->fates[i]);
     for (size_t i = 0; i < m->n_removed; i++) {
         struct replica *r = store_replica(s, m->removed[i]->range_id);
 
@@ -495,7 +509,7 @@ static size_t sweep(struct store *s, size_t at, bool all)
     for (size_t i = 0; i < s->replica_count && asked < SWEEP_REPLICAS; i++, at++) {
         struct replica *r = s->by_start[at % s->replica_count];
 
-        if (r->raft != NULL && !r->is_frozen && (is_lonely(r) || (all && r->role != RAFT_LEADER))) {
+        if (!replica_is_halted(r) && (is_lonely(r) || (all && r->role != RAFT_LEADER))) {
             replica_doubt(r);
             asked++;
         }
@@ -511,6 +525,8 @@ void store_sweeper(struct env *env, void *store)
     for (unsigned look = 1; !s->is_closing; look++) {
         st_clear(env_sleep_us(env, LOOK_US));
         at_leaderless = sweep(s, at_leaderless, false);
+        if (!store_is_ending(s))
+            st_clear(store_remove_orphans(s)); /* tried again with the next look */
         if (look % SWEEP_LOOKS != 0)
             continue;
         at = sweep(s, at, true);

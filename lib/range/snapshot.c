@@ -6,9 +6,13 @@
  *     SNAPSHOT_CHUNK  state, operations      ->   feeds an engine_builder
  *     SNAPSHOT_END                           ->   installs
  *
- * Installing: the replica is frozen; the tables come in one step with all that they
+ * Installing: the replica is paused; the tables come in one step with all that they
  * replace, the applied index, and a note of where the log is to begin; then the log is reset. A
- * crash between the two leaves the note, by which the next opening does the rest. */
+ * crash between the two leaves the note, by which the next opening does the rest.
+ *
+ * A replica that has missed merges gets a snapshot that *covers* the replicas which it should have
+ * absorbed. They go with the same step and not earlier: if the snapshot fails, the merges may still
+ * come through the log. */
 #include "range/store_internal.h"
 
 #include "range/keys.h"
@@ -29,8 +33,8 @@ struct incoming {
     uint64_t               chunks;
     uint64_t               heard_us;
     struct engine_builder *builder;
-    struct buf             meta_start, meta_end; /* of what it replaces */
-    bool                   is_busy;              /* a fiber works on it */
+    struct buf             end, meta_start, meta_end; /* of what it replaces */
+    bool                   is_busy;                   /* a fiber works on it */
 };
 
 struct snapshots {
@@ -87,7 +91,8 @@ static struct replica *leader_of(const struct outgoing *g)
 {
     struct replica *r = store_replica(g->s, g->range_id);
 
-    return r != NULL && r->id == g->from && r->role == RAFT_LEADER && !r->is_frozen ? r : NULL;
+    return r != NULL && r->id == g->from && r->role == RAFT_LEADER && !replica_is_halted(r) ? r
+                                                                                            : NULL;
 }
 
 static status no_longer(void)
@@ -265,7 +270,7 @@ static void send_fiber(struct env *env, void *arg)
     r = store_replica(s, g->range_id);
     if (r != NULL && r->id == g->from) {
         r->snapshots--;
-        if (r->raft != NULL && !r->is_frozen) {
+        if (!replica_is_halted(r)) {
             raft_snapshot_sent(r->raft, g->to, g->index, st_ok(st) && g->index > 0);
             replica_mark(r);
             store_want_turn(s);
@@ -387,6 +392,7 @@ static void give_up(struct snapshots *n)
     ASSERT(!i->is_busy);
     i->is_busy = true; /* closing yields */
     engine_builder_close(i->builder);
+    buf_deinit(&i->end);
     buf_deinit(&i->meta_start);
     buf_deinit(&i->meta_end);
     heap_free(i->desc);
@@ -417,11 +423,40 @@ static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_i
     return n->is_stopping ? status_new(ST_ADMIN_SHUTDOWN, "the store is closing") : STATUS_OK;
 }
 
+/* The next replica in the span of `d` up to `end`, other than its own; `after` NULL: the first. */
+static struct replica *next_other(struct store *s, const struct range_desc *d, slice end,
+                                  const struct replica *after)
+{
+    slice from = after != NULL ? after->desc->end : d->start;
+
+    if (after != NULL && (from.size == 0 || (end.size > 0 && slice_cmp(from, end) >= 0)))
+        return NULL;
+    return store_replica_in(s, from, end, store_replica(s, d->id));
+}
+
+/* Not a replica that begins where `d` does: its left neighbour may be yet to absorb it. */
+static bool covers(const struct range_desc *d, const struct replica *r)
+{
+    return range_desc_outlives(d, r->desc) && slice_cmp(d->start, r->desc->start) < 0 &&
+           range_desc_has(d, r->desc->start);
+}
+
 /* Another replica that has keys of the range: one that has not yet heard of a split, or of its own
  * removal. */
 static struct replica *in_the_way(struct store *s, const struct range_desc *d)
 {
-    return store_replica_in(s, d->start, d->end, store_replica(s, d->id));
+    struct replica *r = NULL;
+
+    do
+        r = next_other(s, d, d->end, r);
+    while (r != NULL && covers(d, r));
+    return r;
+}
+
+static status is_in_the_way(const struct replica *r)
+{
+    return status_new(ST_LOCK_NOT_AVAILABLE, "range %llu still has keys of this one here",
+                      (unsigned long long)r->range_id);
 }
 
 static status check_place(struct store *s, const struct range_desc *d, uint64_t to)
@@ -431,10 +466,7 @@ static status check_place(struct store *s, const struct range_desc *d, uint64_t 
 
     if (own == NULL || own->replica_id != to)
         return status_new(ST_WRONG_STATE, "the range has no such replica on this node");
-    if (other == NULL)
-        return STATUS_OK;
-    return status_new(ST_LOCK_NOT_AVAILABLE, "range %llu still has keys of this one here",
-                      (unsigned long long)other->range_id);
+    return other == NULL ? STATUS_OK : is_in_the_way(other);
 }
 
 /* The neighbour will hear of the split any moment, and then nothing needs to be sent. */
@@ -484,6 +516,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
                                      .range_id = m->range_id,
                                      .to = m->to,
                                      .heard_us = env_mono_us(n->s->env)};
+    buf_init(&n->incoming->end, n->s->heap);
     buf_init(&n->incoming->meta_start, n->s->heap);
     buf_init(&n->incoming->meta_end, n->s->heap);
     return answer_with(arena, n->incoming->id, answer);
@@ -529,6 +562,7 @@ static status open_builder(struct store *s, struct incoming *i)
         (r->desc->end.size == 0 || (o.end.size > 0 && slice_cmp(r->desc->end, o.end) > 0)))
         o.end = r->desc->end;
     buf_init(&key, s->heap);
+    buf_append_slice(&i->end, o.end);
     key_append_local(&i->meta_start, o.start);
     key_append_local_end(&i->meta_end, o.end);
     o.meta_start = buf_slice(&i->meta_start);
@@ -625,16 +659,59 @@ static bool wants(const struct replica *r, const struct incoming *i)
     return r->raft != NULL && raft_wants_snapshot(r->raft, i->term, i->index, i->log_term);
 }
 
-static status install_over(struct replica *r, const struct incoming *i)
+/* Bounds may have changed since the builder was opened, and until each replica is paused. From the
+ * left, because a replica that is applying a merge waits for its right neighbour. */
+static status pause_covered(const struct replica *r, const struct incoming *i)
+{
+    slice           end = buf_slice(&i->end);
+    struct replica *other = NULL;
+
+    if (r->desc != NULL && end.size > 0 && range_desc_has(r->desc, end))
+        return is_in_the_way(r);
+    while ((other = next_other(r->s, i->desc, end, other)) != NULL) {
+        if (!covers(i->desc, other) || replica_is_halted(other) || other->state == REPLICA_RETIRING)
+            return is_in_the_way(other);
+        replica_halt(other, REPLICA_PAUSED);
+        TRY_RETURN(store_check_running(r->s));
+    }
+    return STATUS_OK;
+}
+
+/* The tables delete the descriptors of covered replicas, so record first that those are gone. */
+static status condemn_covered(struct store *s, const struct range_desc *d)
+{
+    struct replica *other = NULL;
+
+    while ((other = next_other(s, d, d->end, other)) != NULL)
+        TRY_RETURN(replica_forget(other, NULL, SPENT_ALL));
+    return STATUS_OK;
+}
+
+/* The last one may reach beyond the snapshot. */
+static status free_covered(struct store *s, const struct range_desc *d)
+{
+    struct replica *other;
+
+    while ((other = next_other(s, d, d->end, NULL)) != NULL) {
+        replica_move(other, REPLICA_DYING);
+        TRY_RETURN(replica_forget(other, &d->end, SPENT_ALL));
+        replica_free(other);
+        metric_add(&s->metrics.covered, 1);
+    }
+    return STATUS_OK;
+}
+
+/* The engine has the new state, so an error stops the store. */
+static status adopt(struct replica *r, const struct incoming *i)
 {
     struct store      *s = r->s;
     struct raft_status now;
     struct raft_conf   conf;
 
     raft_status(r->raft, &now);
-    TRY_RETURN(engine_ingest(s->o.engine, i->builder, i->range_id, i->index));
     TRY_RETURN(reset_log(s, i->range_id, i->index, i->log_term,
                          (struct raft_hard_state){.term = now.term, .vote = now.vote}));
+    TRY_RETURN(free_covered(s, i->desc));
     replica_set_desc(r, i->desc);
     range_desc_conf(i->desc, &conf);
     raft_restore(r->raft, i->index, i->log_term, &conf);
@@ -642,7 +719,25 @@ static status install_over(struct replica *r, const struct incoming *i)
     r->apply_end = i->index + 1;
     r->remembers_us = env_mono_us(s->env);
     r->may_keep_parts = true;
+    r->split_index = 0;
     return STATUS_OK;
+}
+
+static status install_over(struct replica *r, const struct incoming *i)
+{
+    struct store *s = r->s;
+    status        st;
+
+    TRY_RETURN(store_check_running(s));
+    TRY_RETURN(pause_covered(r, i));
+    TRY_RETURN(store_settle_bounds(s));
+    TRY_RETURN(condemn_covered(s, i->desc));
+    TRY_RETURN(engine_ingest(s->o.engine, i->builder, i->range_id, i->index));
+    st = adopt(r, i);
+    if (st_ok(st))
+        return STATUS_OK;
+    store_fail(s, status_wrap(st, "could not install a snapshot"));
+    return store_check_running(s);
 }
 
 static status install(struct store *s, const struct incoming *i)
@@ -650,15 +745,19 @@ static status install(struct store *s, const struct incoming *i)
     struct replica *r;
     status          st;
 
-    TRY_RETURN(store_settle_splits(s));
+    TRY_RETURN(store_settle_bounds(s)); /* mostly spares the paused replicas this wait */
     TRY_RETURN(check_place(s, i->desc, i->to));
     r = store_replica(s, i->range_id);
-    if (r == NULL || r->id != i->to || r->is_frozen || !wants(r, i))
+    if (r == NULL || r->id != i->to || replica_is_halted(r) || r->state == REPLICA_RETIRING ||
+        !wants(r, i))
         return STATUS_OK;
-    replica_freeze(r);
+    replica_halt(r, REPLICA_PAUSED);
     st = wants(r, i) ? install_over(r, i) : STATUS_OK;
-    if (!s->is_stopped)
-        replica_thaw(r);
+    replica_resume(r);
+    for (size_t k = 0; k < s->replica_count; k++) {
+        if (s->by_start[k]->state == REPLICA_PAUSED)
+            replica_resume(s->by_start[k]);
+    }
     if (st_ok(st))
         metric_add(&s->metrics.snapshots_installed, 1);
     return st;

@@ -8,6 +8,7 @@ enum {
     SUPPORT_US = 200 * 1000,
     TICK_US = 10 * 1000,
     PART_SIZE = 256 << 10,
+    LOG_SIZE_MAX = 64 << 20,
     SNAPSHOT_RATE = 16 << 20,
     HAND_OVER_US = 1000 * 1000,
     RATE_WINDOW_US = 1000 * 1000,
@@ -47,6 +48,15 @@ struct replica *store_replica_at(struct store *s, slice key)
         return NULL;
     s->found = at - 1;
     return s->by_start[at - 1];
+}
+
+struct replica *store_replica_before(const struct store *s, slice key)
+{
+    size_t at = position_behind(s, key);
+
+    if (at > 0 && slice_eq(s->by_start[at - 1]->desc->start, key))
+        at--;
+    return at > 0 && slice_eq(s->by_start[at - 1]->desc->end, key) ? s->by_start[at - 1] : NULL;
 }
 
 struct replica *store_replica_in(const struct store *s, slice start, slice end,
@@ -103,6 +113,11 @@ status store_spawn(struct store *s, const char *name, env_fn *fn, void *arg)
     return st;
 }
 
+status store_check_running(const struct store *s)
+{
+    return store_is_ending(s) ? status_new(ST_ADMIN_SHUTDOWN, "the store is closing") : STATUS_OK;
+}
+
 void store_background_ended(struct store *s)
 {
     s->background--;
@@ -114,14 +129,8 @@ static void stop_replicas(struct store *s)
     uint64_t id;
     void    *value;
 
-    for (size_t at = 0; umap_next(&s->replicas, &at, &id, &value);) {
-        struct replica *r = value;
-
-        r->is_frozen = true;
-        list_remove(&r->dirty);
-        lease_end(r);
-        proposals_fail(r);
-    }
+    for (size_t at = 0; umap_next(&s->replicas, &at, &id, &value);)
+        replica_move(value, REPLICA_STOPPED);
 }
 
 /* Stop leading and serving: the engine or the log has failed. The engine's on_stop tells the node,
@@ -170,7 +179,7 @@ static void on_peer_changed(void *ctx, uint64_t node_id)
         struct replica            *r = s->by_start[i];
         const struct replica_desc *d = range_desc_on_node(r->desc, node_id);
 
-        if (d == NULL || r->raft == NULL || r->is_frozen)
+        if (d == NULL || replica_is_halted(r))
             continue;
         raft_peer_changed(r->raft, d->replica_id);
         replica_note_room(r);
@@ -188,6 +197,7 @@ static void set_options(struct store *s, const struct store_options *o)
     s->o.support_us = o->support_us != 0 ? o->support_us : SUPPORT_US;
     s->o.tick_us = o->tick_us != 0 ? o->tick_us : TICK_US;
     s->o.part_size = o->part_size != 0 ? o->part_size : PART_SIZE;
+    s->o.log_size_max = o->log_size_max != 0 ? o->log_size_max : LOG_SIZE_MAX;
     s->o.snapshot_rate = o->snapshot_rate != 0 ? o->snapshot_rate : SNAPSHOT_RATE;
 }
 
@@ -343,6 +353,7 @@ static status open_ranges(struct store *s, bool is_first)
     TRY_RETURN(raft_log_replay(s->log, replay, s));
     TRY_RETURN(store_remove_orphans(s));
     TRY_RETURN(snapshots_recover(s));
+    s->is_open = true;
     for (size_t i = 0; i < s->replica_count; i++)
         TRY_RETURN(replica_join(s->by_start[i]));
     return STATUS_OK;
@@ -427,7 +438,7 @@ fail:
 
 static bool leads_others(const struct replica *r)
 {
-    return r->role == RAFT_LEADER && !r->is_alone && !r->is_frozen;
+    return r->role == RAFT_LEADER && !r->is_alone && !replica_is_halted(r);
 }
 
 /* Ask the follower with the longest log to take over. */
@@ -571,7 +582,7 @@ size_t store_lease_count(const struct store *s)
     size_t count = 0;
 
     for (size_t i = 0; i < s->replica_count; i++)
-        count += s->by_start[i]->begun;
+        count += s->by_start[i]->lease != LEASE_NONE;
     return count;
 }
 
@@ -631,6 +642,9 @@ void store_stats(const struct store *s, struct store_stats *out)
         .snapshots_sent = metric_get(&m->snapshots_sent),
         .snapshots_installed = metric_get(&m->snapshots_installed),
         .splits = metric_get(&m->splits),
+        .merges = metric_get(&m->merges),
+        .unseals = metric_get(&m->unseals),
+        .covered = metric_get(&m->covered),
         .conf_changes = metric_get(&m->conf_changes),
         .leases = metric_get(&m->leases),
     };

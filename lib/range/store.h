@@ -26,6 +26,7 @@ struct store_options {
     uint64_t       tick_us;       /* of Raft groups that need ticks; 10,000 */
     uint64_t       snapshot_rate; /* bytes a second of each that it sends (16 MiB) */
     size_t         part_size;     /* larger batches take several entries of the log (256 KiB) */
+    uint64_t       log_size_max;  /* kept for a follower that is behind (64 MiB) */
     uint32_t       bugs;          /* enum raft_bug, store_bug; where LINERA_DEBUG is */
     /* Lists the other nodes and returns their number: a replica that cannot find its group asks
      * them. If NULL, it asks only the members that it knows. */
@@ -116,7 +117,7 @@ status MAY_YIELD store_change_replicas(struct store *s, uint64_t range_id,
 status MAY_YIELD store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
     MUST_CHECK;
 
-/* Called before a transfer, a split, a merge (for the right range), or the removal of this store's replica, while the lease still
+/* Called before a transfer, a split, a merge (for both ranges), or the removal of this store's replica, while the lease still
  * serves (`begins`); and again when that has succeeded or failed. */
 typedef void MAY_YIELD store_hand_over_fn(void *ctx, uint64_t range_id, bool begins);
 /* One listener; NULL removes it. Waits for the changes that the former one was told of. */
@@ -148,7 +149,7 @@ void store_register_metrics(struct store *s, struct metrics *m, const char *labe
 /* Counters since the opening, so that tests can check that something happened. */
 struct store_stats {
     uint64_t elections, proposals, applied, snapshots_sent, snapshots_installed, splits, merges,
-        unseals, conf_changes, leases;
+        unseals, covered, conf_changes, leases;
 };
 void store_stats(const struct store *s, struct store_stats *out);
 

@@ -1,5 +1,5 @@
 /* Changes of ranges: splits, replicas, transfers of leases. All begin at the leaseholder. One
- * change of a range at a time computes the next descriptor from the last (r->is_changing). */
+ * change of a range at a time computes the next descriptor from the last (r->change). */
 #include "range/store_internal.h"
 
 enum {
@@ -7,11 +7,13 @@ enum {
     SILENT_US = 5 * 1000 * 1000,    /* its node is not waited for any longer */
     LEAVE_US = 10 * 1000 * 1000,    /* a joint configuration */
     TRANSFER_US = 2 * 1000 * 1000,
+    RECORDS_US = 1000 * 1000, /* that a split waits for records on both sides of its key */
+    RECORDS_LOOK_US = 2 * 1000,
     PAUSE_US = 5 * 1000,
     NEAR_ENTRIES = 16, /* behind the leader is caught up */
 };
 
-static status not_here(struct store *s, uint64_t range_id)
+status store_not_here(struct store *s, uint64_t range_id)
 {
     struct replica *r = store_replica(s, range_id);
     uint64_t        node = r != NULL ? replica_node_of(r, r->leader) : 0;
@@ -21,29 +23,28 @@ static status not_here(struct store *s, uint64_t range_id)
     return node != 0 ? status_hint(st, "Node %llu does.", (unsigned long long)node) : st;
 }
 
-/* The replica, for one change; end_change() lets the next one in. */
-static status begin_change(struct store *s, uint64_t range_id, struct replica **out)
+status store_begin_change(struct store *s, uint64_t range_id, enum range_change change,
+                          struct replica **out)
 {
     struct replica *r = store_replica(s, range_id);
 
     if (r == NULL || !lease_holds(r))
-        return not_here(s, range_id);
-    if (r->change != CHANGE_NONE || range_desc_is_joint(r->desc))
+        return store_not_here(s, range_id);
+    if (r->change != CHANGE_NONE || r->split_at != NULL || range_desc_is_joint(r->desc) ||
+        replica_is_merging(r))
         return status_new(ST_OBJECT_IN_USE, "range %llu is being changed already",
                           (unsigned long long)range_id);
-    r->change = CHANGE_REPLICAS;
+    r->change = change;
     *out = r;
     return STATUS_OK;
 }
 
-static void end_change(struct store *s, uint64_t range_id, uint64_t replica_id)
+void store_end_change(struct store *s, uint64_t range_id, uint64_t replica_id)
 {
     struct replica *r = store_replica(s, range_id);
 
-    if (r != NULL && r->id == replica_id) {
+    if (r != NULL && r->id == replica_id)
         r->change = CHANGE_NONE;
-        r->is_splitting = false;
-    }
 }
 
 /* ---- changes that may give keys to another leaseholder ---- */
@@ -56,8 +57,7 @@ void store_on_hand_over(struct store *s, store_hand_over_fn *fn, void *ctx)
     s->on_hand_over_ctx = ctx;
 }
 
-/* Yields. True: the listener was told, and end_hand_over() must follow. */
-static bool begin_hand_over(struct store *s, uint64_t range_id)
+bool store_begin_hand_over(struct store *s, uint64_t range_id)
 {
     if (s->on_hand_over == NULL || store_replica(s, range_id) == NULL)
         return false;
@@ -66,7 +66,7 @@ static bool begin_hand_over(struct store *s, uint64_t range_id)
     return true;
 }
 
-static void end_hand_over(struct store *s, uint64_t range_id)
+void store_end_hand_over(struct store *s, uint64_t range_id)
 {
     s->on_hand_over(s->on_hand_over_ctx, range_id, false);
     s->hand_overs--;
@@ -136,8 +136,8 @@ static status propose_conf(struct store *s, uint64_t range_id, struct range_desc
         struct raft_status now;
 
         r = store_replica(s, range_id);
-        if (r == NULL || r->role != RAFT_LEADER || r->is_frozen || s->is_closing) {
-            st = not_here(s, range_id);
+        if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing) {
+            st = store_not_here(s, range_id);
             break;
         }
         raft_status(r->raft, &now);
@@ -295,7 +295,7 @@ void store_do_without(struct store *s, uint64_t range_id, const uint64_t *nodes,
     size_t          lost_count;
     bool            is_news;
 
-    if (r == NULL || r->desc == NULL || r->raft == NULL || r->is_frozen)
+    if (r == NULL || r->desc == NULL || replica_is_halted(r))
         return;
     lost_count = given_up(r->desc, nodes, count, lost);
     is_news = lost_count != r->lost_count || memcmp(lost, r->lost, lost_count * sizeof *lost) != 0;
@@ -372,8 +372,8 @@ static status await_learners(struct store *s, uint64_t range_id,
     for (;;) {
         struct replica *r = store_replica(s, range_id);
 
-        if (r == NULL || r->role != RAFT_LEADER || r->is_frozen || s->is_closing)
-            return not_here(s, range_id);
+        if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing)
+            return store_not_here(s, range_id);
         if (has_caught_up(r, change))
             return STATUS_OK;
         TRY_RETURN(check_answers(s, change, begun_us));
@@ -408,7 +408,7 @@ static status change_desc(struct store *s, uint64_t range_id, change_fn *fn,
     status             st;
 
     if (r == NULL || r->desc == NULL)
-        return not_here(s, range_id);
+        return store_not_here(s, range_id);
     next = range_desc_copy(s->heap, r->desc);
     fn(next, change);
     st = propose_conf(s, range_id, next);
@@ -427,12 +427,12 @@ static status change_replicas(struct store *s, uint64_t range_id,
         TRY_RETURN(await_learners(s, range_id, change));
     }
     told = is_among(change->remove, change->remove_count, s->o.node_id) &&
-           begin_hand_over(s, range_id);
+           store_begin_hand_over(s, range_id);
     st = change_desc(s, range_id, enter_joint, change);
     if (st_ok(st))
         st = await_left(s, range_id);
     if (told)
-        end_hand_over(s, range_id);
+        store_end_hand_over(s, range_id);
     return st;
 }
 
@@ -452,7 +452,7 @@ status store_change_replicas(struct store *s, uint64_t range_id,
     uint64_t        replica_id;
     status          st;
 
-    TRY_RETURN(begin_change(s, range_id, &r));
+    TRY_RETURN(store_begin_change(s, range_id, CHANGE_REPLICAS, &r));
     replica_id = r->id;
     st = check_replicas(r->desc, change);
     if (st_ok(st)) {
@@ -461,7 +461,7 @@ status store_change_replicas(struct store *s, uint64_t range_id,
         if (!st_ok(st) && r != NULL && lease_holds(r) && !range_desc_is_joint(r->desc))
             st_clear(change_desc(s, range_id, drop_learners, change));
     }
-    end_change(s, range_id, replica_id);
+    store_end_change(s, range_id, replica_id);
     return st_ok(st) ? st : status_wrap(st, "could not change the replicas");
 }
 
@@ -474,14 +474,13 @@ static void divide(const struct range_desc *d, slice key, uint64_t new_id, struc
     left->generation = right->generation = d->generation + 1;
     left->end = right->start = key;
     right->id = new_id;
+    left->right_id = d->has_merged ? new_id : 0;
     right->next_replica_id = d->replica_count + 1;
     for (size_t i = 0; i < d->replica_count; i++)
         right->replicas[i].replica_id = i + 1;
 }
 
-/* From now on what lies behind the key is served by nobody, until the right part has a leader: it
- * may have one elsewhere before this replica has applied the split. */
-static void stop_serving_from(struct replica *r, slice key)
+void replica_stop_serving(struct replica *r, slice key)
 {
     ASSERT(r->split_at == NULL);
     r->split_at = heap_must_alloc(r->s->heap, 1, sizeof *r->split_at);
@@ -500,13 +499,8 @@ void replica_end_split(struct replica *r)
     lease_change_bounds(r);
 }
 
-static status propose_split(struct replica *r, slice key, uint64_t new_id)
+static status check_split(const struct replica *r, slice key, uint64_t new_id)
 {
-    struct store     *s = r->s;
-    struct range_desc left, right;
-    struct buf        data;
-    status            st;
-
     if (slice_cmp(key, r->desc->start) <= 0 || !range_desc_has(r->desc, key))
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "cannot split range %llu: the key is outside the range, or its first",
@@ -515,39 +509,59 @@ static status propose_split(struct replica *r, slice key, uint64_t new_id)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "cannot split range %llu at a key of %zu bytes; a bound has %d at most",
                           (unsigned long long)r->range_id, key.size, RANGE_BOUND_SIZE_MAX);
-    if (s->events != NULL && s->events->may_split != NULL &&
-        !s->events->may_split(s->events->ctx, key))
-        return status_new(
-            ST_OBJECT_IN_USE,
-            "cannot split range %llu now: a transaction writes on both sides of the key",
-            (unsigned long long)r->range_id);
-    if (new_id == 0 || store_replica(s, new_id) != NULL)
+    if (new_id == 0 || store_replica(r->s, new_id) != NULL)
         return status_new(ST_DUPLICATE_OBJECT, "there is a range %llu already",
                           (unsigned long long)new_id);
-    buf_init(&data, s->heap);
+    return STATUS_OK;
+}
+
+static status propose_split(struct replica *r, slice key, uint64_t new_id)
+{
+    struct range_desc left, right;
+    struct buf        data;
+    status            st;
+
+    buf_init(&data, r->s->heap);
     divide(r->desc, key, new_id, &left, &right);
     range_desc_encode(&left, &data);
     range_desc_encode(&right, &data);
-    stop_serving_from(r, key);
+    /* The right part may have a leader elsewhere before this replica has applied the split. */
+    replica_stop_serving(r, key);
     st = replica_propose(r, r->term, ENTRY_SPLIT, buf_slice(&data));
     buf_deinit(&data);
     return st;
 }
 
-/* What is on its way in parts has all of the range's keys, and ends before the split. */
-static status await_wholes(struct store *s, uint64_t range_id, uint64_t replica_id,
-                           struct replica **out)
+static bool may_split(const struct store *s, slice key)
 {
-    for (;;) {
+    return s->events == NULL || s->events->may_split == NULL ||
+           s->events->may_split(s->events->ctx, key);
+}
+
+/* A command in parts has all of the range's keys, so it ends before the split. Records on both sides
+ * of the key are usually resolved soon. */
+static status split_when_possible(struct store *s, uint64_t range_id, uint64_t replica_id,
+                                  slice key, uint64_t new_id)
+{
+    for (uint64_t waited_us = 0;;) {
         struct replica *r = store_replica(s, range_id);
 
         if (r == NULL || r->id != replica_id || !lease_holds(r) || s->is_closing)
-            return not_here(s, range_id);
-        *out = r;
-        if (r->wholes == 0)
-            return STATUS_OK;
-        r->is_splitting = true;
-        TRY_RETURN(env_wait(s->env, &s->changed, 0));
+            return store_not_here(s, range_id);
+        TRY_RETURN(check_split(r, key, new_id));
+        if (r->wholes > 0) {
+            TRY_RETURN(env_wait(s->env, &s->changed, 0));
+            continue;
+        }
+        if (may_split(s, key))
+            return propose_split(r, key, new_id);
+        waited_us += RECORDS_LOOK_US;
+        if (waited_us > RECORDS_US)
+            return status_new(
+                ST_OBJECT_IN_USE,
+                "cannot split range %llu now: a transaction writes on both sides of the key",
+                (unsigned long long)range_id);
+        TRY_RETURN(env_sleep_us(s->env, RECORDS_LOOK_US));
     }
 }
 
@@ -557,20 +571,18 @@ status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_i
     uint64_t        replica_id;
     status          st;
 
-    TRY_RETURN(begin_change(s, range_id, &r));
+    TRY_RETURN(store_begin_change(s, range_id, CHANGE_SPLIT, &r));
     replica_id = r->id;
-    bool told = begin_hand_over(s, range_id); /* the new range may elect another node */
+    bool told = store_begin_hand_over(s, range_id); /* the new range may elect another node */
 
-    st = await_wholes(s, range_id, replica_id, &r);
-    if (st_ok(st))
-        st = propose_split(r, key, new_id);
+    st = split_when_possible(s, range_id, replica_id, key, new_id);
     r = store_replica(s, range_id);
     /* Refused, or lost with its leader: the lease it was made under is over. */
     if (status_code(st) == ST_SERIALIZATION && r != NULL && r->id == replica_id)
         replica_end_split(r);
-    end_change(s, range_id, replica_id);
+    store_end_change(s, range_id, replica_id);
     if (told)
-        end_hand_over(s, range_id);
+        store_end_hand_over(s, range_id);
     return st;
 }
 
@@ -583,7 +595,7 @@ static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
     const struct replica_desc *to;
 
     if (r == NULL || !lease_holds(r))
-        return not_here(s, range_id);
+        return store_not_here(s, range_id);
     to = range_desc_on_node(r->desc, node_id);
     if (to == NULL || to->type == REPLICA_LEARNER || to->type == REPLICA_OUTGOING)
         return status_new(ST_INVALID_PARAMETER_VALUE,
@@ -591,7 +603,8 @@ static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
                           (unsigned long long)range_id, (unsigned long long)node_id);
     if (to->replica_id == r->id)
         return STATUS_OK;
-    if (!liveness_is_reachable(s->live, node_id) || !raft_transfer(r->raft, to->replica_id))
+    if (r->change == CHANGE_MERGE || !liveness_is_reachable(s->live, node_id) ||
+        !raft_transfer(r->raft, to->replica_id))
         return status_new(ST_WRONG_STATE, "node %llu cannot take the lease of range %llu now",
                           (unsigned long long)node_id, (unsigned long long)range_id);
     replica_mark(r);
@@ -603,10 +616,10 @@ static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
 
 status store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
 {
-    bool   told = node_id != s->o.node_id && begin_hand_over(s, range_id);
+    bool   told = node_id != s->o.node_id && store_begin_hand_over(s, range_id);
     status st = transfer(s, range_id, node_id);
 
     if (told)
-        end_hand_over(s, range_id);
+        store_end_hand_over(s, range_id);
     return st;
 }

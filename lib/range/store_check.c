@@ -11,12 +11,10 @@ static void check_place(const struct replica *r)
     ASSERT(store_replica_in(r->s, d->start, d->end, r) == NULL);
 }
 
-/* Invariant 2. A store that stops freezes all its replicas at once, as they are. */
-static void check_frozen(const struct replica *r)
+/* Invariant 2. */
+static void check_halted(const struct replica *r)
 {
-    if (r->s->is_stopped || r->s->is_closing)
-        return;
-    ASSERT(!r->begun);
+    ASSERT(r->lease == LEASE_NONE || r->state == REPLICA_ABSORBED || r->state == REPLICA_OPENING);
     ASSERT(list_empty(&r->dirty));
     ASSERT(list_empty(&r->applying));
     ASSERT(list_empty(&r->ticking));
@@ -26,8 +24,8 @@ static void check_frozen(const struct replica *r)
 /* Invariant 3. */
 static void check_without_state(const struct replica *r)
 {
-    ASSERT(!r->begun);
-    ASSERT(!r->is_applying);
+    ASSERT(r->lease == LEASE_NONE);
+    ASSERT(r->s->applying_now != r);
     ASSERT(r->applied == 0);
     ASSERT(r->role != RAFT_LEADER);
 }
@@ -35,11 +33,21 @@ static void check_without_state(const struct replica *r)
 /* Invariant 4. A lease that was split off has no term of its own until this replica leads. */
 static void check_lease(const struct replica *r)
 {
-    if (r->begun_term != 0) {
-        ASSERT(r->begun_term == r->term);
+    if (r->lease == LEASE_OWN) {
+        ASSERT(r->lease_term == r->term);
         ASSERT(r->role == RAFT_LEADER);
     } else {
         ASSERT(r->role == RAFT_LEADER || r->leader == RAFT_NONE || r->leader == r->id);
+    }
+}
+
+static void check_state(const struct replica *r)
+{
+    ASSERT(r->raft != NULL || replica_is_halted(r));
+    ASSERT(r->state != REPLICA_STATELESS || r->desc == NULL);
+    if (r->state == REPLICA_MEMBER || r->state == REPLICA_FORMER) {
+        ASSERT(r->desc != NULL);
+        ASSERT((range_desc_replica(r->desc, r->id) != NULL) == (r->state == REPLICA_MEMBER));
     }
 }
 
@@ -50,11 +58,12 @@ void replica_check(const struct replica *r)
         check_place(r);
     else
         check_without_state(r);
-    if (r->is_frozen)
-        check_frozen(r);
-    if (r->begun)
+    check_state(r);
+    if (replica_is_halted(r))
+        check_halted(r);
+    if (r->lease != LEASE_NONE)
         check_lease(r);
-    ASSERT(r->split_at == NULL || r->begun); /* a split goes with the lease it was asked under */
+    ASSERT(r->split_at == NULL || r->lease != LEASE_NONE); /* it ends with its lease */
     if (r->raft != NULL)
         raft_check(r->raft);
 }

@@ -12,13 +12,11 @@
  *
  * Invariants, checked by replica_check() after each turn in tests and in simulation:
  *  1. Replicas of one store do not overlap; by_start has all that have a descriptor, in order.
- *  2. A frozen replica takes no messages, proposals or ticks: its state is being replaced or
- *     removed.
+ *  2. A halted replica (replica_state.h) takes no messages, proposals or ticks.
  *  3. A replica without a descriptor has no state, only a vote: it was asked for the vote before a
  *     split or a snapshot created its range here. A group whose first leader dies early needs these
  *     votes.
- *  4. `begun` tells that the evaluator knows of the lease: this replica leads and may serve, and no
- *     other replica has served since. */
+ *  4. While the evaluator knows of a lease, no other replica has served since it began. */
 #ifndef LINERA_RANGE_STORE_INTERNAL_H
 #define LINERA_RANGE_STORE_INTERNAL_H
 
@@ -28,14 +26,20 @@
 #include "base/log.h"
 #include "range/liveness.h"
 #include "range/raft.pb-c.h"
+#include "range/replica_state.h"
 #include "range/store.h"
+#include "storage/raft_log.h"
 
 enum store_entry_type {
     ENTRY_COMMAND = RAFT_ENTRY_DRIVER, /* transaction id, batch */
     ENTRY_SPLIT,                       /* descriptors of the left and the right part */
     ENTRY_PART,                        /* these two: parts.c */
     ENTRY_WHOLE,
+    ENTRY_MERGE, /* absorb.c */
 };
+
+/* The version of the cluster from which ranges merge. */
+enum { VERSION_MERGES = 2 };
 
 /* MESSAGE_BYTES limits the entries of one message, and roughly the messages of one frame;
  * INFLIGHT_BYTES limits what is in flight to one follower. So neither end is busy with them for
@@ -46,28 +50,22 @@ enum { MESSAGE_BYTES = 256 << 10, INFLIGHT_BYTES = 2 << 20 };
  * an empty log is not mistaken for one of them, and gets a snapshot. */
 enum { LOG_START_INDEX = 1, LOG_START_TERM = 1 };
 
-/* The call to this store that is changing the range. There is one at a time, because each computes
- * the next descriptor from the current one. */
-enum range_change { CHANGE_NONE, CHANGE_REPLICAS, CHANGE_SPLIT, CHANGE_MERGE, CHANGE_INGEST };
-
 struct replica {
-    enum range_change  change;
     struct store      *s;
     struct raft       *raft; /* NULL while the store opens */
     struct raft_driver driver;
     struct range_desc *desc; /* NULL: there is no state yet */
     uint64_t           range_id, id;
-    bool               is_alone; /* the group has no other member */
-    bool               is_frozen;
-    bool               is_stuck; /* most of its replicas' disks are full */
-    bool               is_retiring, is_ending, is_changing, is_leaving; /* a fiber does it */
+    enum replica_state state; /* only replica_move() assigns it */
+    enum range_change  change;
+    bool               is_alone;                 /* the group has no other member */
+    bool               is_stuck;                 /* most of its replicas' disks are full */
+    bool               is_leaving;               /* a fiber leaves the joint configuration */
     struct list        dirty, ticking, applying; /* in the store's lists; else empty */
 
     /* As it was after the last turn. */
     enum raft_role      role;
     uint64_t            term, leader;
-    bool                has_news;              /* the copies of the descriptor elsewhere are old */
-    bool                knows_removed;         /* leads, and a quorum knows the descriptor */
     struct replica_desc removed[REPLICAS_MAX]; /* by the last configuration, not told yet */
     size_t              removed_count;
     uint64_t            lost[REPLICAS_MAX]; /* nodes of the descriptor that were given up */
@@ -75,23 +73,25 @@ struct replica {
     uint64_t            stranger_id, stranger_node; /* the last sender that is no member */
 
     /* The lease. */
-    bool        begun;          /* the evaluator knows of it */
-    uint64_t    begun_term;     /* 0: taken over from the range that it was split from */
-    uint64_t    lease_until_us; /* at least; 0: ask Raft */
-    uint64_t    lease_serial;   /* of the store when that was asked */
-    uint64_t    version;        /* of the served bounds: changes with them */
-    struct buf *split_at;       /* only keys below are served: a split is under way */
-    unsigned    wholes;         /* commands under way in parts; a split waits for them ... */
-    bool        is_splitting;   /* ... and while it waits none of them begins */
+    enum lease_state lease;
+    uint64_t         lease_term;     /* of LEASE_OWN */
+    uint64_t         lease_until_us; /* at least; 0: ask Raft */
+    uint64_t         lease_serial;   /* of the store when that was asked */
+    uint64_t         version;        /* of the served bounds: changes with them */
+    struct buf      *split_at; /* only keys below are served: a split or a seal is under way */
+    unsigned         wholes;   /* commands under way in parts; a split or a seal waits for them */
+    /* Moments, counted by store.versions. */
+    uint64_t         held_from;  /* this store has held all its keys since */
+    uint64_t         split_from; /* the first split under this lease; 0: none */
 
     /* Applying. */
     uint64_t    applied, apply_end;
-    bool        is_applying;
     struct list waiters;      /* struct proposal, by index */
     uint64_t    remembers_us; /* outcomes since then are known, unless is_alone */
     uint64_t    abandoned;    /* the last entry whose proposer gave up waiting; 0: none */
     bool        may_keep_parts;
-    uint64_t    split_index; /* of the last split that was applied here since the start; 0: none */
+    uint64_t    split_index;  /* of the split that made its end, if applied here since the start */
+    uint64_t    bounds_index; /* of the last split or merge that was applied here since the start */
 
     /* The log. */
     unsigned writes_pending;
@@ -146,6 +146,9 @@ struct log_write {
     X(COUNTER, snapshots_installed, "raft_snapshots_installed_total", "Snapshots installed here.") \
     X(COUNTER, snapshot_bytes, "raft_snapshot_bytes_total", "Bytes of snapshots sent.")            \
     X(COUNTER, splits, "raft_splits_total", "Splits applied.")                                     \
+    X(COUNTER, merges, "raft_merges_total", "Merges applied.")                                     \
+    X(COUNTER, unseals, "raft_merges_abandoned_total", "Merges that were begun and abandoned.")    \
+    X(COUNTER, covered, "raft_replicas_covered_total", "Replicas removed by merged snapshots.")    \
     X(COUNTER, conf_changes, "raft_conf_changes_total", "Changes of replicas applied.")            \
     X(COUNTER, removed, "raft_replicas_removed_total", "Replicas removed from this store.")
 
@@ -164,6 +167,7 @@ struct store {
     struct store_options o;
     struct raft_log     *log;
     struct liveness     *live;
+    bool                 is_open; /* the log is replayed */
     bool                 is_closing;
     bool                 is_stopped;  /* the engine has */
     bool                 abdicates;   /* store_abdicate() */
@@ -180,6 +184,7 @@ struct store {
     uint64_t         lease_serial; /* raised when all leases must be checked again */
 
     struct list     dirty, ticking, applying;
+    struct replica *applying_now;
     struct env_cond turn_wake, write_wake, apply_wake, tick_wake;
     struct env_cond changed; /* a role, a leader, a descriptor */
     struct env_cond idle;    /* a replica is idle or gone, or a background fiber has ended */
@@ -220,7 +225,12 @@ static inline bool store_has_bug(const struct store *s, enum store_bug bug)
 /* Whether the replica takes no messages, proposals or ticks. */
 static inline bool replica_is_halted(const struct replica *r)
 {
-    return r->is_frozen;
+    return (REPLICA_HALTED & (1U << r->state)) != 0;
+}
+
+static inline bool store_is_ending(const struct store *s)
+{
+    return s->is_closing || s->is_stopped;
 }
 
 /* ---- store.c */
@@ -228,6 +238,8 @@ static inline bool replica_is_halted(const struct replica *r)
 struct replica *store_replica(const struct store *s, uint64_t range_id);
 /* The replica of the range with that key; NULL: none is here. */
 struct replica *store_replica_at(struct store *s, slice key);
+/* The replica whose range ends at that key; NULL: none is here. */
+struct replica *store_replica_before(const struct store *s, slice key);
 /* The first replica whose range has a key in common with [start, end), `except` left out. */
 struct replica *store_replica_in(const struct store *s, slice start, slice end,
                                  const struct replica *except);
@@ -237,6 +249,8 @@ void            store_index_remove(struct store *s, struct replica *r);
 /* Run fn in a fiber that store_close() waits for; it ends with store_background_ended(). */
 status          store_spawn(struct store *s, const char *name, env_fn *fn, void *arg) MUST_CHECK;
 void            store_background_ended(struct store *s);
+/* ADMIN_SHUTDOWN: the store closes, or has failed. */
+status          store_check_running(const struct store *s) MUST_CHECK;
 /* The log or the engine has failed: stop serving. Takes `reason`. */
 void            store_fail(struct store *s, status reason);
 
@@ -261,6 +275,17 @@ void            store_turn(struct store *s);
 /* Start a turn soon, after the fibers that are ready now. */
 void            store_want_turn(struct store *s);
 env_fn          store_turner, store_ticker;
+
+/* ---- replica_state.c */
+
+/* Make a move that the table allows; halting ends the replica's work. Never yields. */
+void                      replica_move(struct replica *r, enum replica_state to);
+/* Move to a halted state, and wait until the applier and the writer have left the replica. */
+void MAY_YIELD            replica_halt(struct replica *r, enum replica_state to);
+/* Move from OPENING or PAUSED to the state that the descriptor calls for. */
+void                      replica_resume(struct replica *r);
+/* The replica of the range, once no other fiber has it halted, or the store ends; NULL: none. */
+struct replica *MAY_YIELD store_await_replica(struct store *s, uint64_t range_id);
 
 /* ---- store_check.c */
 
@@ -307,7 +332,10 @@ void           store_resign(struct store *s, uint64_t node_id, uint64_t range_id
 
 void             replica_want_apply(struct replica *r);
 env_fn           store_applier;
-/* Apply one entry to engine and descriptors while the store opens. */
+/* Apply `b` as the entry at `index`, unless `st` is an error, and free the batch. */
+status MAY_YIELD replica_apply_batch(struct replica *r, uint64_t index, struct engine_batch *b,
+                                     status st) MUST_CHECK;
+/* Apply one entry to a replica that is OPENING or ABSORBED. r->applied tells whether it was. */
 status MAY_YIELD replica_apply_entry(struct replica *r, const struct raft_entry *e) MUST_CHECK;
 
 /* ---- lease.c: leases, proposals, and the replicator */
@@ -318,6 +346,11 @@ void                               lease_update(struct replica *r, const struct 
 /* Whether the replica may serve now. */
 bool                               lease_holds(struct replica *r);
 void                               lease_end(struct replica *r);
+/* A merge, before the bounds change: take the lease from `right`, and end it unless it continues
+ * as that of `left`. Returns since when its keys are held; 0: they are not. */
+uint64_t                           lease_give_up(struct replica *right, const struct replica *left);
+/* A merge, afterwards: the lease, if there is one, also covers the keys from `start` on. */
+void                               lease_extend(struct replica *r, slice start, uint64_t held_from);
 /* The served bounds have changed. */
 void                               lease_change_bounds(struct replica *r);
 /* The entry is applied: wake its proposer. Returns whether there was one on this store. */
@@ -364,7 +397,41 @@ status MAY_YIELD store_begin_log(struct store *s, uint64_t range_id, bool sync) 
 /* Make range 1, with a single replica on this node. */
 status MAY_YIELD store_make_first(struct store *s) MUST_CHECK;
 void             replica_leave_joint(struct replica *r);
+/* Serve only keys below `key`, until replica_end_split() or the end of the lease. */
+void             replica_stop_serving(struct replica *r, slice key);
 void             replica_end_split(struct replica *r);
+/* WRONG_STATE, with a hint to the leader. */
+status           store_not_here(struct store *s, uint64_t range_id) MUST_CHECK;
+/* The replica, for one change; store_end_change() lets the next one in. */
+status           store_begin_change(struct store *s, uint64_t range_id, enum range_change change,
+                                    struct replica **out) MUST_CHECK;
+void             store_end_change(struct store *s, uint64_t range_id, uint64_t replica_id);
+/* True: the listener of store_on_hand_over() was told, and store_end_hand_over() must follow. */
+bool MAY_YIELD   store_begin_hand_over(struct store *s, uint64_t range_id);
+void MAY_YIELD   store_end_hand_over(struct store *s, uint64_t range_id);
+
+/* ---- absorb.c: applying a merge */
+
+struct merge_entry {
+    uint64_t          seal_index;
+    struct range_desc right; /* borrows from the entry */
+};
+
+/* False: the entry is damaged, or was proposed for another generation. */
+bool             merge_take(const struct replica *left, slice data, struct merge_entry *out);
+/* Apply the entry at `index`. CORRUPT: this store lacks the right replica, or a part of its log. */
+status MAY_YIELD replica_absorb(struct replica *left, uint64_t index, const struct merge_entry *m)
+    MUST_CHECK;
+
+/* ---- seal.c: right ranges that a merge has left behind */
+
+/* Whether the range is one side of a merge that is not cleaned up, as far as this store knows. */
+bool replica_is_merging(struct replica *r);
+/* For a sealed replica, with each tick. */
+void seal_tick(struct replica *r);
+/* Tell the node what this store's descriptors prove about its replica; and take such an answer. */
+void seal_answer(struct store *s, uint64_t node_id, const Kv__ReplicaNotice *question);
+void seal_take_fate(struct store *s, const Kv__ReplicaNotice *n);
 
 /* ---- retire.c: replicas that are removed */
 
@@ -373,16 +440,21 @@ void             store_own_key(struct buf *b, const char *name, uint64_t range_i
 /* Replicas of the range with lower ids than this were removed from this store. */
 uint64_t         store_spent_ids(const struct store *s, uint64_t range_id);
 status MAY_YIELD store_load_spent_ids(struct store *s) MUST_CHECK;
-/* Stop all work on the replica, and wait until none is under way; and resume it. */
-void MAY_YIELD   replica_freeze(struct replica *r);
-void             replica_thaw(struct replica *r);
-/* Remove it, in a fiber of its own. */
+/* For a range that was merged away. */
+#define SPENT_ALL ((uint64_t)UINTPTR_MAX)
+/* Add to the batch that the replicas with lower ids than `spent` are gone; and, once the batch is
+ * applied, note it in memory. */
+status store_put_gone(struct store *s, struct engine_batch *b, uint64_t range_id, uint64_t spent)
+    MUST_CHECK;
+void             store_note_spent(struct store *s, uint64_t range_id, uint64_t spent);
+/* Durably do both for a halted replica, and delete its keys from `from` on; NULL: none. */
+status MAY_YIELD replica_forget(struct replica *r, const slice *from, uint64_t spent) MUST_CHECK;
+/* Remove the replica, in a fiber of its own. Does nothing while it is halted. */
 void             replica_retire(struct replica *r);
-/* A split that is not in the engine's tables yet exists only in the log of the left range, together
- * with the first state of the right range. Flush such splits, before that log is removed or the
- * right range is replaced. */
-status MAY_YIELD store_settle_splits(struct store *s) MUST_CHECK;
-/* If the replica is no longer a member: keep it until its vote is not needed, then remove it. */
+/* A split or merge that is not in the engine's tables yet exists only in the logs. Flush those,
+ * before a log is removed or a range is replaced. */
+status MAY_YIELD store_settle_bounds(struct store *s) MUST_CHECK;
+/* Move to FORMER: keep the replica until its vote is not needed, then remove it. */
 void             replica_await_end(struct replica *r);
 /* Add a record of this store's replica id to the batch, because the range's descriptor no longer
  * has it. */
@@ -398,6 +470,7 @@ void             store_take_notices(struct store *s, uint64_t node_id, const Kv_
 /* Wait until this store has no older replica of the range. TIMED_OUT: its removal is still under
  * way. WRONG_STATE: replica `replica_id` was removed, too. */
 status MAY_YIELD store_make_way(struct store *s, uint64_t range_id, uint64_t replica_id) MUST_CHECK;
+/* Remove the logs of replicas that are gone. */
 status MAY_YIELD store_remove_orphans(struct store *s) MUST_CHECK;
 env_fn           store_sweeper;
 

@@ -61,7 +61,7 @@ static void on_stop(void *ctx, status reason)
 {
     struct cluster_node *n = ctx;
 
-    (void)reason;
+    n->stop_code = status_code(reason);
     n->has_failed = true;
 }
 
@@ -87,6 +87,18 @@ static void open_log(struct cluster_node *n)
 
     if (getenv("LINERA_LOG") != NULL)
         env_set_log(n->env, log_new(env_heap(n->env), &o));
+}
+
+static size_t other_nodes(void *ctx, uint64_t *nodes, size_t max)
+{
+    const struct cluster_node *n = ctx;
+    size_t                     count = 0;
+
+    for (uint64_t id = 1; id <= n->c->count && count < max; id++) {
+        if (id != n->id)
+            nodes[count++] = id;
+    }
+    return count;
 }
 
 static status open_node(struct cluster_node *n)
@@ -115,6 +127,8 @@ static status open_node(struct cluster_node *n)
     store.engine = n->engine;
     store.rpc = n->rpc;
     store.node_id = n->id;
+    store.nodes = other_nodes;
+    store.nodes_ctx = n;
     return store_open(n->env, &store, n->id == 1, &n->store);
 }
 
@@ -248,6 +262,54 @@ struct cluster_node *stores_await_lease(struct cluster *c, slice key, uint64_t u
     if (sim_run_until(c->sim, has_lease, &w, us) != SIM_DONE)
         fail_msg("seed %llu: nobody holds the lease", (unsigned long long)sim_seed(c->sim));
     return stores_leaseholder(c, key);
+}
+
+/* ---- merges ---- */
+
+/* The nodes that have a voter of `a` and none of `b`. */
+static size_t voters_apart(const struct range_desc *a, const struct range_desc *b, uint64_t *out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < a->replica_count; i++) {
+        const struct replica_desc *d = range_desc_on_node(b, a->replicas[i].node_id);
+
+        if (d == NULL || d->type != REPLICA_VOTER || a->replicas[i].type != REPLICA_VOTER)
+            out[count++] = a->replicas[i].node_id;
+    }
+    return count;
+}
+
+bool stores_step_to_merge(struct cluster_node *n, slice key, void (*begins)(struct cluster_node *n))
+{
+    uint64_t              add[REPLICAS_MAX], remove[REPLICAS_MAX];
+    struct replica_change change = {.add = add, .remove = remove};
+    struct range_info     left, right;
+    struct cluster_node  *other;
+    status                st;
+
+    if (n->store == NULL || !store_range_of(n->store, key, &left) || left.desc->end.size == 0)
+        return false;
+    other = stores_leaseholder(n->c, left.desc->end);
+    if (other == NULL || !store_range_of(other->store, left.desc->end, &right))
+        return false;
+    change.add_count = voters_apart(right.desc, left.desc, add);
+    change.remove_count = voters_apart(left.desc, right.desc, remove);
+    if (change.add_count + change.remove_count > 0) {
+        st_clear(store_change_replicas(n->store, left.desc->id, &change));
+        return false;
+    }
+    if (other != n) {
+        st_clear(store_transfer_lease(n->store, left.desc->id, other->id));
+        return false;
+    }
+    if (begins != NULL)
+        begins(n);
+    st = store_merge(n->store, left.desc->id, right.desc->id);
+    if (st_ok(st))
+        return true;
+    st_clear(st);
+    return false;
 }
 
 /* ---- requests ---- */

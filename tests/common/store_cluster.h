@@ -23,7 +23,7 @@ struct cluster_node {
     struct rpc      *rpc;
     struct store    *store;      /* not NULL: it serves */
     bool             has_failed; /* the engine has stopped, or did not open */
-    enum status_code open_code;
+    enum status_code open_code, stop_code;
 };
 
 struct cluster {
@@ -50,6 +50,12 @@ void stores_await_up(struct cluster *c);
 struct cluster_node *stores_leaseholder(struct cluster *c, slice key);
 /* Run until there is one; fails the test when there is none after `us`. */
 struct cluster_node *stores_await_lease(struct cluster *c, slice key, uint64_t us);
+
+/* From a fiber of the node that holds the lease of `key`: one step towards merging its range with
+ * the right neighbour. It moves the range's replicas or its lease to the neighbour's, or it tries
+ * the merge, after calling `begins` (may be NULL). True: they have merged. */
+bool MAY_YIELD stores_step_to_merge(struct cluster_node *n, slice key,
+                                    void (*begins)(struct cluster_node *n));
 
 /* From a fiber of the node: one key by the replicator, as the evaluator would. */
 status MAY_YIELD stores_put(struct cluster_node *n, slice key, slice value, uint64_t txn_id)

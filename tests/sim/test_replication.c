@@ -1,12 +1,12 @@
 /* Replicated stores under everything that may happen to machines, networks, disks and clocks, while
- * ranges split, move and change hands. Clients append to lists and read them by the replicator
+ * ranges split, merge, move and change hands. Clients append to lists and read them by the replicator
  * alone, as the evaluator does. Checked, for each seed:
  *
  * - what is read is strictly serializable (elle.h): nothing acknowledged is lost, no lease is
  * stale;
  * - at no time do two stores hold the lease of a range;
  * - replicas at the same applied index are equal;
- * - after the faults everything goes on within a bound.
+ * - after the faults everything goes on within a bound, and no replica is left over.
  *
  * Planted bugs must be noticed. LINERA_SEEDS=FROM..TO says which seeds to run; each prints its
  * trace hash. */
@@ -22,7 +22,7 @@ enum {
     HEALED_US = 60 * SECOND_US,
     RESOLVE_US = 8 * SECOND_US,
     STEP_US = 1000,
-    PLANTED_SEEDS = 60,
+    PLANTED_SEEDS = 500,
 };
 
 struct world;
@@ -49,9 +49,11 @@ struct world {
     bool           stops;   /* clients begin nothing new */
     bool           latches; /* commits take several entries: who reads meanwhile must wait, ... */
     bool           is_latched[CLUSTER_NODES_MAX + 1]; /* ... as the evaluator sees to */
-    uint64_t       rests_until_us;                    /* no faults */
+    bool           is_calm;        /* few faults but those during merges, which need all replicas */
+    uint64_t       rests_until_us; /* no faults */
     size_t         appended, read, resolved, unknown;
-    size_t         crashes, cuts, splits, moves, transfers;
+    size_t         crashes, cuts, splits, merges, moves, transfers;
+    uint64_t       abandoned, covered; /* merges; replicas that a snapshot removed */
     char           violation[200];
 };
 
@@ -354,11 +356,24 @@ static void restart(struct sim *s, void *arg)
         stores_restart(n);
 }
 
+/* The counters of a store end with it. */
+static void count_paths(struct world *w, const struct cluster_node *n)
+{
+    struct store_stats stats;
+
+    if (!serves(n))
+        return;
+    store_stats(n->store, &stats);
+    w->abandoned += stats.unseals;
+    w->covered += stats.covered;
+}
+
 static void crash(struct world *w, struct cluster_node *n, enum sim_crash how)
 {
     if (!sim_node_is_up(n->machine))
         return;
     w->crashes++;
+    count_paths(w, n);
     lose_ops(w, n);
     /* What a failed sync has left in the cache must not be believed. */
     stores_crash(n, n->has_failed ? SIM_POWER_LOSS : how);
@@ -503,7 +518,7 @@ static struct change *change_at(struct world *w, struct range_info *info)
 static void change_split(struct world *w)
 {
     struct range_info info;
-    struct change    *c = w->last_range < 8 ? change_at(w, &info) : NULL;
+    struct change    *c = w->splits < w->merges + 7 ? change_at(w, &info) : NULL;
 
     if (c == NULL)
         return;
@@ -538,6 +553,77 @@ static void change_transfer(struct world *w)
     assert_st_ok(env_spawn(c->node->env, "transfer", transfer_main, c, NULL));
 }
 
+static void checkpoint_main(struct env *env, void *arg)
+{
+    struct cluster_node *n = arg;
+
+    (void)env;
+    st_clear(engine_checkpoint(n->engine));
+}
+
+/* Only then logs are cut, and replicas that are behind need snapshots. */
+static void change_flush(struct world *w)
+{
+    for (size_t i = 1; i <= w->c.count; i++) {
+        if (serves(&w->c.nodes[i]) && below(w, 4) != 0)
+            assert_st_ok(
+                env_spawn(w->c.nodes[i].env, "flush", checkpoint_main, &w->c.nodes[i], NULL));
+    }
+}
+
+static void disturb(struct sim *s, void *arg)
+{
+    static void (*const faults[])(struct world * w) = {
+        fault_crash, fault_crash, fault_crash_all, fault_isolate, fault_isolate,
+        fault_cut,   fault_pause, fault_reset,     change_flush,  change_split};
+    struct world *w = arg;
+
+    (void)s;
+    if (!w->stops)
+        faults[below(w, ARRAY_LEN(faults))](w);
+}
+
+/* A merge takes a few milliseconds, which faults at random times would mostly miss. */
+static void disturb_merge(struct cluster_node *n)
+{
+    struct world *w = CONTAINER_OF(n->c, struct world, c);
+
+    for (uint64_t count = below(w, 3); count > 0; count--)
+        sim_after_us(w->c.sim, below(w, 1000 << below(w, 6)), disturb, w);
+}
+
+static void merge_main(struct env *env, void *arg)
+{
+    struct change *c = arg;
+
+    (void)env;
+    c->w->merges += stores_step_to_merge(c->node, slice_make(c->key, c->key_size), disturb_merge);
+    heap_free(c);
+}
+
+static void change_merge(struct world *w)
+{
+    struct range_info info;
+    struct change    *c = change_at(w, &info);
+
+    if (c != NULL)
+        assert_st_ok(env_spawn(c->node->env, "merge", merge_main, c, NULL));
+}
+
+/* In most seeds bounds change all the time. */
+static void bounds_turn(struct sim *s, void *arg)
+{
+    static void (*const changes[])(struct world * w) = {change_split, change_split, change_merge,
+                                                        change_merge, change_merge, change_merge,
+                                                        change_merge, change_flush};
+    struct world *w = arg;
+
+    if (w->stops)
+        return;
+    changes[below(w, ARRAY_LEN(changes))](w);
+    sim_after_us(s, 1000 + below(w, 50000), bounds_turn, w);
+}
+
 /* ---- the nemesis ---- */
 
 typedef void event_fn(struct world *w);
@@ -549,6 +635,7 @@ static const struct {
     {fault_crash, 6},      {fault_crash_all, 2}, {fault_isolate, 4}, {fault_cut, 5},
     {fault_reset, 2},      {fault_pause, 3},     {fault_clock, 3},   {fault_disk, 2},
     {fault_disk_heals, 2}, {change_split, 4},    {change_move, 8},   {change_transfer, 5},
+    {change_merge, 4},
 };
 
 static void nemesis_turn(struct sim *s, void *arg)
@@ -564,7 +651,14 @@ static void nemesis_turn(struct sim *s, void *arg)
     for (dice = (unsigned)below(w, sum); dice >= events[i].weight; i++)
         dice -= events[i].weight;
     events[i].fn(w);
-    sim_after_us(s, 1000 + below(w, 400000), nemesis_turn, w);
+    sim_after_us(s, 1000 + below(w, w->is_calm ? 3000000 : 400000), nemesis_turn, w);
+}
+
+static void violate(struct world *w, const char *what, uint64_t id)
+{
+    if (w->violation[0] == '\0')
+        snprintf(w->violation, sizeof w->violation, "%s %llu at %llu us", what,
+                 (unsigned long long)id, (unsigned long long)sim_now_us(w->c.sim));
 }
 
 /* A store whose disk has failed is started again, as an operator would. */
@@ -573,6 +667,8 @@ static void restart_failed(struct world *w)
     for (size_t i = 1; i <= w->c.count; i++) {
         struct cluster_node *n = &w->c.nodes[i];
 
+        if (n->stop_code == ST_CORRUPT || n->open_code == ST_CORRUPT)
+            violate(w, "lost state on node", i);
         if (sim_node_is_up(n->machine) && n->has_failed) {
             sim_disk_set_faults(n->machine, &(struct sim_disk_faults){0});
             crash(w, n, SIM_POWER_LOSS);
@@ -581,13 +677,6 @@ static void restart_failed(struct world *w)
 }
 
 /* ---- checks ---- */
-
-static void violate(struct world *w, const char *what, uint64_t range_id)
-{
-    if (w->violation[0] == '\0')
-        snprintf(w->violation, sizeof w->violation, "%s of range %llu at %llu us", what,
-                 (unsigned long long)range_id, (unsigned long long)sim_now_us(w->c.sim));
-}
 
 static void check_leases(struct world *w)
 {
@@ -603,7 +692,7 @@ static void check_leases(struct world *w)
         buf_init(&position, NULL);
         while (store_next_range(n->store, &position, &info)) {
             if (info.leaseholder && holders[info.desc->id % 64]++ > 0)
-                violate(w, "two leases", info.desc->id);
+                violate(w, "two leases of range", info.desc->id);
         }
         buf_deinit(&position);
     }
@@ -642,7 +731,7 @@ static bool range_is_equal(struct world *w, uint64_t range_id)
         if (found[i].applied != found[0].applied)
             same = false;
         else if (found[i].hash != found[0].hash)
-            violate(w, "replicas differ", range_id);
+            violate(w, "different replicas of range", range_id);
     }
     return same;
 }
@@ -663,6 +752,30 @@ static bool all_have_leases(struct world *w)
     for (uint64_t key = 0; key < KEYS; key++) {
         if (stores_leaseholder(&w->c, key_of(buf, key)) == NULL)
             return false;
+    }
+    return true;
+}
+
+static bool is_current(struct world *w, const struct range_desc *d)
+{
+    struct cluster_node *n = stores_leaseholder(&w->c, d->start);
+    struct range_info    info;
+
+    return n != NULL && store_range_of(n->store, d->start, &info) && info.desc->id == d->id &&
+           info.desc->generation == d->generation && d->sealed_for == 0;
+}
+
+/* Whether no store has a replica that is sealed, behind, or of a range that was merged away. */
+static bool are_current(struct world *w)
+{
+    for (size_t i = 1; i <= w->c.count; i++) {
+        SCOPED(buf) struct buf position = {0};
+        struct range_info      info;
+
+        while (serves(&w->c.nodes[i]) && store_next_range(w->c.nodes[i].store, &position, &info)) {
+            if (!is_current(w, info.desc))
+                return false;
+        }
     }
     return true;
 }
@@ -699,6 +812,9 @@ static void describe(struct world *w, struct buf *out)
                        i, (int)info.desc->id, (int)info.desc->generation, (int)r->id, (int)r->role,
                        (int)r->term, (int)r->leader, (int)r->last, (int)r->commit, (int)r->applied,
                        r->conf_pending ? " pending" : "", info.leaseholder ? " lease" : "");
+            buf_printf(out, " [%.*s, %.*s) sealed for %d", (int)info.desc->start.size,
+                       info.desc->start.data, (int)info.desc->end.size, info.desc->end.data,
+                       (int)info.desc->sealed_for);
             for (size_t k = 0; k < info.desc->replica_count; k++)
                 buf_printf(out, " n%d:%d/%d", (int)info.desc->replicas[k].node_id,
                            (int)info.desc->replicas[k].replica_id,
@@ -734,7 +850,7 @@ static void run_for(struct world *w, uint64_t us)
 /* Whether it comes to pass in time. */
 static bool run_until(struct world *w, bool (*predicate)(struct world *w))
 {
-    for (uint64_t us = 0; us < HEALED_US; us += 50 * STEP_US) {
+    for (uint64_t us = 0; us < HEALED_US && w->violation[0] == '\0'; us += 50 * STEP_US) {
         if (predicate(w))
             return true;
         run_for(w, 50 * STEP_US);
@@ -825,6 +941,7 @@ static void begin(struct world *w, uint64_t seed, uint32_t bugs)
     w->c.options.support_us = seed % 3 == 0 ? 100000 : 0;
     w->latches = seed % 2 == 0;
     w->c.options.part_size = w->latches ? 16 : 0;
+    w->c.options.log_size_max = seed % 7 < 4 ? 500 : 0;
     w->c.on_open = unlatch;
     w->c.in_memory = seed % 4 == 0;
     if (seed % 5 == 0) {
@@ -849,18 +966,23 @@ static void run_seed(uint64_t seed, uint32_t bugs, struct buf *report, struct ou
     struct elle_result found;
 
     begin(w, seed, bugs);
+    w->is_calm = below(w, 2) == 0;
     nemesis_turn(w->c.sim, w);
+    if (w->is_calm || below(w, 2) == 0)
+        bounds_turn(w->c.sim, w);
     run_for(w, FAULTS_US);
     w->stops = true;
     end_faults(w);
     out->is_stuck = !run_until(w, all_have_leases) || !run_until(w, clients_are_done) ||
-                    !read_all(w) || !run_until(w, are_equal);
+                    !run_until(w, are_current) || !read_all(w) || !run_until(w, are_equal);
     elle_check(w->history, ELLE_SERIALIZABLE, true, report, &found);
     out->anomalies = found.forbidden;
     if (out->is_stuck && report != NULL) {
         describe(w, report);
         sim_report(w->c.sim, report);
     }
+    for (size_t i = 1; i <= w->c.count; i++)
+        count_paths(w, &w->c.nodes[i]);
     out->hash = sim_trace_hash(w->c.sim);
     sim_free(w->c.sim);
     elle_free(w->history);
@@ -875,6 +997,9 @@ static void add_up(struct world *sum, const struct world *w)
     sum->crashes += w->crashes;
     sum->cuts += w->cuts;
     sum->splits += w->splits;
+    sum->merges += w->merges;
+    sum->abandoned += w->abandoned;
+    sum->covered += w->covered;
     sum->moves += w->moves;
     sum->transfers += w->transfers;
 }
@@ -902,6 +1027,8 @@ static void seeds(void **state)
            "%zu moves, %zu transfers\n",
            sum.appended, sum.read, sum.resolved, sum.unknown, sum.crashes, sum.cuts, sum.splits,
            sum.moves, sum.transfers);
+    printf("%zu merges; %llu replicas unsealed, %llu covered by a snapshot\n", sum.merges,
+           (unsigned long long)sum.abandoned, (unsigned long long)sum.covered);
     assert_true(sum.appended > 0 && sum.read > 0);
 }
 
@@ -922,7 +1049,7 @@ static bool fails(uint64_t seed, uint32_t bug)
     struct outcome out = {0};
 
     run_seed(seed, bug, NULL, &out);
-    return out.anomalies > 0 || out.w.violation[0] != '\0';
+    return out.is_stuck || out.anomalies > 0 || out.w.violation[0] != '\0';
 }
 
 /* Who plants them knows where; the run must not. */
@@ -935,6 +1062,13 @@ static void planted(void **state)
         {"acknowledges what is not synced", STORE_BUG_NO_SYNC},
         {"serves under a lease that is over", STORE_BUG_STALE_LEASE},
         {"applies what is not committed", RAFT_BUG_APPLY_UNCOMMITTED},
+        {"serves a sealed range", STORE_BUG_MERGE_NO_SEAL},
+        {"merges before all have the seal", STORE_BUG_MERGE_NO_WAIT},
+        {"absorbs a replica that is behind", STORE_BUG_MERGE_NO_CATCH_UP},
+        {"unseals before the merge is decided", STORE_BUG_MERGE_EARLY_UNSEAL},
+        {"never unseals", STORE_BUG_MERGE_NO_UNSEAL},
+        {"removes a replica that is yet to be absorbed", STORE_BUG_MERGE_EARLY_REMOVAL},
+        {"removes a log that a replay needs", STORE_BUG_MERGE_EARLY_LOG},
     };
 
     (void)state;

@@ -1,0 +1,119 @@
+/* Applying a merge: the left replica takes over the keys of this store's right replica.
+ *
+ *     ENTRY_MERGE    index of the seal in the right log, the sealed descriptor
+ *
+ * No data moves. The entry proves that the right log is committed up to the seal, and that this
+ * store has it. So the right replica need not know either, and the order in which the two groups
+ * are applied or replayed does not matter. */
+#include "range/store_internal.h"
+
+enum { READ_BYTES = 256 << 10 };
+
+bool merge_take(const struct replica *left, slice data, struct merge_entry *out)
+{
+    return take_varint(&data, &out->seal_index) && range_desc_take(&data, &out->right) &&
+           data.size == 0 && out->right.id != left->range_id && left->desc->sealed_for == 0 &&
+           out->right.sealed_for == left->desc->generation &&
+           range_desc_precedes(left->desc, &out->right);
+}
+
+static status cannot_absorb(const struct merge_entry *m)
+{
+    return status_new(ST_CORRUPT, "range %llu was merged, but this store lacks its last state",
+                      (unsigned long long)m->right.id);
+}
+
+static status apply_some(struct replica *right, uint64_t last)
+{
+    struct store               *s = right->s;
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct raft_entry          *entries;
+    size_t                      count;
+
+    TRY_RETURN(raft_log_read(s->log, right->range_id, right->applied + 1, last + 1, READ_BYTES, a,
+                             &entries, &count));
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(replica_apply_entry(right, &entries[i]));
+        TRY_RETURN(store_check_running(s));
+        if (right->applied != entries[i].index)
+            return status_new(ST_CORRUPT, "entry %llu of range %llu cannot be applied",
+                              (unsigned long long)entries[i].index,
+                              (unsigned long long)right->range_id);
+    }
+    return STATUS_OK;
+}
+
+/* Halt the right replica, and bring it to the seal. */
+static status finish_right(struct store *s, const struct merge_entry *m, struct replica **out)
+{
+    struct replica *right = store_await_replica(s, m->right.id);
+
+    TRY_RETURN(store_check_running(s));
+    if (right == NULL || right->desc == NULL || !slice_eq(right->desc->start, m->right.start) ||
+        range_desc_replica(right->desc, right->id) == NULL || right->state == REPLICA_RETIRING ||
+        raft_log_last(s->log, right->range_id) < m->seal_index)
+        return cannot_absorb(m);
+    if (right->applied < m->seal_index)
+        lease_end(right); /* another replica has led since */
+    replica_halt(right, REPLICA_ABSORBED);
+    TRY_RETURN(store_check_running(s));
+    *out = right;
+    if (store_has_bug(s, STORE_BUG_MERGE_NO_CATCH_UP) && slice_eq(right->desc->end, m->right.end))
+        return STATUS_OK;
+    while (right->applied < m->seal_index)
+        TRY_RETURN(apply_some(right, m->seal_index));
+    return right->desc->generation == m->right.generation &&
+                   slice_eq(right->desc->end, m->right.end)
+               ? STATUS_OK
+               : cannot_absorb(m);
+}
+
+/* One batch, so that a crash leaves two ranges or one. */
+static status write_merged(struct replica *left, uint64_t index, const struct range_desc *merged,
+                           const struct range_desc *right)
+{
+    struct store          *s = left->s;
+    SCOPED(buf) struct buf key = {0};
+    struct engine_batch    b;
+    status                 st;
+
+    engine_batch_init(&b, s->heap);
+    range_desc_key(&key, right->start);
+    st = engine_batch_delete_meta(&b, buf_slice(&key));
+    if (st_ok(st))
+        st = range_desc_put(&b, merged);
+    if (st_ok(st))
+        st = store_put_gone(s, &b, right->id, SPENT_ALL);
+    return replica_apply_batch(left, index, &b, st);
+}
+
+status replica_absorb(struct replica *left, uint64_t index, const struct merge_entry *m)
+{
+    struct store     *s = left->s;
+    struct replica   *right = NULL;
+    struct range_desc merged = *left->desc;
+    uint64_t          held_from;
+
+    TRY_RETURN(finish_right(s, m, &right));
+    merged.generation = MAX(merged.generation, m->right.generation) + 1;
+    merged.end = m->right.end;
+    merged.right_id = m->right.right_id;
+    merged.has_merged = true;
+    TRY_RETURN(write_merged(left, index, &merged, &m->right));
+
+    /* Nothing yields from here on: requests and snapshots see two ranges or one. */
+    held_from = lease_give_up(right, left);
+    left->remembers_us = MAX(left->remembers_us, right->remembers_us);
+    left->bounds_index = index;
+    left->split_index = 0;
+    store_note_spent(s, right->range_id, SPENT_ALL);
+    replica_free(right);
+    replica_set_desc(left, &merged);
+    lease_extend(left, m->right.start, held_from);
+    metric_add(&s->metrics.merges, 1);
+    log_info(env_log(s->env), "ranges were merged", kv_u64("range", left->range_id),
+             kv_u64("right_range", m->right.id));
+    env_broadcast(s->env, &s->idle);
+    env_broadcast(s->env, &s->changed);
+    return STATUS_OK;
+}

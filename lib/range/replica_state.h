@@ -1,0 +1,61 @@
+/* lib/range/replica_state.h: what a replica can be between being made and being freed.
+ *
+ *     OPENING --> STATELESS --> PAUSED <--> MEMBER --> FORMER --> RETIRING --> DYING
+ *        |                                   ^  |
+ *        +-----------------------------------+  +--> ABSORBED
+ *
+ * The picture has the usual paths; the table has all. A *halted* replica takes no messages,
+ * proposals or ticks. */
+#ifndef LINERA_RANGE_REPLICA_STATE_H
+#define LINERA_RANGE_REPLICA_STATE_H
+
+#define REPLICA_BIT(state) (1U << REPLICA_##state)
+#define REPLICA_JOINED     (REPLICA_BIT(STATELESS) | REPLICA_BIT(MEMBER) | REPLICA_BIT(FORMER))
+#define REPLICA_DISTURBED  (REPLICA_BIT(PAUSED) | REPLICA_BIT(RETIRING))
+
+/* Every state may also move to STOPPED.
+ *  state      halted  may move to */
+#define REPLICA_STATES(X)                                                                          \
+    /* It has not joined its group: it is new, or the store replays the log. */                    \
+    X(OPENING, true, REPLICA_JOINED | REPLICA_BIT(ABSORBED))                                       \
+    /* It only votes, until a split or a snapshot brings its range. */                             \
+    X(STATELESS, false, REPLICA_DISTURBED | REPLICA_BIT(DYING))                                    \
+    /* Its descriptor has it, as a voter or a learner. */                                          \
+    X(MEMBER, false, REPLICA_DISTURBED | REPLICA_BIT(FORMER) | REPLICA_BIT(ABSORBED))              \
+    /* It has applied its own removal, and votes until a leader says that it can go. */            \
+    X(FORMER, false, REPLICA_DISTURBED)                                                            \
+    /* It can go. If it leads, it hands over first. */                                             \
+    X(RETIRING, false, REPLICA_BIT(DYING))                                                         \
+    /* A snapshot is replacing its keys: one of its own range, or of a range that absorbed it. */  \
+    X(PAUSED, true, REPLICA_JOINED | REPLICA_BIT(DYING))                                           \
+    /* Its left neighbour is applying a merge, and takes over its keys and its lease. */           \
+    X(ABSORBED, true, 0)                                                                           \
+    /* It is being deleted. */                                                                     \
+    X(DYING, true, 0)                                                                              \
+    /* The store closes, or has failed. */                                                         \
+    X(STOPPED, true, 0)
+
+enum replica_state {
+#define X(state, halted, next) REPLICA_##state,
+    REPLICA_STATES(X)
+#undef X
+};
+
+enum {
+#define X(state, halted, next) | ((halted) ? REPLICA_BIT(state) : 0)
+    REPLICA_HALTED = 0 REPLICA_STATES(X)
+#undef X
+};
+
+/* What the evaluator was told of the lease. */
+enum lease_state {
+    LEASE_NONE,
+    LEASE_INHERITED, /* from the range that this one was split from; it has no leader yet */
+    LEASE_OWN,       /* this replica leads, and no other one has served since */
+};
+
+/* The call to this store that is changing the range. There is one at a time, because each computes
+ * the next descriptor from the current one. */
+enum range_change { CHANGE_NONE, CHANGE_REPLICAS, CHANGE_SPLIT, CHANGE_MERGE, CHANGE_INGEST };
+
+#endif

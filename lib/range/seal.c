@@ -1,0 +1,112 @@
+/* What becomes of a right range that its merge has left behind.
+ *
+ * The log of the left range decides a merge, and any later descriptor of the keys around the bound
+ * shows the decision (descriptor.h). A replica looks at its neighbour on this store, and asks other
+ * stores together with its question whether it was removed (retire.c).
+ *
+ *     undecided, and no fiber merges   the left leader raises its generation: that abandons it
+ *     abandoned                        the right leader proposes a descriptor without the seal
+ *     committed                        the replica goes, unless its neighbour is yet to absorb it */
+#include "range/pb.h"
+#include "range/store_internal.h"
+
+/* Nobody waits for the entry. Raft refuses a second one until the first is applied. */
+static void propose_unsealed(struct replica *r)
+{
+    struct range_desc      next = *r->desc;
+    SCOPED(buf) struct buf data = {0};
+
+    if (!lease_holds(r) || r->change != CHANGE_NONE || r->split_at != NULL)
+        return;
+    next.generation++;
+    next.sealed_for = 0;
+    range_desc_encode(&next, &data);
+    if (raft_propose(r->raft, r->term, RAFT_ENTRY_CONF, buf_slice(&data)) == 0)
+        return;
+    replica_mark(r);
+    store_want_turn(r->s);
+}
+
+/* This store's replica that may be yet to apply a merge with `r`. */
+static struct replica *absorber_of(const struct replica *r)
+{
+    struct replica *left = store_replica_before(r->s, r->desc->start);
+
+    return left != NULL && range_desc_precedes(left->desc, r->desc) ? left : NULL;
+}
+
+bool replica_is_merging(struct replica *r)
+{
+    const struct replica *right =
+        r->desc->end.size > 0 ? store_replica_at(r->s, r->desc->end) : NULL;
+
+    return r->desc->sealed_for != 0 ||
+           (right != NULL && right->desc->sealed_for == r->desc->generation);
+}
+
+static void end_merged(struct replica *r)
+{
+    if (absorber_of(r) == NULL || store_has_bug(r->s, STORE_BUG_MERGE_EARLY_REMOVAL))
+        replica_retire(r);
+}
+
+enum fate { FATE_UNKNOWN, FATE_RELEASED, FATE_MERGED };
+
+/* What the descriptors of this store prove about a range that had the descriptor `d`. */
+static enum fate fate_of(struct store *s, const struct range_desc *d)
+{
+    const struct replica *at = store_replica_at(s, d->start);
+    const struct replica *before = store_replica_before(s, d->start);
+
+    if ((at != NULL && range_desc_outlives(at->desc, d)) ||
+        (before != NULL && range_desc_outlives(before->desc, d)))
+        return FATE_MERGED;
+    return before != NULL && range_desc_releases(before->desc, d) ? FATE_RELEASED : FATE_UNKNOWN;
+}
+
+void seal_tick(struct replica *r)
+{
+    struct replica *left = absorber_of(r);
+    enum fate       fate = fate_of(r->s, r->desc);
+
+    if (store_has_bug(r->s, STORE_BUG_MERGE_NO_UNSEAL))
+        return;
+    if (fate == FATE_MERGED)
+        end_merged(r);
+    else if (fate == FATE_RELEASED || store_has_bug(r->s, STORE_BUG_MERGE_EARLY_UNSEAL))
+        propose_unsealed(r);
+    else if (left != NULL && left->desc->generation == r->desc->sealed_for)
+        propose_unsealed(left);
+}
+
+/* ---- between stores ---- */
+
+void seal_answer(struct store *s, uint64_t node_id, const Kv__ReplicaNotice *question)
+{
+    Kv__ReplicaNotice n = KV__REPLICA_NOTICE__INIT, *notices[] = {&n};
+    Kv__RaftMessages  m = KV__RAFT_MESSAGES__INIT;
+    slice             bytes = pb_slice(question->descriptor);
+    struct range_desc d;
+    enum fate         fate = range_desc_take(&bytes, &d) ? fate_of(s, &d) : FATE_UNKNOWN;
+
+    if (fate == FATE_UNKNOWN)
+        return;
+    n.range_id = d.id;
+    n.generation = d.generation;
+    n.is_merged = fate == FATE_MERGED;
+    m.fates = notices;
+    m.n_fates = 1;
+    rpc_send(s->o.rpc, node_id, RPC_RAFT, &m.base);
+}
+
+void seal_take_fate(struct store *s, const Kv__ReplicaNotice *n)
+{
+    struct replica *r = store_replica(s, n->range_id);
+
+    if (r == NULL || r->desc == NULL)
+        return;
+    if (n->is_merged)
+        end_merged(r);
+    else if (r->desc->sealed_for != 0 && r->desc->generation == n->generation)
+        propose_unsealed(r);
+}
