@@ -61,7 +61,10 @@ static void make_index(struct index_desc *ix, const struct table_desc *t, size_t
                               .primary = position == 0,
                               .unique = position == 0 || pick(in, 2) == 0,
                               .nulls_not_distinct = position > 0 && pick(in, 2) == 0};
-    ix->part_count = 1 + pick(in, 2);
+    size_t form = pick(in, 4);
+
+    ix->part_count = 1 + form % 2;
+    ix->shard_count = form >= 2 ? 3 : 0;
     for (size_t i = 0; i < ix->part_count; i++) {
         size_t column = i; /* the first columns have types with keys */
 

@@ -214,15 +214,12 @@ static status validate(struct work *w)
 
 static status open_copy(struct work *w)
 {
-    const struct online   *o = w->o;
-    struct expr          **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
-    SCOPED(buf) struct buf start = {0};
+    const struct online *o = w->o;
+    struct expr        **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
+    slice                prefix = online_prefix(o->d.a, o->copy->storage_id, 0);
 
-    buf_init(&start, NULL);
     /* Not storage_is_new(): earlier steps have written to the copy. */
-    key_append_table(&start, o->copy->storage_id);
-    TRY_RETURN(txn_mark_private(o->d.c->txn, buf_slice(&start),
-                                key_prefix_end(o->d.a, buf_slice(&start))));
+    TRY_RETURN(txn_mark_private(o->d.c->txn, prefix, key_prefix_end(o->d.a, prefix)));
     if (o->change->column != 0) {
         const struct column_desc *c = &o->copy->columns[o->change->column - 1];
 
