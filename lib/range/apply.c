@@ -76,8 +76,10 @@ static void report(struct applier *a)
         const struct command *c = &a->commands[i];
         slice                 ops = slice_make(a->batch.ops.data + c->begin, c->end - c->begin);
 
-        if (!r->is_alone)
+        if (!r->is_alone) {
             outcomes_add(s->outcomes, now_us, c->txn_id);
+            outcomes_add_marked(s->outcomes, now_us, ops);
+        }
         if (!proposals_applied(r, c->index, c->term) && ops.size > 0 && events != NULL &&
             events->applied != NULL)
             events->applied(events->ctx, ops);

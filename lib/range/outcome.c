@@ -2,6 +2,7 @@
  * of application, and a hash over it. Ranges do not matter: a key may have gone through several of
  * them, by splits, before somebody asks. What is younger than REPLICATOR_MEMORY_US is never
  * forgotten; the ring grows for it. */
+#include "range/commit_mark.h"
 #include "range/store_internal.h"
 
 enum { RING_LEAST = 16 * 1024 }; /* entries, a power of two */
@@ -103,6 +104,16 @@ bool outcomes_has(const struct outcomes *o, uint64_t txn_id)
             return true;
     }
     return false;
+}
+
+void outcomes_add_marked(struct outcomes *o, uint64_t now_us, slice ops)
+{
+    uint64_t txn_id;
+
+    while (take_commit_mark(&ops, &txn_id)) {
+        if (!outcomes_has(o, txn_id))
+            outcomes_add(o, now_us, txn_id);
+    }
 }
 
 uint64_t outcomes_since_us(const struct outcomes *o)

@@ -503,6 +503,8 @@ void           digest_pin_state(const struct replica *r, uint64_t id);
 struct outcomes *outcomes_new(struct store *s);
 void             outcomes_free(struct outcomes *o);
 void             outcomes_add(struct outcomes *o, uint64_t now_us, uint64_t txn_id);
+/* The transactions that a batch names: commit_mark.h. */
+void             outcomes_add_marked(struct outcomes *o, uint64_t now_us, slice ops);
 bool             outcomes_has(const struct outcomes *o, uint64_t txn_id);
 /* Every outcome since this time is known. */
 uint64_t         outcomes_since_us(const struct outcomes *o);
