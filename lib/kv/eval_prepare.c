@@ -16,6 +16,7 @@
 #include "base/keyenc.h"
 #include "base/log.h"
 #include "kv/eval_internal.h"
+#include "kv/fence.h"
 #include "range/keys.h"
 #include "kv/kv.pb-c.h"
 #include "range/pb.h"
@@ -615,11 +616,12 @@ bool eval_may_split(void *ctx, slice key)
         if (slice_cmp(p->key, key) < 0 && slice_cmp(p->last, key) >= 0)
             return false;
     }
-    return true;
+    return fences_allow_split(e, key);
 }
 
 void eval_drop_prepared(struct evaluator *e, slice start, slice end)
 {
+    fences_drop(e, start, end);
     LIST_FOR_EACH (it, &e->prepared) {
         struct prepared *p = CONTAINER_OF(it, struct prepared, link);
 
@@ -719,7 +721,7 @@ static status restore_record(struct evaluator *e, const struct engine_iter *it)
     slice                       anchor;
 
     if (!take_record_key(it->key, &kind, &txn_id))
-        return STATUS_OK; /* somebody else's */
+        return fence_restore(e, it->key, it->value);
     if (kind == RECORD_PREPARED)
         return restore_part(e, txn_id, it->value);
     if (kind != RECORD_DECISION)

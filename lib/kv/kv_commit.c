@@ -663,19 +663,9 @@ enum { VERSION_STAMPED_TABLES = 2 }; /* an older program cannot read their manif
 
 status kv_open_runs(struct kv *kv, struct engine_runs **out)
 {
-    if (!replicator_may_ingest(kv->replicator))
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "other nodes have replicas of this data");
     if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
     return engine_runs_open(kv->options.engine, out);
-}
-
-void kv_condense_locks(struct kv *kv, struct kv_txn *t)
-{
-    static const char start = KEY_SPACE_TABLE, end = KEY_SPACE_TABLE + 1;
-
-    lock_table_condense(eval_locks(kv->evaluator), &t->owner, slice_make(&start, 1),
-                        slice_make(&end, 1), key_group);
 }
 
 bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
