@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/catalog/hot_keys.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/op.h"
@@ -506,6 +507,8 @@ static status finish(struct modify_op *o)
         TRY_RETURN(execution_finish_writes(x));
     }
     catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count);
+    if (o->plan->kind == QUERY_INSERT)
+        hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;
 }
 
