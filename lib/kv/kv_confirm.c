@@ -4,7 +4,7 @@
  * its store has confirmed the stamp, because no successor grants a lock earlier. */
 #include "base/assert.h"
 #include "kv/advisory.h"
-#include "kv/kv_locks.h"
+#include "kv/span_claims.h"
 
 enum {
     RECENT_US = 100 * 1000, /* less than a new leaseholder waits for a gateway that falls silent */
@@ -60,7 +60,7 @@ static bool find_own_leases(struct kv *kv, struct kv_txn *t)
         }
         own_lease_note(kv, t, lease_id_of(&lease));
     }
-    return true;
+    return own_span_leases_note(kv, t);
 }
 
 static bool own_leases_hold(struct kv *kv, struct kv_txn *t, uint64_t age_us)

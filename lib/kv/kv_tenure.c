@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/hash.h"
-#include "kv/kv_locks.h"
+#include "kv/span_claims.h"
 
 struct tenure {
     slice           start; /* behind it, in the same allocation */
@@ -154,16 +154,33 @@ static bool has_kept(const struct kv *kv, const struct tenure *t, const struct s
 /* Take the lock over from the previous lease. A tenure that has ended without granting a lock
  * accepts too: the next lease takes only claims that have its stamp. */
 static bool take_over(struct kv *kv, const struct tenure *t, struct lock_owner *owner,
-                      const Kv__Claim *m, uint64_t age_us)
+                      const Kv__Claim *m, const Kv__Verdict *v)
 {
     slice           key = pb_slice(m->key);
     struct lease_id from = stamp_take(m->stamp).lease;
 
     if (!t->is_collecting || !(is_same_term(from, t->previous) || is_same_term(from, t->parent)) ||
-        m->overdue_us > age_us)
+        m->overdue_us > v->age_us)
         return false;
+    if (t->is_held && m->end.len > 0) {
+        struct span_lock span = {key, pb_slice(v->end), (enum lock_strength)m->strength, m->stage};
+
+        lock_span_restore(eval_locks(kv->evaluator), owner, &span);
+        return true;
+    }
     return !t->is_held || lock_restore(eval_locks(kv->evaluator), owner, key, key_hash(key),
                                        (enum lock_strength)m->strength, m->stage);
+}
+
+/* A claim on a span is judged as far as the tenure of its first key goes, and the lease. */
+static slice judged_end(const struct kv *kv, const Kv__Claim *m, slice lease_end)
+{
+    size_t next = count_upto(kv, pb_slice(m->key));
+    slice  end = pb_slice(m->end);
+
+    if (next < kv->tenure_count && slice_cmp(kv->tenures[next]->start, end) < 0)
+        end = kv->tenures[next]->start;
+    return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
 }
 
 static Kv__Verdict *judge(struct kv *kv, struct lock_owner *owner, uint64_t kept_from,
@@ -182,7 +199,10 @@ static Kv__Verdict *judge(struct kv *kv, struct lock_owner *owner, uint64_t kept
     out->age_us = on_any_clock(env_mono_us(kv->env) - t->begun_us);
     if (out->serves)
         next.lease = lease_id_of(&lease);
-    if (out->kept || take_over(kv, t, owner, m, out->age_us))
+    if (m->end.len > 0)
+        out->end =
+            pb_bytes(arena_copy(a, judged_end(kv, m, out->serves ? lease.end : SLICE_EMPTY)));
+    if (out->kept || take_over(kv, t, owner, m, out))
         out->stamp = stamp_put(a, &next);
     return out;
 }
