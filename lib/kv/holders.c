@@ -1,3 +1,4 @@
+#include "kv/blanket.h"
 #include "kv/holders.h"
 
 #include "kv/hash.h"
@@ -25,6 +26,7 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     st = local_lock(kv, &t.owner, &l, &moved);
     kv_end(kv, &t, false);
     TRY_RETURN(st);
+    TRY_RETURN(blankets_recall(kv, l.key, l.hash, true));
     if (moved || !replicator_holds(kv->replicator, &l.lease))
         return status_new(ST_SERIALIZATION, "the lease has moved");
     linera__holders__answer__init(out);

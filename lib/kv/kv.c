@@ -1,3 +1,4 @@
+#include "kv/blanket.h"
 #include "kv/kv.h"
 
 #include "base/assert.h"
@@ -127,6 +128,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     TRY(st, visitors_start(kv), fail);
     if (options->rpc != NULL)
         serve_start(kv);
+    blankets_start(kv);
     *out = kv;
     return STATUS_OK;
 
@@ -139,6 +141,7 @@ void kv_close(struct kv *kv)
 {
     if (kv == NULL)
         return;
+    blankets_stop(kv);
     ASSERT(list_empty(&kv->travellers));
     if (kv->options.rpc != NULL)
         serve_stop(kv);
@@ -539,6 +542,8 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
             return locks_were_lost();
         l->noted_ts = 0;
         TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
+        if (UNLIKELY(moved) && blanket_cover(kv, t, l))
+            break;
         if (UNLIKELY(moved))
             TRY_RETURN(lock_elsewhere(kv, t, l, &moved));
         else if (l->granted && !kv_is_alone(kv))
@@ -574,6 +579,7 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
     ASSERT(stage < t->owner.stage);
+    blankets_uncover(t, stage);
     claims_undo(kv, t, stage);
     contacts_undo(kv, t, stage);
     while (lock_undo_some(eval_locks(kv->evaluator), &t->owner, stage, RELEASE_BATCH))
@@ -586,6 +592,8 @@ void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
 
     t->has_ended = true;
     own_leases_forget(t);
+    if (UNLIKELY(t->covers != NULL))
+        blankets_uncover(t, 0);
     if (UNLIKELY(t->claims != NULL))
         claims_end(kv, t);
     if (UNLIKELY(t->contacts != NULL))

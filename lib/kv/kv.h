@@ -26,6 +26,7 @@ typedef size_t kv_nodes_fn(void *ctx, uint64_t *nodes, size_t max);
  * LINERA_DEBUG is. */
 enum kv_bug {
     KV_BUG_SILENT_LOSS = 1 << 20,     /* a transaction continues without a lock that it has lost */
+    KV_BUG_BLANKET_DROPPED = 1 << 21, /* a blanket goes, and its transactions get no locks */
     KV_BUG_BATCH_UNCLAIMED = 1 << 26, /* a gateway does not record the locks of a batch */
     KV_BUG_BATCH_UNNOTED = 1 << 27,   /* a store does not record what a batch reads with a lock */
     KV_BUG_BATCH_STALE = 1 << 28,     /* answers that were fetched ahead outlive their snapshot */
@@ -112,6 +113,7 @@ struct kv_txn {
     struct lock_errand *errand; /* the lock that it is asking another store for */
     struct kv_batch    *batch;  /* the one that is under way (batch.h) */
     uint64_t            trips;  /* reads, locks and batches that other stores have answered */
+    struct cover       *covers; /* blanket.h: the newest of the locks that this node holds for it */
     /* The leases of the locks of `owner`. */
     struct lease_id     leases[KV_TXN_LEASES], *more_leases;
     size_t              lease_count, more_capacity;
@@ -176,6 +178,9 @@ struct kv_lock {
 
 /* As lock_acquire(). */
 status MAY_YIELD kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUST_CHECK;
+
+/* As lock_table_list(), without blankets, and followed by the locks that those of this node cover. */
+struct lock_info *kv_list_locks(const struct kv *kv, struct arena *a, size_t *count);
 
 enum kv_certainty {
     KV_LOCKS_RECENT,    /* up to a tenth of a second ago: enough to begin a statement */

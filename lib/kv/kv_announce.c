@@ -10,6 +10,7 @@
  * refused later, and its transactions fail. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/blanket.h"
 #include "kv/kv_locks.h"
 
 enum {
@@ -299,6 +300,7 @@ status announcement_take(struct kv *kv, uint64_t node, const Kv__Announce *m)
     if (node != kv->options.node_id)
         await_own_ends(kv, m);
     warn_requests(kv, m);
+    blankets_hear(kv, m);
     LIST_FOR_EACH (it, &kv->claimants) {
         struct claims   *c = CONTAINER_OF(it, struct claims, link);
         struct follower *f;

@@ -190,6 +190,7 @@ Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
     struct list    none;
 
     kv__lock_proof__init(out);
+    out->is_covered = t->covers != NULL;
     for (size_t i = 0; i < t->lease_count; i++) {
         struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
 
@@ -250,6 +251,7 @@ Kv__Confirmed *locks_confirm_here(struct kv *kv, uint64_t txn_id, const Kv__Conf
     bool           runs = txn_id == 0 || is_running(kv, m->gateway, txn_id);
 
     kv__confirmed__init(out);
+    out->runs = runs;
     out->kept_from = kept_from(kv, m->gateway);
     out->n_held = m->n_stamps;
     out->held = ARENA_ARRAY(a, protobuf_c_boolean, m->n_stamps + 1);
@@ -283,6 +285,18 @@ static bool prove_elsewhere(struct kv *kv, uint64_t gateway, uint64_t txn_id,
     return held == m.n_stamps;
 }
 
+/* Ask the gateway. If it runs the transaction now, it has released none of its locks before. */
+static bool runs_at_gateway(struct kv *kv, uint64_t gateway, uint64_t txn_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Kv__Confirm                 m = KV__CONFIRM__INIT;
+    const Kv__Confirmed        *got = NULL;
+
+    m.gateway = gateway;
+    st_clear(ask_to_confirm(kv, gateway, txn_id, &m, a, &got));
+    return got != NULL && got->runs;
+}
+
 bool locks_prove(struct kv *kv, uint64_t gateway, uint64_t txn_id, const Kv__LockProof *m)
 {
     bool is_promised = env_mono_us(kv->env) < m->until_us, held = true;
@@ -291,7 +305,7 @@ bool locks_prove(struct kv *kv, uint64_t gateway, uint64_t txn_id, const Kv__Loc
         if (m->stamps[i]->node == kv->options.node_id)
             held = stamp_holds(kv, gateway, m->stamps[i]);
         else
-            held = is_promised || prove_elsewhere(kv, gateway, txn_id, m, i);
+            held = is_promised || prove_elsewhere(kv, gateway, m->is_covered ? 0 : txn_id, m, i);
     }
-    return held;
+    return held && (is_promised || !m->is_covered || runs_at_gateway(kv, gateway, txn_id));
 }

@@ -1,6 +1,8 @@
 #include "tests/common/lock_workload.h"
 
-enum { MS = 1000, STEPS_MAX = 4 };
+#include "range/keys.h"
+
+enum { MS = 1000, STEPS_MAX = 4, INSTANT_US = 50 };
 
 struct granted_lock {
     uint64_t           txn_id, key;
@@ -30,11 +32,22 @@ static status take_lock(struct holder *h)
     struct granted_lock l = {.txn_id = txn_id(h->txn), .asked_us = sim_now_us(h->w->sim)};
     enum lock_wait      wait = env_rand_below(h->env, 2) == 0 ? LOCK_SKIP : LOCK_WAIT;
     char                buf[16];
+    slice               key;
     bool                skipped;
 
     l.key = env_rand_below(h->env, WORKLOAD_KEYS);
     l.strength = (enum lock_strength)(1 + env_rand_below(h->env, LOCK_UPDATE));
-    TRY_RETURN(txn_lock(h->txn, key_of(buf, l.key, 'l'), l.strength, wait, &skipped));
+    if (h->w->as_tables) {
+        l.key %= 2;
+        if (l.strength > LOCK_SHARE && env_rand_below(h->env, 16) != 0)
+            l.strength -= 2;
+    }
+    key = key_of(buf, l.key, 'l');
+    if (h->w->as_tables)
+        buf[0] = KEY_SPACE_SYSTEM;
+    TRY_RETURN(txn_lock(h->txn, key, l.strength, wait, &skipped));
+    h->w->shared += l.strength <= LOCK_SHARE;
+    h->w->instant += l.strength <= LOCK_SHARE && sim_now_us(h->w->sim) - l.asked_us < INSTANT_US;
     if (skipped)
         return STATUS_OK;
     l.granted_us = sim_now_us(h->w->sim);
@@ -51,6 +64,8 @@ static status step(struct holder *h)
     txn_savepoint_id savepoint = 0;
 
     txn_step(h->txn);
+    if (h->w->as_tables)
+        longest_us /= 20;
     if (env_rand_below(h->env, 4) == 0)
         TRY_RETURN(txn_savepoint(h->txn, &savepoint));
     TRY_RETURN(take_lock(h));

@@ -8,10 +8,12 @@
 
 /* Survives crashes of the nodes. Zeroed and given `sim` by the test. */
 struct lock_workload {
-    struct sim          *sim;
+    struct sim *sim;
+    bool as_tables; /* as statements hold tables: two system keys, mostly shared, mostly briefly */
     struct granted_lock *locks;
     size_t               count, capacity;
     size_t               txns, committed, lost;
+    size_t shared, instant; /* requests for shared locks; those that took less than a message */
 };
 
 /* One transaction. */
