@@ -53,6 +53,10 @@ status MAY_YIELD bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit 
 /* Whether this store has the only replica of all keys now, so that kv_commit() may take tables. */
 bool bulk_can_ingest(const struct bulk *b);
 
+/* Whether reads at that node may be waiting for a fence, which can take longer than a request is
+ * given. False also if the node does not answer. */
+bool MAY_YIELD bulk_delays_reads(struct kv *kv, uint64_t node);
+
 /* ---- locks ---- */
 
 /* The locks of the transaction that take memory on this node. */
@@ -67,11 +71,12 @@ status MAY_YIELD bulk_condense_locks(struct bulk *b, struct kv_txn *t) MUST_CHEC
 /* Planted bugs, for simulations that must notice them. Only where LINERA_DEBUG is. */
 enum bulk_bug {
     BULK_BUG_NONE,
-    BULK_BUG_NO_LOCK,    /* the transaction does not lock its record */
-    BULK_BUG_NO_TICKETS, /* a store takes pieces and raises fences whenever they arrive */
-    BULK_BUG_NO_FLOOR,   /* the decision ignores the timestamps of the fences */
-    BULK_BUG_NO_SWEEP,   /* nobody finishes for a gateway that is gone */
-    BULK_BUG_EARLY_LIFT, /* a fence is lifted before its keys are written */
+    BULK_BUG_NO_LOCK,        /* the transaction does not lock its record */
+    BULK_BUG_NO_TICKETS,     /* a store takes pieces and raises fences whenever they arrive */
+    BULK_BUG_NO_FLOOR,       /* the decision ignores the timestamps of the fences */
+    BULK_BUG_NO_SWEEP,       /* nobody finishes for a gateway that is gone */
+    BULK_BUG_EARLY_LIFT,     /* a fence is lifted before its keys are written */
+    BULK_BUG_NO_SPAN_CLAIMS, /* a gateway does not claim the locks on spans of other stores */
 };
 void bulk_plant(struct bulk *b, enum bulk_bug bug);
 

@@ -161,7 +161,8 @@ static status condense_at(struct bulk *b, struct kv_txn *t, const struct remote_
         spans[i] = (struct span_lock){pb_slice(m->start), pb_slice(m->end),
                                       (enum lock_strength)m->strength, m->stage};
     }
-    claims_condense(b->kv, t->claims, &r->stamp, spans, answer->n_locks);
+    claims_condense(b->kv, t->claims, &r->stamp, spans, answer->n_locks,
+                    !bulk_has_bug(b, BULK_BUG_NO_SPAN_CLAIMS));
     return STATUS_OK;
 }
 

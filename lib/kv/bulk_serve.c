@@ -6,7 +6,10 @@
 #include "kv/kv_locks.h"
 #include "kv/leaseholder.h"
 
-enum { PROPOSALS_MAX = 12 }; /* of one request that are under way together */
+enum {
+    PROPOSALS_MAX = 12, /* of one request that are under way together */
+    PROBE_US = 1000 * 1000,
+};
 
 /* What this store knows of a transaction. It serves one request of the transaction at a time. */
 struct pass {
@@ -350,13 +353,16 @@ status bulk_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
                        .answer = ARENA_NEW(a, Bulk__Answer)};
     status        st;
 
+    bulk__answer__init(s.answer);
+    *answer = &s.answer->base;
+    s.answer->has_fences = b->kv->evaluator->fences != NULL;
+    if (s.q->kind == BULK__REQUEST__KIND__PROBE)
+        return STATUS_OK;
     if (s.q->start.len == 0 || slice_cmp(pb_slice(s.q->start), pb_slice(s.q->end)) >= 0)
         return malformed("no keys");
-    bulk__answer__init(s.answer);
     TRY_RETURN(pass_enter(b, s.q->txn_id, &s.pass));
     st = serve(&s, from);
     pass_leave(b, s.pass);
-    *answer = &s.answer->base;
     return st;
 }
 
@@ -390,4 +396,16 @@ status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const 
     if (slice_cmp(pb_slice((*out)->resume), call.key) <= 0)
         return status_new(ST_PROTOCOL_VIOLATION, "a leaseholder has answered for no keys");
     return STATUS_OK;
+}
+
+bool bulk_delays_reads(struct kv *kv, uint64_t node)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Bulk__Request               q = BULK__REQUEST__INIT;
+    ProtobufCMessage           *answer = NULL;
+
+    q.kind = BULK__REQUEST__KIND__PROBE;
+    st_clear(rpc_call(kv_rpc(kv), node, RPC_KV_BULK, &q.base, env_deadline(kv->env, PROBE_US), a,
+                      &bulk__answer__descriptor, &answer));
+    return answer != NULL && ((const Bulk__Answer *)answer)->has_fences;
 }

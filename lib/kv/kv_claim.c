@@ -271,7 +271,7 @@ static void compact(struct claims *c)
 /* The new claims are no wider than the old ones together. Keys beyond them may have followed
  * another lease while the store's answer was on its way. */
 void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
-                     const struct span_lock *spans, size_t count)
+                     const struct span_lock *spans, size_t count, bool keeps_spans)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct hull                *hulls = ARENA_ARRAY(a, struct hull, count + 1);
@@ -301,7 +301,7 @@ void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
                                                          : key_next(a, key_of(c, h->last)),
                                    h->strength, h->stage};
     }
-    for (size_t i = 0; i < made_count; i++) /* first, so that the grant stays */
+    for (size_t i = 0; i < made_count && keeps_spans; i++) /* first, so that the grant stays */
         (void)append(kv, c, stamp, &made[i]);
     for (size_t i = 0; i < before; i++) {
         if (is_replaced[i])

@@ -12,9 +12,10 @@
 slice claims_key_of(const struct claims *c, const struct share *s);
 
 /* The store of `stamp` has these spans for the transaction. Replace the claims with that stamp in
- * each span by one, from the first of them to the last. Does nothing while claims are presented. */
+ * each span by one, from the first of them to the last. Does nothing while claims are presented.
+ * `keeps_spans` is false only for a planted bug. */
 void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
-                     const struct span_lock *spans, size_t count);
+                     const struct span_lock *spans, size_t count, bool keeps_spans);
 
 /* ---- bulk_locks.c ---- */
 

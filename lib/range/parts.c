@@ -20,14 +20,18 @@
  *
  * Parts whose last entry does not come are void with the first entry of the next term. */
 #include "range/keys.h"
+#include "range/pace.h"
 #include "range/store_internal.h"
 
 enum {
     WINDOW = 8,      /* parts of one command that are not applied yet */
     STEP_OPS = 2048, /* that are applied at once, if they are not as large as a part */
     PAUSE_US = 1000,
-    LAG = 64,               /* parts that a follower may be behind */
-    STILL_US = 1000 * 1000, /* a follower that does not move for so long is not waited for */
+    LAG = 64,                   /* parts that a follower may be behind */
+    STILL_US = 1000 * 1000,     /* a follower that does not move for so long is not waited for */
+    PACED_SIZE = 32 << 10,      /* of a proposal that may have to wait for followers ... */
+    PACED_LOG_BYTES = 16 << 20, /* ... when the log keeps so much for them */
+    PACED_LAG = 128,            /* entries that a follower may then be behind */
 };
 
 /* ---- proposing ---- */
@@ -74,19 +78,36 @@ static uint64_t slowest_match(const struct replica *r)
     return match;
 }
 
-/* Whoever is a little slower than the others would fall behind the end of the log, and need all of
- * the range as a snapshot. It is waited for as long as it moves. */
-static bool awaits_slowest(struct sending *g, const struct replica *r)
+/* Whether to wait until all followers have `index`. One that is a little slower than the others
+ * would fall behind the end of the log, and need all of the range as a snapshot. It is waited for as
+ * long as it moves. */
+static bool awaits_slowest(struct sending *g, const struct replica *r, uint64_t index)
 {
     uint64_t match = slowest_match(r), now_us = env_mono_us(g->s->env);
 
-    if (g->count < LAG || match >= g->sent[g->count % LAG])
+    if (match >= index)
         return false;
     if (match != g->slowest) {
         g->slowest = match;
         g->moved_us = now_us;
     }
     return now_us - g->moved_us < STILL_US;
+}
+
+void pace_proposal(struct store *s, const struct range_lease *lease, size_t size)
+{
+    const struct replica *r = size >= PACED_SIZE ? proposer(s, lease) : NULL;
+
+    if (r == NULL || r->log_bytes < PACED_LOG_BYTES || r->applied < PACED_LAG)
+        return;
+    struct sending g = {.s = s, .lease = lease};
+    uint64_t       index = r->applied - PACED_LAG;
+
+    while (r != NULL && slowest_match(r) >= r->compacted && awaits_slowest(&g, r, index) &&
+           !env_cancelled(s->env)) {
+        st_clear(env_sleep_us(s->env, PAUSE_US));
+        r = proposer(s, lease);
+    }
 }
 
 /* A leader that is handing over may yet go on in its term; then nothing must be left of a command
@@ -103,7 +124,7 @@ static bool propose_one(struct sending *g, slice data, uint64_t *index)
         if (g->is_stuck)
             return false;
         raft_status(r->raft, &now);
-        *index = now.last < r->applied + WINDOW && !awaits_slowest(g, r)
+        *index = now.last < r->applied + WINDOW && !awaits_slowest(g, r, g->sent[g->count % LAG])
                      ? raft_propose(r->raft, g->lease->term, ENTRY_PART, data)
                      : 0;
         if (*index != 0) {

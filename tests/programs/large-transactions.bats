@@ -56,3 +56,19 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     serves() { [ "$(on 2 'select count(*), sum(length(pad)) from t')" = "$rows|$((rows * 199 / 2))" ]; }
     until_true 20 serves
 }
+
+@test "in a cluster large transactions go through a gateway without the lease, and outlive the leaseholder" {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn --sql-memory 16MiB >/dev/null 3>&-
+    await_replicas
+    LINERA_HTTP=$(jq -r '.nodes[0].http' <(cluster_file))
+    export LINERA_HTTP
+    on 2 "create table t (k int, v int, pad text); $fill; alter table t add primary key (k)" 120s
+    linera-admin range split t $((rows / 2)) >/dev/null
+    on 2 'begin; update t set v = k; savepoint a; delete from t; rollback to a; delete from t where k % 3 = 0; commit' 120s
+    run on 3 "insert into t select i, 0, '' from generate_series(2 * $rows, 1, -3) i union all select 1, 0, ''" 120s
+    [[ "$output" == *'Key (k)=(1) already exists.'* ]]
+    linera-cluster kill 1 --dir "$LINERA_CLUSTER" >/dev/null
+    serves() { [ "$(on 3 'select count(*), sum(v - k), max(k) from t')" = "$((rows / 3 * 2))|0|$((rows - 1))" ]; }
+    until_true 20 serves
+}
