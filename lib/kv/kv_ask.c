@@ -5,6 +5,7 @@
  * it. */
 #include "base/assert.h"
 #include "range/keys.h"
+#include "kv/bulk.h"
 #include "kv/kv_route.h"
 
 enum {
@@ -209,14 +210,21 @@ static bool may_repeat(const struct ask *q, status st)
     }
 }
 
+/* Asked only when it is time to give up. */
+static bool is_fenced(struct kv *kv, const struct attempts *t, const struct ask *q)
+{
+    return q->node != 0 && t->give_up_us != 0 && env_mono_us(kv->env) >= t->give_up_us &&
+           bulk_delays_reads(kv, q->node);
+}
+
 status attempt_failed(struct kv *kv, struct attempts *t, const struct ask *q, status st)
 {
     if (!st_ok(st) && !may_repeat(q, st))
         return st;
     if (st_ok(st))
         t->hint = q->answer->leader != kv->options.node_id ? q->answer->leader : 0;
-    else if (status_code(st) == ST_OUTCOME_UNKNOWN && q->waits)
-        t->give_up_us = 0; /* it waits for a lock that somebody holds */
+    else if (status_code(st) == ST_OUTCOME_UNKNOWN && (q->waits || is_fenced(kv, t, q)))
+        t->give_up_us = 0; /* it waits for a lock or a fence that somebody holds */
     st_clear(st);
     route_forget(kv, q->key);
     return t->hint == 0 || ++t->count % HOPS_MAX == 0 ? attempt_pause(kv, t, q->key) : STATUS_OK;
