@@ -4,6 +4,7 @@
  * support this store. The end of that time is kept and asked for again only when it has passed, so
  * a request costs one look at the clock, and not even that in a group of one replica. */
 #include "range/keys.h"
+#include "range/pace.h"
 #include "range/store_internal.h"
 
 enum {
@@ -471,6 +472,7 @@ static status begin_proposal(struct store *s, struct replicator_proposal *q, str
     slice           encoded = engine_batch_encoded(q->batch);
     struct replica *r = NULL;
 
+    pace_proposal(s, &q->lease, encoded.size);
     q->is_appended = false;
     s->promised += room_for(q);
     TRY_RETURN(raft_log_reserve(s->log, s->promised, store_takes_no_space(q->purpose)));
