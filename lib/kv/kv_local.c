@@ -4,6 +4,7 @@
  * Results are dropped if it has ended. A read that was recorded, or a lock that was taken in vain,
  * does no harm. */
 #include "base/assert.h"
+#include "kv/blanket.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
@@ -230,6 +231,8 @@ status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *
 
     *moved = true;
     for (;;) {
+        if (UNLIKELY(blanket_may_conflict(l->key, l->strength)))
+            TRY_RETURN(blankets_recall(kv, l->key, l->hash, false));
         if (UNLIKELY(!find_here(kv, l->key, &l->lease)))
             return STATUS_OK;
         if (LIKELY(kv->collecting == 0) || !tenure_is_collecting(kv, l->key))
