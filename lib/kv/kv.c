@@ -290,6 +290,7 @@ static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_rea
         return STATUS_OK;
     if (q.answer->of_case != KV__ANSWER__OF_VERSION)
         return ask_malformed(&q);
+    t->trips++;
     take_version(out, q.answer->version);
     return STATUS_OK;
 }
@@ -357,6 +358,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     q.request.scan = &m;
     TRY_RETURN(ask(kv, t, &q));
     *moved = q.answer == NULL;
+    t->trips += !*moved;
     return *moved ? STATUS_OK : take_rows(&q, scan);
 }
 
@@ -521,6 +523,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
         return STATUS_OK;
     if (q.answer->of_case != KV__ANSWER__OF_LOCKED)
         return ask_malformed(&q);
+    t->trips++;
     got = q.answer->locked;
     l->granted = got->granted;
     l->waited |= got->waited;
@@ -544,6 +547,10 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
         TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
         if (UNLIKELY(moved) && blanket_cover(kv, t, l))
             break;
+        if (UNLIKELY(moved) && l->only_here) {
+            l->is_elsewhere = true;
+            break;
+        }
         if (UNLIKELY(moved))
             TRY_RETURN(lock_elsewhere(kv, t, l, &moved));
         else if (l->granted && !kv_is_alone(kv))

@@ -10,8 +10,8 @@
  * refused later, and its transactions fail. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/batch_internal.h"
 #include "kv/blanket.h"
-#include "kv/kv_locks.h"
 
 enum {
     MS = 1000,
@@ -262,11 +262,14 @@ static void await_own_ends(struct kv *kv, const Kv__Announce *m)
 static void warn_requests(struct kv *kv, const Kv__Announce *m)
 {
     LIST_FOR_EACH (it, &kv->travellers) {
-        struct lock_errand *e = CONTAINER_OF(it, struct kv_txn, link)->errand;
-        const Kv__NewLease *l = e != NULL ? announcement_find(m, e->key) : NULL;
+        const struct kv_txn *t = CONTAINER_OF(it, struct kv_txn, link);
+        struct lock_errand  *e = t->errand;
+        const Kv__NewLease  *l = e != NULL ? announcement_find(m, e->key) : NULL;
 
         if (l != NULL)
             e->announced = (struct lease_id){l->range_id, l->term, VERSION_UNKNOWN};
+        if (t->batch != NULL)
+            batch_warn(t->batch, m);
     }
 }
 

@@ -276,7 +276,8 @@ struct visitor *visitor_meet(struct kv *kv, const struct rpc_peer *from, const K
  * with them a lock may begin another visit. */
 static bool is_too_late(const struct visitor *v, const Kv__Request *q)
 {
-    if (q->next_report != 0 && q->of_case == KV__REQUEST__OF_LOCK)
+    if (q->next_report != 0 &&
+        (q->of_case == KV__REQUEST__OF_LOCK || q->of_case == KV__REQUEST__OF_BATCH))
         return false;
     return v == NULL ? q->visit != 0 : v->owner.lost || (q->visit != 0 && q->visit != v->visit);
 }

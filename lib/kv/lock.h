@@ -20,6 +20,9 @@ enum lock_wait {
     LOCK_SKIP,   /* leave the row out: SKIP LOCKED */
 };
 
+/* When a lock that is taken with a read is needed any further. */
+enum lock_keep { LOCK_KEEP, LOCK_KEEP_IF_FOUND, LOCK_KEEP_IF_ABSENT };
+
 /* PostgreSQL's table of row-lock conflicts (its documentation, section 13.3.2). */
 bool        lock_conflicts(enum lock_strength a, enum lock_strength b);
 /* "FOR UPDATE" and so on. */

@@ -9,12 +9,13 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "range/keys.h"
-#include "txn/txn_internal.h"
+#include "txn/batch_internal.h"
 
 enum {
     BATCH_ROWS_FIRST = 32,
     BATCH_ROWS_MAX = 1024,
     BATCH_BYTES_MAX = 256 << 10,
+    FAR_FACTOR = 4, /* another store gives so many batches at once */
     POOL_MAX = 256,
     POOL_ARENA_MAX = 512 << 10,
 };
@@ -247,11 +248,14 @@ static status scan_at_read_ts(struct txn_cursor *c)
 
     for (;;) {
         /* What an earlier statement of READ COMMITTED has left open cannot move any more. */
-        bool moves = c->ts == 0 || c->ts == t->read_ts;
+        bool moves = c->ts == 0 || c->ts == t->read_ts, is_known = false;
 
+        if (UNLIKELY(t->batches != NULL) && moves)
+            TRY_RETURN(ahead_scan(t, &c->scan, &is_known));
         read.ts = cursor_ts(c);
         read.limit = moves ? t->limit_ts : c->limit;
-        TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
+        if (!is_known)
+            TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
         if (c->scan.ended != KV_SCAN_UNCERTAIN)
             return STATUS_OK;
         if (!moves)
@@ -278,24 +282,76 @@ static status scan_current(struct txn_cursor *c)
     return STATUS_OK;
 }
 
-static status fetch(struct txn_cursor *c)
+/* Make the next rows of those that were fetched the batch at hand. Only they count as read, so a
+ * cursor that is closed early has read the same through every node. */
+static void show_fetched(struct txn_cursor *c)
 {
-    slice from;
+    struct kv_scan *s = &c->scan;
+    size_t          left = c->fetched.row_count - c->shown;
+
+    *s = c->fetched;
+    if (c->shown > 0)
+        *(c->reverse ? &s->end : &s->start) = arena_copy(c->rows, buf_slice(&c->from));
+    s->rows += c->shown;
+    s->row_count = MIN(left, c->batch_rows);
+    c->shown += s->row_count;
+    if (s->row_count == left)
+        return;
+    s->ended = KV_SCAN_LIMIT;
+    s->resume = s->rows[s->row_count - 1].key;
+    if (!c->reverse)
+        s->resume = key_next(c->rows, s->resume);
+}
+
+static bool has_fetched(const struct txn_cursor *c)
+{
+    return c->shown < c->fetched.row_count && c->fetched_ts == cursor_ts(c);
+}
+
+/* A caller that has named a small limit gets no more. */
+static size_t fetch_factor(const struct txn_cursor *c, slice from)
+{
+    const struct txn *t = c->txn;
+
+    if (!t->can_batch || c->is_current || c->lock != LOCK_NONE || c->batch_rows < BATCH_ROWS_FIRST)
+        return 1;
+    return kv_leads_key(t->system->kv, from.size > 0 ? from : c->start) ? 1 : FAR_FACTOR;
+}
+
+static status ask_store(struct txn_cursor *c)
+{
+    size_t factor;
+    slice  from;
 
     engine_unpin(c->pins);
     arena_reset(c->rows);
     from = arena_copy(c->rows, buf_slice(&c->from));
+    factor = fetch_factor(c, from);
+    c->fetched.row_count = c->shown = 0;
     c->scan = (struct kv_scan){
         .start = c->reverse ? c->start : from,
         .end = c->reverse ? from : c->end,
         .reverse = c->reverse,
-        .rows_max = c->batch_rows,
-        .bytes_max = BATCH_BYTES_MAX,
+        .rows_max = c->batch_rows * factor,
+        .bytes_max = BATCH_BYTES_MAX * factor,
         .pins = c->pins,
         .arena = c->rows,
     };
-    c->at = 0;
     TRY_RETURN(c->is_current ? scan_current(c) : scan_at_read_ts(c));
+    if (UNLIKELY(c->scan.row_count > c->batch_rows)) {
+        c->fetched = c->scan;
+        c->fetched_ts = cursor_ts(c);
+    }
+    return STATUS_OK;
+}
+
+static status fetch(struct txn_cursor *c)
+{
+    c->at = 0;
+    if (!has_fetched(c))
+        TRY_RETURN(ask_store(c));
+    if (has_fetched(c))
+        show_fetched(c);
     if (c->scan.row_count == 0 && !c->untracked)
         TRY_RETURN(txn_confirm_absence(c->txn));
     if (!c->untracked && !c->is_current)
@@ -555,7 +611,7 @@ static void restart_at(struct txn_cursor *c, slice key)
     c->own = c->reverse ? keymap_before(m, buf_slice(&c->from)) : keymap_seek(m, key);
     if (c->txn->spilled != NULL)
         spill_from(c, buf_slice(&c->from));
-    c->scan.row_count = 0;
+    c->scan.row_count = c->fetched.row_count = 0;
     c->at = 0;
     c->done = false;
     c->batch_rows = BATCH_ROWS_FIRST;
@@ -649,4 +705,14 @@ bool txn_cursor_keeps_rows(const struct txn_cursor *c, size_t *count)
     *count = c->scan.row_count - c->at;
     return c->lock == LOCK_NONE && c->own == NULL && c->txn->buffer.bulk == NULL &&
            c->txn->buffer.range_deletes == NULL && !c->gave_own;
+}
+
+bool txn_cursor_preview(const struct txn_cursor *c, size_t ahead, struct txn_preview *out)
+{
+    size_t at = c->at + ahead;
+
+    if (at >= c->scan.row_count + (has_fetched(c) ? c->fetched.row_count - c->shown : 0))
+        return false;
+    *out = (struct txn_preview){c->scan.rows[at].key, c->scan.rows[at].value};
+    return true;
 }

@@ -1,6 +1,6 @@
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "txn/txn_internal.h"
+#include "txn/batch_internal.h"
 
 bool txn_tracks_reads(const struct txn *t)
 {
@@ -126,6 +126,25 @@ static void give_own_value(const struct own_write *own, struct arena *a, slice *
         *value = arena_copy(a, own->value);
 }
 
+static status get_version(struct txn *t, struct kv_read *read, slice key, uint64_t hash,
+                          struct arena *a, struct engine_value *out)
+{
+    uint64_t trips;
+    bool     is_known = false;
+
+    if (UNLIKELY(t->batches != NULL))
+        TRY_RETURN(ahead_get(t, key, hash, a, out, &is_known));
+    if (is_known)
+        return STATUS_OK;
+    trips = t->kv.trips;
+    read->ts = t->read_ts;
+    read->limit = t->limit_ts;
+    TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, read, key, hash, a, out)));
+    if (UNLIKELY(t->kv.trips != trips) && t->can_batch && a != NULL)
+        ahead_keep_get(t, key, hash, out);
+    return STATUS_OK;
+}
+
 static status get_stored(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
 {
     struct kv_read      read = {.untracked = txn_is_private(t, key), .as_of = t->as_of};
@@ -133,9 +152,7 @@ static status get_stored(struct txn *t, slice key, struct arena *a, slice *value
     uint64_t            hash = key_hash(key);
 
     for (;;) {
-        read.ts = t->read_ts;
-        read.limit = t->limit_ts;
-        TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, &read, key, hash, a, &v)));
+        TRY_RETURN(get_version(t, &read, key, hash, a, &v));
         if (!v.found || v.ts <= t->read_ts)
             break;
         /* Uncertain: the version may precede this read in real time. */
@@ -197,7 +214,7 @@ static status give_locked(struct txn *t, const struct kv_lock *l, struct txn_row
         else
             TRY_RETURN(get_for_in_snapshot(t, l, out));
     }
-    if (l->strength >= LOCK_NO_KEY_UPDATE && out->found)
+    if (l->strength >= LOCK_NO_KEY_UPDATE && out->found && !l->is_released)
         txn_node_note(t, keymap_add(&t->buffer.map, l->key), l->strength, true);
     TRY_RETURN(txn_note_locked(t, l));
     return l->newest.found ? STATUS_OK : txn_confirm_absence(t);
@@ -215,11 +232,29 @@ uint32_t txn_lock_mark(struct txn *t)
     return ++t->kv.owner.stage;
 }
 
-void txn_unlock_since(struct txn *t, uint32_t mark)
+static void unlock_from(struct txn *t, uint32_t stage)
 {
     t->undone_stage = ++t->kv.owner.stage;
     t->guard_count = 0; /* some may go */
-    kv_undo_locks(t->system->kv, &t->kv, mark);
+    if (t->batches != NULL)
+        ahead_unlock(t, stage);
+    kv_undo_locks(t->system->kv, &t->kv, stage);
+}
+
+void txn_undo_locks(struct txn *t, uint32_t stage)
+{
+    if (t->batches != NULL)
+        defer_forget(t);
+    unlock_from(t, stage);
+}
+
+/* A batch that has left since the mark has the locks of other rows. */
+void txn_unlock_since(struct txn *t, uint32_t mark)
+{
+    uint32_t stage = t->batches != NULL ? MAX(mark, t->batches->kept_stage) : mark;
+
+    if (t->batches == NULL || t->asked_stage >= stage)
+        unlock_from(t, stage);
 }
 
 static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct txn_row *out)
@@ -248,7 +283,7 @@ static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct tx
     if (txn_is_private(t, key)) {
         if (stored)
             return txn_get(t, key, a, &out->value, &out->found);
-    } else {
+    } else if (stored || t->batches == NULL || !txn_holds(t, key, q->strength)) {
         TRY_RETURN(txn_take_lock(t, q, &l));
         out->skipped = !l.granted;
         if (out->skipped)
@@ -264,15 +299,27 @@ static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct tx
 status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,
                    struct arena *a, struct txn_row *out)
 {
-    struct txn_lock_request q = {.key = key, .strength = strength, .wait = wait, .arena = a};
+    return txn_get_for_if(t, key, strength, wait, LOCK_KEEP, a, out);
+}
+
+status txn_get_for_if(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,
+                      enum lock_keep keep, struct arena *a, struct txn_row *out)
+{
+    struct txn_lock_request q = {
+        .key = key, .strength = strength, .wait = wait, .arena = a, .keep = keep};
 
     return lock_and_give(t, &q, out);
 }
 
 status txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
 {
-    struct txn_lock_request q = {
-        .key = key, .strength = LOCK_UPDATE, .wait = LOCK_WAIT, .arena = a, .was_seen = true};
+    struct txn_lock_request q = {.key = key,
+                                 .strength = LOCK_UPDATE,
+                                 .wait = LOCK_WAIT,
+                                 .arena = a,
+                                 .was_seen = true,
+                                 .keep = t->isolation == TXN_READ_COMMITTED ? LOCK_KEEP_IF_FOUND
+                                                                            : LOCK_KEEP};
 
     return lock_and_give(t, &q, out);
 }

@@ -101,6 +101,7 @@ struct txn {
     void                *last_step_arg;
     struct engine_batch  batch;
     /* batch.h */
+    bool                 can_batch;
     struct batches      *batches;     /* NULL until another store is asked */
     uint32_t             defer_depth; /* of txn_defer_begin() */
     uint32_t             steps;       /* calls of txn_step() */
@@ -215,6 +216,12 @@ bool             txn_tracks_reads(const struct txn *t);
 void             txn_note_point(struct txn *t, struct readset *reads, slice key);
 status           txn_concurrent_update(bool deleted) MUST_CHECK;
 
+/* Give back the locks from `stage` on, for a rollback to a savepoint. */
+void MAY_YIELD txn_undo_locks(struct txn *t, uint32_t stage);
+
+/* ---- ahead.c ---- */
+void batches_free(struct txn *t);
+
 /* ---- write.c ---- */
 struct txn_lock_request {
     slice              key;
@@ -224,7 +231,9 @@ struct txn_lock_request {
     bool               read;  /* the newest version too, for validation and the commit timestamp */
     struct arena      *arena; /* for its value; NULL: it is not wanted */
     bool               note;  /* txn_note_locked() may follow */
-    bool               was_seen; /* see txn_lock_seen() */
+    bool               was_seen;  /* see txn_lock_seen() */
+    bool               only_here; /* as in struct kv_lock */
+    enum lock_keep     keep;      /* see txn_get_for_if() */
 };
 /* Take the lock; out->granted is false when it was skipped. */
 status MAY_YIELD txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)

@@ -1,8 +1,8 @@
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "txn/txn_internal.h"
+#include "txn/batch_internal.h"
 
-status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)
+status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)
 {
     status st;
 
@@ -15,16 +15,50 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
                             .arena = q->arena,
                             .note = q->note,
                             .read_ts = t->read_ts,
-                            .was_seen = q->was_seen && t->read_ts != 0};
+                            .was_seen = q->was_seen && t->read_ts != 0,
+                            .only_here = q->only_here};
     if (UNLIKELY(t->lock_timeout_us == TXN_NO_WAIT_US) && q->wait == LOCK_WAIT) {
         out->wait = LOCK_NOWAIT;
         out->timeout_us = 0;
     }
+    t->asked_stage = t->kv.owner.stage;
     st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
     if (st_ok(st) && out->granted && q->read && out->newest.found)
         t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);
     return txn_fail(t, st);
+}
+
+/* A request that wants the value without noting its read asks for what is stored now. */
+static status take_fetched_lock(struct txn *t, const struct txn_lock_request *q,
+                                struct kv_lock *out, bool *is_known)
+{
+    *is_known = false;
+    if (!q->note && (!q->read || q->arena != NULL))
+        return STATUS_OK;
+    *out = (struct kv_lock){.key = q->key, .hash = q->hash, .strength = q->strength};
+    TRY_RETURN(ahead_lock(t, q, out, is_known));
+    if (out->granted && out->newest.found)
+        t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);
+    return STATUS_OK;
+}
+
+status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)
+{
+    uint64_t trips;
+    bool     is_known;
+
+    if (UNLIKELY(t->batches != NULL)) {
+        TRY_RETURN(take_fetched_lock(t, q, out, &is_known));
+        if (is_known)
+            return STATUS_OK;
+        TRY_RETURN(txn_settle(t));
+    }
+    trips = t->kv.trips;
+    TRY_RETURN(txn_ask_lock(t, q, out));
+    if (UNLIKELY(t->kv.trips != trips) && t->can_batch && out->granted && q->note)
+        ahead_keep_lock(t, out);
+    return STATUS_OK;
 }
 
 status txn_note_locked(struct txn *t, const struct kv_lock *l)
@@ -71,7 +105,7 @@ status txn_lock(struct txn *t, slice key, enum lock_strength strength, enum lock
 
 /* SNAPSHOT: the first committer has won when a version newer than the snapshot is there. As long as
  * nothing was read at the snapshot, a later one does as well. */
-static status check_first_committer(struct txn *t, const struct kv_lock *l)
+status txn_check_first_committer(struct txn *t, const struct kv_lock *l)
 {
     if (t->isolation != TXN_SNAPSHOT || t->read_ts == 0 || l->newest.ts <= t->read_ts)
         return STATUS_OK;
@@ -95,38 +129,66 @@ void txn_node_note(const struct txn *t, struct keymap_node *n, enum lock_strengt
         n->value2 |= NODE_NEVER_WRITTEN;
 }
 
-static status lock_and_read(struct txn *t, slice key, enum lock_strength strength, struct arena *a,
-                            bool note, struct kv_lock *l)
+bool txn_holds(const struct txn *t, slice key, enum lock_strength strength)
 {
-    struct txn_lock_request q = {.key = key,
-                                 .hash = key_hash(key),
-                                 .strength = strength,
-                                 .read = true,
-                                 .arena = a,
-                                 .note = note};
+    const struct keymap_node *n = keymap_find(&t->buffer.map, key);
 
-    return txn_take_lock(t, &q, l);
+    return n != NULL && node_lock(t, n) >= strength;
 }
 
-/* Lock `key` for writing and give its place in the buffer. *fresh tells that *l was read just now;
- * it is not when the transaction holds the lock since an earlier write. The value is copied to `a`
- * if given. With `note` it may count as read. */
-static status lock_node(struct txn *t, slice key, enum lock_strength strength, struct arena *a,
-                        bool note, struct keymap_node **node, struct kv_lock *l, bool *fresh)
-{
-    struct keymap_node *n = keymap_add(&t->buffer.map, key);
+/* What a write does about a lock that would cost a round trip. */
+enum patience { ASK_NOW, MAY_DEFER, MAY_OMIT };
 
-    *node = n;
-    *fresh = false;
-    if (node_lock(t, n) >= strength)
+/* The key of a write. */
+struct place {
+    struct txn_lock_request request;
+    struct keymap_node     *node;
+    enum { WAS_LOCKED, IS_READ, IS_DEFERRED, IS_OMITTED } state;
+    struct kv_lock   lock;     /* IS_READ */
+    struct deferred *deferred; /* IS_DEFERRED */
+};
+
+/* Locks keep their order: behind a deferred one, those of this store are deferred too. */
+static status lock_if_near(struct txn *t, struct place *p, enum patience patience, bool *is_near)
+{
+    struct txn_lock_request *q = &p->request;
+
+    q->hash = key_hash(q->key);
+    q->only_here = patience != ASK_NOW && t->defer_depth > 0 && t->can_batch &&
+                   (t->batches == NULL || !ahead_has_lock(t, q->key, q->strength));
+    *is_near = !q->only_here || !txn_has_deferred(t);
+    if (!*is_near)
         return STATUS_OK;
-    if (txn_is_private(t, key)) {
-        txn_node_note(t, n, LOCK_UPDATE, false);
+    TRY_RETURN(txn_take_lock(t, q, &p->lock));
+    *is_near = !p->lock.is_elsewhere;
+    return STATUS_OK;
+}
+
+/* Find the place of a write in the buffer, and lock its key as p->request says. */
+static status lock_node(struct txn *t, struct place *p, enum patience patience)
+{
+    struct txn_lock_request *q = &p->request;
+    bool                     is_near;
+
+    TRY_RETURN(txn_make_room(t));
+    if (txn_has_deferred(t))
+        TRY_RETURN(defer_make_room(t));
+    p->node = keymap_add(&t->buffer.map, q->key);
+    p->state = WAS_LOCKED;
+    if (UNLIKELY(p->node->value2 & NODE_MAY_EXIST))
+        TRY_RETURN(txn_settle(t)); /* the error of that insert shows what it has written */
+    if (node_lock(t, p->node) >= q->strength)
+        return STATUS_OK;
+    if (txn_is_private(t, q->key)) {
+        txn_node_note(t, p->node, LOCK_UPDATE, false);
         return STATUS_OK;
     }
-    TRY_RETURN(lock_and_read(t, key, strength, a, note, l));
-    txn_node_note(t, n, strength, l->newest.found);
-    *fresh = true;
+    TRY_RETURN(lock_if_near(t, p, patience, &is_near));
+    p->state = is_near ? IS_READ : patience == MAY_OMIT ? IS_OMITTED : IS_DEFERRED;
+    if (p->state != IS_OMITTED)
+        txn_node_note(t, p->node, q->strength, !is_near || p->lock.newest.found);
+    if (p->state == IS_DEFERRED)
+        p->deferred = defer_lock(t, p->node, q->strength);
     return STATUS_OK;
 }
 
@@ -154,48 +216,67 @@ status txn_write_covered(struct txn *t, slice key, slice value)
     return add_revision(t, keymap_add(&t->buffer.map, key), value.size == 0, value);
 }
 
-static status write_blindly(struct txn *t, slice key, enum lock_strength strength, bool tombstone,
-                            slice value)
+static void place_init(struct place *p, slice key, enum lock_strength strength)
 {
-    struct keymap_node *n;
-    struct kv_lock      l;
-    bool                fresh;
+    p->request = (struct txn_lock_request){.key = key, .strength = strength, .read = true};
+}
 
+static status write_blindly(struct txn *t, slice key, bool tombstone, slice value,
+                            enum patience patience)
+{
+    struct place p;
+    bool         is_first;
+
+    place_init(&p, key, tombstone ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE);
     TRY_RETURN(txn_check_write(t, key, value));
-    TRY_RETURN(txn_make_room(t));
-    TRY_RETURN(lock_node(t, key, strength, NULL, false, &n, &l, &fresh));
-    if (fresh && n->value.ptr == NULL)
-        TRY_RETURN(check_first_committer(t, &l));
-    return write(t, n, tombstone, value);
+    TRY_RETURN(lock_node(t, &p, patience));
+    is_first = p.node->value.ptr == NULL;
+    if (p.state == IS_READ && is_first)
+        TRY_RETURN(txn_check_first_committer(t, &p.lock));
+    if (p.state == IS_DEFERRED)
+        p.deferred->is_first_write = is_first;
+    if (p.state != IS_OMITTED)
+        return write(t, p.node, tombstone, value);
+    if (is_first && !tombstone) /* at most a tombstone lies below, which has its own collection */
+        p.node->value2 |= NODE_NEVER_WRITTEN;
+    return add_revision(t, p.node, tombstone, value);
 }
 
 status txn_put(struct txn *t, slice key, slice value)
 {
-    return write_blindly(t, key, LOCK_NO_KEY_UPDATE, false, value);
-}
-
-status txn_overwrite(struct txn *t, slice key, slice value)
-{
-    struct keymap_node *n;
-    struct kv_lock      l;
-    bool                fresh;
-
-    TRY_RETURN(txn_check_write(t, key, value));
-    TRY_RETURN(txn_make_room(t));
-    TRY_RETURN(lock_node(t, key, LOCK_NO_KEY_UPDATE, NULL, false, &n, &l, &fresh));
-    return write(t, n, value.size == 0, value);
+    return write_blindly(t, key, false, value, MAY_DEFER);
 }
 
 status txn_delete(struct txn *t, slice key)
 {
-    return write_blindly(t, key, LOCK_UPDATE, true, SLICE_EMPTY);
+    return write_blindly(t, key, true, SLICE_EMPTY, MAY_DEFER);
+}
+
+status txn_put_entry(struct txn *t, slice key, slice value)
+{
+    return write_blindly(t, key, false, value, MAY_OMIT);
+}
+
+status txn_delete_entry(struct txn *t, slice key)
+{
+    return write_blindly(t, key, true, SLICE_EMPTY, MAY_OMIT);
+}
+
+status txn_overwrite(struct txn *t, slice key, slice value)
+{
+    struct place p;
+
+    place_init(&p, key, LOCK_NO_KEY_UPDATE);
+    TRY_RETURN(txn_check_write(t, key, value));
+    TRY_RETURN(lock_node(t, &p, ASK_NOW));
+    return write(t, p.node, value.size == 0, value);
 }
 
 /* The caller now knows whether the key has a value, so this counts as a read. If there is none and
  * the insert follows, the write itself protects it, because the lock excludes other writers.
  * Otherwise the result must stay true up to the commit timestamp, so record the read.
  */
-static status note_insert_read(struct txn *t, const struct kv_lock *l)
+status txn_note_insert_read(struct txn *t, const struct kv_lock *l)
 {
     bool found = txn_lock_found(l);
 
@@ -232,32 +313,57 @@ static status find_own_at(struct txn *t, const struct keymap_node *n, slice key,
     return STATUS_OK;
 }
 
-status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct txn_existing *out)
+static status find_stored(struct txn *t, struct place *p, struct txn_existing *out)
 {
-    struct keymap_node *n;
-    struct kv_lock      l;
-    struct own_write    own;
-    bool                fresh;
+    const struct kv_lock *l = &p->lock;
+
+    if (p->state == WAS_LOCKED) {
+        p->request.hash = key_hash(p->request.key);
+        TRY_RETURN(txn_take_lock(t, &p->request, &p->lock));
+    }
+    out->exists = txn_lock_found(l);
+    out->value = out->exists ? l->newest.value : SLICE_EMPTY;
+    out->newer =
+        out->exists && t->isolation == TXN_SNAPSHOT && t->read_ts != 0 && l->newest.ts > t->read_ts;
+    return txn_note_insert_read(t, l);
+}
+
+static status insert(struct txn *t, slice key, slice value, struct arena *a, struct txn_objector *o,
+                     struct txn_existing *out)
+{
+    struct place     p;
+    struct own_write own;
 
     *out = (struct txn_existing){0};
+    place_init(&p, key, LOCK_UPDATE);
+    p.request.arena = a;
+    p.request.note = true;
     TRY_RETURN(txn_check_write(t, key, value));
     if (UNLIKELY(t->must_guard_insert))
         TRY_RETURN(txn_guard_insert(t, key));
-    TRY_RETURN(txn_make_room(t));
-    TRY_RETURN(lock_node(t, key, LOCK_UPDATE, a, true, &n, &l, &fresh));
-    TRY_RETURN(find_own_at(t, n, key, a, &own));
+    TRY_RETURN(lock_node(t, &p, o != NULL ? MAY_DEFER : ASK_NOW));
+    TRY_RETURN(find_own_at(t, p.node, key, a, &own));
     if (own.is_one) {
         give_existing(&own, t->seq, a, out);
+    } else if (p.state == IS_DEFERRED) {
+        p.deferred->objector = o;
+        p.deferred->tag = o->tag;
+        p.node->value2 |= NODE_MAY_EXIST;
     } else if (!txn_is_private(t, key)) {
-        if (!fresh)
-            TRY_RETURN(lock_and_read(t, key, LOCK_UPDATE, a, true, &l));
-        out->exists = txn_lock_found(&l);
-        out->value = out->exists ? l.newest.value : SLICE_EMPTY;
-        out->newer = out->exists && t->isolation == TXN_SNAPSHOT && t->read_ts != 0 &&
-                     l.newest.ts > t->read_ts;
-        TRY_RETURN(note_insert_read(t, &l));
+        TRY_RETURN(find_stored(t, &p, out));
     }
-    return out->exists ? STATUS_OK : write(t, n, false, value);
+    return out->exists ? STATUS_OK : write(t, p.node, false, value);
+}
+
+status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct txn_existing *out)
+{
+    return insert(t, key, value, a, NULL, out);
+}
+
+status txn_insert_later(struct txn *t, slice key, slice value, struct txn_objector *o,
+                        struct txn_existing *out)
+{
+    return insert(t, key, value, NULL, o, out);
 }
 
 status txn_delete_range(struct txn *t, slice start, slice end)

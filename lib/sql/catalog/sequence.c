@@ -29,9 +29,10 @@ status sequence_give_out_first(struct catalog_view *v, const struct table_desc *
 
 struct taken {
     uint64_t             storage_id;
-    int64_t              current;    /* what currval() says */
-    int64_t              last;       /* cached up to here */
-    struct sequence_desc definition; /* of the cached values; ALTER SEQUENCE discards them */
+    int64_t              current;          /* what currval() says */
+    int64_t              last;             /* cached up to here */
+    struct sequence_desc definition;       /* of the cached values; ALTER SEQUENCE discards them */
+    bool                 is_for_statement; /* they are cached by sequence_expect() alone */
 };
 
 struct sequence_session {
@@ -39,6 +40,8 @@ struct sequence_session {
     struct umap  taken; /* OID -> struct taken * */
     uint32_t     last_oid;
     uint64_t     version;
+    size_t       expected; /* sequence_expect() */
+    bool         was_far;
 };
 
 struct sequence_session *sequence_session_new(struct heap *heap)
@@ -168,6 +171,44 @@ bool sequence_session_load(struct sequence_session *s, slice saved)
     return true;
 }
 
+void sequence_expect(struct sequence_session *s, size_t count)
+{
+    s->expected = count;
+    s->was_far = false;
+}
+
+bool sequence_expect_no_more(struct sequence_session *s)
+{
+    s->expected = 0;
+    return s->was_far;
+}
+
+void sequence_drop_unused(struct sequence_session *s)
+{
+    uint64_t oid;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
+        struct taken *t = value;
+
+        if (t->is_for_statement)
+            t->last = t->current;
+    }
+}
+
+/* How many runs of `cache` values to ask for. Those of a cycle would not follow each other. */
+static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
+{
+    struct sequence_session *s = c->sequences;
+
+    if (s->expected == 0 || d->sequence.cycle ||
+        !sequence_is_far(catalog_view_catalog(c->catalog), d))
+        return 1;
+    s->was_far = true;
+    return (uint32_t)MIN((s->expected - 1) / (uint64_t)d->sequence.cache + 1,
+                         (uint64_t)SEQUENCE_TAKES_MAX);
+}
+
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
 {
     struct catalog          *catalog = catalog_view_catalog(c->catalog);
@@ -181,16 +222,19 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
         sequence_steps_alike(&t->definition, &d->sequence)) {
         t->current += d->sequence.increment;
+        c->sequences->expected -= c->sequences->expected > 0;
         c->sequences->version++;
         c->sequences->last_oid = oid;
         *out = t->current;
         return STATUS_OK;
     }
-    TRY_RETURN(sequence_ask_next(catalog, d, &run));
+    TRY_RETURN(sequence_ask_next(catalog, d, takes_of(c, d), &run));
+    c->sequences->expected -= c->sequences->expected > 0;
     *taken_of(c->sequences, oid) = (struct taken){.storage_id = d->storage_id,
                                                   .current = run.first,
                                                   .last = run.last,
-                                                  .definition = d->sequence};
+                                                  .definition = d->sequence,
+                                                  .is_for_statement = d->sequence.cache == 1};
     c->sequences->last_oid = oid;
     *out = run.first;
     return STATUS_OK;

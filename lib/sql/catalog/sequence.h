@@ -21,6 +21,14 @@ void     sequence_session_save(const struct sequence_session *s, struct buf *out
 /* Replace all by what was saved. False: the bytes are malformed. */
 bool     sequence_session_load(struct sequence_session *s, slice saved) MUST_CHECK;
 
+/* The next nextval() will be called `count` times by the running statement. If another node gives
+ * its values, it takes them in one request. sequence_expect_no_more() ends this, and says whether
+ * another node was asked. */
+void sequence_expect(struct sequence_session *s, size_t count);
+bool sequence_expect_no_more(struct sequence_session *s);
+/* At the end of that statement: values that it has not used are skipped. */
+void sequence_drop_unused(struct sequence_session *s);
+
 struct function;
 /* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL
  * cannot name it. */

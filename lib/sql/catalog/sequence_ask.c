@@ -3,6 +3,7 @@
  * A node has one request for values under way for each sequence. Sessions that arrive meanwhile
  * queue, and the first of them asks for all. A session never gets a value from a request that was
  * sent before it arrived: that value could be older than one which another node has returned. */
+#include "kv/batch.h"
 #include "kv/leaseholder.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/sequence.pb-c.h"
@@ -17,6 +18,7 @@ struct queue {
 struct waiter {
     struct list              link; /* in the queue or in a batch; empty once it is answered */
     const struct table_desc *desc;
+    uint32_t                 takes;
     struct sequence_run      run;
     status                   st;
 };
@@ -52,6 +54,17 @@ static status ask(struct catalog *c, const struct table_desc *d, Sequence__Reque
     out->is_called = got->is_called;
     out->sets = got->sets;
     return STATUS_OK;
+}
+
+bool sequence_is_far(struct catalog *c, const struct table_desc *d)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    if (kv_is_alone(txn_system_kv(c->txns)))
+        return false;
+    buf_init(&key, c->heap);
+    catalog_key_sequence(&key, d->storage_id);
+    return !kv_leads_key(txn_system_kv(c->txns), buf_slice(&key));
 }
 
 status sequence_ask_position(struct catalog *c, const struct table_desc *d,
@@ -96,23 +109,36 @@ static void move_to(struct list *list, struct list *link)
     list_push_back(list, link);
 }
 
-/* Move `first` and the waiters with the same definition to `batch`; returns their number. */
+/* Move `first` and the waiters with the same definition to `batch`; returns their takes. */
 static uint32_t gather(struct queue *queue, struct waiter *first, struct list *batch)
 {
-    uint32_t count = 1;
+    uint32_t count = first->takes;
 
     list_init(batch);
     move_to(batch, &first->link);
     LIST_FOR_EACH (it, &queue->waiters) {
         const struct waiter *w = CONTAINER_OF(it, struct waiter, link);
 
-        if (count < SEQUENCE_TAKES_MAX &&
+        if (count + w->takes <= SEQUENCE_TAKES_MAX &&
             sequence_steps_alike(&w->desc->sequence, &first->desc->sequence)) {
             move_to(batch, it);
-            count++;
+            count += w->takes;
         }
     }
     return count;
+}
+
+static status take_runs(struct waiter *w, struct sequence_position *p)
+{
+    struct sequence_run more;
+
+    if (!sequence_take(&w->desc->sequence, p, &w->run))
+        return used_up(w->desc);
+    for (uint32_t i = 1; i < w->takes && sequence_take(&w->desc->sequence, p, &more); i++) {
+        w->run.last = more.last;
+        w->run.count += more.count;
+    }
+    return STATUS_OK;
 }
 
 static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *first)
@@ -131,7 +157,7 @@ static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *f
 
         list_remove(it);
         if (st_ok(st))
-            w->st = sequence_take(&w->desc->sequence, &p, &w->run) ? STATUS_OK : used_up(w->desc);
+            w->st = take_runs(w, &p);
         else if (w != first && env_cancelled(c->env)) /* only `first` is cancelled */
             list_push_back(&queue->waiters, it);
         else
@@ -166,9 +192,10 @@ static void queue_leave(struct catalog *c, struct queue *queue, struct waiter *w
     heap_free(queue);
 }
 
-status sequence_ask_next(struct catalog *c, const struct table_desc *d, struct sequence_run *out)
+status sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
+                         struct sequence_run *out)
 {
-    struct waiter w = {.desc = d};
+    struct waiter w = {.desc = d, .takes = takes};
     struct queue *queue = queue_enter(c, &w);
     status        st = env_mutex_lock(c->env, &queue->asking, 0);
 

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/exec/table_ahead.h"
 #include "sql/exec/write_internal.h"
 
 enum { SPARE = 64 << 10 }; /* must remain, so that the session can still parse a ROLLBACK */
@@ -146,20 +147,51 @@ status deferred_add(struct deferred_checks *d, const struct fk_event *e)
 
 /* The event's descriptors say where rows and index entries lay when it was queued. The transaction
  * may have moved them or dropped the constraint, so only their OIDs are used. */
-static status run_deferred(struct sql_context *c, struct write_session *s, const struct deferred *d)
+static status revive(struct write_session *s, const struct deferred *d, struct fk_event *out,
+                     bool *exists)
 {
-    struct fk_event          e = d->event;
     const struct table_desc *changed;
 
-    TRY_RETURN(catalog_table_by_oid(c->catalog, d->changed->oid, &changed));
-    TRY_RETURN(catalog_table_by_oid(c->catalog, d->event.child->oid, &e.child));
-    if (changed == NULL || e.child == NULL)
+    *out = d->event;
+    *exists = false;
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->changed->oid, &changed));
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->event.child->oid, &out->child));
+    if (changed == NULL || out->child == NULL)
         return STATUS_OK;
-    e.constraint = table_constraint_by_oid(e.child, d->event.constraint->oid);
-    if (e.constraint == NULL)
-        return STATUS_OK;
-    TRY_RETURN(write_target_for(s, changed, &e.target));
-    return fk_run(s, &e);
+    out->constraint = table_constraint_by_oid(out->child, d->event.constraint->oid);
+    *exists = out->constraint != NULL;
+    out->is_due = true;
+    return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
+}
+
+/* Run some of the checks from *at on, which moves behind them. */
+static status run_some(struct write_session *s, struct deferred_checks *d, bool all, size_t *at)
+{
+    SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
+    size_t                      end = MIN(d->count, *at + EXPECTED_ROWS_MAX);
+    struct fk_event            *events = NULL, **tail = &events;
+    const struct fk_event      *rest;
+
+    for (; *at < end; ++*at) {
+        struct deferred *item = &d->items[*at];
+        struct fk_event *e;
+        bool             exists;
+
+        if (!is_waiting(item) || (!all && constraint_is_deferred(s->c, item->event.constraint)))
+            continue;
+        item->done_at = d->count;
+        e = ARENA_NEW(a, struct fk_event);
+        TRY_RETURN(revive(s, item, e, &exists));
+        if (exists) {
+            *tail = e;
+            tail = &e->next;
+        }
+    }
+    if (events != NULL)
+        TRY_RETURN(fk_expect(s, events, &rest));
+    for (struct fk_event *e = events; e != NULL; e = e->next)
+        TRY_RETURN(fk_run(s, e));
+    return STATUS_OK;
 }
 
 /* Run the checks that wait: all, or those whose constraint is immediate by now. */
@@ -170,14 +202,8 @@ static status run_due(struct sql_context *c, struct deferred_checks *d, bool all
     status                      st = STATUS_OK;
 
     txn_step(c->txn);
-    for (size_t i = 0; st_ok(st) && i < d->count; i++) {
-        struct deferred *item = &d->items[i];
-
-        if (!is_waiting(item) || (!all && constraint_is_deferred(c, item->event.constraint)))
-            continue;
-        item->done_at = d->count;
-        st = run_deferred(c, s, item);
-    }
+    for (size_t at = 0; st_ok(st) && at < d->count;)
+        st = run_some(s, d, all, &at);
     write_session_close(s);
     return txn_confirm_error(c->txn, st);
 }

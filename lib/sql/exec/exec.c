@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/bind/authorize.h"
+#include "sql/catalog/sequence.h"
 #include "sql/exec/op.h"
 #include "sql/exec/write.h"
 
@@ -165,6 +166,7 @@ static status next_batch(struct execution *x)
 
 status execution_next(struct execution *x, size_t rows_max, const struct batch **out)
 {
+    x->is_taken_in_parts = rows_max != 0 && x->plan->root->kind != PLAN_MODIFY;
     if (x->pending == NULL) {
         status st = x->done ? STATUS_NO_DATA : next_batch(x);
 
@@ -194,5 +196,7 @@ void execution_close(struct execution *x)
     subplans_close(x);
     write_session_close(x->writes);
     txn_cursor_close(x->view);
+    if (x->has_expected_values)
+        sequence_drop_unused(x->c->sequences);
     arena_free(x->arena);
 }

@@ -19,6 +19,11 @@ status execution_open(struct sql_context *c, const struct plan *p, const datum *
  * STATUS_NO_DATA ends the statement: only then are foreign keys checked. */
 struct row_feed {
     status (*next)(struct row_feed *f);
+    uint64_t line;        /* of the row at hand, from 1 */
+    uint64_t failed_line; /* set with an error that belongs to an earlier row; else 0 */
+    /* Once `must_count` is set, `next` reads ahead and says how many rows follow at least. */
+    bool     must_count;
+    size_t   rows_to_come;
 };
 /* As execution_open(), for the plan of such an INSERT, without RETURNING. MAY_YIELD in `next`. */
 status execution_open_fed(struct sql_context *c, const struct plan *p, const datum *params,

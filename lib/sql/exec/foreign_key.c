@@ -8,6 +8,7 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/default.h"
 #include "sql/catalog/facts.h"
+#include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/key_match.h"
 #include "sql/exec/table_shards.h"
@@ -147,12 +148,40 @@ static bool may_escape(const struct write_target *t, const struct constraint_des
            (k->validated || deferred_checks_on(waiting, d->oid));
 }
 
+static void describe_child(struct fk_event *e, struct arena *a, const struct constraint_desc *k,
+                           const struct table_row *row)
+{
+    const struct table_layout *l = e->target->plan->layout;
+
+    e->child = l->desc;
+    e->constraint = k;
+    e->row_key = arena_copy(a, row->key);
+    e->new_values = take_values(a, l, row, k->columns, k->column_count, &e->new_nulls);
+}
+
+static void add_unchecked(struct write_target *t, const struct constraint_desc *k,
+                          const struct table_row *row)
+{
+    struct write_session *s = t->session;
+    struct fk_event      *e;
+
+    if (s->unchecked_arena == NULL)
+        s->unchecked_arena = arena_new(arena_heap(s->a), arena_account(s->a));
+    e = ARENA_NEW(s->unchecked_arena, struct fk_event);
+    *e = (struct fk_event){.kind = FK_CHILD, .target = t, .depth = s->depth};
+    describe_child(e, s->unchecked_arena, k, row);
+    *(s->unchecked == NULL ? &s->unchecked : s->unchecked_tail) = e;
+    s->unchecked_tail = &e->next;
+    s->unchecked_count++;
+}
+
+static status check_unchecked(struct write_session *s);
+
 static status note_child(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *old, const struct table_row *row)
 {
     const struct table_layout *l = t->plan->layout;
     size_t                     nulls = count_nulls(row, k->columns, k->column_count);
-    struct fk_event           *e;
 
     if (nulls > 0 && (!k->match_full || nulls == k->column_count))
         return STATUS_OK;
@@ -165,15 +194,16 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
     if (t->session->event_count >= EVENTS_KEPT && !constraint_is_deferred(t->session->c, k)) {
         bool found;
 
+        if (txn_has_travelled(t->session->c->txn) && k->ref_table_oid != l->desc->oid) {
+            add_unchecked(t, k, row);
+            return t->session->unchecked_count < EXPECTED_ROWS_MAX ? STATUS_OK
+                                                                   : check_unchecked(t->session);
+        }
         TRY_RETURN(has_parent(t, k, row, &found));
         if (found)
             return STATUS_OK;
     }
-    e = fk_event_new(t, FK_CHILD);
-    e->child = l->desc;
-    e->constraint = k;
-    e->row_key = arena_copy(t->session->a, row->key);
-    e->new_values = take_values(t->session->a, l, row, k->columns, k->column_count, &e->new_nulls);
+    describe_child(fk_event_new(t, FK_CHILD), t->session->a, k, row);
     return STATUS_OK;
 }
 
@@ -414,6 +444,44 @@ static status has_parent(struct write_target *t, const struct constraint_desc *k
     return look_for_parent(t->session, &e, &parent, found);
 }
 
+/* Queue a copy of the event for the end of the statement. */
+static void keep_event(struct write_session *s, const struct fk_event *e)
+{
+    const struct table_layout    *l = e->target->plan->layout;
+    const struct constraint_desc *k = e->constraint;
+    struct fk_event              *kept = fk_event_new(e->target, FK_CHILD);
+    struct table_row              row;
+
+    table_row_init(l, s->unchecked_arena, &row);
+    row.key = e->row_key;
+    for (size_t i = 0; i < k->column_count; i++) {
+        row.values[k->columns[i] - 1] = e->new_values[i];
+        row.nulls[k->columns[i] - 1] = false;
+    }
+    describe_child(kept, s->a, k, &row);
+    kept->depth = e->depth;
+}
+
+static status check_unchecked(struct write_session *s)
+{
+    const struct fk_event *unexpected = s->unchecked;
+
+    for (const struct fk_event *e = s->unchecked; e != NULL; e = e->next) {
+        const struct table_desc *parent;
+        bool                     found;
+
+        if (e == unexpected)
+            TRY_RETURN(fk_expect(s, e, &unexpected));
+        TRY_RETURN(look_for_parent(s, e, &parent, &found));
+        if (!found)
+            keep_event(s, e);
+    }
+    s->unchecked = NULL;
+    s->unchecked_count = 0;
+    arena_reset(s->unchecked_arena);
+    return STATUS_OK;
+}
+
 /* ---- looking for children ---- */
 
 /* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
@@ -536,41 +604,73 @@ static status search_entries(struct write_session *s, struct write_target *child
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* Where the rows are that point at the event's old values. */
+struct children {
+    struct search     search;
+    struct table_scan scan;
+    struct buf        start, end; /* of the scan */
+    bool              are_none, has_index, is_in_all_shards;
+};
+
+static void children_deinit(struct children *c)
+{
+    buf_deinit(&c->start);
+    buf_deinit(&c->end);
+}
+
+static status locate_children(struct write_session *s, const struct write_target *child,
+                              const struct fk_event *e, struct children *c)
+{
+    const struct table_layout *l = child->plan->layout;
+    datum                      parts[INDEX_KEY_PARTS_MAX];
+    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false};
+    const struct index_layout *ix;
+
+    c->search = (struct search){.constraint = e->constraint, .values = e->old_values};
+    TRY_RETURN(
+        matches_of(s, e->child, e->target->plan->layout->desc, e->constraint, &c->search.match));
+    TRY_RETURN(search_index(s, l, &c->search, parts, &ix, &c->are_none));
+    c->has_index = ix != NULL;
+    c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
+    if (ix == NULL)
+        return STATUS_OK;
+    table_encode_parts(ix, parts, nulls, e->constraint->column_count, &c->start, NULL);
+    buf_append_slice(&c->end, buf_slice(&c->start));
+    if (!table_key_successor(&c->end))
+        buf_reset(&c->end);
+    c->scan.start = buf_slice(&c->start);
+    c->scan.end = buf_slice(&c->end);
+    c->is_in_all_shards = ix->desc->shard_count > 0 && ix->part_count > e->constraint->column_count;
+    return STATUS_OK;
+}
+
+static status search_children(struct write_session *s, struct write_target *child,
+                              const struct children *c, bool first_only, struct found_rows *out)
+{
+    struct txn_cursor *cursor = NULL;
+
+    if (!c->is_in_all_shards) {
+        TRY_RETURN(table_scan_open(child->table, &c->scan, &cursor));
+        return search_entries(s, child, &c->search, cursor, first_only, out);
+    }
+    for (unsigned shard = 0; shard < c->scan.index->desc->shard_count; shard++) {
+        TRY_RETURN(shard_scan_open(child->table, &c->scan, shard, &cursor));
+        TRY_RETURN(search_entries(s, child, &c->search, cursor, first_only, out));
+    }
+    return STATUS_OK;
+}
+
 /* Rows of the child that point at the event's old values; one is enough where `first_only`. */
 static status find_children(struct write_session *s, struct write_target *child,
                             const struct fk_event *e, bool first_only, struct found_rows *out)
 {
-    const struct table_layout *l = child->plan->layout;
-    struct search              q = {.constraint = e->constraint, .values = e->old_values};
-    datum                      parts[INDEX_KEY_PARTS_MAX];
-    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false}, none;
-    const struct index_layout *ix;
-    struct table_scan          scan = {0};
-    struct txn_cursor         *cursor = NULL;
-    SCOPED(buf) struct buf     start = {0}, end = {0};
+    struct children c = {0};
+    status          st = locate_children(s, child, e, &c);
 
-    TRY_RETURN(matches_of(s, e->child, e->target->plan->layout->desc, e->constraint, &q.match));
-    TRY_RETURN(search_index(s, l, &q, parts, &ix, &none));
-    if (none)
-        return STATUS_OK;
-    scan.index = q.index = ix != NULL ? ix : &l->indexes[0];
-    if (ix != NULL) {
-        table_encode_parts(ix, parts, nulls, e->constraint->column_count, &start, NULL);
-        buf_append_slice(&end, buf_slice(&start));
-        if (!table_key_successor(&end))
-            buf_reset(&end);
-    }
-    scan.start = buf_slice(&start);
-    scan.end = buf_slice(&end);
-    if (ix == NULL || ix->desc->shard_count == 0 || ix->part_count == e->constraint->column_count) {
-        TRY_RETURN(table_scan_open(child->table, &scan, &cursor));
-        return search_entries(s, child, &q, cursor, first_only, out);
-    }
-    for (unsigned shard = 0; shard < ix->desc->shard_count; shard++) {
-        TRY_RETURN(shard_scan_open(child->table, &scan, shard, &cursor));
-        TRY_RETURN(search_entries(s, child, &q, cursor, first_only, out));
-    }
-    return STATUS_OK;
+    if (st_ok(st) && !c.are_none)
+        st = search_children(s, child, &c, first_only, out);
+    children_deinit(&c);
+    return st;
 }
 
 /* ---- actions ---- */
@@ -689,6 +789,18 @@ static status give_way_to_job(struct sql_context *c, const struct fk_event *e)
                        (unsigned long long)e->child->job);
 }
 
+static void expect_rows(struct write_session *s, struct write_target *child, const slice *keys,
+                        size_t count)
+{
+    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
+
+    if (count < 2 || !table_is_far(child->table))
+        return;
+    txn_expect_list(s->c->txn);
+    for (size_t i = 0; i < MIN(count, (size_t)EXPECTED_ROWS_MAX); i++)
+        table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
+}
+
 static status act(struct write_session *s, struct write_target *child, const struct fk_event *e,
                   enum fk_action action)
 {
@@ -707,6 +819,8 @@ static status act(struct write_session *s, struct write_target *child, const str
     a = arena_new(arena_heap(s->a), NULL);
     for (size_t i = 0; st_ok(st) && i < rows.count; i++) {
         arena_reset(a);
+        if (i % EXPECTED_ROWS_MAX == 0)
+            expect_rows(s, child, rows.keys + i, rows.count - i);
         st = act_on_row(s, child, e, action, rows.keys[i], a);
     }
     arena_free(a);
@@ -746,14 +860,123 @@ static bool may_wait(const struct fk_event *e)
 {
     enum fk_action action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
 
-    return constraint_is_deferred(e->target->session->c, e->constraint) &&
+    return !e->is_due && constraint_is_deferred(e->target->session->c, e->constraint) &&
            (e->kind != FK_PARENT || action == FK_NO_ACTION);
 }
 
+/* ---- rows at other nodes: events say what they will ask for ---- */
+
+/* The locks of rows that are found through a secondary index follow in a second pass. */
+enum pass { PASS_KEYS, PASS_ROWS };
+
+static status expect_parent(struct write_session *s, const struct fk_event *e, enum pass pass)
+{
+    const struct constraint_desc *k = e->constraint;
+    const struct table_desc      *desc;
+    const struct index_layout    *ix;
+    struct write_target          *parent;
+    struct txn_expected_lock      how;
+    datum                         values[INDEX_KEY_PARTS_MAX], parts[INDEX_KEY_PARTS_MAX];
+    bool                          nulls[INDEX_KEY_PARTS_MAX] = {false}, exists;
+    SCOPED(buf) struct buf        key = {0};
+
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, k->ref_table_oid, &desc));
+    if (desc == NULL)
+        return STATUS_OK;
+    TRY_RETURN(write_target_for(s, desc, &parent));
+    ix = parent_index(parent->plan->layout, k);
+    if (ix == NULL || (pass == PASS_ROWS && ix->desc->primary) || !table_is_far(parent->table))
+        return STATUS_OK;
+    TRY_RETURN(parent_values(s, e, desc, values, &exists));
+    if (!exists || !parts_of_key(ix, k, k->ref_columns, values, parts))
+        return STATUS_OK;
+    table_encode_parts(ix, parts, nulls, ix->part_count, &key, NULL);
+    how = table_row_lock(parent->table, LOCK_KEY_SHARE);
+    if (pass == PASS_ROWS)
+        return table_expect_rows_at(parent->table, ix, buf_slice(&key), &how);
+    how.by_get = true;
+    how.keep = LOCK_KEEP_IF_FOUND;
+    if (ix->desc->primary)
+        table_expect_lock(parent->table, ix, buf_slice(&key), &how);
+    else
+        table_expect_get(parent->table, ix, buf_slice(&key));
+    return STATUS_OK;
+}
+
+static status expect_span(struct write_target *child, const struct table_scan *scan, enum pass pass)
+{
+    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
+
+    if (pass == PASS_ROWS)
+        return table_expect_rows_at(child->table, scan->index, scan->start, &how);
+    table_expect_scan(child->table, scan);
+    return STATUS_OK;
+}
+
+static status expect_children(struct write_session *s, const struct fk_event *e, enum pass pass)
+{
+    enum fk_action       action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
+    struct write_target *child;
+    struct children      c = {0};
+    status               st;
+
+    if (pass == PASS_ROWS &&
+        (action == FK_NO_ACTION || action == FK_RESTRICT || e->constraint->is_unfinished))
+        return STATUS_OK;
+    TRY_RETURN(write_target_for(s, e->child, &child));
+    if (!table_is_far(child->table))
+        return STATUS_OK;
+    st = locate_children(s, child, e, &c);
+    if (st_ok(st) && !c.are_none && (c.has_index || pass == PASS_KEYS) && !c.is_in_all_shards)
+        st = expect_span(child, &c.scan, pass);
+    for (unsigned i = 0; st_ok(st) && c.is_in_all_shards && i < c.scan.index->desc->shard_count;
+         i++) {
+        SCOPED(buf) struct buf start = {0}, end = {0};
+        struct table_scan      part = shard_scan(&c.scan, i, &start, &end);
+
+        st = expect_span(child, &part, pass);
+    }
+    children_deinit(&c);
+    return st;
+}
+
+static status expect_events(struct write_session *s, const struct fk_event *e,
+                            const struct fk_event *end, enum pass pass)
+{
+    status st = STATUS_OK;
+
+    txn_expect_list(s->c->txn);
+    for (; st_ok(st) && e != end; e = e->next) {
+        if (e->kind != FK_RIVAL && !may_wait(e))
+            st = e->kind == FK_CHILD ? expect_parent(s, e, pass) : expect_children(s, e, pass);
+    }
+    if (st != STATUS_NO_DATA && !is_data_exception(st))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+status fk_expect(struct write_session *s, const struct fk_event *events,
+                 const struct fk_event **rest)
+{
+    *rest = events->next;
+    if (!txn_has_travelled(s->c->txn))
+        return STATUS_OK;
+    for (size_t i = 1; *rest != NULL && i < EXPECTED_ROWS_MAX; i++)
+        *rest = (*rest)->next;
+    TRY_RETURN(expect_events(s, events, *rest, PASS_KEYS));
+    return expect_events(s, events, *rest, PASS_ROWS);
+}
+
+/* ---- the end of the statement ---- */
+
 status write_session_finish(struct write_session *s)
 {
+    if (s->unchecked != NULL)
+        TRY_RETURN(check_unchecked(s));
     while (s->events != NULL) {
-        struct fk_event *e = s->events;
+        struct fk_event       *e = s->events;
+        const struct fk_event *unexpected = e;
 
         /* All that is queued now sees all that was written so far; what it sets off is seen by the
          * next round. */
@@ -765,6 +988,8 @@ status write_session_finish(struct write_session *s)
         s->events_tail = &s->events;
         for (; e != NULL; e = e->next) {
             s->depth = e->depth + 1;
+            if (e == unexpected)
+                TRY_RETURN(fk_expect(s, e, &unexpected));
             if (may_wait(e))
                 TRY_RETURN(deferred_add(s->c->deferred, e));
             else

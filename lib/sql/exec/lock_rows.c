@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/exec/op.h"
+#include "sql/exec/ahead.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
 
@@ -15,6 +15,9 @@ struct lock_op {
     struct eval        *recheck;
     const struct batch *input; /* NULL: none at hand */
     size_t              input_at;
+    size_t              expected_at; /* the locks of the rows before are expected */
+    uint64_t            rows_wanted; /* by a LIMIT above; 0: not known */
+    bool                has_begun;
     uint16_t            selected;
     bool                must_open_loose;
     struct txn_cursor  *loose; /* keeps what the scans of SKIP LOCKED have read; or NULL */
@@ -89,8 +92,17 @@ static void lock_close(struct op *op)
 
 static status lock_rewind(struct op *op)
 {
-    ((struct lock_op *)op)->input = NULL;
+    struct lock_op *o = (struct lock_op *)op;
+
+    o->input = NULL;
+    o->rows_wanted = 0;
+    o->has_begun = false;
     return op_rewind(op->left);
+}
+
+void lock_expect_limit(struct op *op, uint64_t rows)
+{
+    ((struct lock_op *)op)->rows_wanted = op->filter == NULL ? rows : 0;
 }
 
 static enum lock_strength strength_of(enum row_lock l)
@@ -159,6 +171,64 @@ static void copy_row(struct lock_op *o, const struct batch *b, size_t at)
     }
 }
 
+static struct txn_expected_lock expected_lock(const struct lock_op *o, size_t lock)
+{
+    const struct plan_lock  *l = &o->op.node->lock.locks[lock];
+    struct txn_expected_lock how = table_row_lock(o->tables[lock], strength_of(l->strength));
+
+    how.may_skip = l->wait == LOCK_WAIT_SKIP;
+    return how;
+}
+
+/* How many of the next rows will be locked whatever happens to them. A row that is skipped in one
+ * table is not locked in the others. */
+static uint64_t rows_to_lock(struct lock_op *o)
+{
+    const struct plan_node *n = o->op.node;
+    bool                    is_far = false;
+
+    for (size_t k = 0; k < n->lock.count; k++) {
+        if (n->lock.count > 1 && n->lock.locks[k].wait == LOCK_WAIT_SKIP)
+            return 0;
+        is_far |= table_is_far(o->tables[k]);
+    }
+    if (!is_far || o->op.x->is_taken_in_parts)
+        return 0;
+    return op_is_drained(&o->op) ? UINT64_MAX : o->rows_wanted;
+}
+
+static void expect_locks(struct lock_op *o)
+{
+    size_t   left = batch_live_count(o->input) - o->input_at;
+    uint64_t count = left * o->op.node->lock.count > 1 ? rows_to_lock(o) : 0;
+
+    o->expected_at = o->input_at + (count > 0 ? MIN(count, left) : left);
+    if (count == 0)
+        return;
+    txn_expect_list(o->op.x->c->txn);
+    for (size_t i = o->input_at; i < o->expected_at; i++) {
+        for (size_t k = 0, at = batch_live_row(o->input, i); k < o->op.node->lock.count; k++) {
+            const struct plan_lock  *l = &o->op.node->lock.locks[k];
+            const struct column     *keys = &o->input->columns[l->key->slot.position];
+            struct txn_expected_lock how = expected_lock(o, k);
+
+            if (!keys->nulls[at])
+                table_expect_lock(o->tables[k], &l->layout->indexes[0], keys->values[at].s, &how);
+        }
+    }
+}
+
+static void begin_locking(struct lock_op *o)
+{
+    struct txn_expected_lock how;
+
+    o->has_begun = true;
+    if (o->op.left->node->kind != PLAN_SCAN || rows_to_lock(o) != UINT64_MAX)
+        return;
+    how = expected_lock(o, 0);
+    scan_expect_locks(o->op.left, &how);
+}
+
 /* One row at a time: a LIMIT or a FETCH above must not leave rows locked that it does not take. */
 static status lock_next(struct op *op, const struct batch **out)
 {
@@ -170,19 +240,24 @@ static status lock_next(struct op *op, const struct batch **out)
         TRY_RETURN(txn_freshen_snapshot(op->x->c->txn)); /* an old one shows jobs that are taken */
         TRY_RETURN(txn_open_loose(op->x->c->txn, &o->loose));
     }
+    if (!o->has_begun)
+        begin_locking(o);
     while (!take) {
         while (o->input == NULL || o->input_at == batch_live_count(o->input)) {
             o->input = NULL;
-            o->input_at = 0;
+            o->input_at = o->expected_at = 0;
             TRY_RETURN(op_next(op->left, &o->input));
         }
         TRY_RETURN(sql_turn(op->x->c));
+        if (o->input_at == o->expected_at)
+            expect_locks(o);
         o->selected = (uint16_t)batch_live_row(o->input, o->input_at++);
         copy_row(o, o->input, o->selected);
         take = true;
         for (size_t k = 0; take && k < op->node->lock.count; k++)
             TRY_RETURN(lock_one(o, k, o->selected, &take));
     }
+    o->rows_wanted -= o->rows_wanted > 0;
     o->raw.rows = o->input->rows;
     o->raw.selected = &o->selected;
     o->raw.selected_count = 1;

@@ -9,8 +9,8 @@
 #include "base/assert.h"
 #include "sql/catalog/hot_keys.h"
 #include "sql/catalog/statistics.h"
+#include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
-#include "sql/exec/op.h"
 #include "sql/exec/write.h"
 #include "txn/adaptive.h"
 
@@ -29,6 +29,9 @@ struct modify_op {
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
     uint64_t                  row_count;
+    struct table_arbiters     arbiters;
+    size_t                    effects; /* among its own expressions: see struct eval_context */
+    size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
     bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
@@ -48,7 +51,12 @@ static status open_conflict(struct modify_op *o)
     const struct on_conflict *k = o->plan->on_conflict;
     struct execution         *x = o->op.x;
 
-    if (k == NULL || k->action != CONFLICT_UPDATE)
+    if (k == NULL)
+        return STATUS_OK;
+    o->arbiters =
+        (struct table_arbiters){k->arbiters, k->arbiter_count,
+                                k->action == CONFLICT_UPDATE ? LOCK_KEEP : LOCK_KEEP_IF_ABSENT};
+    if (k->action != CONFLICT_UPDATE)
         return STATUS_OK;
     o->conflict_sets = ARENA_ARRAY(x->arena, struct eval *, k->set_count);
     for (size_t i = 0; i < k->set_count; i++)
@@ -76,7 +84,7 @@ static status modify_open(struct op *op)
     struct modify_op         *o = (struct modify_op *)op;
     const struct plan_modify *m = op->node->modify;
     struct execution         *x = op->x;
-    size_t                    width;
+    size_t                    width, effects = x->eval.effects;
 
     o->plan = m;
     FOOTPRINT_NOTE(x->eval.footprint, m, 1);
@@ -113,6 +121,7 @@ static status modify_open(struct op *op)
     for (size_t i = 0; i < m->check_count; i++)
         TRY_RETURN(eval_compile(&x->eval, m->checks[i].condition, &o->checks[i]));
     TRY_RETURN(open_conflict(o));
+    o->effects = x->eval.effects - effects;
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);
         row_shape_from_types(x, op->node->raw_types, m->returning_count, &o->shape);
@@ -220,9 +229,16 @@ static status assign(struct modify_op *o, size_t first, size_t count)
 
     for (size_t i = first; i < first + count; i++) {
         size_t at = (size_t)o->plan->assignments[i].column - 1;
+        bool   takes_values =
+            o->rows_to_assign > 1 && expr_takes_value(o->plan->assignments[i].value);
+        status st;
 
-        TRY_RETURN(
-            eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]));
+        if (takes_values)
+            values_will_be_taken(o->op.x, o->rows_to_assign);
+        st = eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]);
+        if (takes_values)
+            values_were_taken(o->op.x);
+        TRY_RETURN(st);
     }
     return STATUS_OK;
 }
@@ -313,8 +329,7 @@ static status insert_or_resolve(struct modify_op *o)
         uint32_t              mark = txn_lock_mark(o->op.x->c->txn);
 
         again = false;
-        TRY_RETURN(write_insert_or_find(o->target, &o->row, k->arbiters, k->arbiter_count,
-                                        o->op.rows, &conflict));
+        TRY_RETURN(write_insert_or_find(o->target, &o->row, &o->arbiters, o->op.rows, &conflict));
         if (!conflict.found) {
             wide_xmax(o, false);
             return keep_returning(o, &o->row);
@@ -343,10 +358,15 @@ static status insert_row(struct modify_op *o, size_t first, size_t count)
 
 /* ---- UPDATE, DELETE ---- */
 
+static enum lock_strength change_strength(const struct modify_op *o)
+{
+    return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o);
+}
+
 /* Lock the row and read what it holds now. *take: it is (still) one to change. */
 static status lock_row(struct modify_op *o, slice key, bool *take)
 {
-    enum lock_strength strength = o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o);
+    enum lock_strength strength = change_strength(o);
     struct eval_row    wide = wide_row(o);
     struct table      *table = write_target_table(o->target);
     struct txn_row     lock;
@@ -488,6 +508,130 @@ static status merge_row(struct modify_op *o, const struct batch *b, size_t at)
     return action != NULL ? insert_row(o, action->first, action->count) : STATUS_OK;
 }
 
+/* ---- locks at other nodes: a batch of rows says what it will ask for ---- */
+
+static const struct index_layout *primary_of(const struct modify_op *o)
+{
+    return &o->plan->layout->indexes[0];
+}
+
+static void expect_changes(struct modify_op *o, const struct batch *b)
+{
+    struct table            *table = write_target_table(o->target);
+    const struct column     *keys = &b->columns[o->plan->key_position];
+    struct txn_expected_lock how = table_row_lock(table, change_strength(o));
+
+    how.was_seen = o->has_seen_rows && !o->needs_columns;
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        size_t at = batch_live_row(b, i);
+
+        if (!keys->nulls[at])
+            table_expect_lock(table, primary_of(o), keys->values[at].s, &how);
+    }
+}
+
+/* The input has computed the values, so assigning them once more has no effect. */
+static status expect_probes(struct modify_op *o, const struct batch *b,
+                            const struct txn_expected_lock *how)
+{
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        wide_input(o, b, batch_live_row(b, i));
+        memset(o->row.nulls, true, o->columns);
+        TRY_RETURN(assign(o, 0, o->plan->assignment_count));
+        TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
+        TRY_RETURN(table_expect_probes(write_target_table(o->target), &o->row, &o->arbiters, how));
+    }
+    return STATUS_OK;
+}
+
+static status expect_conflicts(struct modify_op *o, const struct batch *b)
+{
+    struct txn_expected_lock how = table_row_lock(write_target_table(o->target), LOCK_UPDATE);
+
+    for (size_t i = 0; i < o->plan->assignment_count; i++) {
+        if (expr_volatility(o->plan->assignments[i].value) == VOLATILITY_VOLATILE)
+            return STATUS_OK;
+    }
+    TRY_RETURN(expect_probes(o, b, NULL));
+    if (o->plan->on_conflict->action != CONFLICT_UPDATE || o->plan->layout->index_count == 1)
+        return STATUS_OK;
+    txn_expect_list(o->op.x->c->txn);
+    return expect_probes(o, b, &how);
+}
+
+static status expect_merges(struct modify_op *o, const struct batch *b)
+{
+    struct table        *table = write_target_table(o->target);
+    const struct column *keys = &b->columns[o->plan->key_position];
+
+    for (size_t i = 0; i < o->plan->action_count; i++) {
+        int condition = o->plan->actions[i].condition;
+
+        if (o->plan->actions[i].is_matched && condition >= 0 &&
+            expr_volatility(o->plan->assignments[condition].value) == VOLATILITY_VOLATILE)
+            return STATUS_OK;
+    }
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        if (!keys->nulls[batch_live_row(b, i)])
+            table_expect_get(table, primary_of(o), keys->values[batch_live_row(b, i)].s);
+    }
+    txn_expect_list(o->op.x->c->txn);
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        size_t                     at = batch_live_row(b, i);
+        const struct merge_action *action = NULL;
+        struct txn_expected_lock   how;
+
+        wide_input(o, b, at);
+        if (!keys->nulls[at])
+            TRY_RETURN(choose_before_lock(o, keys->values[at].s, &action));
+        if (action == NULL)
+            continue;
+        how =
+            table_row_lock(table, action->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o));
+        table_expect_lock(table, primary_of(o), keys->values[at].s, &how);
+    }
+    return STATUS_OK;
+}
+
+/* A value that cannot be computed ends the list. The statement fails when it gets to that row. */
+static status expect_locks(struct modify_op *o, const struct batch *b)
+{
+    status st = STATUS_OK;
+
+    txn_expect_list(o->op.x->c->txn);
+    if (o->plan->kind == QUERY_INSERT)
+        st = expect_conflicts(o, b);
+    else if (o->plan->kind == QUERY_MERGE)
+        st = expect_merges(o, b);
+    else
+        expect_changes(o, b);
+    if (st != STATUS_NO_DATA && !is_data_exception(st))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+/* A plain INSERT defers its locks instead. */
+static bool locks_far_ahead(struct modify_op *o)
+{
+    return (o->plan->kind != QUERY_INSERT || o->plan->on_conflict != NULL) &&
+           table_is_far(write_target_table(o->target));
+}
+
+/* Whether the row gets the assignments that rows_to_assign counts: those of an UPDATE, or those of a
+ * MERGE that inserts every row without a match. */
+static bool is_assigned(const struct modify_op *o, const struct batch *b, size_t at)
+{
+    const struct merge_action *first = o->plan->actions;
+    bool                       has_key = !b->columns[o->plan->key_position].nulls[at];
+
+    if (o->plan->kind == QUERY_UPDATE)
+        return has_key;
+    while (first < o->plan->actions + o->plan->action_count && first->is_matched)
+        first++;
+    return !has_key && first < o->plan->actions + o->plan->action_count && first->condition < 0;
+}
+
 /* ---- running ---- */
 
 static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
@@ -512,25 +656,75 @@ static status finish(struct modify_op *o)
     return STATUS_OK;
 }
 
-static status modify_all(struct modify_op *o)
+static status modify_batch(struct modify_op *o, const struct batch *b)
+{
+    struct execution *x = o->op.x;
+    struct table     *table = write_target_table(o->target);
+    bool counts = o->effects > 0 && (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
+    size_t assigned = 0;
+
+    if (o->has_seen_rows && !o->needs_columns)
+        TRY_RETURN(table_lock_seen_batch(table, b, &b->columns[o->plan->key_position]));
+    if (x->feed != NULL)
+        table_set_tag(table, x->feed->line);
+    for (size_t i = 0; counts && i < batch_live_count(b); i++)
+        assigned += is_assigned(o, b, batch_live_row(b, i));
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        o->rows_to_assign = counts && is_assigned(o, b, batch_live_row(b, i)) ? assigned-- : 0;
+        TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
+        TRY_RETURN(sql_turn(x->c));
+    }
+    TRY_RETURN(mem_account_check(&x->account));
+    /* A feed looks for interrupts itself, not at every row. */
+    return x->feed == NULL ? sql_check_interrupts(x->c) : STATUS_OK;
+}
+
+/* *rest: what the input has said after the batch, if it was asked. The input runs ahead only if
+ * that cannot change the order of calls with effects. */
+static status modify_far_batch(struct modify_op *o, const struct batch *b, status *rest)
+{
+    if (o->effects == 0 || o->effects == o->op.x->eval.effects)
+        op_gather(o->op.left, o->op.rows, &b, rest);
+    if (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT)
+        TRY_RETURN(expect_locks(o, b));
+    return modify_batch(o, b);
+}
+
+static status modify_rows(struct modify_op *o)
 {
     const struct batch *b;
-    status              st;
+    status              rest = STATUS_OK;
 
-    while (st_ok(st = op_next(o->op.left, &b))) {
+    while (st_ok(rest) && st_ok(rest = op_next(o->op.left, &b))) {
+        status st;
+
         arena_reset(o->op.rows);
-        if (o->has_seen_rows && !o->needs_columns)
-            TRY_RETURN(table_lock_seen_batch(write_target_table(o->target), b,
-                                             &b->columns[o->plan->key_position]));
-        for (size_t i = 0; i < batch_live_count(b); i++) {
-            TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
-            TRY_RETURN(sql_turn(o->op.x->c));
+        st = locks_far_ahead(o) ? modify_far_batch(o, b, &rest) : modify_batch(o, b);
+        if (!st_ok(st)) {
+            st_clear(rest);
+            return st;
         }
-        TRY_RETURN(mem_account_check(&o->op.x->account));
-        if (o->op.x->feed == NULL) /* which looks for itself, not at every row */
-            TRY_RETURN(sql_check_interrupts(o->op.x->c));
     }
-    return st == STATUS_NO_DATA ? finish(o) : st;
+    return rest == STATUS_NO_DATA ? finish(o) : rest;
+}
+
+static status modify_all(struct modify_op *o)
+{
+    struct execution *x = o->op.x;
+    struct table     *table = write_target_table(o->target);
+    status            st;
+
+    if (o->op.left->node->kind == PLAN_SCAN &&
+        (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_DELETE)) {
+        struct txn_expected_lock how = table_row_lock(table, change_strength(o));
+
+        scan_expect_locks(o->op.left, &how);
+    }
+    txn_defer_begin(x->c->txn);
+    st = txn_defer_end(x->c->txn, modify_rows(o));
+    if (x->feed != NULL)
+        x->feed->failed_line = table_objected_tag(table);
+    return st;
 }
 
 static status modify_next(struct op *op, const struct batch **out)

@@ -1,3 +1,4 @@
+#include "sql/exec/ahead.h"
 #include "sql/exec/op.h"
 
 #include <string.h>
@@ -83,6 +84,13 @@ static status compile_outputs(struct op *op)
     return STATUS_OK;
 }
 
+static void find_value_takers(struct op *op)
+{
+    op->takes_value = ARENA_ARRAY(op->x->arena, bool, op->node->output_count + 1);
+    for (size_t i = 0; i < op->node->output_count; i++)
+        op->takes_value[i] = expr_takes_value(op->node->outputs[i]);
+}
+
 status op_new(struct execution *x, const struct plan_node *n, struct op **out)
 {
     const struct op_class *class = class_of(n->kind);
@@ -104,6 +112,8 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
         TRY_RETURN(op_new(x, n->right, &op->right));
     size_t effects_before = x->eval.effects;
     TRY_RETURN(compile_outputs(op));
+    if (x->eval.effects > effects_before && op->outputs != NULL)
+        find_value_takers(op);
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order. */
     op->has_effects =
         x->eval.effects > effects_before &&
@@ -162,6 +172,20 @@ static status next_raw(struct op *op, const struct batch **out)
     return st;
 }
 
+/* An output that calls nextval() says for how many rows it will be computed. */
+static status project_values(struct op *op, size_t output, const struct batch *raw,
+                             const struct column **out)
+{
+    size_t count = batch_live_count(raw);
+    bool   takes_all = op->filter == NULL && op_is_drained(op);
+    status st;
+
+    values_will_be_taken(op->x, count + (takes_all ? op->input_left + op_rows_to_come(op) : 0));
+    st = eval_batch(op->outputs[output], raw->columns, raw->selected, count, op->rows, out);
+    values_were_taken(op->x);
+    return st;
+}
+
 static status project(struct op *op, const struct batch *raw)
 {
     size_t count = batch_live_count(raw);
@@ -169,7 +193,11 @@ static status project(struct op *op, const struct batch *raw)
     for (size_t i = 0; i < op->node->output_count; i++) {
         const struct column *c;
 
-        TRY_RETURN(eval_batch(op->outputs[i], raw->columns, raw->selected, count, op->rows, &c));
+        if (UNLIKELY(op->takes_value != NULL) && op->takes_value[i])
+            TRY_RETURN(project_values(op, i, raw, &c));
+        else
+            TRY_RETURN(
+                eval_batch(op->outputs[i], raw->columns, raw->selected, count, op->rows, &c));
         op->result.columns[i] = *c;
         /* A relabelled column is its argument's, under another type. */
         op->result.columns[i].type = op->outputs[i]->expr->type;

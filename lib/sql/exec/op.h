@@ -34,6 +34,13 @@ struct op_stats {
     bool     in_loop;
 };
 
+/* What must be copied to keep a row. */
+struct row_shape {
+    size_t              count;
+    const struct type **types;
+    bool               *is_slice;
+};
+
 struct op {
     const struct op_class *class;
     const struct plan_node *node;
@@ -53,20 +60,15 @@ struct op {
     uint64_t                full_passes; /* how often the raw rows were read to their end */
     struct scan_cache      *cache;       /* NULL: none */
     bool                    cache_tried, from_cache;
-    bool                    is_loose; /* a scan for SKIP LOCKED: txn/exempt.h */
+    bool                    is_loose;    /* a scan for SKIP LOCKED: txn/exempt.h */
+    bool                   *takes_value; /* by output: expr_takes_value(); NULL: none does */
+    struct row_shape        gathered;    /* op_gather() */
 };
 
 /* A row kept beyond its batch. */
 struct kept_row {
     datum *values;
     bool  *nulls;
-};
-
-/* What must be copied to keep a row. */
-struct row_shape {
-    size_t              count;
-    const struct type **types;
-    bool               *is_slice;
 };
 
 struct subplan_state;
@@ -89,7 +91,9 @@ struct execution {
     uint16_t              *window_rows;
     uint64_t               row_count;
     bool                   instrument, done;
-    struct row_feed       *feed; /* NULL: an ordinary run */
+    bool                   is_taken_in_parts;   /* the client may never ask for the last row */
+    bool                   has_expected_values; /* of sequences */
+    struct row_feed       *feed;                /* NULL: an ordinary run */
 };
 
 /* Run the WITH queries that write to their end, then check what the whole statement has written. */

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/sort.h"
 #include "range/shard.h"
+#include "sql/exec/ahead.h"
 #include "sql/exec/guard.h"
 #include "sql/exec/table_shards.h"
 #include "sql/exec/spill.h"
@@ -16,7 +17,8 @@ enum {
     MARK_VALUE = 2,
     WIDE_ROW = 256,         /* bytes */
     FOUND_KEYS_MAX = 50000, /* they are sorted without a yield */
-    KEY_COST = 16,          /* of finding a key, in comparisons */
+    EXPECTED_SCANS_MAX = 256,
+    KEY_COST = 16, /* of finding a key, in comparisons */
 };
 
 struct span {
@@ -46,6 +48,9 @@ struct scan_op {
     uint64_t                   limit_hint; /* for the cursor; 0: none */
     struct buf                 key;
     struct scan_guard          guard;
+    /* How many of the next spans, and rows of entries, were expected or need not be. */
+    size_t                     spans_expected, rows_expected;
+    struct txn_expected_lock   lock; /* scan_expect_locks(); LOCK_NONE: none */
 };
 
 static status scan_open(struct op *op)
@@ -316,6 +321,8 @@ static status scan_rewind(struct op *op)
     o->batch_rows = FIRST_BATCH_ROWS;
     o->limit_hint = 0;
     o->has_spans = false;
+    o->spans_expected = o->rows_expected = 0;
+    o->lock.strength = LOCK_NONE;
     return STATUS_OK;
 }
 
@@ -413,13 +420,9 @@ static status open_search(struct scan_op *o)
     return term_search_open(o->table, &request, o->op.arena, &o->search);
 }
 
-/* Not at the rewind: a bound may run a subquery, which must wait until a row is wanted. */
-static status find_spans(struct scan_op *o)
+static status compute_spans(struct scan_op *o)
 {
-    o->has_spans = true;
     o->index = o->op.node->scan.index;
-    if (index_is_inverted(o->index->desc))
-        return open_search(o);
     if (UNLIKELY(o->index->desc->shard_count > 0))
         o->shard_count = scan_shards_per_span(&o->op.node->scan);
     buf_reset(&o->key);
@@ -429,10 +432,158 @@ static status find_spans(struct scan_op *o)
     if (o->finders == NULL || !o->by_points)
         TRY_RETURN(add_spans(o, 0));
     order_spans(o);
+    return STATUS_OK;
+}
+
+/* Not at the rewind: a bound may run a subquery, which must wait until a row is wanted. */
+static status find_spans(struct scan_op *o)
+{
+    o->has_spans = true;
+    if (index_is_inverted(o->op.node->scan.index->desc))
+        return open_search(o);
+    TRY_RETURN(compute_spans(o));
     for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++)
         TRY_RETURN(
             scan_guard(&o->op, &o->guard, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
     return STATUS_OK;
+}
+
+/* ---- reading ahead ---- */
+
+static bool fetches_rows(const struct scan_op *o)
+{
+    return o->op.node->scan.reads_row && o->index == o->op.node->scan.index;
+}
+
+/* At READ COMMITTED the snapshot decides whether there is a row to wait for. */
+static bool reads_nothing(const struct scan_op *o)
+{
+    return o->op.node->scan.keys_only && txn_isolation(o->op.x->c->txn) != TXN_READ_COMMITTED;
+}
+
+/* The cursors or point reads of the scan, counted in the order of reading. */
+static size_t read_count(const struct scan_op *o)
+{
+    return o->span_count * (o->by_points ? 1 : MAX(o->shard_count, 1u));
+}
+
+static status expect_read(struct scan_op *o, size_t position, bool rows)
+{
+    size_t                 at = position % o->span_count;
+    bool                   reverse = o->op.node->scan.reverse;
+    const struct span     *span = &o->spans[reverse ? o->span_count - 1 - at : at];
+    struct table_scan      s = {o->index, span->start, span->end, .reverse = reverse};
+    SCOPED(buf) struct buf start = {0}, end = {0};
+
+    if (o->shard_count > 0 && !o->by_points)
+        s = shard_scan(&s, (unsigned)(position / o->span_count), &start, &end);
+    if (rows)
+        return table_expect_rows_at(o->table, o->index, s.start, NULL);
+    if (!o->by_points)
+        table_expect_scan(o->table, &s);
+    else if (o->lock.strength != LOCK_NONE)
+        table_expect_lock(o->table, o->index, s.start, &o->lock);
+    else
+        table_expect_get(o->table, o->index, s.start);
+    return STATUS_OK;
+}
+
+static status expect_reads(struct scan_op *o, size_t from, size_t count, bool rows)
+{
+    for (size_t i = from; i < from + count; i++)
+        TRY_RETURN(expect_read(o, i, rows));
+    return STATUS_OK;
+}
+
+/* Before the read at `position`. */
+static status look_ahead(struct scan_op *o, size_t position)
+{
+    size_t count = MIN(read_count(o) - position,
+                       (size_t)(o->by_points ? EXPECTED_ROWS_MAX : EXPECTED_SCANS_MAX));
+    status st;
+
+    if (o->spans_expected > 0) {
+        o->spans_expected--;
+        return STATUS_OK;
+    }
+    o->spans_expected = count - 1;
+    if ((count == 1 && o->lock.strength == LOCK_NONE) || reads_nothing(o) ||
+        !table_is_far(o->table))
+        return STATUS_OK;
+    txn_expect_list(o->op.x->c->txn);
+    TRY_RETURN(expect_reads(o, position, count, false));
+    if (!fetches_rows(o))
+        return STATUS_OK;
+    txn_expect_list(o->op.x->c->txn);
+    st = expect_reads(o, position, count, true);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Before the row of this entry is fetched: expect it, and those of the entries behind it. */
+static void look_ahead_of_entry(struct scan_op *o, slice key, slice value)
+{
+    size_t             max = o->limit_hint != 0 ? o->batch_rows : EXPECTED_ROWS_MAX;
+    struct txn_preview next;
+
+    if (o->rows_expected > 0) {
+        o->rows_expected--;
+        return;
+    }
+    if (!txn_cursor_preview(o->cursor, 0, &next))
+        return;
+    if (!table_is_far(o->table)) {
+        o->rows_expected = EXPECTED_ROWS_MAX;
+        return;
+    }
+    txn_expect_list(o->op.x->c->txn);
+    table_expect_row_of(o->table, o->index, key, value, NULL);
+    for (; o->rows_expected + 1 < max && txn_cursor_preview(o->cursor, o->rows_expected, &next);
+         o->rows_expected++)
+        table_expect_row_of(o->table, o->index, next.key, next.value, NULL);
+}
+
+bool scan_can_expect(struct op *op)
+{
+    const struct plan_scan *s = &op->node->scan;
+
+    if (!table_is_far(((struct scan_op *)op)->table) || op->node->child_count > 0 ||
+        s->bound_count == 0 || index_is_inverted(s->index->desc))
+        return false;
+    for (size_t i = 0; i < s->bound_count; i++) {
+        for (size_t k = 0; k < s->bounds[i].value_count; k++) {
+            const struct expr *e = s->bounds[i].values[k];
+
+            if (e != NULL && expr_volatility(e) == VOLATILITY_VOLATILE)
+                return false;
+        }
+    }
+    return true;
+}
+
+status scan_expect(struct op *op, bool rows)
+{
+    struct scan_op *o = (struct scan_op *)op;
+
+    TRY_RETURN(scan_rewind(op));
+    arena_reset(op->arena);
+    TRY_RETURN(compute_spans(o));
+    if (reads_nothing(o) || (rows && !fetches_rows(o)))
+        return STATUS_NO_DATA;
+    return expect_reads(o, 0, MIN(read_count(o), (size_t)FIRST_BATCH_ROWS), rows);
+}
+
+void scan_expect_locks(struct op *op, const struct txn_expected_lock *how)
+{
+    struct scan_op         *o = (struct scan_op *)op;
+    const struct plan_scan *s = &op->node->scan;
+
+    if (!s->unique_point || s->index != &s->layout->indexes[0] || op->filter != NULL ||
+        o->finders != NULL)
+        return;
+    o->lock = (struct txn_expected_lock){.strength = how->strength,
+                                         .keep = LOCK_KEEP_IF_FOUND,
+                                         .may_skip = how->may_skip,
+                                         .by_get = true};
 }
 
 /* ---- rows ---- */
@@ -479,7 +630,7 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
         value = arena_copy(o->op.rows, value);
     }
     TRY_RETURN(table_decode_entry(s->layout, o->index, o->op.rows, key, value, s->wanted, &o->row));
-    return s->reads_row && o->index == s->index ? fetch_row(o, o->row.key) : STATUS_OK;
+    return fetches_rows(o) ? fetch_row(o, o->row.key) : STATUS_OK;
 }
 
 static status read_point(struct scan_op *o, const struct span *span, bool *found)
@@ -487,8 +638,7 @@ static status read_point(struct scan_op *o, const struct span *span, bool *found
     const struct plan_scan *s = &o->op.node->scan;
     slice                   value, key;
 
-    /* At READ COMMITTED the snapshot decides whether there is a row to wait for. */
-    if (s->keys_only && txn_isolation(o->op.x->c->txn) != TXN_READ_COMMITTED) {
+    if (reads_nothing(o)) {
         o->row.key = span->start;
         *found = true;
         return STATUS_OK;
@@ -513,6 +663,7 @@ static status next_point(struct scan_op *o, size_t *count)
     while (*count < o->batch_rows && o->span_at < o->span_count) {
         bool found;
 
+        TRY_RETURN(look_ahead(o, o->span_at));
         TRY_RETURN(read_point(o, next_span(o), &found));
         if (found)
             put_row(o, (*count)++);
@@ -534,9 +685,11 @@ static struct table_scan next_table_scan(struct scan_op *o)
 /* All spans of one shard come before the next shard, so rows are locked in the order of keys. */
 static status open_cursor(struct scan_op *o)
 {
-    struct table_scan s = next_table_scan(o);
     unsigned          shard = o->shard;
+    struct table_scan s;
 
+    TRY_RETURN(look_ahead(o, shard * o->span_count + o->span_at));
+    s = next_table_scan(o);
     if (o->shard_count == 0)
         return table_scan_open(o->table, &s, &o->cursor);
     if (o->span_at == o->span_count && ++o->shard < o->shard_count)
@@ -548,8 +701,10 @@ static status next_merged(struct scan_op *o, size_t *count)
 {
     ASSERT(o->span_count <= 1); /* a list of values gives no order */
     if (o->span_at < o->span_count) {
-        struct table_scan s = next_table_scan(o);
+        struct table_scan s;
 
+        TRY_RETURN(look_ahead(o, 0));
+        s = next_table_scan(o);
         TRY_RETURN(shard_merge_open(o->table, &s, &o->merge));
     }
     while (o->merge != NULL && *count < o->batch_rows) {
@@ -591,6 +746,8 @@ static status next_scanned(struct scan_op *o, size_t *count)
             is_kept = true;
             rows_max = MIN(rows_max, *count + 1 + more);
         }
+        if (fetches_rows(o))
+            look_ahead_of_entry(o, key, value);
         TRY_RETURN(read_entry(o, key, value, is_kept));
         put_row(o, (*count)++);
     }

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/catalog/virtual.h"
+#include "sql/exec/ahead.h"
 #include "sql/exec/spill.h"
 #include "sql/types/record.h"
 
@@ -66,6 +67,7 @@ struct values_op {
     struct eval **cells; /* compiled when their row comes, row_count x column_count */
     struct batch  raw;
     size_t        at;
+    size_t       *run_ends; /* by column: rows before it take values of one sequence; or NULL */
     bool          is_volatile;
 };
 
@@ -82,13 +84,47 @@ static status values_open(struct op *op)
 static status values_rewind(struct op *op)
 {
     ((struct values_op *)op)->at = 0;
+    ((struct values_op *)op)->run_ends = NULL;
     return STATUS_OK;
+}
+
+/* In how many rows from this one on the column calls the same nextval(). */
+static size_t values_run(struct values_op *o, size_t row, size_t column)
+{
+    const struct plan_node *n = o->op.node;
+    size_t                 *end;
+
+    if (o->run_ends == NULL)
+        o->run_ends = ARENA_ARRAY(o->op.arena, size_t, n->values.column_count);
+    end = &o->run_ends[column];
+    if (*end <= row) {
+        *end = row + 1;
+        while (*end < n->values.row_count &&
+               expr_equal(n->values.rows[*end][column], n->values.rows[row][column]))
+            ++*end;
+    }
+    return *end - row;
+}
+
+static status values_cell(struct values_op *o, size_t row, size_t column, size_t at)
+{
+    struct eval   *e = o->cells[row * o->op.node->values.column_count + column];
+    struct column *to = &o->raw.columns[column];
+    bool takes_values = o->is_volatile && expr_takes_value(o->op.node->values.rows[row][column]) &&
+                        op_is_drained(&o->op);
+    status st;
+
+    if (takes_values)
+        values_will_be_taken(o->op.x, values_run(o, row, column));
+    st = eval_one(e, &(struct eval_row){0}, o->op.rows, &to->values[at], &to->nulls[at]);
+    if (takes_values)
+        values_were_taken(o->op.x);
+    return st;
 }
 
 static status values_row(struct values_op *o, size_t row, size_t at)
 {
-    size_t          columns = o->op.node->values.column_count;
-    struct eval_row none = {0};
+    size_t columns = o->op.node->values.column_count;
 
     for (size_t i = 0; i < columns; i++) {
         struct eval      **e = &o->cells[row * columns + i];
@@ -98,8 +134,7 @@ static status values_row(struct values_op *o, size_t row, size_t at)
             TRY_RETURN(eval_compile(&o->op.x->eval, x, e));
             o->is_volatile |= expr_volatility(x) == VOLATILITY_VOLATILE;
         }
-        TRY_RETURN(eval_one(*e, &none, o->op.rows, &o->raw.columns[i].values[at],
-                            &o->raw.columns[i].nulls[at]));
+        TRY_RETURN(values_cell(o, row, i, at));
     }
     return STATUS_OK;
 }
@@ -124,6 +159,17 @@ const struct op_class op_values_scan = {.size = sizeof(struct values_op),
                                         .open = values_open,
                                         .rewind = values_rewind,
                                         .next = values_next};
+
+size_t op_rows_to_come(const struct op *op)
+{
+    if (op->node->kind == PLAN_VALUES_SCAN)
+        return op->node->values.row_count - ((const struct values_op *)op)->at;
+    if (op->node->kind != PLAN_RESULT && op->node->kind != PLAN_SUBQUERY_SCAN)
+        return 0;
+    if (op->left == NULL)
+        return op->x->feed != NULL ? op->x->feed->rows_to_come : 0;
+    return op->left->filter == NULL ? op->left->input_left + op_rows_to_come(op->left) : 0;
+}
 
 /* ---- functions in FROM ---- */
 

@@ -183,17 +183,25 @@ status table_catch_up(struct table *t) MUST_CHECK;
  * set. UNIQUE_VIOLATION with PostgreSQL's text when a key exists. */
 status table_insert(struct table *t, struct table_row *row) MUST_CHECK;
 
-/* As table_insert, but a clash with one of `arbiters` (index OIDs; count 0: any)
+/* As table_insert, but a clash with one of the arbiters
  * writes nothing and hands back the clashing row's identity in `a`; *conflict tells. own_command:
  * it was the running statement that wrote it. Other clashes are errors. */
+struct table_arbiters {
+    const uint32_t *oids;  /* of indexes */
+    size_t          count; /* 0: any */
+    enum lock_keep  keep;  /* LOCK_KEEP_IF_ABSENT: the caller unlocks what it clashes with */
+};
 struct table_conflict {
     bool  found;
     bool  own_command;
     slice row_key;
 };
-status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *arbiters,
-                            size_t arbiter_count, struct arena *a, struct table_conflict *out)
-    MUST_CHECK;
+/* With `count` arbiters, whose locks stay. */
+status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *oids,
+                            size_t count, struct arena *a, struct table_conflict *out) MUST_CHECK;
+status table_insert_unless(struct table *t, struct table_row *row,
+                           const struct table_arbiters *arbiters, struct arena *a,
+                           struct table_conflict *out) MUST_CHECK;
 
 /* Replace a row that the caller has locked. old->key names it; when the primary key changes, the
  * row moves, and row->key is set anew. */

@@ -4,6 +4,7 @@
 
 #include "sql/exec/eval.h"
 #include "sql/exec/terms.h"
+#include "txn/batch.h"
 
 /* Evaluators of one index's expressions, over a whole row as slots. */
 struct index_evals {
@@ -22,6 +23,13 @@ struct table {
     struct arena              *scratch; /* what one row's change needs; reset by the next */
     int64_t                    row_id_next;
     struct buf                 key, value, key_old, value_old; /* being built */
+    /* table_ahead.c */
+    struct txn_objector        objector;
+    uint64_t                   objected_tag;
+    int64_t                    row_ids_expected; /* up to here */
+    size_t                     row_ids_step;
+    unsigned                   far_uses;
+    bool                       is_far;
 };
 
 /* An entry of a secondary index for a row, or the row itself. */
@@ -60,6 +68,23 @@ status unique_violation(struct table *t, const struct index_layout *ix, const st
 /* The same for two rows of an index that is being built. */
 status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;
+
+bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters);
+
+/* PostgreSQL locks rows, not keys: where there is no row, others may insert one. */
+static inline enum lock_keep table_row_keep(const struct table *t)
+{
+    return txn_isolation(t->txn) == TXN_READ_COMMITTED ? LOCK_KEEP_IF_FOUND : LOCK_KEEP;
+}
+
+/* With its bounds in t->key and t->key_old. */
+struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s);
+
+/* table_ahead.c */
+/* Insert t->key with t->value. If the key turns out to exist later, that is a unique violation. */
+status MAY_YIELD insert_unique(struct table *t, struct txn_existing *out) MUST_CHECK;
+/* Expect the locks of the next row ids. */
+void             expect_row_ids(struct table *t);
 
 /* table_exclusion.c */
 bool operator_is_equality(uint32_t oid);

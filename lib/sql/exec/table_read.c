@@ -30,10 +30,10 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
     return *found ? decode_row(t, a, key, value, wanted, row) : STATUS_OK;
 }
 
-/* PostgreSQL locks rows, not keys: where there is no row, others may insert one. 0: no mark. */
+/* 0: no mark. */
 static uint32_t mark_locks(struct table *t)
 {
-    return txn_isolation(t->txn) == TXN_READ_COMMITTED ? txn_lock_mark(t->txn) : 0;
+    return table_row_keep(t) != LOCK_KEEP ? txn_lock_mark(t->txn) : 0;
 }
 
 status table_get_for(struct table *t, slice row_key, enum lock_strength strength,
@@ -44,7 +44,7 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     uint32_t mark = mark_locks(t);
 
     memset(lock, 0, sizeof *lock);
-    TRY_RETURN(txn_get_for(t->txn, key, strength, wait, a, lock));
+    TRY_RETURN(txn_get_for_if(t->txn, key, strength, wait, table_row_keep(t), a, lock));
     if (lock->found)
         return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
     if (!lock->skipped && mark != 0)
@@ -104,7 +104,7 @@ status table_find_unique(struct table *t, const struct index_layout *ix, const d
     return STATUS_OK;
 }
 
-status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
+struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s)
 {
     struct txn_scan scan = {
         .reverse = s->reverse, .limit_hint = s->limit_hint, .is_current = s->is_current};
@@ -121,6 +121,13 @@ status table_scan_open(struct table *t, const struct table_scan *s, struct txn_c
     }
     scan.start = buf_slice(&t->key);
     scan.end = buf_slice(&t->key_old);
+    return scan;
+}
+
+status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
+{
+    struct txn_scan scan = table_scan_bounds(t, s);
+
     return txn_scan_open(t->txn, &scan, out);
 }
 

@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "sql/catalog/temporary.h"
+#include "sql/exec/table_ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/entry_batch.h"
 #include "sql/exec/table_build.h"
@@ -163,6 +164,18 @@ static status refuse_duplicate(struct table *t, size_t index, slice value)
     return duplicate_in_build(t, &t->layout->indexes[index], &e);
 }
 
+static void expect_entries(struct table *t, const struct entry_batch *b, size_t from)
+{
+    struct txn_expected_lock how = {.strength = LOCK_UPDATE, .is_insert = true};
+    slice                    key, value;
+
+    txn_expect_list(t->txn);
+    for (size_t i = from; i < MIN(b->count, from + EXPECTED_ROWS_MAX); i++) {
+        (void)entry_batch_get(b, i, &key, &value);
+        txn_expect_lock(t->txn, key, &how);
+    }
+}
+
 static status write_batch(const struct filling *f, size_t index)
 {
     struct entry_batch *b = &f->batches[index];
@@ -173,6 +186,8 @@ static status write_batch(const struct filling *f, size_t index)
         struct txn_existing existing = {0};
         slice               key, value;
 
+        if (i % EXPECTED_ROWS_MAX == 0 && table_is_far(t))
+            expect_entries(t, b, i);
         if (entry_batch_get(b, i, &key, &value) && f->copy == NULL)
             TRY_RETURN(txn_insert(t->txn, key, value, NULL, &existing));
         else

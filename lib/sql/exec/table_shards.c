@@ -18,20 +18,28 @@ slice row_id_key(const struct table_layout *l, struct arena *a, uint64_t id)
     return arena_copy(a, buf_slice(&key));
 }
 
+struct table_scan shard_scan(const struct table_scan *s, unsigned shard, struct buf *start,
+                             struct buf *end)
+{
+    struct table_scan part = *s;
+
+    ASSERT(shard < s->index->desc->shard_count);
+    shard_append(start, shard);
+    buf_append_slice(start, s->start);
+    shard_append(end, s->end.size > 0 ? shard : shard + 1);
+    buf_append_slice(end, s->end);
+    part.start = buf_slice(start);
+    part.end = buf_slice(end);
+    return part;
+}
+
 status shard_scan_open(struct table *t, const struct table_scan *s, unsigned shard,
                        struct txn_cursor **out)
 {
     SCOPED(buf) struct buf start = {0}, end = {0};
-    struct table_scan      part = *s;
+    struct table_scan      part = shard_scan(s, shard, &start, &end);
 
-    ASSERT(shard < s->index->desc->shard_count);
     TRY_RETURN(sql_turn(t->c)); /* a long list of empty spans gives no batch in between */
-    shard_append(&start, shard);
-    buf_append_slice(&start, s->start);
-    shard_append(&end, s->end.size > 0 ? shard : shard + 1);
-    buf_append_slice(&end, s->end);
-    part.start = buf_slice(&start);
-    part.end = buf_slice(&end);
     return table_scan_open(t, &part, out);
 }
 

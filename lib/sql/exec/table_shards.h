@@ -8,9 +8,12 @@
 /* The key of a row of a table without a primary key, in `a`: its shard, if any, and the id. */
 slice row_id_key(const struct table_layout *l, struct arena *a, uint64_t id);
 
+/* The part of the span in one shard, with its bounds in the two empty buffers. */
+struct table_scan shard_scan(const struct table_scan *s, unsigned shard, struct buf *start,
+                             struct buf *end);
 /* As table_scan_open(), for the span's entries in one shard. */
-status MAY_YIELD shard_scan_open(struct table *t, const struct table_scan *s, unsigned shard,
-                                 struct txn_cursor **out) MUST_CHECK;
+status MAY_YIELD  shard_scan_open(struct table *t, const struct table_scan *s, unsigned shard,
+                                  struct txn_cursor **out) MUST_CHECK;
 
 /* The span's entries of all shards, in the order that the index would have without shards. */
 struct shard_merge;

@@ -82,6 +82,8 @@ static int64_t next_row_id(struct table *t)
         uint64_t us = t->c->env != NULL ? env_wall_us(t->c->env) : 1;
 
         t->row_id_next = (int64_t)(us << 11);
+    } else if (t->row_id_next >= t->row_ids_expected) {
+        expect_row_ids(t);
     }
     return t->row_id_next++;
 }
@@ -103,13 +105,13 @@ static void assign_key(struct table *t, struct arena *a, struct table_row *row)
 
 /* ---- inserting ---- */
 
-static bool is_arbiter(const struct index_desc *ix, const uint32_t *arbiters, size_t count)
+bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (arbiters[i] == ix->oid)
+    for (size_t i = 0; i < arbiters->count; i++) {
+        if (arbiters->oids[i] == ix->oid)
             return true;
     }
-    return count == 0;
+    return arbiters->count == 0;
 }
 
 static void begin_row(struct table *t)
@@ -140,7 +142,9 @@ static status write_primary(struct table *t, struct table_row *row, struct arena
         buf_reset(&t->key);
         buf_append_slice(&t->key, t->layout->indexes[0].prefix);
         buf_append_slice(&t->key, row->key);
-        TRY_RETURN(txn_insert(t->txn, buf_slice(&t->key), buf_slice(&t->value), NULL, existing));
+        TRY_RETURN(t->layout->desc->has_row_id ? txn_insert(t->txn, buf_slice(&t->key),
+                                                            buf_slice(&t->value), NULL, existing)
+                                               : insert_unique(t, existing));
         *exists = existing->exists;
         if (!*exists || !t->layout->desc->has_row_id)
             return STATUS_OK;
@@ -150,16 +154,15 @@ static status write_primary(struct table *t, struct table_row *row, struct arena
 
 /* Write one secondary entry. *existing tells of a clash in a unique index. */
 static status write_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
-                          const struct table_row *row, struct arena *a,
-                          struct txn_existing *existing)
+                          const struct table_row *row, struct txn_existing *existing)
 {
     memset(existing, 0, sizeof *existing);
     buf_reset(&t->key);
     buf_reset(&t->value);
     entry_encode(t->layout, ix, e, row, &t->key, &t->value);
     if (entry_key_is_unique(ix, e->has_null))
-        return txn_insert(t->txn, buf_slice(&t->key), buf_slice(&t->value), a, existing);
-    return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+        return insert_unique(t, existing);
+    return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
 }
 
 static status primary_violation(struct table *t, const struct table_row *row)
@@ -189,7 +192,7 @@ static status keep_others(struct table *t, const struct table_row *old, const st
     return d->log_key_id != 0 ? log_change(t, old, row) : STATUS_OK;
 }
 
-static status insert_entries(struct table *t, const struct table_row *row, struct arena *a)
+static status insert_entries(struct table *t, const struct table_row *row)
 {
     const struct table_layout *l = t->layout;
 
@@ -203,7 +206,7 @@ static status insert_entries(struct table *t, const struct table_row *row, struc
         TRY_RETURN(entry_compute(t, i, row, &e));
         if (!e.exists)
             continue;
-        TRY_RETURN(write_entry(t, ix, &e, row, a, &existing));
+        TRY_RETURN(write_entry(t, ix, &e, row, &existing));
         if (existing.exists)
             return unique_violation(t, ix, &e);
     }
@@ -227,14 +230,14 @@ status table_insert(struct table *t, struct table_row *row)
         row_mark_successor(&t->value);
         TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
     }
-    TRY_RETURN(insert_entries(t, row, t->scratch));
+    TRY_RETURN(insert_entries(t, row));
     return keep_others(t, NULL, row);
 }
 
 /* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
  * insert. */
-static status probe_unique(struct table *t, size_t index, struct table_row *row, struct arena *a,
-                           struct table_conflict *out)
+static status probe_unique(struct table *t, size_t index, struct table_row *row,
+                           enum lock_keep keep, struct arena *a, struct table_conflict *out)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
     struct entry               e;
@@ -247,7 +250,7 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     buf_append_slice(&t->key, ix->prefix);
     table_encode_parts(ix, e.values, e.nulls, ix->part_count, &t->key, NULL);
     memset(&lock, 0, sizeof lock);
-    TRY_RETURN(txn_get_for(t->txn, buf_slice(&t->key), LOCK_UPDATE, LOCK_WAIT, a, &lock));
+    TRY_RETURN(txn_get_for_if(t->txn, buf_slice(&t->key), LOCK_UPDATE, LOCK_WAIT, keep, a, &lock));
     if (!lock.found)
         return STATUS_OK;
     out->found = true;
@@ -262,8 +265,9 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     return STATUS_OK;
 }
 
-status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *arbiters,
-                            size_t arbiter_count, struct arena *a, struct table_conflict *out)
+status table_insert_unless(struct table *t, struct table_row *row,
+                           const struct table_arbiters *arbiters, struct arena *a,
+                           struct table_conflict *out)
 {
     const struct table_layout *l = t->layout;
 
@@ -272,18 +276,30 @@ status table_insert_or_find(struct table *t, struct table_row *row, const uint32
     for (size_t i = 0; i < l->index_count && !out->found; i++) {
         const struct index_desc *d = l->indexes[i].desc;
 
-        if (d->part_count == 0 || d->state == INDEX_LOGGED ||
-            !is_arbiter(d, arbiters, arbiter_count))
+        if (d->part_count == 0 || d->state == INDEX_LOGGED || !is_arbiter(d, arbiters))
             continue;
         if (d->enforces != 0)
             TRY_RETURN(exclusion_probe(t, i, row, a, out));
         else if (d->unique)
-            TRY_RETURN(probe_unique(t, i, row, a, out));
+            TRY_RETURN(probe_unique(t, i, row, arbiters->keep, a, out));
     }
     return out->found ? STATUS_OK : table_insert(t, row);
 }
 
+status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *oids,
+                            size_t count, struct arena *a, struct table_conflict *out)
+{
+    return table_insert_unless(t, row, &(struct table_arbiters){oids, count, LOCK_KEEP}, a, out);
+}
+
 /* ---- deleting and updating ---- */
+
+/* Remove t->key_old. Only a unique key has other writers than those of its row. */
+static status remove_entry(struct table *t, const struct index_layout *ix, const struct entry *e)
+{
+    return entry_key_is_unique(ix, e->has_null) ? txn_delete(t->txn, buf_slice(&t->key_old))
+                                                : txn_delete_entry(t->txn, buf_slice(&t->key_old));
+}
 
 static status delete_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
                            const struct table_row *row)
@@ -291,7 +307,7 @@ static status delete_entry(struct table *t, const struct index_layout *ix, const
     buf_reset(&t->key_old);
     buf_reset(&t->value_old);
     entry_encode(t->layout, ix, e, row, &t->key_old, &t->value_old);
-    return txn_delete(t->txn, buf_slice(&t->key_old));
+    return remove_entry(t, ix, e);
 }
 
 static status delete_primary(struct table *t, slice row_key)
@@ -336,7 +352,7 @@ static status update_entry(struct table *t, size_t index, const struct table_row
     if (before.exists)
         entry_encode(t->layout, ix, &before, old, &t->key_old, &t->value_old);
     if (!after.exists)
-        return before.exists ? txn_delete(t->txn, buf_slice(&t->key_old)) : STATUS_OK;
+        return before.exists ? remove_entry(t, ix, &before) : STATUS_OK;
     buf_reset(&t->key);
     buf_reset(&t->value);
     entry_encode(t->layout, ix, &after, row, &t->key, &t->value);
@@ -347,11 +363,10 @@ static status update_entry(struct table *t, size_t index, const struct table_row
         return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
     }
     if (before.exists)
-        TRY_RETURN(txn_delete(t->txn, buf_slice(&t->key_old)));
+        TRY_RETURN(remove_entry(t, ix, &before));
     if (!entry_key_is_unique(ix, after.has_null))
-        return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
-    memset(&existing, 0, sizeof existing);
-    TRY_RETURN(txn_insert(t->txn, buf_slice(&t->key), buf_slice(&t->value), t->scratch, &existing));
+        return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+    TRY_RETURN(insert_unique(t, &existing));
     return existing.exists ? unique_violation(t, ix, &after) : STATUS_OK;
 }
 

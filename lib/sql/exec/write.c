@@ -96,6 +96,8 @@ void write_session_close(struct write_session *s)
         arena_free(t->scratch);
     }
     s->targets = NULL;
+    arena_free(s->unchecked_arena);
+    s->unchecked_arena = NULL;
 }
 
 static bool has_fks(const struct table_desc *t)
@@ -274,12 +276,13 @@ status write_insert(struct write_target *t, struct table_row *row)
     return note_change(t, NULL, row);
 }
 
-status write_insert_or_find(struct write_target *t, struct table_row *row, const uint32_t *arbiters,
-                            size_t arbiter_count, struct arena *a, struct table_conflict *out)
+status write_insert_or_find(struct write_target *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out)
 {
     if (t->has_exclusions)
-        TRY_RETURN(refuse_deferrable_arbiter(t, arbiters, arbiter_count));
-    TRY_RETURN(table_insert_or_find(t->table, row, arbiters, arbiter_count, a, out));
+        TRY_RETURN(refuse_deferrable_arbiter(t, arbiters->oids, arbiters->count));
+    TRY_RETURN(table_insert_unless(t->table, row, arbiters, a, out));
     return out->found ? STATUS_OK : note_change(t, NULL, row);
 }
 

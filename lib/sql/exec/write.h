@@ -50,9 +50,9 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
 
 /* Write a row that was checked. Foreign keys are remembered for write_session_finish(). */
 status write_insert(struct write_target *t, struct table_row *row) MUST_CHECK;
-status write_insert_or_find(struct write_target *t, struct table_row *row, const uint32_t *arbiters,
-                            size_t arbiter_count, struct arena *a, struct table_conflict *out)
-    MUST_CHECK;
+status write_insert_or_find(struct write_target *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out) MUST_CHECK;
 status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
     MUST_CHECK;
 status write_delete(struct write_target *t, const struct table_row *old) MUST_CHECK;

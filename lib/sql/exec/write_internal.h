@@ -22,6 +22,7 @@ struct fk_event {
     struct write_target          *target;     /* the table that changed */
     datum                        *old_values; /* of the constraint's columns; PARENT */
     bool                          deletes;
+    bool                          is_due;     /* it was deferred, and waits no longer */
     datum                        *new_values; /* NULL when the row is deleted */
     bool                         *new_nulls;
     slice row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
@@ -45,8 +46,12 @@ struct write_session {
     struct write_target *targets; /* all, also those that cascades opened */
     struct fk_event     *events, **events_tail;
     size_t               event_count; /* ever noted */
-    struct key_matches  *matches;     /* of the foreign keys looked at */
-    int                  depth;       /* of the cascade being done */
+    /* CHILD events of a large statement, whose parents at other nodes are looked for in one go. */
+    struct fk_event     *unchecked, **unchecked_tail;
+    size_t               unchecked_count;
+    struct arena        *unchecked_arena; /* NULL before the first */
+    struct key_matches  *matches;         /* of the foreign keys looked at */
+    int                  depth;           /* of the cascade being done */
 };
 
 /* The target for a table that a cascade reaches. */
@@ -57,6 +62,10 @@ status write_target_for(struct write_session *s, const struct table_desc *t,
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
     MUST_CHECK;
 status           fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
+/* Expect the requests of the first events of the list (txn/batch.h), and return the event behind
+ * them in *rest. */
+status MAY_YIELD fk_expect(struct write_session *s, const struct fk_event *events,
+                           const struct fk_event **rest) MUST_CHECK;
 /* Queue an event for the end of the statement. */
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
 /* Whether the constraint is checked at the commit, as things stand. */

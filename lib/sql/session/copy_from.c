@@ -10,7 +10,7 @@
 #include "sql/types/type.h"
 #include "sql/types/user.h"
 
-enum { CONTEXT_TEXT_MAX = 100 };
+enum { CONTEXT_TEXT_MAX = 100, COUNTED_SIZE = 128 << 10 };
 
 /* The client's rows. */
 struct source {
@@ -85,10 +85,15 @@ static status with_text(status st, const char *place, slice text)
                           size < text.size ? "..." : "");
 }
 
+static uint64_t line_at_hand(const struct source *f)
+{
+    return f->c->options.binary ? f->binary.row : f->text.line;
+}
+
 static status in_line(const struct source *f, status st)
 {
     const char *inner = status_fields(st)->context;
-    uint64_t    line = f->c->options.binary ? f->binary.row : f->text.line;
+    uint64_t    line = f->feed.failed_line != 0 ? f->feed.failed_line : line_at_hand(f);
 
     return status_context(st, "COPY %s, line %llu%s", f->c->table->name, (unsigned long long)line,
                           inner != NULL ? inner : "");
@@ -264,13 +269,56 @@ static status next_binary(struct row_feed *feed)
 
 /* ---- the whole ---- */
 
+/* Whether a copy of the reader finds one more row. A fault is left to the reader itself. */
+static bool skip_row(struct source *f, struct copy_reader *text, struct copy_binary_reader *binary)
+{
+    slice  line;
+    bool   found = false;
+    status st = f->c->options.binary
+                    ? copy_binary_row(binary, f->at_end, f->fields, f->c->column_count, &found)
+                    : copy_reader_line(text, f->at_end, &line, &found);
+
+    found &= st_ok(st);
+    st_clear(st);
+    return found;
+}
+
+/* Receive ahead and count the rows, so that they can take their values of a sequence at once. */
+static status count_rows(struct source *f)
+{
+    struct copy_reader        text;
+    struct copy_binary_reader binary;
+
+    while (!f->at_end && st_ok(f->wrong_character) && !f->text.ended &&
+           f->text.pending.size - f->text.at + f->binary.pending.size - f->binary.at < COUNTED_SIZE)
+        TRY_RETURN(receive_piece(f));
+    text = f->text;
+    binary = f->binary;
+    while (skip_row(f, &text, &binary))
+        f->feed.rows_to_come++;
+    return STATUS_OK;
+}
+
+static status next_row(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+
+    f->given = false;
+    if (feed->must_count && feed->rows_to_come == 0 && f->filter == NULL)
+        TRY_RETURN(count_rows(f));
+    feed->rows_to_come -= feed->rows_to_come > 0;
+    TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
+    feed->line = line_at_hand(f);
+    return STATUS_OK;
+}
+
 static status next_passing(struct row_feed *feed)
 {
     struct source *f = CONTAINER_OF(feed, struct source, feed);
     bool           passes = false;
 
     while (!passes) {
-        TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
+        TRY_RETURN(next_row(feed));
         TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
         TRY_RETURN(sql_turn(&f->c->s->context));
     }
@@ -311,7 +359,7 @@ static status insert_all(struct source *f, uint64_t *rows)
     r.feed = &f->feed;
     st = runner_run(&r, NULL, NULL, rows);
     runner_deinit(&r);
-    if (st_ok(st) || !f->given)
+    if (st_ok(st) || (!f->given && f->feed.failed_line == 0))
         return st;
     /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. */
     if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION)
@@ -338,7 +386,7 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->s->sink->copy_in_begin(c->s->sink, copy_format_of(c), c->column_count));
-    f.feed.next = f.filter != NULL ? next_passing : c->options.binary ? next_binary : next_line;
+    f.feed.next = f.filter != NULL ? next_passing : next_row;
     f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
     f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
     f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);

@@ -1,0 +1,297 @@
+/* A batch at its gateway.
+ *
+ * 1. Each item gets a stage and a leaseholder. Those of this store are served at once; the batch
+ *    ends at the first of them that is not.
+ * 2. The other stores get one message each, in parallel.
+ * 3. The locks before the first one that was not served become claims. From that one's stage on all
+ *    stores give their locks back, also those whose answer was lost. */
+#include "kv/batch.h"
+
+#include "base/assert.h"
+#include "kv/batch_codec.h"
+#include "kv/batch_internal.h"
+#include "range/keys.h"
+#include "rpc/version.h"
+
+enum { BATCH_US = 2 * 1000 * 1000, LEASES_LOOKED_AT = 32 };
+
+/* The items of one other store. */
+struct parcel {
+    struct parcel   *next;
+    struct kv_batch *batch;
+    uint64_t         node;
+    struct buf       items;
+    uint32_t         stage; /* of the last item */
+    struct ask       ask;
+    Kv__Batch        message;
+    Kv__ReadAt       at;
+    struct fiber    *fiber;
+    slice            results; /* those not taken yet */
+};
+
+struct sent_item {
+    struct parcel  *parcel;    /* NULL: served here */
+    struct lease_id announced; /* as in struct lock_errand */
+};
+
+struct kv_batch {
+    struct kv             *kv;
+    struct kv_txn         *txn;
+    struct kv_read         read;
+    struct kv_item *const *items;
+    struct sent_item      *sent;
+    size_t                 count; /* of items that were served here or put into a parcel */
+    uint32_t               stage; /* before the first item */
+    struct parcel         *parcels;
+    struct arena          *arena, *scratch;
+};
+
+/* ---- where keys are ---- */
+
+bool kv_can_batch(const struct kv *kv)
+{
+    return !kv_is_alone(kv) && rpc_active_version(kv->options.rpc) >= 2;
+}
+
+bool kv_leads_key(struct kv *kv, slice key)
+{
+    struct range_lease lease;
+    uint64_t           leader;
+
+    return replicator_find(kv->replicator, key, &lease, &leader) == RANGE_HERE;
+}
+
+bool kv_leads_prefix(struct kv *kv, slice prefix)
+{
+    slice key = prefix;
+
+    for (int i = 0; i < LEASES_LOOKED_AT; i++) {
+        struct range_lease lease;
+        uint64_t           leader;
+
+        if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
+            return false;
+        if (!slice_starts_with(lease.end, prefix))
+            return true;
+        key = lease.end;
+    }
+    return false;
+}
+
+bool kv_bug_is_planted(const struct kv *kv, enum kv_bug bug)
+{
+    return kv_has_bug(kv, bug);
+}
+
+/* ---- sending ---- */
+
+static struct parcel *parcel_for(struct kv_batch *b, uint64_t node, slice key)
+{
+    struct parcel *p = b->parcels;
+
+    while (p != NULL && p->node != node)
+        p = p->next;
+    if (p != NULL)
+        return p;
+    p = ARENA_NEW(b->scratch, struct parcel);
+    *p = (struct parcel){.next = b->parcels,
+                         .batch = b,
+                         .node = node,
+                         .stage = b->stage,
+                         .message = KV__BATCH__INIT,
+                         .at = KV__READ_AT__INIT};
+    buf_init(&p->items, env_heap(b->kv->env));
+    ask_init(&p->ask, key, b->arena);
+    return b->parcels = p;
+}
+
+/* An error of this store is dropped, as batch_serve() drops it. */
+static bool serve_here(struct kv_batch *b, struct kv_item *item)
+{
+    struct lease_id lease;
+
+    st_clear(batch_serve_item(b->kv, &b->txn->owner, &b->read, item, b->arena, &lease));
+    if (item->kind == KV_ITEM_LOCK && item->outcome == KV_ITEM_SERVED)
+        own_lease_note(b->kv, b->txn, lease);
+    return item->outcome != KV_ITEM_OPEN;
+}
+
+static status sort_items(struct kv_batch *b, size_t count)
+{
+    while (b->count < count) {
+        struct kv_item *item = b->items[b->count];
+        struct attempts tries = {0};
+        struct parcel  *p;
+        uint64_t        node;
+
+        TRY_RETURN(attempt_next(b->kv, item->key, &tries, &node));
+        b->count++;
+        if (node == 0) {
+            if (!serve_here(b, item))
+                break;
+            continue;
+        }
+        p = b->sent[b->count - 1].parcel = parcel_for(b, node, item->key);
+        p->ask.waits |= item->kind == KV_ITEM_LOCK;
+        batch_put_item(&p->items, item, &p->stage);
+    }
+    return STATUS_OK;
+}
+
+/* Without an answer the parcel has no results. */
+static void send_parcel(struct env *env, void *arg)
+{
+    struct parcel   *p = arg;
+    struct kv_batch *b = p->batch;
+    struct ask      *q = &p->ask;
+
+    (void)env;
+    p->at.ts = b->read.ts;
+    p->at.limit = b->read.limit;
+    p->at.as_of = b->read.as_of;
+    p->message.at = &p->at;
+    p->message.items = pb_bytes(buf_slice(&p->items));
+    p->message.stage = b->stage;
+    q->at = b->read.ts != 0 ? &p->at : NULL;
+    q->request.of_case = KV__REQUEST__OF_BATCH;
+    q->request.batch = &p->message;
+    st_clear(ask_node(b->kv, b->txn, q, p->node, BATCH_US));
+    if (q->answer != NULL && q->answer->of_case == KV__ANSWER__OF_BATCHED)
+        p->results = pb_slice(q->answer->batched->results);
+}
+
+static void send_parcels(struct kv_batch *b)
+{
+    struct env *env = b->kv->env;
+
+    if (b->parcels == NULL)
+        return;
+    b->txn->batch = b;
+    b->txn->trips++;
+    for (struct parcel *p = b->parcels->next; p != NULL; p = p->next)
+        st_clear(env_spawn(env, "kv batch", send_parcel, p, &p->fiber));
+    send_parcel(env, b->parcels);
+    for (struct parcel *p = b->parcels->next; p != NULL; p = p->next) {
+        if (p->fiber != NULL && env_cancelled(env))
+            fiber_cancel(p->fiber);
+        if (p->fiber != NULL)
+            fiber_join(p->fiber);
+    }
+    b->txn->batch = NULL;
+}
+
+void batch_warn(struct kv_batch *b, const Kv__Announce *m)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const Kv__NewLease *l = announcement_find(m, b->items[i]->key);
+
+        if (l != NULL)
+            b->sent[i].announced = (struct lease_id){l->range_id, l->term, VERSION_UNKNOWN};
+    }
+}
+
+/* ---- answers ---- */
+
+/* False: a new leaseholder has collected the locks without this one. */
+static bool claim_item(struct kv_batch *b, size_t position, const Kv__Stamp *m, uint64_t now_us)
+{
+    const struct kv_item   *item = b->items[position];
+    const struct sent_item *sent = &b->sent[position];
+    const struct ask       *q = &sent->parcel->ask;
+    struct stamp            stamp = stamp_take(m);
+    uint64_t served_us = MIN(on_any_clock(q->answer->batched->served_us), now_us - q->sent_us);
+
+    if (sent->announced.term != 0 && !is_same_term(sent->announced, stamp.lease))
+        return false;
+    stamp.node = q->node;
+    if (!kv_has_bug(b->kv, KV_BUG_BATCH_UNCLAIMED))
+        grant_note(claim_add(b->kv, b->txn, &stamp, item->key, item->strength, item->stage),
+                   q->sent_us + served_us, true);
+    return true;
+}
+
+static bool is_noted(const struct kv_batch *b, const struct kv_item *item)
+{
+    return !item->note || item->outcome == KV_ITEM_SKIPPED ||
+           (item->noted_ts != 0 && item->noted_ts >= MAX(b->read.ts, item->version.ts));
+}
+
+/* `may_lock`: all locks before this item were served. */
+static status take_result(struct kv_batch *b, size_t position, bool may_lock, uint64_t now_us)
+{
+    struct kv_item    *item = b->items[position];
+    struct parcel     *p = b->sent[position].parcel;
+    const Kv__Batched *got = p->ask.answer->batched;
+    uint64_t           stamp = 0;
+
+    if (!batch_take_result(&p->results, b->arena, item, &stamp) ||
+        (item->kind == KV_ITEM_LOCK && (stamp >= got->n_stamps || !is_noted(b, item)))) {
+        item->outcome = KV_ITEM_OPEN;
+        return ask_malformed(&p->ask);
+    }
+    if (item->kind == KV_ITEM_LOCK && item->outcome == KV_ITEM_SERVED && may_lock &&
+        !claim_item(b, position, got->stamps[stamp], now_us))
+        item->outcome = KV_ITEM_OPEN;
+    return STATUS_OK;
+}
+
+/* Must not yield before all claims are recorded: an announcement would miss them. */
+static status take_results(struct kv_batch *b)
+{
+    uint64_t now_us = env_mono_us(b->kv->env);
+    uint32_t open_stage = 0; /* of the first lock that was not served */
+    status   st = STATUS_OK;
+
+    for (size_t i = 0; i < b->count; i++) {
+        struct kv_item *item = b->items[i];
+
+        if (st_ok(st) && b->sent[i].parcel != NULL && b->sent[i].parcel->results.size > 0)
+            st = take_result(b, i, open_stage == 0, now_us);
+        if (item->kind != KV_ITEM_LOCK)
+            continue;
+        if (open_stage != 0)
+            item->outcome = KV_ITEM_OPEN;
+        else if (item->outcome == KV_ITEM_OPEN)
+            open_stage = item->stage;
+    }
+    if (open_stage != 0) {
+        b->txn->owner.stage++;
+        kv_undo_locks(b->kv, b->txn, open_stage);
+    }
+    return st;
+}
+
+status kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                    struct kv_item *const *items, size_t count, struct arena *a)
+{
+    SCOPED(arena) struct arena *scratch = arena_new(env_heap(kv->env), NULL);
+    struct kv_batch             b = {.kv = kv,
+                                     .txn = t,
+                                     .read = *read,
+                                     .items = items,
+                                     .sent = ARENA_ARRAY(scratch, struct sent_item, count),
+                                     .stage = t->owner.stage,
+                                     .arena = a,
+                                     .scratch = scratch};
+    status                      st, taken;
+
+    ASSERT(count <= KV_BATCH_ITEMS_MAX);
+    b.read.txn_id = t->owner.id;
+    for (size_t i = 0; i < count; i++) {
+        items[i]->outcome = KV_ITEM_OPEN;
+        items[i]->stage = b.stage + 1 + (uint32_t)i;
+        if (items[i]->kind == KV_ITEM_LOCK && t->owner.lost)
+            return locks_were_lost();
+    }
+    st = sort_items(&b, count);
+    t->owner.stage = b.stage + 1 + (uint32_t)count;
+    if (st_ok(st))
+        send_parcels(&b);
+    taken = take_results(&b);
+    for (struct parcel *p = b.parcels; p != NULL; p = p->next)
+        buf_deinit(&p->items);
+    if (st_ok(st))
+        return taken;
+    st_clear(taken);
+    return st;
+}

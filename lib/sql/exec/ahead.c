@@ -1,0 +1,109 @@
+#include "sql/exec/ahead.h"
+
+#include <string.h>
+
+#include "sql/catalog/sequence.h"
+
+enum { GATHERED_ROWS = EXPECTED_ROWS_MAX / 4, GATHERED_SIZE = 1 << 20 }; /* enough of either */
+
+static bool drains_its_input(const struct op *op)
+{
+    switch (op->node->kind) {
+    case PLAN_RESULT:
+    case PLAN_SUBQUERY_SCAN:
+    case PLAN_SORT:
+    case PLAN_UNIQUE:
+    case PLAN_AGGREGATE:
+    case PLAN_LOCK_ROWS:
+    case PLAN_MODIFY:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool op_is_drained(const struct op *op)
+{
+    const struct op *at = op->x->root;
+
+    if (op->x->is_taken_in_parts)
+        return false;
+    while (at != NULL && at != op && drains_its_input(at))
+        at = at->left;
+    return at == op;
+}
+
+/* ---- sequences ---- */
+
+static bool is_plain_argument(const struct expr *e)
+{
+    return e->kind == EXPR_CONST || (e->kind == EXPR_CAST && is_plain_argument(e->cast.arg)) ||
+           (e->kind == EXPR_CALL && e->call.is_cast && is_plain_argument(e->call.args[0]));
+}
+
+bool expr_takes_value(const struct expr *e)
+{
+    for (;;) {
+        if (e->kind == EXPR_CAST)
+            e = e->cast.arg;
+        else if (e->kind == EXPR_CALL && e->call.is_cast)
+            e = e->call.args[0];
+        else
+            return e->kind == EXPR_CALL && strcmp(e->call.fn->name, "nextval") == 0 &&
+                   is_plain_argument(e->call.args[0]);
+    }
+}
+
+void values_will_be_taken(struct execution *x, size_t count)
+{
+    if (x->c->sequences == NULL)
+        return;
+    sequence_expect(x->c->sequences, count);
+    x->has_expected_values = true;
+}
+
+void values_were_taken(struct execution *x)
+{
+    if (x->c->sequences != NULL && sequence_expect_no_more(x->c->sequences) && x->feed != NULL)
+        x->feed->must_count = true;
+}
+
+/* ---- gathering ---- */
+
+static const struct batch *batch_of_rows(struct arena *a, const struct kept_row *rows, size_t count,
+                                         size_t column_count)
+{
+    struct batch *b = ARENA_NEW(a, struct batch);
+
+    b->rows = count;
+    b->column_count = column_count;
+    b->columns = ARENA_ARRAY(a, struct column, column_count);
+    for (size_t i = 0; i < column_count; i++) {
+        b->columns[i].may_be_null = true;
+        b->columns[i].values = ARENA_ARRAY(a, datum, count);
+        b->columns[i].nulls = ARENA_ARRAY(a, bool, count);
+    }
+    for (size_t i = 0; i < count; i++)
+        row_put(&rows[i], column_count, b->columns, i);
+    return b;
+}
+
+void op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
+{
+    struct kept_row *rows = NULL;
+    size_t           count = 0, capacity = 0;
+
+    *rest = STATUS_OK;
+    if (batch_live_count(*b) >= GATHERED_ROWS)
+        return;
+    if (op->gathered.types == NULL)
+        row_shape_of(op->x, op->node, &op->gathered);
+    do {
+        for (size_t i = 0; i < batch_live_count(*b); i++) {
+            ARENA_GROW(a, rows, count, capacity);
+            rows[count++] = row_keep(a, &op->gathered, (*b)->columns, batch_live_row(*b, i));
+        }
+    } while (count < GATHERED_ROWS && arena_size(a) < GATHERED_SIZE &&
+             st_ok(*rest = op_next(op, b)));
+    *b = batch_of_rows(a, rows, count, op->gathered.count);
+}

@@ -1,0 +1,44 @@
+/* lib/sql/exec/ahead.h: what operators know of the rows that are still to come, so that requests to
+ * other nodes can go out in batches (docs/design/45-batches.md). */
+#ifndef LINERA_SQL_EXEC_AHEAD_H
+#define LINERA_SQL_EXEC_AHEAD_H
+
+#include "sql/exec/op.h"
+#include "sql/exec/table_ahead.h"
+
+/* Whether all rows of the operator will be taken, unless the statement fails. */
+bool op_is_drained(const struct op *op);
+
+/* ---- sequences ---- */
+
+/* Whether the expression calls nextval() of one sequence whenever it is computed. */
+bool   expr_takes_value(const struct expr *e);
+/* The next nextval() will be called `count` times. To be ended with values_were_taken(). */
+void   values_will_be_taken(struct execution *x, size_t count);
+void   values_were_taken(struct execution *x);
+/* sources.c: at least so many raw rows follow those that the operator has given. */
+size_t op_rows_to_come(const struct op *op);
+
+/* ---- scan.c ---- */
+
+/* Whether another node has rows of the scan, and its keys can be computed more than once. */
+bool             scan_can_expect(struct op *op);
+/* Expect what the scan would read first with the outer values as they are now; `rows`: instead, the
+ * rows of the entries that were expected so. NO_DATA: there is nothing to gain. Rewinds the scan. */
+status MAY_YIELD scan_expect(struct op *op, bool rows) MUST_CHECK;
+/* The caller will lock each row that the scan gives. A scan by primary key takes the locks as it
+ * reads. */
+void             scan_expect_locks(struct op *op, const struct txn_expected_lock *how);
+
+/* ---- lock_rows.c ---- */
+
+/* After the rewind: the caller takes so many rows, if there are as many. */
+void lock_expect_limit(struct op *op, uint64_t rows);
+
+/* ---- gathering ---- */
+
+/* Join the small batch *b and those that follow it in `op` into one, in `a`. *rest is what op_next()
+ * has returned last, and belongs to the caller: OK if more rows may follow. */
+void MAY_YIELD op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest);
+
+#endif

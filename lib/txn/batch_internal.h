@@ -1,0 +1,90 @@
+/* lib/txn/batch_internal.h: what ahead.c (expected requests and their answers) and defer.c
+ * (deferred locks) keep for a transaction, and their hooks in the other files. */
+#ifndef LINERA_TXN_BATCH_INTERNAL_H
+#define LINERA_TXN_BATCH_INTERNAL_H
+
+#include "base/hmap.h"
+#include "kv/batch.h"
+#include "txn/batch.h"
+#include "txn/txn_internal.h"
+
+/* Requests and answers by the hash of their key. Of two keys with one hash the later stays. */
+struct generation {
+    struct arena *arena;
+    struct umap   by_hash; /* struct wish */
+};
+
+struct batches {
+    /* ahead.c. When `young` is full, `old` is dropped. */
+    struct generation young, old;
+    struct wish      *last;        /* of the list that is being made; NULL: it is empty */
+    struct wish_list *list;        /* NULL: none is being made */
+    uint32_t          newest_lock; /* no answer has a lock of a later stage */
+    /* defer.c */
+    struct deferred  *queue; /* [first, count) wait for their locks */
+    size_t            first, count, capacity, size;
+    uint32_t          kept_stage; /* the locks of all batches have earlier stages */
+    status            failure;    /* owned; of a deferred lock */
+};
+
+/* ---- ahead.c ---- */
+
+struct batches *batches_of(struct txn *t);
+
+/* Answer a request from what was fetched, after sending a batch if the key is expected. *is_known
+ * false: the caller asks the store. Values are copied to the request's arena. */
+status MAY_YIELD ahead_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *l,
+                            bool *is_known) MUST_CHECK;
+status MAY_YIELD ahead_get(struct txn *t, slice key, uint64_t hash, struct arena *a,
+                           struct engine_value *out, bool *is_known) MUST_CHECK;
+status MAY_YIELD ahead_scan(struct txn *t, struct kv_scan *scan, bool *is_known) MUST_CHECK;
+/* Whether ahead_lock() would find the lock held or expected. */
+bool             ahead_has_lock(struct txn *t, slice key, enum lock_strength strength);
+
+/* Remember what another store has answered to a single request. */
+void ahead_keep_lock(struct txn *t, const struct kv_lock *l);
+void ahead_keep_get(struct txn *t, slice key, uint64_t hash, const struct engine_value *v);
+/* The locks from `stage` on are given back. */
+void ahead_unlock(struct txn *t, uint32_t stage);
+
+/* ---- defer.c ---- */
+
+/* In keymap_node.value2, beside those of buffer.h: an insert of the key waits for its lock. */
+enum { NODE_MAY_EXIST = 0x100 };
+
+struct deferred {
+    struct kv_item       item;
+    struct keymap_node  *node;
+    struct txn_objector *objector; /* NULL: the key may have a value */
+    uint64_t             tag;
+    bool                 is_first_write; /* see txn_check_first_committer() */
+};
+
+static inline bool txn_has_deferred(const struct txn *t)
+{
+    return UNLIKELY(t->batches != NULL) && t->batches->count > 0;
+}
+
+/* Before a write finds its place in the buffer. */
+status MAY_YIELD defer_make_room(struct txn *t) MUST_CHECK;
+/* The result is valid until the next call. */
+struct deferred *defer_lock(struct txn *t, struct keymap_node *n, enum lock_strength strength);
+/* Send the deferred locks, and `more` behind them. Those of `more` are served only if all deferred
+ * ones were granted at once; the answers are in `a`. */
+status MAY_YIELD defer_send(struct txn *t, struct kv_item *const *more, size_t count,
+                            struct arena *a) MUST_CHECK;
+/* After a rollback to a savepoint. */
+void             defer_forget(struct txn *t);
+
+/* ---- write.c ---- */
+
+/* Whether the buffer knows that the lock is held, or deferred. */
+bool             txn_holds(const struct txn *t, slice key, enum lock_strength strength);
+/* txn_take_lock() without a look at deferred locks or at answers that were fetched ahead. */
+status MAY_YIELD txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)
+    MUST_CHECK;
+/* What follows the lock of a write that has not read its key, and the lock of an insert. */
+status MAY_YIELD txn_check_first_committer(struct txn *t, const struct kv_lock *l) MUST_CHECK;
+status MAY_YIELD txn_note_insert_read(struct txn *t, const struct kv_lock *l) MUST_CHECK;
+
+#endif
