@@ -361,11 +361,52 @@ paths:
             application/json:
               schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
         default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}/why":
+    get:
+      summary: "A range's load, and why it moves, splits, merges or stays."
+      description: "The range's leaseholder answers with its last decisions. CPU is the time that the range or node uses in a second. The settings
+        that begin with \"range.\" have the thresholds. For superusers and members of pg_monitor. Command: linera-admin range why."
+      parameters: [{name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, why]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  why:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      id: {type: [number, "null"]}
+                      leaseholder: {type: [number, "null"]}
+                      size_bytes: {type: [integer, "null"]}
+                      reads_per_second: {type: [number, "null"]}
+                      commits_per_second: {type: [number, "null"]}
+                      bytes_per_second: {type: [integer, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      lasting_cpu_us: {type: [integer, "null"]}
+                      node_cpu_us: {type: [integer, "null"]}
+                      mean_cpu_us: {type: [integer, "null"]}
+                      client_node: {type: [number, "null"]}
+                      client_percent: {type: [number, "null"]}
+                      replicas: {type: [string, "null"]}
+                      lease: {type: [string, "null"]}
+                      split: {type: [string, "null"]}
+                      merge: {type: [string, "null"]}
+                      last_change: {type: [string, "null"]}
+                      advice: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/ranges/split:
     post:
       summary: "Split a table's range at the beginning of a row."
-      description: "The answer is the new range. In place of the table, linera-admin takes a key as \"range list\" prints it. For superusers. Command:
-        linera-admin range split."
+      description: "The answer is the new range. In place of the table, linera-admin takes a key as \"range list\" prints it. A sharded key is split
+        in each of its shards, without values at their beginnings; the answer is the last new range. For superusers. Command: linera-admin range
+        split."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -399,6 +440,21 @@ paths:
               type: object
               required: [key]
               properties: {key: {type: string, description: "/table/STORAGE/INDEX/COLUMNS, the columns in hexadecimal."}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, range], properties: {version: {type: integer}, range: {$ref: "#/components/schemas/Range"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/ranges/{range}/merge":
+    post:
+      summary: "Merge the next range into this one."
+      description: "The next range first moves to the nodes of this one. Returns when it is done. This is the only way to undo a split that was made
+        by hand. For superusers. Command: linera-admin range merge."
+      parameters:
+        - {name: range, in: path, required: true, description: "The number of a range.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
       responses:
         "200":
           description: "Done."

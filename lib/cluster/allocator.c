@@ -2,21 +2,30 @@
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/hmap.h"
+#include "base/sort.h"
+#include "cluster/allocator_internal.h"
 
 enum {
     REPLICAS_WANTED = 3,
-    FULL_PERCENT = 95,  /* a disk so full takes no more replicas */
-    SPREAD_MIN = 2,     /* nodes may differ by so many ranges or leases ... */
-    SPREAD_PERCENT = 5, /* ... or by so much of their number */
+    FULL_PERCENT = 95, /* a disk so full takes no more replicas */
+    FEW_NODES = 8,
+    BLUR_MIN = 2, /* of a rank; and a sixteenth of it */
 };
 
-static const struct allocator_node *find_node(const struct allocator_input *in, uint64_t id)
+static int compare_to_id(const void *element, const void *key, void *ctx)
 {
-    for (size_t i = 0; i < in->node_count; i++)
-        if (in->nodes[i].id == id)
-            return &in->nodes[i];
-    return NULL;
+    const struct allocator_node *n = element;
+
+    return sort_compare_u64(&n->id, key, ctx);
+}
+
+const struct allocator_node *allocator_find(const struct allocator_node *nodes, size_t count,
+                                            uint64_t id)
+{
+    size_t at = sort_lower_bound(nodes, count, sizeof *nodes, &id, compare_to_id, NULL);
+
+    return at < count && nodes[at].id == id ? &nodes[at] : NULL;
 }
 
 /* A node that is not among those of the cluster is gone for good. */
@@ -27,62 +36,83 @@ static bool is_given_up(const struct allocator_node *n)
 
 static bool has_replica(const struct range_desc *d, uint64_t node_id)
 {
-    for (size_t i = 0; i < d->replica_count; i++)
-        if (d->replicas[i].node_id == node_id)
-            return true;
-    return false;
+    return range_desc_on_node(d, node_id) != NULL;
 }
 
-static bool is_full(const struct allocator_node *n)
+uint64_t allocator_fill_percent(const struct allocator_node *n, uint64_t more)
 {
     uint64_t size = n->bytes_used + n->bytes_available;
 
-    return size > 0 && n->bytes_used / (size / 100 + 1) >= FULL_PERCENT;
+    return size > 0 ? (n->bytes_used + more) / (size / 100 + 1) : 0;
 }
 
-static bool can_take(const struct allocator_input *in, const struct allocator_node *n)
+bool allocator_can_take(const struct allocator_input *in, const struct allocator_node *n)
 {
-    return n->live && !n->dead && !n->draining && !n->leaving && !is_full(n) &&
+    return is_active(n) && allocator_fill_percent(n, 0) < FULL_PERCENT &&
            !has_replica(in->range, n->id);
 }
 
-static bool same_place(const char *a, const char *b)
-{
-    return a != NULL && b != NULL && *a != '\0' && strcmp(a, b) == 0;
-}
-
-/* How many other replicas, but for the one on `leaving`, are in the same place as the node. */
-static size_t crowd(const struct allocator_input *in, const struct allocator_node *n,
-                    uint64_t leaving)
+/* "region=a,zone=b" and "region=a,zone=c" share one. */
+static size_t shared_tiers(const char *a, const char *b)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < in->range->replica_count; i++) {
-        uint64_t                     id = in->range->replicas[i].node_id;
-        const struct allocator_node *other = find_node(in, id);
+    while (*a != '\0') {
+        size_t size = strcspn(a, ",");
 
-        count += id != leaving && id != n->id && other != NULL &&
-                 same_place(n->locality, other->locality);
+        if (strcspn(b, ",") != size || memcmp(a, b, size) != 0)
+            break;
+        count++;
+        a += size + (a[size] == ',');
+        b += size + (b[size] == ',');
     }
     return count;
 }
 
-/* The best home for one more replica when the one on `leaving` goes; NULL: there is none. */
-static const struct allocator_node *best_home(const struct allocator_input *in, uint64_t leaving)
+size_t allocator_crowd(const struct allocator_input *in, const struct allocator_node *n,
+                       uint64_t leaving)
+{
+    size_t count = 0;
+
+    if (n->locality == NULL || n->locality[0] == '\0')
+        return 0;
+    for (size_t i = 0; i < in->range->replica_count; i++) {
+        uint64_t                     id = in->range->replicas[i].node_id;
+        const struct allocator_node *other = find_node(in, id);
+
+        if (id != leaving && id != n->id && other != NULL && other->locality != NULL)
+            count += shared_tiers(n->locality, other->locality);
+    }
+    return count;
+}
+
+uint64_t allocator_rank(const struct allocator_input *in, const struct allocator_node *n,
+                        uint64_t figure)
+{
+    if (in->node_count <= FEW_NODES)
+        return figure;
+    return figure * 256 + hash_u64(in->range->id << 20 ^ n->id) % (BLUR_MIN * 256 + figure * 16);
+}
+
+const struct allocator_node *allocator_best_home(const struct allocator_input *in, uint64_t leaving)
 {
     const struct allocator_node *best = NULL;
     size_t                       best_crowd = 0;
+    uint64_t                     best_rank = 0;
 
     for (size_t i = 0; i < in->node_count; i++) {
         const struct allocator_node *n = &in->nodes[i];
         size_t                       c;
+        uint64_t                     rank;
 
-        if (!can_take(in, n))
+        if (!allocator_can_take(in, n))
             continue;
-        c = crowd(in, n, leaving);
-        if (best == NULL || c < best_crowd || (c == best_crowd && n->ranges < best->ranges)) {
+        c = allocator_crowd(in, n, leaving);
+        rank = allocator_rank(in, n, n->ranges);
+        if (best == NULL || c < best_crowd || (c == best_crowd && rank < best_rank)) {
             best = n;
             best_crowd = c;
+            best_rank = rank;
         }
     }
     return best;
@@ -97,6 +127,19 @@ size_t allocator_voters(size_t wanted, size_t nodes)
 
 /* ---- the rules ---- */
 
+static struct allocator_decision change_replicas(const struct allocator_input *in, uint64_t from,
+                                                 uint64_t to, const char *reason)
+{
+    return (struct allocator_decision){.action = ALLOCATOR_CHANGE_REPLICAS,
+                                       .from = from,
+                                       .to = to,
+                                       .move = {.replica = true,
+                                                .cpu_us = in->load.replica_cpu_us,
+                                                .writes = in->load.writes,
+                                                .bytes = in->load.bytes},
+                                       .reason = reason};
+}
+
 static bool drop_learner(const struct allocator_input *in, struct allocator_decision *out)
 {
     for (size_t i = 0; i < in->range->replica_count; i++) {
@@ -104,22 +147,21 @@ static bool drop_learner(const struct allocator_input *in, struct allocator_deci
 
         if (r->type != REPLICA_LEARNER)
             continue;
-        *out = (struct allocator_decision){ALLOCATOR_CHANGE_REPLICAS, r->node_id, 0,
-                                           "whoever was adding it has stopped"};
+        *out = change_replicas(in, r->node_id, 0, "the node that was adding it has stopped");
         return true;
     }
     return false;
 }
 
-/* Nodes that have, or could have, a replica of the range for good. */
+/* Nodes that have, or could have, a replica of the range for good; REPLICAS_MAX at most. */
 static size_t possible_homes(const struct allocator_input *in)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < in->node_count; i++) {
+    for (size_t i = 0; i < in->node_count && count < REPLICAS_MAX; i++) {
         const struct allocator_node *n = &in->nodes[i];
 
-        count += can_take(in, n) || (has_replica(in->range, n->id) && !is_given_up(n));
+        count += allocator_can_take(in, n) || (has_replica(in->range, n->id) && !is_given_up(n));
     }
     return count;
 }
@@ -157,13 +199,13 @@ static bool substitute(const struct allocator_input *in, struct allocator_decisi
 
         if (!is_given_up(n))
             continue;
-        home = enough ? NULL : best_home(in, id);
+        home = enough ? NULL : allocator_best_home(in, id);
         /* The leaseholder's goes when its lease has gone, to the replica that comes now. */
         if (home == NULL && (!enough || !is_burden(in, n) || id == in->leaseholder))
             continue;
-        *out = (struct allocator_decision){
-            ALLOCATOR_CHANGE_REPLICAS, id != in->leaseholder ? id : 0, home != NULL ? home->id : 0,
-            n != NULL && n->leaving ? "the node is to leave" : "the node is dead"};
+        *out =
+            change_replicas(in, id != in->leaseholder ? id : 0, home != NULL ? home->id : 0,
+                            n != NULL && n->leaving ? "the node is to leave" : "the node is dead");
         return true;
     }
     return false;
@@ -185,7 +227,7 @@ static uint64_t least_useful(const struct allocator_input *in)
             continue;
         if (is_given_up(n))
             return id;
-        c = crowd(in, n, id);
+        c = allocator_crowd(in, n, id);
         if (worst == NULL || c > worst_crowd || (c == worst_crowd && n->ranges > worst->ranges)) {
             worst = n;
             worst_crowd = c;
@@ -201,9 +243,8 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     const struct allocator_node *home;
     uint64_t                     gone;
 
-    if (have < want && (home = best_home(in, 0)) != NULL) {
-        *out = (struct allocator_decision){ALLOCATOR_CHANGE_REPLICAS, 0, home->id,
-                                           "the range has too few replicas"};
+    if (have < want && (home = allocator_best_home(in, 0)) != NULL) {
+        *out = change_replicas(in, 0, home->id, "the range has too few replicas");
         return true;
     }
     /* Not below what survives a failure because nodes are away for a while: only what is a burden,
@@ -213,15 +254,8 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     if (!is_burden(in, find_node(in, gone)) &&
         have <= allocator_voters(in->replicas_wanted, SIZE_MAX))
         return false;
-    *out = (struct allocator_decision){ALLOCATOR_CHANGE_REPLICAS, gone, 0,
-                                       "the range has too many replicas"};
+    *out = change_replicas(in, gone, 0, "the range has too many replicas");
     return true;
-}
-
-/* Its disk is full to the last: it refuses writes. */
-static bool has_no_room(const struct allocator_node *n)
-{
-    return n->bytes_used > 0 && n->bytes_available == 0;
 }
 
 /* The voter's node with the fewest leases, other than the leaseholder's; one with room, if any. */
@@ -255,59 +289,57 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
         reason = "the leaseholder's disk is full";
     else
         return false;
-    *out = (struct allocator_decision){ALLOCATOR_MOVE_LEASE, holder->id, next->id, reason};
+    *out = (struct allocator_decision){.action = ALLOCATOR_MOVE_LEASE,
+                                       .from = holder->id,
+                                       .to = next->id,
+                                       .move = {.lease = true,
+                                                .cpu_us = in->load.lease_cpu_us,
+                                                .lasting_cpu_us = in->load.lasting_cpu_us},
+                                       .reason = reason};
     return true;
 }
 
-/* Whether moving one from a node with `many` to one with `few` is worth it. */
-static bool is_uneven(uint64_t many, uint64_t few)
+static bool has_absent_replica(const struct allocator_input *in)
 {
-    return many > few + MAX((uint64_t)SPREAD_MIN, many * SPREAD_PERCENT / 100);
-}
-
-static bool balance_replicas(const struct allocator_input *in, struct allocator_decision *out)
-{
-    const struct allocator_node *from = NULL, *to;
-
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
 
-        /* The leaseholder's replica moves when its lease has. */
-        if (n != NULL && n->live && n->id != in->leaseholder &&
-            (from == NULL || n->ranges > from->ranges))
-            from = n;
+        if (n == NULL || !n->live)
+            return true;
     }
-    if (from == NULL || (to = best_home(in, from->id)) == NULL ||
-        !is_uneven(from->ranges, to->ranges) || crowd(in, to, from->id) > crowd(in, from, from->id))
-        return false;
-    *out = (struct allocator_decision){ALLOCATOR_CHANGE_REPLICAS, from->id, to->id,
-                                       "the node has more ranges than others"};
-    return true;
+    return false;
 }
 
-static bool balance_leases(const struct allocator_input *in, struct allocator_decision *out)
+/* What the replicas lack that no rule can give them now; NULL: nothing. */
+static const char *name_shortage(const struct allocator_input *in)
 {
-    const struct allocator_node *holder = find_node(in, in->leaseholder);
-    const struct allocator_node *next = next_leaseholder(in);
-
-    if (holder == NULL || next == NULL || has_no_room(next) ||
-        !is_uneven(holder->leases, next->leases))
-        return false;
-    *out = (struct allocator_decision){ALLOCATOR_MOVE_LEASE, holder->id, next->id,
-                                       "the node has more leases than others"};
-    return true;
+    if (sound_replicas(in) < allocator_voters(in->replicas_wanted, SIZE_MAX))
+        return "the range has too few replicas, and too few nodes can take one";
+    if (has_absent_replica(in))
+        return "a replica's node is silent; it is replaced after node.dead_after_ms";
+    return NULL;
 }
 
 struct allocator_decision allocator_decide(const struct allocator_input *in)
 {
     struct allocator_decision out = {0};
+    const char               *shortage;
 
-    if (in->is_changing || range_desc_is_joint(in->range))
+    if (in->is_changing || range_desc_is_joint(in->range)) {
+        out.why_replicas = out.why_lease = "a change of the range is under way";
         return out;
+    }
     if (drop_learner(in, &out) || rescue_lease(in, &out) || substitute(in, &out) ||
-        fit_number(in, &out) || !in->balance)
-        return out;
-    if (!balance_replicas(in, &out))
-        balance_leases(in, &out);
+        fit_number(in, &out)) {
+        out.why_replicas = out.why_lease = "the range is being repaired";
+    } else {
+        balance_decide(in, &out);
+        if ((shortage = name_shortage(in)) != NULL)
+            out.why_replicas = shortage;
+    }
+    if (out.move.replica)
+        out.why_replicas = out.reason;
+    if (out.move.lease)
+        out.why_lease = out.reason;
     return out;
 }

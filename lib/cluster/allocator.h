@@ -2,43 +2,80 @@
  * time, from what is known of the nodes. Pure: no I/O, no clock, the same answer for the same
  * input.
  *
- * Rules, the first that applies (numbers are in allocator.c):
- *  1. A range that is being changed is left alone, a joint configuration, too: whoever leads leaves
- *     it. A learner that nobody is adding is taken away: who began with it has crashed or lost the
- *     lease, and the range would stay as it is for ever.
- *  2. A replica on a node that is dead or is to leave gets a substitute elsewhere, in one step:
+ * Rules, the first that applies. These are needs (allocator.c):
+ *  1. A range that is being changed is left alone, a joint configuration, too: its leader leaves
+ *     it. A learner that nobody is adding is removed: the node that added it has crashed or lost
+ *     the lease, and the range would stay as it is for ever.
+ *  2. The lease is on a live node that is not about to stop, and has room, if another one has.
+ *  3. A replica on a node that is dead or is to leave gets a substitute elsewhere, in one step:
  *     none is taken away before another is there.
- *  3. A range has as many voters as are wanted, as far as there are nodes; but an odd number, since
+ *  4. A range has as many voters as are wanted, as far as there are nodes; but an odd number, since
  *     an even one survives no more failures than one less.
- *  4. The lease is on a live node that is not about to stop, and has room, if another one has.
- *  5. Replicas, then leases, move from nodes with many to nodes with few, when that makes them more
- *     alike and is worth it. */
+ * These are improvements (balance.c, docs/design/47-placement.md):
+ *  5. The lease goes to the node that leases are pinned to.
+ *  6. Replicas move to other failure domains.
+ *  7. The lease follows its clients, or else the ranges that it is used with.
+ *  8. An overloaded node gives up leases, then replicas.
+ *  9. Replicas leave nodes whose disks are fuller, or that write more, than others.
+ * 10. Replicas, then leases, move from nodes with many to nodes with few.
+ * A rule from 9 on makes no move that would give an earlier rule a reason to act. */
 #ifndef LINERA_CLUSTER_ALLOCATOR_H
 #define LINERA_CLUSTER_ALLOCATOR_H
 
-#include "range/store.h"
+#include "range/descriptor.h"
 
-enum { ALLOCATOR_NODES_MAX = 256 };
+enum { ALLOCATOR_NODES_MAX = 1024 };
 
+/* Rates are by the second. */
 struct allocator_node {
     uint64_t    id;
     bool        live;     /* answers now */
     bool        dead;     /* has not for so long that its replicas are given up */
     bool        draining; /* takes no leases */
     bool        leaving;  /* is decommissioned: takes no replicas, and gives up those it has */
+    bool        strained; /* allocator_is_above() has been true for long enough */
     uint64_t    ranges, leases;
     uint64_t    bytes_used, bytes_available;
+    uint64_t    cpu_us, lasting_cpu_us, writes;
     const char *locality; /* "region=a,zone=b"; replicas are spread over it. NULL: not known */
+};
+
+/* What holds for all ranges. */
+struct allocator_policy {
+    bool     balance;        /* rules 6, 9 and 10 */
+    bool     balance_load;   /* rule 8, and the second part of rule 7 */
+    bool     follow_clients; /* the first part of rule 7 */
+    uint64_t pinned;         /* rule 5: a node; 0: none */
+    uint64_t busy_cpu_us;    /* below this no node is overloaded */
+    /* Of the nodes that take leases; see allocator_survey(). */
+    uint64_t mean_cpu_us, mean_lasting_cpu_us, mean_writes, mean_ranges;
+};
+
+/* Set the means. */
+void allocator_survey(struct allocator_policy *p, const struct allocator_node *nodes, size_t count);
+/* Whether the node is busy, and clearly busier than the mean. */
+bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
+
+/* What a range costs the nodes that have it, and what ties it to a node. */
+struct allocator_load {
+    uint64_t lease_cpu_us, lasting_cpu_us;  /* at the leaseholder */
+    uint64_t replica_cpu_us, writes, bytes; /* at each replica */
+    uint64_t client;  /* the node whose clients have long done most of its work; 0: none */
+    uint64_t partner; /* another node that leads what most of its transactions use; 0: none */
+    bool     is_tied; /* many of its transactions use other ranges of its leaseholder */
 };
 
 struct allocator_input {
     const struct range_desc     *range;
     uint64_t                     leaseholder; /* node */
     bool                         is_changing; /* the leaseholder is at it */
-    const struct allocator_node *nodes;
+    bool                         is_held;     /* was placed by hand: no rule from 6 on */
+    bool                         is_resting;  /* has just moved: no rule from 7 on */
+    const struct allocator_node *nodes;       /* in order of id */
     size_t                       node_count;
     size_t                       replicas_wanted; /* 0: 3 */
-    bool                         balance;         /* rule 5 */
+    struct allocator_policy      policy;
+    struct allocator_load        load;
 };
 
 enum allocator_action {
@@ -47,13 +84,46 @@ enum allocator_action {
     ALLOCATOR_MOVE_LEASE,      /* to `to` */
 };
 
+/* The numbers are sent to other nodes. */
+enum allocator_motive {
+    MOTIVE_NEED = 0,
+    MOTIVE_PIN = 1,
+    MOTIVE_DOMAINS = 2,
+    MOTIVE_CLIENTS = 3,
+    MOTIVE_PARTNER = 4,
+    MOTIVE_LOAD = 5,
+    MOTIVE_SPACE = 6,
+    MOTIVE_WRITES = 7,
+    MOTIVE_COUNT = 8,
+};
+
+/* What a node gets by a decision. */
+struct allocator_move {
+    enum allocator_motive motive;
+    bool                  replica, lease; /* both: the lease follows the new replica */
+    uint64_t              cpu_us, lasting_cpu_us, writes, bytes;
+};
+
 struct allocator_decision {
     enum allocator_action action;
     uint64_t              from, to;
-    const char           *reason; /* for people; static */
+    struct allocator_move move;
+    /* For people; static. The last two say why these move or stay, and are never NULL. */
+    const char           *reason, *why_replicas, *why_lease;
 };
 
 struct allocator_decision allocator_decide(const struct allocator_input *in);
+
+/* Whether the move is an improvement. The allocator asks this of what it has heard of the two
+ * nodes; each of them asks again with its own figures, which include the moves under way. */
+bool allocator_is_worth(const struct allocator_policy *p, const struct allocator_move *m,
+                        const struct allocator_node *from, const struct allocator_node *to);
+/* Add the move to the node's figures, or take it off. */
+void allocator_count(struct allocator_node *n, const struct allocator_move *m, bool gains);
+
+/* NULL: it is not among the nodes, which are in order of id. */
+const struct allocator_node *allocator_find(const struct allocator_node *nodes, size_t count,
+                                            uint64_t id);
 
 /* How many voters a range should have when that many nodes can have one. */
 size_t allocator_voters(size_t wanted, size_t nodes);

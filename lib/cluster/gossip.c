@@ -429,6 +429,11 @@ void gossip_put_self(struct cluster *c)
     n.ranges = load.ranges;
     n.leases = load.leases;
     n.cannot_flush = load.cannot_flush;
+    n.cpu_us = (uint32_t)MIN(load.cpu_us, (uint64_t)UINT32_MAX);
+    n.lasting_cpu_us = (uint32_t)MIN(load.lasting_cpu_us, (uint64_t)UINT32_MAX);
+    n.work_us = (uint32_t)MIN(load.work_us, (uint64_t)UINT32_MAX);
+    n.writes = (uint32_t)MIN(load.writes, (uint64_t)UINT32_MAX);
+    n.strained = load.strained;
     n.n_past = MIN(c->past_count, (size_t)LIVES_TOLD);
     n.past = identity_pack_past(c, n.n_past, a);
     n.clock = hlc_last(rpc_clock(o->rpc));
@@ -647,21 +652,22 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
     const Cluster__Node *r = m->record;
     uint64_t silence_us = m->heard_us != 0 ? env_mono_us(c->env) - m->heard_us : UINT64_MAX;
 
-    *out = (struct cluster_node){
-        .id = r->id,
-        .incarnation = r->incarnation,
-        .host = r->host,
-        .sql_address = r->sql_address,
-        .http_address = r->http_address,
-        .locality = r->locality,
-        .version = r->version,
-        .port = (uint16_t)r->port,
-        .state = state_of(c, m),
-        .started_us = r->started_us,
-        .silence_us = silence_us,
-        .live = m->id == c->node_id || silence_us < LIVE_SILENCE_US ||
-                rpc_is_connected(c->options.rpc, m->id),
-        .load = {r->capacity, r->used, r->available, r->ranges, r->leases, r->cannot_flush}};
+    *out = (struct cluster_node){.id = r->id,
+                                 .incarnation = r->incarnation,
+                                 .host = r->host,
+                                 .sql_address = r->sql_address,
+                                 .http_address = r->http_address,
+                                 .locality = r->locality,
+                                 .version = r->version,
+                                 .port = (uint16_t)r->port,
+                                 .state = state_of(c, m),
+                                 .started_us = r->started_us,
+                                 .silence_us = silence_us,
+                                 .live = m->id == c->node_id || silence_us < LIVE_SILENCE_US ||
+                                         rpc_is_connected(c->options.rpc, m->id),
+                                 .load = {r->capacity, r->used, r->available, r->ranges, r->leases,
+                                          r->cannot_flush, r->cpu_us, r->lasting_cpu_us, r->work_us,
+                                          r->writes, r->strained}};
 }
 
 bool cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out)

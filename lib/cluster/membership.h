@@ -18,6 +18,9 @@ struct cluster_load {
     uint64_t capacity, used, available; /* bytes */
     uint64_t ranges, leases;
     bool     cannot_flush; /* the last attempt to write a table has failed */
+    /* Smoothed, by the second: see struct allocator_node. `work_us` is the estimate of `cpu_us`. */
+    uint64_t cpu_us, lasting_cpu_us, work_us, writes;
+    bool     strained;
 };
 typedef void cluster_load_fn(void *ctx, struct cluster_load *out);
 /* This process must not be the node any more: another one has its identity, or its store is an

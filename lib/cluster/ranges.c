@@ -14,7 +14,8 @@ enum {
     CHANGE_US = 60 * 1000 * 1000, /* a replica may be large */
     PATIENCE_US = 3 * 1000 * 1000,
     PAUSE_US = 20 * 1000,
-    NODES_MAX = 256,
+    NODES_MAX = ALLOCATOR_NODES_MAX,
+    MERGE_STEPS_MAX = 4 * REPLICAS_MAX,
     OVERLAPS_MAX = 1000,
     COPIES_AT_ONCE = 500,
     COMPARISONS_MIN = 3, /* attempts, however long they take */
@@ -22,12 +23,13 @@ enum {
 };
 
 struct ranges {
-    struct env     *env;
-    struct rpc     *rpc;
-    struct cluster *cluster;
-    struct store   *store;
-    struct fiber   *scatterer; /* NULL, or one that may have ended */
-    bool            is_scattering;
+    struct env       *env;
+    struct rpc       *rpc;
+    struct cluster   *cluster;
+    struct store     *store;
+    struct placement *placement;
+    struct fiber     *scatterer; /* NULL, or one that may have ended */
+    bool              is_scattering;
 };
 
 /* ---- states as messages ---- */
@@ -51,7 +53,7 @@ static uint64_t peer_match(const struct raft_peer *peers, size_t count, uint64_t
 }
 
 /* What this node's replica says; its leader knows the others too. Yields at its end. */
-static void describe(struct ranges *r, struct arena *a, const struct range_info *info,
+static void describe(struct ranges *r, struct arena *a, const struct range_info *info, bool explain,
                      struct range_state *out)
 {
     struct raft_peer peers[RAFT_MEMBERS_MAX];
@@ -71,8 +73,10 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                                 .writes_per_s = info->writes_per_s};
     out->desc.start = arena_copy(a, info->desc->start);
     out->desc.end = arena_copy(a, info->desc->end);
-    if (info->leaseholder)
+    if (info->leaseholder) {
         count = store_range_peers(r->store, info->desc->id, peers, RAFT_MEMBERS_MAX);
+        out->load = placement_report(r->placement, a, info->desc->id, explain);
+    }
     for (size_t i = 0; i < out->desc.replica_count; i++) {
         const struct replica_desc *d = &out->desc.replicas[i];
 
@@ -101,6 +105,7 @@ static Cluster__RangeState *state_pack(struct arena *a, const struct range_state
     m->last_term = s->last_term;
     m->is_settling = s->is_settling;
     m->size = s->size;
+    m->load = s->load;
     m->reads_per_s = s->reads_per_s;
     m->writes_per_s = s->writes_per_s;
     m->n_match = s->desc.replica_count;
@@ -123,6 +128,7 @@ static bool state_unpack(const Cluster__RangeState *m, struct range_state *out)
                                 .last_term = m->last_term,
                                 .is_settling = m->is_settling,
                                 .size = m->size,
+                                .load = m->load,
                                 .reads_per_s = m->reads_per_s,
                                 .writes_per_s = m->writes_per_s};
     if (!range_desc_take(&bytes, &out->desc) || m->n_match > REPLICAS_MAX)
@@ -179,7 +185,7 @@ static void list_here(struct ranges *r, slice start, slice end, size_t limit, st
             return;
         if (!range_desc_overlaps(info.desc, start, end))
             continue;
-        describe(r, l->arena, &info, list_add(l));
+        describe(r, l->arena, &info, false, list_add(l));
         added++;
     }
 }
@@ -220,6 +226,8 @@ static int compare_states(const void *x, const void *y, void *ctx)
         return order;
     if (a->desc.generation != b->desc.generation)
         return a->desc.generation > b->desc.generation ? -1 : 1;
+    if ((a->load != NULL) != (b->load != NULL) && a->term == b->term)
+        return a->load != NULL ? -1 : 1;
     if ((a->match[0] != 0) != (b->match[0] != 0))
         return a->match[0] != 0 ? -1 : 1;
     return (a->term < b->term) - (a->term > b->term);
@@ -305,7 +313,7 @@ static bool get_here(struct ranges *r, struct arena *a, uint64_t range_id, struc
     }
     if (!store_range(r->store, range_id, &info))
         return false;
-    describe(r, a, &info, out);
+    describe(r, a, &info, true, out);
     return true;
 }
 
@@ -409,6 +417,14 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
 
 /* ---- changes ---- */
 
+static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
+{
+    TRY_RETURN(store_merge(r->store, range_id, right_id));
+    events_add(cluster_events(r->cluster), EVENT_RANGE_MERGED, cluster_self(r->cluster), range_id,
+               "it has taken over range %llu", (unsigned long long)right_id);
+    return STATUS_OK;
+}
+
 static status change_here(struct ranges *r, const Cluster__RangeRequest *q)
 {
     struct replica_change change = {0};
@@ -416,13 +432,17 @@ static status change_here(struct ranges *r, const Cluster__RangeRequest *q)
     switch (q->what_case) {
     case CLUSTER__RANGE_REQUEST__WHAT_SPLIT:
         return store_split(r->store, q->range_id, as_slice(q->split->key), q->split->new_id);
+    case CLUSTER__RANGE_REQUEST__WHAT_MERGE:
+        return merge_here(r, q->range_id, q->merge->right_id);
     case CLUSTER__RANGE_REQUEST__WHAT_MOVE:
+        placement_hold(r->placement, q->range_id, q->move->to);
         change = (struct replica_change){.add = &q->move->to,
                                          .remove = &q->move->from,
                                          .add_count = q->move->to != 0,
                                          .remove_count = q->move->from != 0};
         return store_change_replicas(r->store, q->range_id, &change);
     case CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO:
+        placement_hold(r->placement, q->range_id, 0);
         return store_transfer_lease(r->store, q->range_id, q->lease_to);
     default:
         return status_new(ST_PROTOCOL_VIOLATION, "a request about a range asks for nothing");
@@ -532,6 +552,83 @@ status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to)
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO;
     q.lease_to = to;
     return change(r, &q);
+}
+
+/* ---- merges ---- */
+
+/* The node of a replica of `d` that has none of `other`, and is not `except`; 0: there is none. */
+static uint64_t node_apart(const struct range_desc *d, const struct range_desc *other,
+                           uint64_t except)
+{
+    for (size_t i = 0; i < d->replica_count; i++) {
+        uint64_t node = d->replicas[i].node_id;
+
+        if (node != except && range_desc_on_node(other, node) == NULL)
+            return node;
+    }
+    return 0;
+}
+
+static status find_neighbours(struct ranges *r, struct arena *a, uint64_t range_id,
+                              uint64_t right_id, struct range_state *left,
+                              struct range_state **right)
+{
+    size_t count = 0;
+
+    TRY_RETURN(ranges_get(r, a, range_id, left));
+    if (left->desc.end.size > 0)
+        TRY_RETURN(
+            ranges_list(r, a, left->desc.end, key_next(a, left->desc.end), 1, right, &count));
+    if (count == 0 || !slice_eq((*right)->desc.start, left->desc.end) ||
+        (right_id != 0 && (*right)->desc.id != right_id))
+        return status_new(ST_WRONG_STATE,
+                          left->desc.end.size == 0
+                              ? "range %llu is the last one"
+                              : "the range behind range %llu has changed, or does not answer",
+                          (unsigned long long)range_id);
+    return left->leaseholder != 0 ? STATUS_OK : no_leader(range_id);
+}
+
+/* One step towards the merge. A replica goes to the left leaseholder first, and the lease follows:
+ * then no leaseholder has to remove itself. */
+static status approach(struct ranges *r, const struct range_state *left,
+                       const struct range_state *right, bool *is_done)
+{
+    Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
+    Cluster__RangeMerge   merge = CLUSTER__RANGE_MERGE__INIT;
+    uint64_t              from = node_apart(&right->desc, &left->desc, right->leaseholder);
+    uint64_t              to = node_apart(&left->desc, &right->desc, 0);
+
+    if (range_desc_on_node(&right->desc, left->leaseholder) == NULL)
+        return ranges_move(r, right->desc.id, from, left->leaseholder);
+    if (right->leaseholder != left->leaseholder)
+        return ranges_transfer_lease(r, right->desc.id, left->leaseholder);
+    if (from != 0 || to != 0)
+        return ranges_move(r, right->desc.id, from, to);
+    merge.right_id = right->desc.id;
+    q.range_id = left->desc.id;
+    q.what_case = CLUSTER__RANGE_REQUEST__WHAT_MERGE;
+    q.merge = &merge;
+    *is_done = true;
+    return change(r, &q);
+}
+
+status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id)
+{
+    bool is_done = false;
+
+    for (unsigned steps = 0; !is_done; steps++) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+        struct range_state          left, *right;
+
+        if (steps == MERGE_STEPS_MAX)
+            return status_new(ST_OBJECT_IN_USE, "range %llu and its neighbour keep moving",
+                              (unsigned long long)range_id);
+        TRY_RETURN(find_neighbours(r, a, range_id, right_id, &left, &right));
+        right_id = right->desc.id;
+        TRY_RETURN(approach(r, &left, right, &is_done));
+    }
+    return STATUS_OK;
 }
 
 /* ---- comparing replicas ---- */
@@ -731,6 +828,10 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     *answer = &out->base;
     if (q->what_case == CLUSTER__RANGE_REQUEST__WHAT_LIST)
         list_here(r, as_slice(q->list->start), as_slice(q->list->end), q->list->limit, &l);
+    else if (r->store == NULL && q->what_case != CLUSTER__RANGE_REQUEST__WHAT__NOT_SET)
+        return change_unreplicated(r, q);
+    else if (q->what_case == CLUSTER__RANGE_REQUEST__WHAT_OFFER)
+        out->offer = placement_consider(r->placement, arena, q->range_id, q->offer);
     else if (q->what_case != CLUSTER__RANGE_REQUEST__WHAT__NOT_SET)
         return change_here(r, q);
     else if (!get_here(r, arena, q->range_id, list_add(&l)))
@@ -740,11 +841,12 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
 }
 
 struct ranges *ranges_open(struct env *env, struct rpc *rpc, struct cluster *cluster,
-                           struct store *store)
+                           struct store *store, struct placement *placement)
 {
     struct ranges *r = heap_must_alloc(env_heap(env), 1, sizeof *r);
 
-    *r = (struct ranges){.env = env, .rpc = rpc, .cluster = cluster, .store = store};
+    *r = (struct ranges){
+        .env = env, .rpc = rpc, .cluster = cluster, .store = store, .placement = placement};
     rpc_on_call(rpc, RPC_RANGE_ADMIN, &cluster__range_request__descriptor, serve, r);
     return r;
 }

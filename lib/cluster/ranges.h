@@ -9,15 +9,16 @@
 
 #include "base/arena.h"
 #include "cluster/membership.h"
+#include "cluster/placement.h"
 #include "range/store_compare.h"
 
 struct ranges;
 
-/* Serve RPC_RANGE_ADMIN. `rpc`, `cluster` and `store` are borrowed. On success *out belongs to the
- * caller. `store` is NULL for a node in memory: its one range cannot be changed or compared, and
+/* Serve RPC_RANGE_ADMIN. The arguments are borrowed. On success *out belongs to the
+ * caller. The last two are NULL for a node in memory: its one range cannot be changed or compared, and
  * its figures of Raft and of load are UINT64_MAX. */
 struct ranges *ranges_open(struct env *env, struct rpc *rpc, struct cluster *cluster,
-                           struct store *store);
+                           struct store *store, struct placement *placement);
 /* Accepts NULL. */
 void MAY_YIELD ranges_close(struct ranges *r);
 
@@ -29,7 +30,8 @@ struct range_state {
     uint64_t commit_term, last_term; /* of the entries there */
     uint64_t size;                   /* bytes, about */
     uint64_t reads_per_s, writes_per_s;
-    bool     is_settling; /* a quorum may still count by the replicas before `desc` */
+    bool     is_settling;     /* a quorum may still count by the replicas before `desc` */
+    Cluster__RangeLoad *load; /* in the arena; NULL: the leaseholder has not told it */
 };
 
 /* The first `limit` ranges with keys in [start, end), in order of key. */
@@ -60,10 +62,15 @@ status MAY_YIELD ranges_compare(struct ranges *r, struct arena *a, slice start, 
  * range; WRONG_STATE: it has no leader now. `new_id` is a number that no range has had. */
 status MAY_YIELD ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
     MUST_CHECK;
-/* `from` or `to` may be 0: only add, or only remove. */
+/* `from` or `to` may be 0: only add, or only remove. After these two the allocator leaves the range
+ * alone for range.hold_ms. */
 status MAY_YIELD ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to)
     MUST_CHECK;
 status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to) MUST_CHECK;
+
+/* Let the range take over its right neighbour, which first moves to its nodes. `right_id` is the
+ * neighbour that is meant; 0: whichever it is. WRONG_STATE: it has no such neighbour. */
+status MAY_YIELD ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id) MUST_CHECK;
 
 /* Spread the ranges with keys in [start, end) over the nodes that are up and stay (scatter.h).
  * *changes: how many that takes; they are made in the background. WRONG_STATE: others are still

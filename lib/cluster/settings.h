@@ -15,7 +15,25 @@
 #define CLUSTER_SETTINGS(X)                                                                        \
     X("node.dead_after_ms", "300000", 1000, 1000000000,                                            \
       "silence after which a node's replicas are made anew on others")                             \
+    X("range.balance", "1", 0, 1, "1: even out ranges, leases, space, writes and failure domains") \
+    X("range.balance_by_load", "1", 0, 1, "1: overloaded nodes give up leases and replicas")       \
+    X("range.busy_cpu_us", "100000", 1, 1000000,                                                   \
+      "microseconds of CPU a second below which no node is overloaded")                            \
+    X("range.follow_clients", "1", 0, 1, "1: a lease moves to the node whose clients use it")      \
+    X("range.hold_ms", "600000", 0, 1000000000,                                                    \
+      "for how long a range stays where an operator has put it")                                   \
+    X("range.load_window_ms", "10000", 100, 3600000,                                               \
+      "what counts as recent load; lasting load is 18 times that")                                 \
+    X("range.merge_kib", "65536", 0, 1 << 30,                                                      \
+      "quiet neighbours merge if they are smaller together; 0: never")                             \
+    X("range.pin_leases", "0", 0, 1000000000, "the node that is to hold all leases; 0: none")      \
     X("range.replicas", "3", 1, 7, "replicas that each range should have, an odd number")          \
+    X("range.split_by_load", "1", 0, 1, "1: overloaded nodes split their busy ranges")             \
+    X("range.split_kib", "524288", 0, 1 << 30, "a larger range is split; 0: never")                \
+    X("range.split_table_kib", "262144", 0, 1 << 30,                                               \
+      "a larger table is split from its neighbours; 0: never")                                     \
+    X("range.straddle_percent", "30", 0, 100,                                                      \
+      "share of a range's work whose transactions a split or move may divide")                     \
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")
 

@@ -261,9 +261,10 @@ static status append_part(const struct index_desc *x, size_t at, struct sql_cont
 }
 
 status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
-                       const char *const *values, size_t count, slice *key)
+                       const char *const *values, size_t count, slice keys[SHARDS_MAX],
+                       size_t *key_count)
 {
-    SCOPED(buf) struct buf   bytes = {0};
+    SCOPED(buf) struct buf   parts = {0}, key = {0};
     struct sql_context       c = {.env = env, .catalog = t->view};
     const struct index_desc *x;
     struct place             at;
@@ -276,13 +277,22 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
     if (count > x->part_count)
         return status_new(ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu", name,
                           x->part_count, count);
-    if (at.index == NULL && count == 0)
-        key_append_table(&bytes, at.table->storage_id);
-    else
-        key_append_index(&bytes, at.table->storage_id, x->key_id);
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(append_part(x, i, &c, a, values[i], &bytes));
-    *key = arena_copy(a, buf_slice(&bytes));
+        TRY_RETURN(append_part(x, i, &c, a, values[i], &parts));
+    *key_count = MAX(x->shard_count, 1U);
+    for (unsigned shard = 0; shard < *key_count; shard++) {
+        bool is_first = shard == 0 && count == 0;
+
+        buf_reset(&key);
+        if (at.index == NULL && is_first)
+            key_append_table(&key, at.table->storage_id);
+        else
+            key_append_index(&key, at.table->storage_id, x->key_id);
+        if (x->shard_count > 0 && !is_first)
+            shard_append(&key, shard);
+        buf_append_slice(&key, buf_slice(&parts));
+        keys[shard] = arena_copy(a, buf_slice(&key));
+    }
     return STATUS_OK;
 }
 

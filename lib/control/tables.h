@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "base/slice.h"
+#include "range/shard.h"
 
 struct catalog;
 struct env;
@@ -41,9 +42,11 @@ status tables_next_indexed(const struct tables *t, struct arena *a, const char *
                            uint64_t oid_min, struct indexed_table *out) MUST_CHECK;
 
 /* The first key of the rows, or of an index's entries, whose key begins with these values, as
- * texts; without values that of the table or index. Errors as tables_find(), and those of the
- * values' types. SYNTAX_ERROR: there are more values than the key has columns. */
+ * texts; without values that of the table or index. A sharded index has one such key in each shard.
+ * Errors as tables_find(), and those of the values' types. SYNTAX_ERROR: there are more values than
+ * the key has columns. */
 status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
-                       const char *const *values, size_t count, slice *key) MUST_CHECK;
+                       const char *const *values, size_t count, slice keys[SHARDS_MAX],
+                       size_t *key_count) MUST_CHECK;
 
 #endif

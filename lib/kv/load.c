@@ -105,23 +105,27 @@ static size_t watch_of(uint64_t txn_id)
     return (size_t)(txn_id * UINT64_C(0x9e3779b97f4a7c15) >> 32) % WATCHES;
 }
 
-static void end_watch(struct load *l, size_t at)
-{
-    struct watch *w = &l->watches[at];
-
-    for (; w->last != NULL; w->last = w->last->earlier) {
-        w->last->sample.low = w->low;
-        w->last->sample.high = w->high;
-    }
-    l->watched[at] = 0;
-}
-
 static bool is_row(slice key)
 {
     return key.size > 0 && key.data[0] == KEY_SPACE_TABLE;
 }
 
-/* Keys of the system do not count: they are used together with everything. */
+static void end_watch(struct load *l, size_t at)
+{
+    struct watch *w = &l->watches[at];
+
+    for (; w->last != NULL && w->high.size > 0; w->last = w->last->earlier) {
+        if (is_row(load_key_slice(&w->last->sample.key)))
+            w->last->sample.low = w->low;
+        w->last->sample.high = w->high;
+    }
+    w->last = NULL;
+    w->low.size = w->high.size = 0;
+    l->watched[at] = 0;
+}
+
+/* Every writer locks its table's descriptor. That ties the system's keys to the rows, but not the
+ * rows to the system, or no table could ever move. */
 static void widen(struct load *l, uint64_t txn_id, slice key)
 {
     size_t        at = watch_of(txn_id);
@@ -129,9 +133,9 @@ static void widen(struct load *l, uint64_t txn_id, slice key)
 
     if (LIKELY(l->watched[at] != txn_id) || w->last == NULL || !is_row(key))
         return;
-    if (slice_cmp(key, load_key_slice(&w->low)) < 0)
+    if (w->low.size == 0 || slice_cmp(key, load_key_slice(&w->low)) < 0)
         load_key_set(&w->low, key);
-    else if (slice_cmp(key, load_key_slice(&w->high)) > 0)
+    if (slice_cmp(key, load_key_slice(&w->high)) > 0)
         load_key_set(&w->high, key);
 }
 
@@ -143,10 +147,10 @@ static void watch(struct load *l, uint64_t txn_id, struct entry *e)
     if (l->watched[at] != txn_id) {
         end_watch(l, at);
         l->watched[at] = txn_id;
-        w->low = w->high = e->sample.key;
     }
     e->earlier = w->last;
     w->last = e;
+    widen(l, txn_id, load_key_slice(&e->sample.key));
 }
 
 /* Whether the request is to be a sample. */
@@ -172,7 +176,7 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
     s->cost_us = cost_us;
     s->bytes = bytes;
     l->countdown_us += (int64_t)(s->weight_us + draw_below(l, l->period_us) - l->period_us / 2);
-    if (txn_id != 0 && is_row(key))
+    if (txn_id != 0)
         watch(l, txn_id, e);
     entries_add(l, &l->fresh, e);
     if (l->fresh.count % BURST == 0)

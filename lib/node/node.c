@@ -31,6 +31,7 @@
 #include "node/node_internal.h"
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/hot_keys.h"
 #include "sql/catalog/sequence.h"
 #include "sql/session/session.h"
 #include "storage/engine.h"
@@ -152,6 +153,8 @@ static void tell_load(void *ctx, struct cluster_load *out)
     if (n->store != NULL) {
         out->ranges = store_range_count(n->store);
         out->leases = store_lease_count(n->store);
+        if (n->placement != NULL)
+            placement_tell_load(n->placement, out);
     } else if (is_in_memory(n)) {
         *out = (struct cluster_load){.used = stats.memory_size, .ranges = 1, .leases = 1};
     }
@@ -361,11 +364,28 @@ static status allocate_node_id(void *ctx, uint64_t *node_id)
     return STATUS_OK;
 }
 
+static const char *on_ascending(void *ctx, struct arena *a, slice key)
+{
+    const struct node *n = ctx;
+
+    return n->control.catalog != NULL ? hot_keys_report(n->control.catalog, a, key) : NULL;
+}
+
 static status look_after_cluster(struct node *n)
 {
-    struct repair_options o = {.store = n->store, .cluster = n->cluster};
+    struct placement_options p = {.store = n->store,
+                                  .cluster = n->cluster,
+                                  .rpc = n->rpc,
+                                  .kv = n->kv,
+                                  .engine = n->engine,
+                                  .metrics = n->metrics,
+                                  .on_ascending = on_ascending,
+                                  .ctx = n};
+    struct repair_options    o = {0};
 
-    n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store);
+    if (!is_in_memory(n))
+        n->placement = o.placement = placement_open(n->env, &p);
+    n->ranges = ranges_open(n->env, n->rpc, n->cluster, n->store, n->placement);
     n->keys = store_keys_open(n->env,
                               &(struct store_keys_options){.rpc = n->rpc,
                                                            .engine = n->engine,
@@ -707,6 +727,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     recovery_stop(n->recovery);
     store_keys_close(n->keys);
     ranges_close(n->ranges);
+    placement_close(n->placement);
+    n->placement = NULL; /* gossip continues */
     if (n->store != NULL)
         store_on_hand_over(n->store, NULL, NULL);
     if (n->cluster != NULL)

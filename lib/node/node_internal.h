@@ -40,6 +40,7 @@ struct node {
     struct replicator   *local; /* instead of `store`, in memory */
     struct kv           *kv;
     struct txn_system   *txns;
+    struct placement    *placement;
     struct repair       *repair;
     struct recovery     *recovery;
     struct ranges       *ranges;

@@ -1,5 +1,6 @@
 /* Decisions of the allocator, one scene each. Nodes are 1 to n; the range has replicas where it is
  * said. */
+#include "base/hmap.h"
 #include "cluster/allocator.h"
 #include "tests/common/test.h"
 
@@ -22,7 +23,7 @@ static void scene_init(struct scene *s, size_t nodes, const char *replicas)
                                      .leaseholder = (uint64_t)(*replicas - '0'),
                                      .nodes = s->nodes,
                                      .node_count = nodes,
-                                     .balance = true};
+                                     .policy.balance = true};
 }
 
 static void expect(struct scene *s, enum allocator_action action, uint64_t from, uint64_t to)
@@ -33,6 +34,7 @@ static void expect(struct scene *s, enum allocator_action action, uint64_t from,
     assert_int_equal(d.from, from);
     assert_int_equal(d.to, to);
     assert_true(action == ALLOCATOR_NOTHING || d.reason != NULL);
+    assert_true(d.why_replicas != NULL && d.why_lease != NULL);
 }
 
 static void grows(void **state)
@@ -161,7 +163,7 @@ static void balances(void **state)
     s.nodes[3].ranges = 0;
     s.nodes[2].ranges = 12;
     expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
-    s.in.balance = false;
+    s.in.policy.balance = false;
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
     scene_init(&s, 3, "123");
     s.nodes[0].leases = 9;
@@ -202,6 +204,261 @@ static void takes_up_what_was_left(void **state)
     expect(&s, ALLOCATOR_CHANGE_REPLICAS, 4, 0);
 }
 
+static void leaves_domain(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_init(&s, 5, "123");
+    s.nodes[0].locality = "region=a,zone=1";
+    s.nodes[1].locality = "region=a,zone=2";
+    s.nodes[2].locality = "region=b,zone=1";
+    s.nodes[3].locality = "region=a,zone=3";
+    s.nodes[4].locality = "region=c,zone=1";
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 5);
+    s.nodes[4].locality = "region=b,zone=2";
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+/* Node 1 uses half a core, the others a tenth. The range is a fifth of that half. */
+static void scene_overload(struct scene *s)
+{
+    scene_init(s, 4, "123");
+    for (size_t i = 0; i < 4; i++)
+        s->nodes[i].cpu_us = i == 0 ? 500000 : 100000 + i;
+    s->nodes[0].strained = true;
+    s->in.load.lease_cpu_us = 100000;
+    s->in.policy = (struct allocator_policy){
+        .balance = true, .balance_load = true, .follow_clients = true, .busy_cpu_us = 100000};
+    allocator_survey(&s->in.policy, s->nodes, 4);
+}
+
+static void sheds(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.nodes[1].cpu_us = s.nodes[2].cpu_us = 210000; /* the lease needs a new replica */
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 4);
+    assert_true(allocator_decide(&s.in).move.lease);
+    s.in.load.lease_cpu_us = 400000; /* node 4 would be as overloaded */
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+static void stays(void **state)
+{
+    struct scene s;
+    bool *const  reasons[] = {&s.in.is_held, &s.in.is_resting, &s.in.load.is_tied};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(reasons); i++) {
+        scene_overload(&s);
+        *reasons[i] = true;
+        expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    }
+    s.nodes[0].cpu_us = 950000; /* a saturated node parts what is tied */
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    scene_overload(&s);
+    s.nodes[0].strained = false;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    scene_overload(&s);
+    s.in.policy.busy_cpu_us = 600000;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+static void follows(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    s.in.load.client = 1;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.in.load.client = 3;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 3);
+    s.in.load.client = 0;
+    s.in.load.partner = 3;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 3);
+    s.in.policy.pinned = 4;
+    s.in.is_held = true;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
+    s.in.policy.pinned = 1;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+static void evens_disks(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_init(&s, 4, "123");
+    s.in.load.bytes = 8 << 20;
+    s.nodes[2].bytes_used = 1 << 30;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
+    scene_init(&s, 4, "123");
+    s.in.load.writes = 500;
+    s.nodes[1].writes = 8000;
+    allocator_survey(&s.in.policy, s.nodes, 4);
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 4);
+}
+
+/* ---- a large cluster ---- */
+
+enum { MODEL_NODES = 200, MODEL_RANGES = 2000, GOSSIP_ROUNDS = 3, ROUNDS_MAX = 150 };
+
+/* In a round each leaseholder moves one lease and one replica at most. It decides by gossip that is
+ * up to three rounds old and a few percent wrong; the two nodes check with their true figures. */
+static struct model {
+    struct allocator_node   nodes[MODEL_NODES], gossip[MODEL_NODES];
+    struct range_desc       ranges[MODEL_RANGES];
+    struct allocator_load   loads[MODEL_RANGES];
+    uint64_t                holders[MODEL_RANGES];
+    unsigned                moves[MODEL_RANGES];
+    struct allocator_policy policy;
+    uint64_t                draws;
+} model;
+
+static uint64_t draw(uint64_t bound)
+{
+    return hash_u64(++model.draws) % bound;
+}
+
+static void model_count(size_t r, bool gains)
+{
+    const struct allocator_load *l = &model.loads[r];
+    struct allocator_move        replica = {
+               .replica = true, .cpu_us = l->replica_cpu_us, .writes = l->writes};
+
+    for (size_t i = 0; i < model.ranges[r].replica_count; i++)
+        allocator_count(&model.nodes[model.ranges[r].replicas[i].node_id - 1], &replica, gains);
+    allocator_count(&model.nodes[model.holders[r] - 1],
+                    &(struct allocator_move){.lease = true, .cpu_us = l->lease_cpu_us}, gains);
+}
+
+/* All ranges are on the first `used` nodes; one in five is ten times as busy as the others. */
+static void model_init(size_t used)
+{
+    static const char *const zones[] = {"zone=a", "zone=b", "zone=c", "zone=d"};
+
+    memset(&model, 0, sizeof model);
+    model.policy =
+        (struct allocator_policy){.balance = true, .balance_load = true, .busy_cpu_us = 100000};
+    for (size_t i = 0; i < MODEL_NODES; i++)
+        model.nodes[i] = (struct allocator_node){
+            .id = i + 1, .live = true, .strained = true, .locality = zones[i % ARRAY_LEN(zones)]};
+    for (size_t r = 0; r < MODEL_RANGES; r++) {
+        uint64_t first = draw(used), cpu_us = (2000 + draw(4000)) * (r % 5 == 0 ? 10 : 1);
+
+        model.ranges[r] = (struct range_desc){.id = r + 1, .replica_count = 3};
+        for (size_t i = 0; i < 3; i++)
+            model.ranges[r].replicas[i].node_id = 1 + (first + i) % used;
+        model.holders[r] = 1 + first;
+        model.loads[r] = (struct allocator_load){
+            .lease_cpu_us = cpu_us, .replica_cpu_us = cpu_us / 4, .writes = cpu_us / 200};
+        model_count(r, true);
+    }
+}
+
+static void model_move(size_t r, const struct allocator_decision *d)
+{
+    model_count(r, false);
+    for (size_t i = 0; i < 3 && d->move.replica; i++) {
+        if (model.ranges[r].replicas[i].node_id == d->from)
+            model.ranges[r].replicas[i].node_id = d->to;
+    }
+    if (d->move.lease)
+        model.holders[r] = d->to;
+    model.moves[r]++;
+    model_count(r, true);
+}
+
+/* Returns the number of moves. */
+static unsigned model_round(unsigned round)
+{
+    bool     is_used[MODEL_NODES][2] = {0};
+    unsigned moves = 0;
+
+    for (size_t i = 0; i < MODEL_NODES && round % GOSSIP_ROUNDS == 0; i++) {
+        model.gossip[i] = model.nodes[i];
+        model.gossip[i].cpu_us = model.nodes[i].cpu_us * (97 + draw(7)) / 100;
+    }
+    allocator_survey(&model.policy, model.gossip, MODEL_NODES);
+    for (size_t r = 0; r < MODEL_RANGES; r++) {
+        uint64_t                  holder = model.holders[r];
+        struct allocator_input    in = {.range = &model.ranges[r],
+                                        .leaseholder = holder,
+                                        .nodes = model.gossip,
+                                        .node_count = MODEL_NODES,
+                                        .policy = model.policy,
+                                        .load = model.loads[r]};
+        struct allocator_decision d = {0};
+
+        if (!is_used[holder - 1][true] || !is_used[holder - 1][false])
+            d = allocator_decide(&in);
+        if (d.action == ALLOCATOR_NOTHING || is_used[holder - 1][d.move.replica] ||
+            !allocator_is_worth(&model.policy, &d.move,
+                                &model.nodes[(d.move.lease ? holder : d.from) - 1],
+                                &model.nodes[d.to - 1]))
+            continue;
+        is_used[holder - 1][d.move.replica] = true;
+        model_move(r, &d);
+        moves++;
+    }
+    return moves;
+}
+
+static void model_settle(void)
+{
+    unsigned round = 0, moves = 0, most = 0;
+
+    for (unsigned calm = 0; calm < GOSSIP_ROUNDS; round++) {
+        assert_in_range(round, 0, ROUNDS_MAX);
+        calm = model_round(round) == 0 ? calm + 1 : 0;
+    }
+    for (size_t i = 0; i < MODEL_NODES; i++) {
+        if (!model.nodes[i].dead)
+            assert_in_range(model.nodes[i].cpu_us, 0, model.policy.mean_cpu_us * 13 / 10);
+    }
+    for (size_t r = 0; r < MODEL_RANGES; r++) {
+        const struct replica_desc *d = model.ranges[r].replicas;
+
+        for (size_t i = 0; i < 3; i++) {
+            assert_false(model.nodes[d[i].node_id - 1].dead);
+            assert_int_not_equal(d[i].node_id % 4, d[(i + 1) % 3].node_id % 4); /* its zone */
+        }
+        moves += model.moves[r];
+        most = MAX(most, model.moves[r]);
+    }
+    print_message("%u rounds, %u moves, at most %u of one range\n", round, moves, most);
+    assert_in_range(moves, 1,
+                    3 * MODEL_RANGES); /* to double takes half of the replicas and leases */
+    assert_in_range(most, 1, 15);
+}
+
+static void doubles(void **state)
+{
+    (void)state;
+    model_init(MODEL_NODES / 2);
+    model_settle();
+}
+
+/* All leaseholders see the same empty node. */
+static void shares_one_empty(void **state)
+{
+    (void)state;
+    model_init(MODEL_NODES - 4);
+    model.nodes[0].live = false;
+    model.nodes[0].dead = true;
+    for (size_t r = 0; r < MODEL_RANGES; r++) {
+        model_count(r, false);
+        model.holders[r] += model.holders[r] == 1;
+        model_count(r, true);
+    }
+    model_settle();
+}
+
 /* Whatever the start, decisions carried out one after the other come to an end. */
 static void settles(void **state)
 {
@@ -212,7 +469,8 @@ static void settles(void **state)
         struct allocator_node  nodes[6];
         size_t                 node_count = 1 + seed % 6;
         int                    left = 2000;
-        struct allocator_input in = {.nodes = nodes, .node_count = node_count, .balance = true};
+        struct allocator_input in = {
+            .nodes = nodes, .node_count = node_count, .policy.balance = true};
 
         for (size_t i = 0; i < node_count; i++)
             nodes[i] = (struct allocator_node){.id = i + 1, .live = true};
@@ -272,6 +530,14 @@ int main(void)
         T("a configuration that is being changed is left alone", leaves_joint),
         T("a learner that nobody adds any more goes", takes_up_what_was_left),
         T("the allocator comes to an end", settles),
+        T("a replica leaves a failure domain that has another one", leaves_domain),
+        T("an overloaded node gives a lease to a node that it does not overload", sheds),
+        T("a lease stays that is held, rests or is tied, or whose node is not overloaded", stays),
+        T("a lease follows the pin, its clients, or its partner", follows),
+        T("replicas leave a fuller disk, and a node that writes more", evens_disks),
+        T("a cluster that doubles to 200 nodes evens out on stale gossip, and comes to rest",
+          doubles),
+        T("200 nodes repair a dead one and fill empty ones without a stampede", shares_one_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

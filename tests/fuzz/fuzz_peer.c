@@ -41,6 +41,8 @@ static struct world {
     struct cluster   *cluster;
     struct store     *store;
     struct kv        *kv;
+    struct metrics   *metrics;
+    struct placement *placement;
     struct ranges    *ranges;
     struct any_source source;
     size_t            calls; /* under way, of either side */
@@ -164,7 +166,14 @@ static void node_main(struct env *env, void *arg)
     must(store_open(env, &store, false, &w->store));
     kv.replicator = store_replicator(w->store);
     must(kv_open(env, &kv, &w->kv));
-    w->ranges = ranges_open(env, w->rpc, w->cluster, w->store);
+    w->metrics = metrics_new(env_heap(env));
+    w->placement = placement_open(env, &(struct placement_options){.store = w->store,
+                                                                   .cluster = w->cluster,
+                                                                   .rpc = w->rpc,
+                                                                   .kv = w->kv,
+                                                                   .engine = w->engine,
+                                                                   .metrics = w->metrics});
+    w->ranges = ranges_open(env, w->rpc, w->cluster, w->store, w->placement);
     w->is_up = true;
 }
 
@@ -173,6 +182,8 @@ static void close_node(struct env *env, void *arg)
     struct world *w = arg;
 
     ranges_close(w->ranges);
+    placement_close(w->placement);
+    metrics_free(w->metrics);
     cluster_take_in(w->cluster, NULL, NULL);
     kv_close(w->kv);
     store_close(w->store, false);

@@ -405,6 +405,17 @@ static bool lacks_replicas(const struct scene *s, const struct range_state *r, s
     return true;
 }
 
+static bool has_ascending_keys(const struct scene *s, const struct range_state *r,
+                               struct finding *out)
+{
+    if (r->load == NULL || r->load->advice[0] == '\0')
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " is busy, and no split can divide its load",
+                             r->desc.id);
+    out->advice = arena_strdup(s->a, r->load->advice);
+    return true;
+}
+
 /* ---- statements ---- */
 
 static bool has_crashed(const struct scene *s, const struct refusal *x, struct finding *out)
@@ -622,6 +633,7 @@ static const struct rule {
     {"job-paused", "warning", .of_job = is_paused},
     {"job-failed", "warning", .of_job = has_failed},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
+    {"ascending-key", "warning", .of_range = has_ascending_keys},
     {"version-mismatch", "warning", .of_node = is_of_another_version},
 };
 

@@ -2,6 +2,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster/range_ids.h"
+#include "cluster/version.h"
 #include "control/call.h"
 #include "control/cursor.h"
 #include "control/state.h"
@@ -41,7 +43,8 @@ static const char *print_bound(const struct call *c, slice key)
 
     if (key.size == 0)
         return NULL;
-    if (c->is_admin || !key_take_index(&rest, &storage_id, &index_id) || rest.size == 0)
+    if (c->is_admin || !key_take_index(&rest, &storage_id, &index_id) || rest.size == 0 ||
+        shard_start(key).size == key.size)
         return key_print(c->arena, key);
     return arena_printf(c->arena, "%s/...", key_print(c->arena, key_group(key)));
 }
@@ -90,6 +93,55 @@ static uint64_t range_of(const struct call *c)
 status serve_range(struct call *c)
 {
     return answer_range(c, range_of(c));
+}
+
+/* ---- why ---- */
+
+static void add_reason(cJSON *o, const char *name, const char *text, const char *otherwise)
+{
+    http_add_text(o, name, text[0] != '\0' ? text : otherwise);
+}
+
+static void add_load(cJSON *o, const Cluster__RangeLoad *l)
+{
+    http_add_number(o, "cpu_us", l->cpu_us);
+    http_add_number(o, "lasting_cpu_us", l->lasting_cpu_us);
+    http_add_number(o, "reads_per_second", l->reads);
+    http_add_number(o, "commits_per_second", l->writes);
+    http_add_number(o, "bytes_per_second", l->bytes);
+    http_add_number(o, "client_node", l->client != 0 ? l->client : HTTP_UNKNOWN);
+    http_add_number(o, "client_percent", l->client != 0 ? l->client_percent : HTTP_UNKNOWN);
+    http_add_number(o, "node_cpu_us", l->node_cpu_us);
+    http_add_number(o, "mean_cpu_us", l->mean_cpu_us);
+}
+
+/* A leaseholder that has just begun has not decided anything yet. */
+status serve_range_why(struct call *c)
+{
+    Cluster__RangeLoad        nothing;
+    cJSON                    *o = cJSON_AddObjectToObject(c->answer, "why");
+    const char               *unknown = "its leaseholder has not looked at it yet";
+    const Cluster__RangeLoad *l;
+    struct range_state        range;
+
+    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, range_of(c), &range));
+    cluster__range_load__init(&nothing);
+    l = range.load != NULL ? range.load : &nothing;
+    if (c->plane->store == NULL)
+        unknown = "a node in memory keeps all keys in one range";
+    else if (range.leaseholder == 0)
+        unknown = "it has no leaseholder";
+    http_add_number(o, "id", range.desc.id);
+    http_add_number(o, "leaseholder", range.leaseholder > 0 ? range.leaseholder : HTTP_UNKNOWN);
+    http_add_number(o, "size_bytes", range.size);
+    add_load(o, l);
+    add_reason(o, "replicas", l->why_replicas, unknown);
+    add_reason(o, "lease", l->why_lease, unknown);
+    add_reason(o, "split", l->why_split, unknown);
+    add_reason(o, "merge", l->why_merge, unknown);
+    add_reason(o, "last_change", l->last, NULL);
+    add_reason(o, "advice", l->advice, NULL);
+    return STATUS_OK;
 }
 
 /* ---- the list ---- */
@@ -153,28 +205,35 @@ status serve_ranges(struct call *c)
 
 /* ---- changes ---- */
 
-/* Answers with the new range. The counter under /system has how many ranges followed the first. */
-static status split(struct call *c, uint64_t range_id, slice key)
+/* Let a range begin at `key`, and set *id to it. A script cannot know where ranges have split by
+ * themselves: if `d` begins there for that reason, the bound becomes the operator's. */
+static status split(const struct call *c, const struct range_desc *d, slice key, uint64_t *id)
 {
-    SCOPED(buf) struct buf counter = {0};
-    int64_t                count;
+    bool is_automatic = false;
 
-    key_append_system(&counter);
-    buf_append_cstr(&counter, "ranges");
-    TRY_RETURN(txn_system_increment(c->plane->txns, buf_slice(&counter), 1, &count));
-    TRY_RETURN(ranges_split(c->plane->ranges, range_id, key, RANGE_FIRST + count));
-    return answer_range(c, RANGE_FIRST + count);
+    if (slice_eq(d->start, key))
+        TRY_RETURN(range_id_is_automatic(c->plane->txns, d->id, &is_automatic));
+    if (is_automatic) {
+        *id = d->id;
+        return range_id_unmark(c->plane->txns, d->id);
+    }
+    TRY_RETURN(range_id_new(c->plane->txns, false, id));
+    return ranges_split(c->plane->ranges, d->id, key, *id);
 }
 
 status serve_range_split(struct call *c)
 {
-    slice key;
+    struct range_state range;
+    slice              key;
+    uint64_t           id;
 
     TRY_RETURN(key_parse(c->arena, call_text(c, "key"), &key));
-    return split(c, range_of(c), key);
+    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, range_of(c), &range));
+    TRY_RETURN(split(c, &range.desc, key, &id));
+    return answer_range(c, id);
 }
 
-static status find_row(const struct call *c, slice *key)
+static status find_row(const struct call *c, slice keys[SHARDS_MAX], size_t *key_count)
 {
     const cJSON   *given = call_value(c, "values"), *value;
     const char   **values = ARENA_ARRAY(c->arena, const char *, cJSON_GetArraySize(given) + 1);
@@ -184,25 +243,50 @@ static status find_row(const struct call *c, slice *key)
 
     cJSON_ArrayForEach(value, given) values[count++] = value->valuestring;
     TRY_RETURN(tables_open_newest(c->plane->catalog, c->arena, &t));
-    st = tables_find_row(t, c->plane->env, c->arena, call_text(c, "table"), values, count, key);
+    st = tables_find_row(t, c->plane->env, c->arena, call_text(c, "table"), values, count, keys,
+                         key_count);
     tables_close(t);
     return st;
 }
 
-status serve_table_split(struct call *c)
+/* *id stays as it is if an operator has split there before. */
+static status split_at(const struct call *c, slice key, uint64_t *id)
 {
     struct range_state *range;
     size_t              count;
-    slice               key;
+    bool                is_automatic;
 
-    TRY_RETURN(find_row(c, &key));
     TRY_RETURN(
         ranges_list(c->plane->ranges, c->arena, key, key_next(c->arena, key), 1, &range, &count));
     if (count == 0)
         return status_new(ST_WRONG_STATE, "no range answers for that key");
-    if (slice_eq(range->desc.start, key))
-        return status_new(ST_WRONG_STATE, "a range begins there already");
-    return split(c, range->desc.id, key);
+    if (slice_eq(range->desc.start, key)) {
+        TRY_RETURN(range_id_is_automatic(c->plane->txns, range->desc.id, &is_automatic));
+        if (!is_automatic)
+            return STATUS_OK;
+    }
+    return split(c, &range->desc, key, id);
+}
+
+/* A sharded index is split in each shard. A call that has failed halfway can be repeated. */
+status serve_table_split(struct call *c)
+{
+    slice    keys[SHARDS_MAX];
+    size_t   count;
+    uint64_t last = 0;
+
+    TRY_RETURN(find_row(c, keys, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(split_at(c, keys[i], &last));
+    return last != 0 ? answer_range(c, last)
+                     : status_new(ST_WRONG_STATE, "a range begins there already");
+}
+
+status serve_range_merge(struct call *c)
+{
+    TRY_RETURN(gate_require(c->plane->txns, GATE_MERGES));
+    TRY_RETURN(ranges_merge(c->plane->ranges, range_of(c), 0));
+    return serve_range(c);
 }
 
 status serve_range_move(struct call *c)

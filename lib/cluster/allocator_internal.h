@@ -1,0 +1,45 @@
+/* lib/cluster/allocator_internal.h: what allocator.c and balance.c share. */
+#ifndef LINERA_CLUSTER_ALLOCATOR_INTERNAL_H
+#define LINERA_CLUSTER_ALLOCATOR_INTERNAL_H
+
+#include "base/assert.h"
+#include "cluster/allocator.h"
+
+static inline const struct allocator_node *find_node(const struct allocator_input *in, uint64_t id)
+{
+    return allocator_find(in->nodes, in->node_count, id);
+}
+
+/* Its disk is full to the last: it refuses writes. */
+static inline bool has_no_room(const struct allocator_node *n)
+{
+    return n->bytes_used > 0 && n->bytes_available == 0;
+}
+
+static inline bool is_active(const struct allocator_node *n)
+{
+    return n != NULL && n->live && !n->dead && !n->draining && !n->leaving;
+}
+
+/* ---- allocator.c ---- */
+
+/* How much of its disk the node would use with `more` bytes. */
+uint64_t allocator_fill_percent(const struct allocator_node *n, uint64_t more);
+bool     allocator_can_take(const struct allocator_input *in, const struct allocator_node *n);
+/* How much of its locality the node shares with the other replicas, but for that on `leaving`. */
+size_t   allocator_crowd(const struct allocator_input *in, const struct allocator_node *n,
+                         uint64_t leaving);
+/* A node's `figure` for choosing the least. In a large cluster it is a little different for each
+ * range, or all leaseholders would choose the same node. */
+uint64_t allocator_rank(const struct allocator_input *in, const struct allocator_node *n,
+                        uint64_t figure);
+/* The best home for one more replica when the one on `leaving` goes; NULL: there is none. */
+const struct allocator_node *allocator_best_home(const struct allocator_input *in,
+                                                 uint64_t                      leaving);
+
+/* ---- balance.c ---- */
+
+/* The rules from 5 on, for a range that needs nothing. */
+void balance_decide(const struct allocator_input *in, struct allocator_decision *out);
+
+#endif

@@ -1,0 +1,106 @@
+#include "cluster/gauge.h"
+
+#include "base/assert.h"
+#include "env/cpu.h"
+#include "kv/load.h"
+
+enum { LEASE_US = 3 * 1000 * 1000, REPLICA_US = 70 * 1000 * 1000 }; /* until a promise lapses */
+
+static uint64_t count_applied(const struct gauge *g)
+{
+    struct store_stats stats;
+
+    store_stats(g->store, &stats);
+    return stats.applied;
+}
+
+void gauge_init(struct gauge *g, struct env *env, struct store *store)
+{
+    *g = (struct gauge){
+        .env = env, .store = store, .read_us = env_mono_us(env), .cpu_us = env_cpu_us(env)};
+    g->applied = count_applied(g);
+}
+
+/* An exponential mean of amounts a second. */
+static void smooth(uint64_t *rate, uint64_t amount, uint64_t passed_us, uint64_t memory_us)
+{
+    *rate = (uint64_t)(((double)*rate * (double)memory_us + (double)amount * 1e6) /
+                       (double)(memory_us + passed_us));
+}
+
+uint64_t gauge_advance(struct gauge *g, uint64_t served_us, uint64_t window_us)
+{
+    uint64_t now_us = env_mono_us(g->env), passed_us = now_us - g->read_us;
+    uint64_t writes = count_applied(g) - g->applied, work_us = served_us + writes * GAUGE_APPLY_US;
+    uint64_t cpu_us = env_cpu_us(g->env), used_us = cpu_us != 0 ? cpu_us - g->cpu_us : work_us;
+
+    smooth(&g->last_cpu_us, used_us, passed_us, 1);
+    smooth(&g->smoothed.cpu_us, used_us, passed_us, window_us / 2);
+    smooth(&g->smoothed.lasting_cpu_us, used_us, passed_us, LOAD_WINDOWS * window_us);
+    smooth(&g->smoothed.writes, writes, passed_us, window_us / 2);
+    smooth(&g->work_us, work_us, passed_us, window_us / 2);
+    g->read_us = now_us;
+    g->cpu_us = cpu_us;
+    g->applied += writes;
+    return work_us;
+}
+
+/* The part of the move that the store does not show yet. */
+static struct allocator_move rest_of(const struct gauge *g, const struct promise *p)
+{
+    struct allocator_move rest = p->move;
+    struct range_info     info;
+    bool                  is_here = store_range(g->store, p->range_id, &info);
+
+    rest.replica &= is_here != p->gains;
+    rest.lease &= (is_here && info.leaseholder) != p->gains;
+    return rest;
+}
+
+void gauge_read(struct gauge *g, struct allocator_node *self)
+{
+    uint64_t now_us = env_mono_us(g->env);
+    size_t   kept = 0;
+
+    for (size_t i = 0; i < g->promise_count; i++) {
+        const struct promise *p = &g->promises[i];
+        struct allocator_move rest = rest_of(g, p);
+
+        if (!rest.replica && !rest.lease)
+            allocator_count(&g->smoothed, &rest, p->gains);
+        else if (now_us < p->until_us)
+            g->promises[kept++] = *p;
+    }
+    g->promise_count = kept;
+    self->ranges = store_range_count(g->store);
+    self->leases = store_lease_count(g->store);
+    self->cpu_us = g->smoothed.cpu_us;
+    self->lasting_cpu_us = g->smoothed.lasting_cpu_us;
+    self->writes = g->smoothed.writes;
+    for (size_t i = 0; i < g->promise_count; i++) {
+        struct allocator_move rest = rest_of(g, &g->promises[i]);
+
+        rest.bytes = 0; /* the caller keeps its figures of the disk from call to call */
+        allocator_count(self, &rest, g->promises[i].gains);
+    }
+}
+
+void gauge_withdraw(struct gauge *g, uint64_t range_id)
+{
+    for (size_t i = 0; i < g->promise_count; i++) {
+        if (g->promises[i].range_id == range_id) {
+            g->promises[i] = g->promises[--g->promise_count];
+            return;
+        }
+    }
+}
+
+bool gauge_promise(struct gauge *g, uint64_t range_id, const struct allocator_move *m, bool gains)
+{
+    gauge_withdraw(g, range_id);
+    if (g->promise_count == GAUGE_PROMISES_MAX)
+        return false;
+    g->promises[g->promise_count++] = (struct promise){
+        range_id, env_deadline(g->env, m->replica ? REPLICA_US : LEASE_US), *m, gains};
+    return true;
+}

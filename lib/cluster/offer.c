@@ -1,0 +1,324 @@
+/* Offers: a leaseholder decides by gossip, which is seconds old, and so do all others at once. Before
+ * it moves anything it asks the nodes that would gain and lose. Each checks the move against its own
+ * figures, which include what it has promised to others. */
+#include "cluster/placement_internal.h"
+#include "range/pb.h"
+
+enum {
+    ANSWER_US = 300 * 1000,
+    EXPECT_US = 5 * 1000 * 1000, /* a lease after its past */
+    RECENT_SAMPLES = 192,
+    OLDER_SAMPLES = 64,
+    NOTES_MAX = 1 << 20,
+    TEXT_SIZE_MAX = 256,
+};
+
+/* What another node says is bounded, so that sums of it cannot overflow. */
+static uint64_t bounded(uint64_t figure)
+{
+    return MIN(figure, UINT64_C(1) << 44);
+}
+
+/* ---- figures and moves as messages ---- */
+
+static Cluster__Figures *figures_pack(struct arena *a, const struct allocator_node *n)
+{
+    Cluster__Figures *m = ARENA_NEW(a, Cluster__Figures);
+
+    cluster__figures__init(m);
+    m->ranges = n->ranges;
+    m->leases = n->leases;
+    m->cpu_us = n->cpu_us;
+    m->lasting_cpu_us = n->lasting_cpu_us;
+    m->writes = n->writes;
+    m->used = n->bytes_used;
+    m->available = n->bytes_available;
+    m->strained = n->strained;
+    return m;
+}
+
+static void figures_unpack(const Cluster__Figures *m, struct allocator_node *n)
+{
+    n->ranges = bounded(m->ranges);
+    n->leases = bounded(m->leases);
+    n->cpu_us = bounded(m->cpu_us);
+    n->lasting_cpu_us = bounded(m->lasting_cpu_us);
+    n->writes = bounded(m->writes);
+    n->bytes_used = m->used;
+    n->bytes_available = m->available;
+    n->strained = m->strained;
+}
+
+static Cluster__Move *move_pack(struct arena *a, const struct allocator_move *move)
+{
+    Cluster__Move *m = ARENA_NEW(a, Cluster__Move);
+
+    cluster__move__init(m);
+    m->motive = move->motive;
+    m->replica = move->replica;
+    m->lease = move->lease;
+    m->cpu_us = move->cpu_us;
+    m->lasting_cpu_us = move->lasting_cpu_us;
+    m->writes = move->writes;
+    m->bytes = move->bytes;
+    return m;
+}
+
+static struct allocator_move move_unpack(const Cluster__Move *m)
+{
+    return (struct allocator_move){
+        .motive = m->motive <= MOTIVE_COUNT ? (enum allocator_motive)m->motive : MOTIVE_NEED,
+        .replica = m->replica,
+        .lease = m->lease,
+        .cpu_us = bounded(m->cpu_us),
+        .lasting_cpu_us = bounded(m->lasting_cpu_us),
+        .writes = bounded(m->writes),
+        .bytes = bounded(m->bytes)};
+}
+
+/* ---- the past of a range ---- */
+
+static Cluster__Sample *sample_pack(struct arena *a, const struct load_sample *s)
+{
+    Cluster__Sample *m = ARENA_NEW(a, Cluster__Sample);
+
+    cluster__sample__init(m);
+    m->key = pb_bytes(load_key_slice(&s->key));
+    m->low = pb_bytes(load_key_slice(&s->low));
+    m->high = pb_bytes(load_key_slice(&s->high));
+    m->age_us = s->age_us;
+    m->client = s->client;
+    m->weight_us = s->weight_us;
+    m->cost_us = s->cost_us;
+    m->bytes = s->bytes;
+    return m;
+}
+
+static void sample_unpack(const Cluster__Sample *m, struct load_sample *s)
+{
+    load_key_set(&s->key, pb_slice(m->key));
+    load_key_set(&s->low, pb_slice(m->low));
+    load_key_set(&s->high, pb_slice(m->high));
+    s->age_us = bounded(m->age_us);
+    s->client = m->client;
+    s->weight_us = MIN(m->weight_us, (uint64_t)UINT32_MAX);
+    s->cost_us = MAX(bounded(m->cost_us), (uint64_t)1);
+    s->bytes = MIN(m->bytes, 1024 * s->cost_us);
+}
+
+/* Clocks differ, so times travel as ages. 0 stays 0. */
+static uint64_t age_of(uint64_t now_us, uint64_t at_us)
+{
+    return at_us != 0 ? now_us - at_us + 1 : 0;
+}
+
+static uint64_t time_of(uint64_t now_us, uint64_t age_us)
+{
+    return age_us != 0 ? now_us - MIN(age_us, now_us - 1) : 0;
+}
+
+static Cluster__Past *past_pack(struct placement *p, struct arena *a, const struct range_desc *d)
+{
+    const struct note  *n = placement_note(p, d->id);
+    Cluster__Past      *m = ARENA_NEW(a, Cluster__Past);
+    struct load_sample *samples =
+        ARENA_ARRAY(a, struct load_sample, RECENT_SAMPLES + OLDER_SAMPLES);
+    uint64_t now_us = env_mono_us(p->env);
+
+    cluster__past__init(m);
+    m->start = pb_bytes(arena_copy(a, d->start));
+    m->end = pb_bytes(arena_copy(a, d->end));
+    m->known_us = age_of(now_us, n->known_us);
+    m->held_us = age_of(now_us, n->held_us);
+    m->moved_us = age_of(now_us, n->moved_us);
+    m->moves = n->moves;
+    m->last = arena_strdup(a, n->last != NULL ? n->last : "");
+    m->n_samples = load_pick(p->load, d->start, d->end, true, samples, RECENT_SAMPLES);
+    m->n_samples +=
+        load_pick(p->load, d->start, d->end, false, samples + m->n_samples, OLDER_SAMPLES);
+    m->samples = ARENA_ARRAY(a, Cluster__Sample *, m->n_samples + 1);
+    for (size_t i = 0; i < m->n_samples; i++)
+        m->samples[i] = sample_pack(a, &samples[i]);
+    return m;
+}
+
+static void take_past(struct placement *p, struct arena *a, uint64_t range_id,
+                      const Cluster__Past *m)
+{
+    size_t              count = MIN(m->n_samples, (size_t)RECENT_SAMPLES + OLDER_SAMPLES);
+    struct load_sample *samples = ARENA_ARRAY(a, struct load_sample, count + 1);
+    uint64_t            now_us = env_mono_us(p->env);
+    struct range_info   info;
+    struct note        *n;
+
+    if (umap_count(&p->notes) >= NOTES_MAX ||
+        (store_range(p->o.store, range_id, &info) && info.leaseholder))
+        return;
+    n = placement_note(p, range_id);
+    n->is_led = false;
+    n->told_until_us = now_us + EXPECT_US;
+    n->known_us = time_of(now_us, MAX(m->known_us, (uint64_t)1));
+    n->held_us = time_of(now_us, m->held_us);
+    n->moved_us = time_of(now_us, m->moved_us);
+    n->moves = bounded(m->moves);
+    placement_set_text(p, &n->last,
+                       m->last[0] != '\0' && strlen(m->last) < TEXT_SIZE_MAX ? m->last : NULL);
+    for (size_t i = 0; i < count; i++)
+        sample_unpack(m->samples[i], &samples[i]);
+    load_replace(p->load, pb_slice(m->start), pb_slice(m->end), samples, count);
+}
+
+/* ---- answering ---- */
+
+static bool agrees(struct placement *p, uint64_t range_id, const Cluster__Offer *offer)
+{
+    const struct allocator_node *self = placement_node(p, p->self);
+    struct allocator_move        move = move_unpack(offer->move);
+    struct allocator_node        other = {0};
+
+    if (self == NULL || offer->other == NULL)
+        return false;
+    figures_unpack(offer->other, &other);
+    return allocator_is_worth(&p->policy, &move, offer->gains ? &other : self,
+                              offer->gains ? self : &other) &&
+           gauge_promise(&p->gauge, range_id, &move, offer->gains);
+}
+
+Cluster__OfferAnswer *placement_consider(struct placement *p, struct arena *a, uint64_t range_id,
+                                         const Cluster__Offer *offer)
+{
+    Cluster__OfferAnswer        *out = ARENA_NEW(a, Cluster__OfferAnswer);
+    const struct allocator_node *self;
+
+    cluster__offer_answer__init(out);
+    if (offer->past != NULL)
+        take_past(p, a, range_id, offer->past);
+    if (offer->withdraws || offer->move != NULL)
+        gauge_withdraw(&p->gauge, range_id);
+    out->agrees = offer->move == NULL || agrees(p, range_id, offer);
+    if ((self = placement_node(p, p->self)) != NULL)
+        out->figures = figures_pack(a, self);
+    return out;
+}
+
+/* ---- asking ---- */
+
+static bool ask(struct placement *p, struct arena *a, uint64_t node_id, uint64_t range_id,
+                Cluster__Offer *offer)
+{
+    Cluster__RangeRequest       q = CLUSTER__RANGE_REQUEST__INIT;
+    ProtobufCMessage           *message = NULL;
+    const Cluster__OfferAnswer *answer;
+    struct allocator_node      *n = placement_node(p, node_id);
+    status                      st;
+
+    if (n == NULL || !n->live)
+        return false;
+    q.range_id = range_id;
+    q.what_case = CLUSTER__RANGE_REQUEST__WHAT_OFFER;
+    q.offer = offer;
+    st = rpc_call(p->o.rpc, node_id, RPC_RANGE_ADMIN, &q.base, env_deadline(p->env, ANSWER_US), a,
+                  &cluster__range_answer__descriptor, &message);
+    answer = st_ok(st) ? ((Cluster__RangeAnswer *)message)->offer : NULL;
+    st_clear(st);
+    if (answer != NULL && answer->figures != NULL && (n = placement_node(p, node_id)) != NULL) {
+        figures_unpack(answer->figures, n);
+        placement_keep(p, n);
+    }
+    return answer != NULL && answer->agrees;
+}
+
+static bool ask_about(struct placement *p, uint64_t range_id, const struct allocator_move *move,
+                      uint64_t node_id, const struct allocator_node *other, bool gains)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    Cluster__Offer              offer = CLUSTER__OFFER__INIT;
+
+    if (other == NULL)
+        return false;
+    offer.move = move_pack(a, move);
+    offer.other = figures_pack(a, other);
+    offer.gains = gains;
+    return ask(p, a, node_id, range_id, &offer);
+}
+
+static void withdraw_from(struct placement *p, uint64_t range_id, uint64_t node_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    Cluster__Offer              offer = CLUSTER__OFFER__INIT;
+
+    offer.withdraws = true;
+    (void)ask(p, a, node_id, range_id, &offer);
+}
+
+/* Both are asked with the other's figures from before the move. */
+static bool offer_replica(struct placement *p, uint64_t range_id,
+                          const struct allocator_decision *d)
+{
+    const struct allocator_node *known = placement_node(p, d->from);
+    struct allocator_node        from;
+
+    if (known == NULL)
+        return false;
+    from = *known;
+    if (!ask_about(p, range_id, &d->move, d->from, placement_node(p, d->to), false))
+        return false;
+    if (ask_about(p, range_id, &d->move, d->to, &from, true))
+        return true;
+    withdraw_from(p, range_id, d->from);
+    return false;
+}
+
+/* A lease is this node's to lose, also when a follower makes way for it. */
+bool offer_move(struct placement *p, uint64_t range_id, const struct allocator_decision *d)
+{
+    struct allocator_move loss = d->move;
+
+    if (!d->move.lease)
+        return offer_replica(p, range_id, d);
+    if (!ask_about(p, range_id, &d->move, d->to, placement_node(p, p->self), true))
+        return false;
+    loss.replica = false;
+    loss.cpu_us = placement_note(p, range_id)->load.lease_cpu_us;
+    loss.writes = loss.bytes = 0;
+    (void)gauge_promise(&p->gauge, range_id, &loss, false);
+    return true;
+}
+
+void offer_withdraw(struct placement *p, uint64_t range_id, const struct allocator_decision *d)
+{
+    if (d->move.lease)
+        gauge_withdraw(&p->gauge, range_id);
+    else
+        withdraw_from(p, range_id, d->from);
+    withdraw_from(p, range_id, d->to);
+}
+
+void offer_past(struct placement *p, uint64_t range_id, uint64_t node_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    Cluster__Offer              offer = CLUSTER__OFFER__INIT;
+    struct range_info           info;
+
+    if (!p->is_active || node_id == p->self || !store_range(p->o.store, range_id, &info))
+        return;
+    offer.past = past_pack(p, a, info.desc);
+    (void)ask(p, a, node_id, range_id, &offer);
+}
+
+void placement_hold(struct placement *p, uint64_t range_id, uint64_t to)
+{
+    uint64_t          nodes[REPLICAS_MAX + 1];
+    size_t            count = 0;
+    struct range_info info;
+
+    if (!store_range(p->o.store, range_id, &info) || !info.leaseholder)
+        return;
+    placement_note(p, range_id)->held_us = env_mono_us(p->env);
+    for (size_t i = 0; i < info.desc->replica_count; i++)
+        nodes[count++] = info.desc->replicas[i].node_id;
+    if (to != 0 && range_desc_on_node(info.desc, to) == NULL)
+        nodes[count++] = to;
+    for (size_t i = 0; i < count; i++)
+        offer_past(p, range_id, nodes[i]);
+}

@@ -1,0 +1,425 @@
+#include "cluster/placement.h"
+
+#include "cluster/placement_internal.h"
+#include "cluster/settings.h"
+#include "rpc/version.h"
+
+enum {
+    RATE_MIB_MAX = 1 << 20,
+    WINDOW_MS_MIN = 100,
+    LIVE_SILENCE_US = 3 * 1000 * 1000, /* gossip comes once a second */
+    KEEP_US = 2 * 1000 * 1000,         /* until gossip tells what a move has made of a node */
+    SCALE_MAX = 8,
+    PATIENT_WINDOWS = 3, /* of overload that the lasting load does not confirm */
+    IDLE_SIZE_WINDOWS = 6,
+    DOUBLINGS_MAX = 6,
+    QUIET_PARTS = 50, /* of range.busy_cpu_us */
+    CLIENT_PERCENT = 75,
+    CLIENT_WINDOWS = 3,
+    PARTNER_PERCENT = 50,
+    PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might leave again */
+    BYTES_PER_US = 128,
+};
+
+#define X(...) METRIC_DESC(struct placement_metrics, __VA_ARGS__)
+static const struct metric_desc metric_descs[] = {PLACEMENT_METRICS(X)};
+#undef X
+
+/* ---- settings ---- */
+
+/* Within bounds, whatever others say it is. */
+static uint64_t setting(const struct placement *p, const char *name, uint64_t least, uint64_t most)
+{
+    uint64_t value = cluster_setting_number(p->o.cluster, name);
+
+    return MIN(MAX(value, least), most);
+}
+
+static void read_settings(struct placement *p)
+{
+    p->settings = (struct placement_settings){
+        .window_us = 1000 * setting(p, "range.load_window_ms", WINDOW_MS_MIN, UINT32_MAX),
+        .dead_after_us = 1000 * setting(p, "node.dead_after_ms", 0, UINT32_MAX),
+        .hold_us = 1000 * setting(p, "range.hold_ms", 0, UINT32_MAX),
+        .split_size = setting(p, "range.split_kib", 0, UINT32_MAX) << 10,
+        .table_size = setting(p, "range.split_table_kib", 0, UINT32_MAX) << 10,
+        .merge_size = setting(p, "range.merge_kib", 0, UINT32_MAX) << 10,
+        .replicas = setting(p, "range.replicas", 0, REPLICAS_MAX),
+        .straddle_percent = (unsigned)setting(p, "range.straddle_percent", 0, 100),
+        .split_by_load = setting(p, "range.split_by_load", 0, 1) != 0};
+    p->policy.balance = setting(p, "range.balance", 0, 1) != 0;
+    p->policy.balance_load = setting(p, "range.balance_by_load", 0, 1) != 0;
+    p->policy.follow_clients = setting(p, "range.follow_clients", 0, 1) != 0;
+    p->policy.pinned = setting(p, "range.pin_leases", 0, UINT64_MAX);
+    p->policy.busy_cpu_us = setting(p, "range.busy_cpu_us", 1, UINT32_MAX);
+    store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
+}
+
+/* ---- nodes ---- */
+
+static void note_state(const struct placement *p, const struct cluster_node *n,
+                       struct allocator_node *out)
+{
+    uint64_t silence =
+        n->id == p->self ? 0 : MIN(n->silence_us, store_silence_us(p->o.store, n->id));
+
+    out->live = silence < LIVE_SILENCE_US;
+    out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
+    out->draining = n->state == NODE_DRAINING;
+    out->leaving = n->state >= NODE_DECOMMISSIONING;
+}
+
+static void read_node(struct placement *p, const struct cluster_node *n, size_t at)
+{
+    if (p->nodes[at].id != n->id || env_mono_us(p->env) >= p->kept_until_us[at]) {
+        p->kept_until_us[at] = 0;
+        p->nodes[at] = (struct allocator_node){.id = n->id,
+                                               .strained = n->load.strained,
+                                               .ranges = n->load.ranges,
+                                               .leases = n->load.leases,
+                                               .bytes_used = n->load.used,
+                                               .bytes_available = n->load.available,
+                                               .cpu_us = n->load.cpu_us,
+                                               .lasting_cpu_us = n->load.lasting_cpu_us,
+                                               .writes = n->load.writes};
+    }
+    p->nodes[at].locality = arena_strdup(p->texts, n->locality);
+    note_state(p, n, &p->nodes[at]);
+}
+
+static void read_nodes(struct placement *p)
+{
+    struct cluster_node n;
+    size_t              room = MIN(cluster_node_count(p->o.cluster), (size_t)ALLOCATOR_NODES_MAX);
+    double              cpu_us = 0, work_us = 1;
+
+    if (room > p->node_room) {
+        heap_free(p->nodes);
+        heap_free(p->kept_until_us);
+        p->nodes = heap_must_alloc(env_heap(p->env), room, sizeof *p->nodes);
+        p->kept_until_us = heap_must_alloc(env_heap(p->env), room, sizeof *p->kept_until_us);
+        p->node_room = room;
+    }
+    arena_reset(p->texts);
+    p->node_count = 0;
+    for (uint64_t id = 0; p->node_count < room && cluster_next_node(p->o.cluster, id, &n);
+         id = n.id) {
+        if (n.state == NODE_DECOMMISSIONED)
+            continue;
+        read_node(p, &n, p->node_count++);
+        cpu_us += n.live ? (double)n.load.cpu_us : 0;
+        work_us += n.live ? (double)n.load.work_us : 0;
+    }
+    p->scale = MIN(MAX(cpu_us / work_us, 1.0 / SCALE_MAX), (double)SCALE_MAX);
+}
+
+struct allocator_node *placement_node(struct placement *p, uint64_t id)
+{
+    const struct allocator_node *found = allocator_find(p->nodes, p->node_count, id);
+    struct allocator_node       *n = found != NULL ? &p->nodes[found - p->nodes] : NULL;
+
+    if (n != NULL && id == p->self) {
+        gauge_read(&p->gauge, n);
+        n->strained = p->is_strained;
+    }
+    return n;
+}
+
+void placement_keep(struct placement *p, const struct allocator_node *n)
+{
+    p->kept_until_us[n - p->nodes] = env_deadline(p->env, KEEP_US);
+}
+
+/* A burst is no reason to move anything, however long the smoothed figure shows it. A dip,
+ * such as a move causes, does not end an overload. */
+static void judge_strain(struct placement *p, const struct allocator_node *self)
+{
+    uint64_t now_us = env_mono_us(p->env), window_us = p->settings.window_us;
+    uint64_t windows = self->lasting_cpu_us > p->policy.mean_lasting_cpu_us ? 1 : PATIENT_WINDOWS;
+
+    if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2) {
+        p->above_from_us = p->above_from_us != 0 ? p->above_from_us : now_us;
+        p->above_last_us = now_us;
+        p->is_strained |= now_us - p->above_from_us >= windows * window_us;
+    } else if (now_us - p->above_last_us > window_us / 2) {
+        p->above_from_us = 0;
+        p->is_strained = false;
+    }
+}
+
+void placement_tell_load(const struct placement *p, struct cluster_load *out)
+{
+    const struct allocator_node *self = allocator_find(p->nodes, p->node_count, p->self);
+
+    if (self == NULL || !p->is_active)
+        return;
+    out->cpu_us = self->cpu_us;
+    out->lasting_cpu_us = self->lasting_cpu_us;
+    out->writes = self->writes;
+    out->work_us = p->gauge.work_us;
+    out->strained = p->is_strained;
+}
+
+/* ---- notes ---- */
+
+void placement_set_text(const struct placement *p, char **field, const char *text)
+{
+    heap_free(*field);
+    *field = text != NULL ? heap_strdup(env_heap(p->env), text) : NULL;
+}
+
+struct note *placement_note(struct placement *p, uint64_t range_id)
+{
+    struct note *n = umap_get(&p->notes, range_id);
+
+    if (n == NULL) {
+        n = heap_must_alloc(env_heap(p->env), 1, sizeof *n);
+        n->id = range_id;
+        n->known_us = env_mono_us(p->env);
+        umap_put(&p->notes, range_id, n);
+    }
+    return n;
+}
+
+static void note_free(struct note *n)
+{
+    heap_free(n->last);
+    heap_free(n->advice);
+    heap_free(n);
+}
+
+bool placement_is_held(const struct placement *p, const struct note *n)
+{
+    uint64_t now_us = env_mono_us(p->env);
+
+    return n->held_us != 0 && now_us - n->held_us < p->settings.hold_us;
+}
+
+bool placement_is_resting(const struct placement *p, const struct note *n)
+{
+    return n->moves > 0 && env_mono_us(p->env) - n->moved_us <
+                               p->settings.window_us << MIN(n->moves - 1, (uint64_t)DOUBLINGS_MAX);
+}
+
+bool placement_is_quiet(const struct placement *p, const struct note *n)
+{
+    return n->is_led && !placement_is_held(p, n) &&
+           env_mono_us(p->env) - n->known_us >= LOAD_WINDOWS * p->settings.window_us &&
+           MAX(n->sum.cpu_us, n->sum.lasting_cpu_us) <= p->policy.busy_cpu_us / QUIET_PARTS;
+}
+
+/* What happens to a range while another node leads it is not known here. */
+static void sweep_notes(struct placement *p)
+{
+    uint64_t now_us = env_mono_us(p->env), id;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&p->notes, &at, &id, &value);) {
+        struct note      *n = value;
+        struct range_info info;
+
+        if (n->is_busy || (store_range(p->o.store, id, &info) && info.leaseholder))
+            continue;
+        n->is_led = false;
+        if (now_us < n->told_until_us)
+            continue;
+        n->known_us = now_us;
+        if (!placement_is_held(p, n))
+            note_free(umap_remove(&p->notes, id));
+    }
+}
+
+void placement_look(struct placement *p)
+{
+    uint64_t                     now_us = env_mono_us(p->env);
+    const struct allocator_node *self;
+
+    read_settings(p);
+    read_nodes(p);
+    p->is_active = p->node_count > 1 && rpc_active_version(p->o.rpc) >= 2;
+    if (now_us - p->advanced_us >= placement_tick_us(p)) {
+        uint64_t served_us = p->is_active ? load_advance(p->load, p->settings.window_us) : 0;
+
+        metric_add(&p->metrics.work, gauge_advance(&p->gauge, served_us, p->settings.window_us));
+        metric_set(&p->metrics.cpu, (int64_t)p->gauge.smoothed.cpu_us / 1000);
+        p->advanced_us = now_us;
+        sweep_notes(p);
+    }
+    self = placement_node(p, p->self);
+    allocator_survey(&p->policy, p->nodes, p->node_count);
+    if (self != NULL && p->is_active)
+        judge_strain(p, self);
+}
+
+/* ---- one range ---- */
+
+void placement_size(struct placement *p, struct note *n)
+{
+    uint64_t           now_us = env_mono_us(p->env), window_us = p->settings.window_us;
+    uint64_t           due_us = n->sum.writes > 0 ? window_us / 2 : IDLE_SIZE_WINDOWS * window_us;
+    struct range_info  info;
+    struct range_desc *d;
+
+    if (!store_range(p->o.store, n->id, &info) ||
+        (info.desc->generation == n->generation && now_us - n->sized_us < due_us))
+        return;
+    d = range_desc_copy(env_heap(p->env), info.desc);
+    n->generation = d->generation;
+    n->sized_us = now_us;
+    n->weighed_us = 0;
+    n->load.bytes = store_span_size(p->o.store, d->start, d->end);
+    heap_free(d);
+}
+
+struct load_sample *placement_samples(const struct placement *p, struct arena *a,
+                                      const struct range_desc *d, size_t *count)
+{
+    struct load_sample *samples = ARENA_ARRAY(a, struct load_sample, SPLITTER_SAMPLES);
+
+    *count = load_pick(p->load, d->start, d->end, true, samples, SPLITTER_SAMPLES);
+    return samples;
+}
+
+/* The node that leads the key, if that is outside the range and has a replica here; else 0. */
+static uint64_t other_leader(const struct placement *p, const struct range_desc *d,
+                             const struct load_key *key)
+{
+    struct range_info info;
+
+    if (range_desc_has(d, load_key_slice(key)) ||
+        !store_range_of(p->o.store, load_key_slice(key), &info))
+        return 0;
+    return info.leaseholder ? p->self : info.leader_node;
+}
+
+static void find_ties(const struct placement *p, const struct range_desc *d,
+                      struct allocator_load *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    size_t                      count;
+    const struct load_sample   *samples = placement_samples(p, a, d, &count);
+    uint64_t                    all_us = 0, here_us = 0, there_us = 0, there = 0;
+    uint64_t                    percent = p->settings.straddle_percent;
+
+    /* Only the first key of a transaction draws, so two ranges never swap their nodes. */
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        uint64_t first = other_leader(p, d, &s->low);
+
+        all_us += s->weight_us;
+        if (first == p->self || other_leader(p, d, &s->high) == p->self)
+            here_us += s->weight_us;
+        if (first != p->self && first != 0 && (there == 0 || there == first)) {
+            there = first;
+            there_us += s->weight_us;
+        }
+    }
+    out->is_tied = 100 * here_us > percent * all_us;
+    if (100 * there_us > MAX(percent + PARTNER_POINTS, (uint64_t)PARTNER_PERCENT) * all_us)
+        out->partner = there;
+}
+
+static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
+{
+    return (uint64_t)((double)estimate_us * p->scale);
+}
+
+void placement_weigh(struct placement *p, struct note *n, const struct range_desc *d)
+{
+    const struct load_sum *s = &n->sum;
+    uint64_t               quiet_us = p->policy.busy_cpu_us / QUIET_PARTS;
+
+    if (n->is_led && n->weighed_us == p->advanced_us)
+        return;
+    n->is_led = true;
+    n->weighed_us = p->advanced_us;
+    load_sum(p->load, d->start, d->end, &n->sum);
+    n->load = (struct allocator_load){
+        .lease_cpu_us = scaled(p, s->cpu_us),
+        .lasting_cpu_us = scaled(p, s->lasting_cpu_us),
+        .replica_cpu_us = scaled(p, s->writes * GAUGE_APPLY_US + s->bytes / BYTES_PER_US),
+        .writes = s->writes,
+        .bytes = n->load.bytes};
+    /* It takes longer for clients to draw a lease than to keep one. */
+    if (s->client_percent >= CLIENT_PERCENT && s->cpu_us > quiet_us / 2 &&
+        (s->client == p->self || s->client_us >= CLIENT_WINDOWS * p->settings.window_us))
+        n->load.client = s->client;
+    if (s->cpu_us > quiet_us / 2)
+        find_ties(p, d, &n->load);
+}
+
+/* ---- for people ---- */
+
+static char *report_text(struct arena *a, const char *text)
+{
+    return arena_strdup(a, text != NULL ? text : "");
+}
+
+Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint64_t range_id,
+                                     bool explain)
+{
+    const struct note           *n = umap_get(&p->notes, range_id);
+    const struct allocator_node *self = placement_node(p, p->self);
+    Cluster__RangeLoad          *out;
+
+    if (n == NULL || !n->is_led || self == NULL)
+        return NULL;
+    out = ARENA_NEW(a, Cluster__RangeLoad);
+    cluster__range_load__init(out);
+    out->is_quiet = placement_is_quiet(p, n);
+    out->advice = report_text(a, n->advice);
+    if (!explain)
+        return out;
+    out->cpu_us = n->load.lease_cpu_us;
+    out->lasting_cpu_us = n->load.lasting_cpu_us;
+    out->reads = n->sum.reads;
+    out->writes = n->sum.writes;
+    out->bytes = n->sum.bytes;
+    out->client = n->sum.client;
+    out->client_percent = n->sum.client_percent;
+    out->node_cpu_us = self->cpu_us;
+    out->mean_cpu_us = p->policy.mean_cpu_us;
+    out->why_replicas = report_text(a, n->why_replicas);
+    out->why_lease = report_text(a, n->why_lease);
+    out->why_split = report_text(a, n->why_split);
+    out->why_merge = report_text(a, n->why_merge);
+    out->last = report_text(a, n->last);
+    return out;
+}
+
+/* ---- life ---- */
+
+struct placement *placement_open(struct env *env, const struct placement_options *options)
+{
+    struct placement *p = heap_must_alloc(env_heap(env), 1, sizeof *p);
+
+    p->env = env;
+    p->o = *options;
+    p->self = cluster_self(options->cluster);
+    p->load = load_new(env, p->self);
+    p->texts = arena_new(env_heap(env), NULL);
+    umap_init(&p->notes, env_heap(env));
+    gauge_init(&p->gauge, env, options->store);
+    kv_set_load(options->kv, p->load);
+    metrics_add(options->metrics, metric_descs, ARRAY_LEN(metric_descs), &p->metrics, NULL);
+    placement_look(p);
+    return p;
+}
+
+void placement_close(struct placement *p)
+{
+    uint64_t id;
+    void    *note;
+
+    if (p == NULL)
+        return;
+    metrics_remove(p->o.metrics, &p->metrics);
+    kv_set_load(p->o.kv, NULL);
+    for (size_t at = 0; umap_next(&p->notes, &at, &id, &note);)
+        note_free(note);
+    umap_deinit(&p->notes);
+    load_free(p->load);
+    arena_free(p->texts);
+    heap_free(p->nodes);
+    heap_free(p->kept_until_us);
+    heap_free(p);
+}

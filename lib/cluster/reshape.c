@@ -1,0 +1,356 @@
+/* When ranges split and merge by themselves. */
+#include "cluster/placement_internal.h"
+#include "cluster/range_ids.h"
+#include "cluster/ranges.h"
+#include "range/keys.h"
+
+enum {
+    MEAN_PARTS = 4, /* an overloaded node splits ranges that cost more than this part of the mean */
+    WARN_WINDOWS = 6,
+    MERGE_DOUBLINGS_MAX = 6,
+    BELOW_SIZE = 16,
+};
+
+/* One look at one range. */
+struct look {
+    struct placement   *p;
+    struct ranges      *ranges;
+    struct txn_system  *txns;
+    struct arena       *a;
+    struct note        *n;
+    struct range_desc   d; /* its bounds are in `a` */
+    struct load_sample *samples;
+    size_t              count;
+};
+
+static bool exceeds(uint64_t size, uint64_t limit)
+{
+    return limit != 0 && size > limit;
+}
+
+/* At most half of what is split again. */
+static uint64_t merge_limit(const struct placement_settings *s)
+{
+    uint64_t limit = s->merge_size;
+
+    limit = s->split_size != 0 ? MIN(limit, s->split_size / 2) : limit;
+    return s->table_size != 0 ? MIN(limit, s->table_size / 2) : limit;
+}
+
+/* ---- what is worth a look; each returns why not, or NULL ---- */
+
+static const char *spare_halving(struct placement *p, const struct note *n)
+{
+    const struct allocator_node   *self = placement_node(p, p->self);
+    const struct allocator_policy *policy = &p->policy;
+
+    if (!p->settings.split_by_load)
+        return "it is not too large, and range.split_by_load is off";
+    if (policy->pinned != 0)
+        return "it is not too large, and leases are pinned";
+    if (placement_is_held(p, n))
+        return "it is not too large, and was placed by hand";
+    if (self == NULL || !self->strained || !allocator_is_above(policy, self))
+        return "it is not too large, and its node is not overloaded";
+    if (n->load.lease_cpu_us <= MAX(policy->mean_cpu_us, policy->busy_cpu_us) / MEAN_PARTS)
+        return "it is not too large, and its load is small enough to be moved whole";
+    return NULL;
+}
+
+static const char *spare_merge(const struct placement *p, const struct note *n,
+                               const struct range_desc *d)
+{
+    if (p->settings.merge_size == 0)
+        return "range.merge_kib is 0";
+    if (d->start.size == 0)
+        return "it is the first range; the next one may merge into it";
+    if (n->is_by_hand)
+        return "an operator has split it off";
+    if (n->load.bytes >= merge_limit(&p->settings))
+        return "it is not small";
+    if (placement_is_held(p, n))
+        return "it was placed by hand";
+    return placement_is_quiet(p, n) ? NULL : "it has not been quiet for long enough";
+}
+
+enum reshaping reshape_decide(struct placement *p, struct note *n, const struct range_desc *d)
+{
+    const struct placement_settings *s = &p->settings;
+    uint64_t                         now_us = env_mono_us(p->env);
+    bool is_large = exceeds(n->load.bytes, s->split_size) || exceeds(n->load.bytes, s->table_size);
+    bool is_hot = n->load.lease_cpu_us > p->policy.busy_cpu_us / 2;
+    const char *no_halving, *no_merge;
+
+    if (!p->is_active) {
+        n->why_split = n->why_merge =
+            p->node_count > 1 ? "the upgrade is not finalized" : "the cluster has only one node";
+        return RESHAPE_NOTHING;
+    }
+    no_halving = spare_halving(p, n);
+    no_merge = spare_merge(p, n, d);
+    if (no_halving != NULL && !is_large)
+        n->why_split = no_halving;
+    if (no_merge != NULL)
+        n->why_merge = no_merge;
+    if (!is_hot)
+        placement_set_text(p, &n->advice, NULL);
+    if (is_large && now_us >= n->cut_us)
+        return RESHAPE_CUT;
+    if (no_halving == NULL && now_us >= n->halve_us)
+        return RESHAPE_HALVE;
+    if (is_hot && now_us >= n->warn_us)
+        return RESHAPE_WARN;
+    return no_merge == NULL && now_us >= n->merge_us ? RESHAPE_MERGE : RESHAPE_NOTHING;
+}
+
+/* ---- splits ---- */
+
+/* The first key of a row or an index entry at or above `from`; empty: the range has none. */
+static status find_row(const struct look *l, slice from, slice *out)
+{
+    static const char          tables[] = {KEY_SPACE_TABLE};
+    struct engine_iter_options o = {
+        .mode = ENGINE_ITER_TOMBSTONES, .start = from, .end = l->d.end, .ts = HLC_TS_MAX};
+    struct engine_iter *it;
+    status              st;
+
+    *out = SLICE_EMPTY;
+    if (slice_cmp(from, slice_make(tables, sizeof tables)) < 0)
+        o.start = slice_make(tables, sizeof tables);
+    if (!range_desc_has(&l->d, o.start))
+        return STATUS_OK;
+    TRY_RETURN(engine_iter_open(l->p->o.engine, &o, &it));
+    st = engine_iter_first(it);
+    if (st_ok(st) && it->valid && splitter_table_of(it->key).size > 0)
+        *out = arena_copy(
+            l->a, slice_make(it->key.data, MIN(it->key.size, (size_t)RANGE_BOUND_SIZE_MAX)));
+    engine_iter_close(it);
+    return st;
+}
+
+/* A row is one key, so every key of a table lies between rows. The system's keys stay together. */
+static bool may_be_bound(const struct look *l, slice key)
+{
+    return splitter_table_of(key).size > 0 && slice_cmp(key, l->d.start) > 0 &&
+           range_desc_has(&l->d, key);
+}
+
+static status split(const struct look *l, slice key, const char *reason)
+{
+    struct placement *p = l->p;
+    uint64_t          id = p->spare_id;
+    status            st;
+
+    ASSERT(may_be_bound(l, key));
+    p->spare_id = 0;
+    if (id == 0)
+        TRY_RETURN(range_id_new(l->txns, true, &id));
+    l->n->why_split = reason;
+    st = store_split(p->o.store, l->d.id, key, id);
+    if (status_code(st) == ST_OBJECT_IN_USE) /* nothing was proposed */
+        p->spare_id = id;
+    TRY_RETURN(st);
+    metric_add(&p->metrics.splits, 1);
+    events_add(cluster_events(p->o.cluster), EVENT_RANGE_SPLIT, p->self, l->d.id,
+               "range %llu was split off: %s", (unsigned long long)id, reason);
+    placement_set_text(
+        p, &l->n->last,
+        arena_printf(l->a, "range %llu was split off: %s", (unsigned long long)id, reason));
+    l->n->known_us = env_mono_us(p->env);
+    l->n->cut_us = 0;
+    l->n->halve_us = env_deadline(p->env, placement_tick_us(p));
+    return STATUS_OK;
+}
+
+static uint64_t size_of(const struct look *l, slice start, slice end)
+{
+    return store_span_size(l->p->o.store, slice_cmp(start, l->d.start) > 0 ? start : l->d.start,
+                           range_desc_has(&l->d, end) ? end : l->d.end);
+}
+
+static bool is_straddled(const struct look *l, slice key)
+{
+    size_t first = 0; /* the system's keys are used with every table */
+
+    while (first < l->count && splitter_table_of(load_key_slice(&l->samples[first].key)).size == 0)
+        first++;
+    return splitter_straddle_percent(l->samples + first, l->count - first, key) >
+           l->p->settings.straddle_percent;
+}
+
+/* Where the table ends a neighbour or a neighbour ends it; empty: it has the range to itself. */
+static status find_table_bound(const struct look *l, slice table, slice *out)
+{
+    slice row;
+
+    *out = table;
+    if (may_be_bound(l, table))
+        return STATUS_OK;
+    TRY_RETURN(find_row(l, key_prefix_end(l->a, table), &row));
+    *out = splitter_table_of(row);
+    return STATUS_OK;
+}
+
+/* A table that is half of its range has the middle key, so no other table is looked at. */
+static status cut(const struct look *l)
+{
+    const struct placement_settings *s = &l->p->settings;
+    SCOPED(buf) struct buf           middle = {.heap = env_heap(l->p->env)};
+    uint64_t                         size = l->n->load.bytes, left;
+    slice                            row = SLICE_EMPTY, table, bound;
+
+    l->n->why_split = "it is large, but has no second row to begin a range with";
+    TRY_RETURN(engine_span_middle(l->p->o.engine, l->d.start, l->d.end, &middle));
+    if (middle.size > 0)
+        TRY_RETURN(find_row(l, buf_slice(&middle), &row));
+    if (!may_be_bound(l, row))
+        return STATUS_OK;
+    table = splitter_table_of(row);
+    TRY_RETURN(find_table_bound(l, table, &bound));
+    if (may_be_bound(l, bound) && !is_straddled(l, bound) &&
+        exceeds(size_of(l, table, key_prefix_end(l->a, table)), s->table_size))
+        return split(l, bound, "a table has outgrown range.split_table_kib");
+    l->n->why_split = "it is below range.split_kib, and no large table can be parted from others";
+    if (!exceeds(size, s->split_size))
+        return STATUS_OK;
+    left = may_be_bound(l, bound) ? size_of(l, l->d.start, bound) : 0;
+    return split(l, left > size / 4 && left < size - size / 4 ? bound : row,
+                 "it has outgrown range.split_kib");
+}
+
+static status halve(const struct look *l)
+{
+    slice key = SLICE_EMPTY;
+
+    switch (
+        splitter_choose(l->samples, l->count, l->d.start, l->p->settings.straddle_percent, &key)) {
+    case SPLIT_FOUND:
+        return may_be_bound(l, key) ? split(l, key, "it is busy, and its node is overloaded")
+                                    : STATUS_OK;
+    case SPLIT_FEW_SAMPLES:
+        l->n->why_split = "it is busy, but too few of its requests were sampled";
+        break;
+    case SPLIT_ONE_PLACE:
+        l->n->why_split = "it is busy, but nearly all work goes to one place";
+        break;
+    case SPLIT_STRADDLED:
+        l->n->why_split =
+            "it is busy, but more than range.straddle_percent of its work would use both parts";
+        break;
+    }
+    if (splitter_find_ascending(l->samples, l->count).size > 0)
+        l->n->why_split = "it is busy, but its keys ascend: the last part would get all work";
+    return STATUS_OK;
+}
+
+static void warn(const struct look *l)
+{
+    struct placement *p = l->p;
+    slice             key = splitter_find_ascending(l->samples, l->count);
+    const char       *advice = key.size > 0 ? p->o.on_ascending(p->o.ctx, l->a, key) : NULL;
+
+    if (advice != NULL && l->n->advice == NULL) {
+        events_add(cluster_events(p->o.cluster), EVENT_PROBLEM, p->self, l->d.id, "%s", advice);
+        log_warn(env_log(p->env), "a range takes all inserts of an index", kv_u64("range", l->d.id),
+                 kv_str("advice", advice));
+    }
+    placement_set_text(p, &l->n->advice, advice);
+    l->n->warn_us =
+        env_deadline(p->env, (advice != NULL ? WARN_WINDOWS : 1) * p->settings.window_us);
+}
+
+/* ---- merges: the right range goes to its neighbour ---- */
+
+/* A key a little below `key`, which is not empty. */
+static slice key_just_below(struct arena *a, slice key)
+{
+    char *below;
+
+    if (key.data[key.size - 1] == 0)
+        return slice_make(key.data, key.size - 1);
+    below = arena_alloc(a, key.size + BELOW_SIZE);
+    memcpy(below, key.data, key.size);
+    below[key.size - 1]--;
+    memset(below + key.size, 0xff, BELOW_SIZE);
+    return slice_make(below, key.size + BELOW_SIZE);
+}
+
+static const char *spare_neighbour(const struct look *l, const struct range_state *left)
+{
+    if (left == NULL || !slice_eq(left->desc.end, l->d.start) || left->load == NULL)
+        return "its left neighbour does not answer";
+    if (left->size + l->n->load.bytes >= merge_limit(&l->p->settings))
+        return "together with its left neighbour it would not be small";
+    return left->load->is_quiet ? NULL : "its left neighbour is not quiet, or was placed by hand";
+}
+
+static status merge(const struct look *l)
+{
+    struct placement   *p = l->p;
+    struct range_state *found;
+    size_t              count;
+    bool                is_automatic;
+    const char         *no_merge;
+
+    TRY_RETURN(range_id_is_automatic(l->txns, l->d.id, &is_automatic));
+    l->n->is_by_hand = !is_automatic;
+    if (!is_automatic)
+        return STATUS_OK;
+    TRY_RETURN(ranges_list(l->ranges, l->a, key_just_below(l->a, l->d.start), l->d.start,
+                           BELOW_SIZE, &found, &count));
+    no_merge = spare_neighbour(l, count > 0 ? &found[count - 1] : NULL);
+    l->n->why_merge =
+        no_merge != NULL ? no_merge : "it is small and quiet, as its left neighbour is";
+    if (no_merge != NULL)
+        return STATUS_OK;
+    TRY_RETURN(ranges_merge(l->ranges, found[count - 1].desc.id, l->d.id));
+    metric_add(&p->metrics.merges, 1);
+    return range_id_unmark(l->txns, l->d.id);
+}
+
+/* ---- all of these ---- */
+
+static status look_closer(const struct look *l, enum reshaping what)
+{
+    struct env *env = l->p->env;
+    uint64_t    window_us = l->p->settings.window_us;
+
+    switch (what) {
+    case RESHAPE_CUT:
+        l->n->cut_us = env_deadline(env, window_us);
+        return cut(l);
+    case RESHAPE_HALVE:
+        l->n->halve_us = env_deadline(env, window_us / 4);
+        return halve(l);
+    case RESHAPE_WARN:
+        warn(l);
+        return STATUS_OK;
+    default: /* all nodes are asked for the neighbour, so not often */
+        l->n->merge_us =
+            env_deadline(env, window_us << MIN(l->n->merge_misses, (uint64_t)MERGE_DOUBLINGS_MAX));
+        l->n->merge_misses++;
+        return merge(l);
+    }
+}
+
+void reshape(struct placement *p, struct ranges *ranges, struct txn_system *txns, struct note *n,
+             enum reshaping what)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    struct look                 l = {.p = p, .ranges = ranges, .txns = txns, .a = a, .n = n};
+    struct range_info           info;
+    status                      st;
+
+    if (!store_range(p->o.store, n->id, &info) || !info.leaseholder ||
+        info.desc->generation != n->generation)
+        return;
+    l.d = *info.desc;
+    l.d.start = arena_copy(a, l.d.start);
+    l.d.end = arena_copy(a, l.d.end);
+    l.samples = placement_samples(p, a, &l.d, &l.count);
+    st = look_closer(&l, what);
+    if (!st_ok(st))
+        log_info(env_log(p->env), "could not split or merge a range; trying again later",
+                 kv_u64("range", n->id), kv_status(st));
+    st_clear(st);
+}

@@ -1,0 +1,169 @@
+#include "cluster/splitter.h"
+
+#include "base/assert.h"
+#include "range/keys.h"
+#include "range/shard.h"
+
+enum {
+    SAMPLES_MIN = 32,
+    CANDIDATES = 32,
+    SIDE_PERCENT_MIN = 10,  /* of the work, on the smaller side */
+    BOUND_POINTS = 15,      /* in favour of the beginning of a table, an index or a shard */
+    INDEX_PERCENT_MIN = 25, /* of the work, for an index to be called ascending */
+    DISORDER_PARTS = 10,    /* one in so many of its writes may be out of order */
+};
+
+static slice key_of(const struct load_sample *s)
+{
+    return load_key_slice(&s->key);
+}
+
+slice splitter_table_of(slice key)
+{
+    slice    rest;
+    uint64_t id;
+
+    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE)
+        return SLICE_EMPTY;
+    rest = slice_from(key, 1);
+    return key_take_ordered_u64(&rest, &id) ? slice_make(key.data, key.size - rest.size)
+                                            : SLICE_EMPTY;
+}
+
+static unsigned percent(uint64_t part, uint64_t all)
+{
+    return all > 0 ? (unsigned)(100 * part / all) : 0;
+}
+
+/* Samples below this age are the newer ones. */
+static uint64_t mean_age_us(const struct load_sample *samples, size_t count)
+{
+    uint64_t sum_us = 0;
+
+    for (size_t i = 0; i < count; i++)
+        sum_us += samples[i].age_us;
+    return count > 0 ? sum_us / count : 0;
+}
+
+unsigned splitter_straddle_percent(const struct load_sample *samples, size_t count, slice key)
+{
+    uint64_t all_us[2] = {0}, both_us[2] = {0};
+
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        bool is_left = slice_cmp(key_of(s), key) < 0;
+
+        all_us[is_left] += s->weight_us;
+        if (is_left ? slice_cmp(load_key_slice(&s->high), key) >= 0
+                    : slice_cmp(load_key_slice(&s->low), key) < 0)
+            both_us[is_left] += s->weight_us;
+    }
+    return MAX(percent(both_us[0], all_us[0]), percent(both_us[1], all_us[1]));
+}
+
+/* The share of the smaller side when `at` is the first sample on the right. The older and the newer
+ * samples count apart: the middle of ascending keys halves their sum, but neither of them. */
+static unsigned side_percent(const struct load_sample *samples, size_t count, size_t at)
+{
+    uint64_t middle_us = mean_age_us(samples, count), left_us[2] = {0}, all_us[2] = {0};
+    unsigned least = 50;
+
+    for (size_t i = 0; i < count; i++) {
+        bool is_newer = samples[i].age_us < middle_us;
+
+        all_us[is_newer] += samples[i].weight_us;
+        left_us[is_newer] += i < at ? samples[i].weight_us : 0;
+    }
+    for (size_t i = 0; i < 2; i++)
+        least = MIN(least, percent(MIN(left_us[i], all_us[i] - left_us[i]), all_us[i]));
+    return least;
+}
+
+/* The shortest prefix of `key` that is above `before` and begins a table, an index or a shard; else
+ * `key`. */
+static slice bound_between(slice before, slice key)
+{
+    slice bounds[] = {splitter_table_of(key), key_group(key), shard_start(key)};
+
+    for (size_t i = 0; i < ARRAY_LEN(bounds); i++) {
+        if (bounds[i].size > 0 && slice_cmp(bounds[i], before) > 0)
+            return bounds[i];
+    }
+    return key;
+}
+
+enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
+                                   unsigned straddle_percent, slice *key)
+{
+    enum split_verdict verdict = SPLIT_ONE_PLACE;
+    size_t             due = 0;
+    int                best = 0;
+
+    if (count < SAMPLES_MIN)
+        return SPLIT_FEW_SAMPLES;
+    for (size_t i = 1; i < count; i++) {
+        slice    before = key_of(&samples[i - 1]), at = key_of(&samples[i]);
+        slice    bound = bound_between(before, at);
+        bool     is_round = bound.size < at.size;
+        unsigned side, both;
+        int      score;
+
+        if (slice_eq(before, at) || (i < due && !is_round) || splitter_table_of(at).size == 0 ||
+            slice_cmp(bound, start) <= 0)
+            continue;
+        due = i + count / CANDIDATES;
+        side = side_percent(samples, count, i);
+        if (side < SIDE_PERCENT_MIN)
+            continue;
+        both = shard_start(bound).size == bound.size
+                   ? 0
+                   : splitter_straddle_percent(samples, count, bound);
+        score = (int)side - (int)both / 2 + (is_round ? BOUND_POINTS : 0);
+        if (both > straddle_percent) {
+            if (verdict != SPLIT_FOUND && splitter_table_of(before).size > 0)
+                verdict = SPLIT_STRADDLED;
+        } else if (verdict != SPLIT_FOUND || score > best) {
+            verdict = SPLIT_FOUND;
+            best = score;
+            *key = bound;
+        }
+    }
+    return verdict;
+}
+
+/* Whether, in order of key, nearly all of the older writes come before the newer ones. */
+static bool ascends(const struct load_sample *samples, size_t count)
+{
+    uint64_t middle_us = mean_age_us(samples, count);
+    size_t   older = 0, newer = 0, seen = 0, misplaced = 0, distinct = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (samples[i].bytes > 0)
+            ++*(samples[i].age_us < middle_us ? &newer : &older);
+        distinct += i > 0 && !slice_eq(key_of(&samples[i - 1]), key_of(&samples[i]));
+    }
+    for (size_t i = 0; i < count && seen < older; i++) {
+        seen += samples[i].bytes > 0;
+        misplaced += samples[i].bytes > 0 && samples[i].age_us < middle_us;
+    }
+    return MIN(older, newer) >= SAMPLES_MIN / 2 && distinct > count / 2 &&
+           misplaced <= newer / DISORDER_PARTS;
+}
+
+slice splitter_find_ascending(const struct load_sample *samples, size_t count)
+{
+    uint64_t all_us = 0;
+
+    for (size_t i = 0; i < count; i++)
+        all_us += samples[i].weight_us;
+    for (size_t from = 0, to; from < count; from = to) {
+        slice    index = key_group(key_of(&samples[from]));
+        uint64_t work_us = samples[from].weight_us;
+
+        for (to = from + 1; to < count && slice_eq(key_group(key_of(&samples[to])), index); to++)
+            work_us += samples[to].weight_us;
+        if (percent(work_us, all_us) >= INDEX_PERCENT_MIN && splitter_table_of(index).size > 0 &&
+            shard_start(key_of(&samples[to - 1])).size == 0 && ascends(samples + from, to - from))
+            return key_of(&samples[to - 1]);
+    }
+    return SLICE_EMPTY;
+}

@@ -1,0 +1,13 @@
+/* lib/simulation/eager.h: thresholds so low that ranges split, merge and move by themselves within
+ * the seconds and kilobytes of a simulation. */
+#ifndef LINERA_SIMULATION_EAGER_H
+#define LINERA_SIMULATION_EAGER_H
+
+#include "simulation/simulation_internal.h"
+
+/* For a member whose node has just started. Does nothing for a third of the seeds. */
+void eager_begin(struct member *m);
+/* Turn it off, so that the cluster can come to rest. */
+void eager_end(struct simulation *s);
+
+#endif

@@ -1,0 +1,358 @@
+/* Whole nodes in the simulator, with SQL clients: ranges split, move and merge by themselves. Work is
+ * the estimate of kv/load.h, since computing takes no time here. A window is one second, a tenth of
+ * its default. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "simulation/pg_client.h"
+#include "tests/common/control_world.h"
+#include "tests/common/test.h"
+
+enum { SECOND_US = 1000 * 1000, CLIENTS_MAX = 10, PAUSE_US = 20 * 1000, SQL_SIZE = 200 };
+
+typedef void statement_fn(struct env *env, char *sql);
+
+struct client {
+    struct scene *s;
+    const char   *host, *sql; /* one statement; NULL: those of the scene, until it stops them */
+};
+
+struct scene {
+    struct control_world *w;
+    struct sim_node      *machine;
+    struct client         clients[CLIENTS_MAX];
+    statement_fn         *statement; /* NULL: clients stop */
+    unsigned              running, done, failed;
+};
+
+/* ---- clients ---- */
+
+static void client_main(struct env *env, void *arg)
+{
+    const struct client *c = arg;
+    struct scene        *s = c->s;
+    struct pg_client    *pg;
+    char                 sql[SQL_SIZE];
+
+    assert_st_ok(pg_connect(env, c->host, 5432, 30 * SECOND_US, &pg));
+    while (c->sql != NULL || s->statement != NULL) {
+        if (c->sql == NULL)
+            s->statement(env, sql);
+        assert_st_ok(pg_query(pg, c->sql != NULL ? c->sql : sql));
+        if (pg_sqlstate(pg) != NULL) {
+            print_message("%s: %s\n", pg_sqlstate(pg), pg_message(pg));
+            s->failed++;
+        }
+        s->done++;
+        if (c->sql != NULL)
+            break;
+        assert_st_ok(env_sleep_us(env, env_rand_below(env, 2 * PAUSE_US)));
+    }
+    pg_close(pg);
+    s->running--;
+}
+
+static void start_client(struct scene *s, int node, const char *sql)
+{
+    struct client *c = &s->clients[s->running++];
+
+    *c = (struct client){s, s->w->nodes[node].name, sql};
+    assert_st_ok(env_spawn(sim_node_env(s->machine), "client", client_main, c, NULL));
+}
+
+static bool have_ended(void *arg)
+{
+    return ((struct scene *)arg)->running == 0;
+}
+
+static void stop_clients(struct scene *s)
+{
+    s->statement = NULL;
+    assert_int_equal(sim_run_until(s->w->sim, have_ended, s, 60 * SECOND_US), SIM_DONE);
+    assert_int_equal(s->failed, 0);
+}
+
+static void run_sql(struct scene *s, const char *sql)
+{
+    start_client(s, 1, sql);
+    stop_clients(s);
+}
+
+/* At one node, or (0) at all. */
+static void start_clients(struct scene *s, int node, int count, statement_fn *statement)
+{
+    s->statement = statement;
+    for (int i = 0; i < count; i++)
+        start_client(s, node != 0 ? node : 1 + i % s->w->count, NULL);
+}
+
+/* ---- the control plane ---- */
+
+static const char *PRINTF(3, 4) ask(struct scene *s, int node, const char *format, ...)
+{
+    char    request[200];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(request, sizeof request, format, arguments);
+    va_end(arguments);
+    return control_node_ask(&s->w->nodes[node], slice_cstr(request), NULL);
+}
+
+static void assert_has(const char *answer, const char *part)
+{
+    if (strstr(answer, part) == NULL)
+        fail_msg("no %s in\n%s", part, answer);
+}
+
+static void pass(struct scene *s, unsigned seconds)
+{
+    sim_run_us(s->w->sim, (uint64_t)seconds * SECOND_US);
+}
+
+static void await(struct scene *s, unsigned seconds, const char *request, const char *part)
+{
+    for (unsigned i = 0; i < 2 * seconds && strstr(ask(s, 1, "%s", request), part) == NULL; i++)
+        sim_run_us(s->w->sim, SECOND_US / 2);
+    assert_has(ask(s, 1, "%s", request), part);
+}
+
+static void set(struct scene *s, const char *name, unsigned value)
+{
+    assert_has(ask(s, 1, "PUT /api/v1/settings/range.%s\n{\"value\":\"%u\"}", name, value),
+               "200 {");
+}
+
+static unsigned count_ranges(struct scene *s, const char *query)
+{
+    unsigned count = 0;
+
+    for (const char *at = ask(s, 1, "GET /api/v1/ranges?%s", query);
+         (at = strstr(at, "\"start_key\"")) != NULL; at++)
+        count++;
+    return count;
+}
+
+/* Of one node, or (0) the sum of all. */
+static uint64_t metric(struct scene *s, int node, const char *name)
+{
+    char     line[80];
+    uint64_t sum = 0;
+
+    snprintf(line, sizeof line, "\nlinera_%s_total ", name);
+    for (int i = 1; i <= s->w->count; i++) {
+        const char *at = node == 0 || node == i ? strstr(ask(s, i, "GET /metrics"), line) : NULL;
+
+        sum += at != NULL ? strtoull(at + strlen(line), NULL, 10) : 0;
+    }
+    return sum;
+}
+
+static uint64_t count_moves(struct scene *s)
+{
+    return metric(s, 0, "placement_lease_moves") + metric(s, 0, "placement_replica_moves");
+}
+
+static void idle(struct env *env, void *arg)
+{
+    (void)env, (void)arg;
+}
+
+static void scene_open(struct scene *s, int nodes)
+{
+    *s = (struct scene){.w = control_world_new(test_seed(1))};
+    for (int i = 0; i < nodes; i++)
+        control_world_add(s->w, "/store");
+    s->machine = sim_add_node(s->w->sim, "clients", idle, NULL);
+    set(s, "load_window_ms", 1000);
+    await(s, 30, "GET /ready", "200 {");
+    run_sql(s,
+            "CREATE TABLE a (k int PRIMARY KEY, v int); CREATE TABLE b (k int PRIMARY KEY, v int);"
+            "CREATE TABLE log (k bigserial PRIMARY KEY, v text);"
+            "INSERT INTO a SELECT generate_series(0, 999), 0; INSERT INTO b SELECT * FROM a");
+    pass(s, 4); /* that was load, too */
+    set(s, "busy_cpu_us", 2000);
+}
+
+/* ---- statements ---- */
+
+static void read_any(struct env *env, char *sql)
+{
+    snprintf(sql, SQL_SIZE, "SELECT v FROM a WHERE k = %d", (int)env_rand_below(env, 1000));
+}
+
+static void write_one(struct env *env, char *sql)
+{
+    (void)env;
+    snprintf(sql, SQL_SIZE, "UPDATE a SET v = v + 1 WHERE k = 7");
+}
+
+static void write_both(struct env *env, char *sql)
+{
+    int key = (int)env_rand_below(env, 1000);
+
+    snprintf(sql, SQL_SIZE,
+             "UPDATE a SET v = v + 1 WHERE k = %d; UPDATE b SET v = v - 1 WHERE k = %d", key, key);
+}
+
+static void insert(struct env *env, char *sql)
+{
+    (void)env;
+    snprintf(sql, SQL_SIZE, "INSERT INTO log (v) VALUES ('x')");
+}
+
+static void mix(struct env *env, char *sql)
+{
+    uint64_t kind = env_rand_below(env, 3);
+
+    if (kind == 0)
+        read_any(env, sql);
+    else if (kind == 1)
+        snprintf(sql, SQL_SIZE, "UPDATE b SET v = v + 1 WHERE k = %d",
+                 (int)env_rand_below(env, 1000));
+    else
+        insert(env, sql);
+}
+
+/* ---- scenes ---- */
+
+/* Of the mean. */
+static uint64_t measure_busiest_percent(struct scene *s, unsigned seconds)
+{
+    uint64_t before[CONTROL_NODES_MAX + 1], most = 0, all = 1;
+
+    for (int i = 1; i <= s->w->count; i++)
+        before[i] = metric(s, i, "node_work");
+    pass(s, seconds);
+    for (int i = 1; i <= s->w->count; i++) {
+        uint64_t work = metric(s, i, "node_work") - before[i];
+
+        most = MAX(most, work);
+        all += work;
+    }
+    return 100 * most * (uint64_t)s->w->count / all;
+}
+
+/* Six windows are a minute by default. */
+static void spreads_and_merges(void **state)
+{
+    struct scene s;
+    uint64_t     percent, moves;
+    unsigned     ranges;
+
+    (void)state;
+    scene_open(&s, 5);
+    run_sql(&s, "ALTER INDEX log_pkey SET (shards = 8)");
+    pass(&s, 3);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    start_clients(&s, 0, 10, mix);
+    pass(&s, 6);
+    moves = count_moves(&s);
+    percent = measure_busiest_percent(&s, 3);
+    ranges = count_ranges(&s, "");
+    print_message("the busiest node does %d %% of the mean, with %u ranges after %d moves\n",
+                  (int)percent, ranges, (int)moves);
+    assert_in_range(percent, 100, 130);
+    assert_in_range(ranges, 3, 30);
+    assert_in_range(count_moves(&s) - moves, 0, ranges);
+    stop_clients(&s);
+
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    pass(&s, 5);
+    assert_int_equal(metric(&s, 0, "placement_merges"), 0);
+    set(&s, "load_window_ms", 100);
+    set(&s, "hold_ms", 1000);
+    for (int i = 0; i < 60 && count_ranges(&s, "") > 2; i++)
+        pass(&s, 1);
+    pass(&s, 3);
+    assert_int_equal(count_ranges(&s, ""), 2);
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/1/merge"), "\"end_key\":null");
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/1/merge"), "is the last one");
+    control_world_free(s.w);
+}
+
+static void does_not_split(void **state)
+{
+    static const struct {
+        statement_fn *statement;
+        const char   *why;
+    } cases[] = {{write_one, "nearly all work goes to one place"},
+                 {write_both, "would use both parts"}};
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        start_clients(&s, 0, 6, cases[i].statement);
+        await(&s, 5, "GET /api/v1/ranges/1/why", cases[i].why);
+        stop_clients(&s);
+        assert_int_equal(count_ranges(&s, ""), 1);
+        pass(&s, 2);
+    }
+    start_clients(&s, 0, 6, insert);
+    await(&s, 5, "GET /api/v1/findings", "log_pkey");
+    pass(&s, 3);
+    assert_int_equal(count_ranges(&s, "table=log"), 1);
+    stop_clients(&s);
+    await(&s, 5, "GET /api/v1/findings", "\"findings\":[]");
+    control_world_free(s.w);
+}
+
+static void leases_follow(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    start_clients(&s, 3, 2, read_any);
+    pass(&s, 2);
+    assert_has(ask(&s, 2, "GET /api/v1/ranges/1"), "\"leaseholder\":1");
+    await(&s, 10, "GET /api/v1/ranges/1/why", "its clients are at this node");
+    assert_has(ask(&s, 2, "GET /api/v1/ranges/1/why"), "from node 1 to node 3");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/1/lease\n{\"to\":2}"), "200 {");
+    pass(&s, 5);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"), "\"lease\":\"it was placed by hand");
+    set(&s, "pin_leases", 1);
+    await(&s, 2, "GET /api/v1/ranges/1", "\"leaseholder\":1");
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static void splits_by_size(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 1);
+    set(&s, "split_kib", 2048);
+    set(&s, "split_table_kib", 512);
+    run_sql(&s,
+            "CREATE TABLE z (k int); INSERT INTO z VALUES (1);"
+            "INSERT INTO log (v) SELECT repeat(md5(g::text), 32) FROM generate_series(1, 1000) g");
+    pass(&s, 10);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"), "the cluster has only one node");
+    control_world_add(s.w, "/store");
+    pass(&s, 3);
+    assert_int_equal(count_ranges(&s, "table=log"), 1);
+    assert_int_equal(count_ranges(&s, ""), 3);
+    set(&s, "split_kib", 256);
+    pass(&s, 3);
+    assert_in_range(count_ranges(&s, "table=log"), 4, 12);
+    control_world_free(s.w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("load spreads over five nodes; quiet ranges merge, but for a split by hand",
+          spreads_and_merges),
+        T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
+        T("a lease follows its clients slowly, unless it was placed by hand or is pinned",
+          leases_follow),
+        T("a large table gets ranges of its own, once there is a second node", splits_by_size),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
