@@ -1,6 +1,7 @@
 /* Requests of other nodes' transactions: unpack, do what a transaction of this node would do
  * (kv_local.c), pack. */
 #include "base/assert.h"
+#include "kv/batch_internal.h"
 #include "kv/hash.h"
 #include "kv/clocks.h"
 #include "kv/holders.h"
@@ -293,6 +294,14 @@ static status serve_lock(struct served *s, const Kv__Lock *m)
     }
     visitor_leave(s->kv, v, false);
     return st;
+}
+
+static status serve_batch(struct served *s, const Kv__Batch *m)
+{
+    struct kv_read read;
+
+    TRY_RETURN(take_read(s, m->at, &read));
+    return batch_serve(s->kv, s->from, s->q, &read, s->arena, s->answer);
 }
 
 static status serve_reclaim(struct served *s, const Kv__Reclaim *m)
@@ -625,6 +634,8 @@ static status serve(struct served *s)
         return serve_refresh(s, s->q->refresh);
     case KV__REQUEST__OF_LOCK:
         return serve_lock(s, s->q->lock);
+    case KV__REQUEST__OF_BATCH:
+        return serve_batch(s, s->q->batch);
     case KV__REQUEST__OF_WRITES:
         return serve_writes(s, s->q->writes);
     case KV__REQUEST__OF_COMMIT:
