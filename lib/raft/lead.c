@@ -352,6 +352,18 @@ void raft_lead_send(struct raft *r)
         raft_reads_ask(r);
 }
 
+void raft_spread_commit(struct raft *r)
+{
+    raft_enter(r);
+    for (size_t i = 0; r->role == RAFT_LEADER && i < r->lead->peer_count; i++) {
+        struct progress *p = &r->lead->peers[i];
+
+        if (p->id != r->id && p->state == PROGRESS_REPLICATE &&
+            p->commit_sent < raft_lead_commit(r))
+            p->ping = true;
+    }
+}
+
 /* ---- answers ---- */
 
 static void try_transfer(struct raft *r)

@@ -366,6 +366,24 @@ void raft_campaign(struct raft *r)
         begin_pre_vote(r);
 }
 
+bool raft_lead_first_term(struct raft *r)
+{
+    raft_enter(r);
+    if (r->role != RAFT_FOLLOWER || r->last != 1 || r->hard.term != r->last_term ||
+        !raft_may_campaign(r))
+        return false;
+    begin_round(r, RAFT_CANDIDATE);
+    raft_become_leader(r);
+    for (size_t i = 0; i < r->lead->peer_count; i++) {
+        struct progress *p = &r->lead->peers[i];
+
+        p->ping = false;
+        p->is_waiting = p->is_owed = true;
+        p->ticks = r->retry_ticks - MIN(r->retry_ticks, 2U);
+    }
+    return true;
+}
+
 void raft_renew(struct raft *r)
 {
     raft_enter(r);

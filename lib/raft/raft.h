@@ -184,6 +184,13 @@ void raft_peer_changed(struct raft *r, uint64_t id);
 
 /* Campaign now, unless a leader is supported or an applied state forbids it. */
 void     raft_campaign(struct raft *r);
+/* Lead the term of the log's only entry, without an election. All first replicas of the group begin
+ * with that entry, so nobody is elected in its term; the driver ensures that only one replica calls
+ * this, and only once. The others may not exist yet: they get entries when they have acknowledged
+ * the first one, or after two ticks. False: this replica is in a later term. */
+bool     raft_lead_first_term(struct raft *r) MUST_CHECK;
+/* A leader tells its commit index now, instead of with the next entries or tick. */
+void     raft_spread_commit(struct raft *r);
 /* The leader resigns and campaigns at once, to lead a new term. Others do nothing. */
 void     raft_renew(struct raft *r);
 /* Hand leadership to a voter once it has all entries; nothing can be proposed meanwhile. Gives up

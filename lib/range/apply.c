@@ -3,6 +3,7 @@
  *
  * Consecutive commands share one batch of the engine, which has the applied index of the last. */
 #include "range/store_internal.h"
+#include "rpc/version.h"
 
 enum {
     APPLY_BYTES_MAX = 256 << 10, /* of a batch; after it other fibers have a turn */
@@ -262,6 +263,8 @@ static void inherit(struct replica *right, const struct replica *left)
         right->held_from = left->held_from;
         metric_gauge_add(&right->s->metrics.held, 1);
     }
+    right->split_from =
+        left->split_from; /* its first lease also goes by the name of the left one */
     right->remembers_us = left->remembers_us;
 }
 
@@ -280,19 +283,39 @@ static status end_early(struct store *s, uint64_t range_id)
     return STATUS_OK;
 }
 
+/* The store that has proposed the split leads the new group at once. It applies the entry under its
+ * own lease exactly once: after a restart it could lead only a later term, and has no lease before
+ * it has applied the earlier ones. The other stores report to it when their replica exists. */
+static void find_first_leader(struct replica *right, const struct replica *left)
+{
+    struct store              *s = right->s;
+    const struct replica_desc *leader =
+        range_desc_on_node(right->desc, replica_node_of(left, left->leader));
+    bool all_report = rpc_active_version(s->o.rpc) >= VERSION_MERGES;
+
+    if (replica_is_halted(left))
+        return;
+    if (left->role != RAFT_LEADER) {
+        if (leader != NULL && all_report)
+            store_report(right, leader);
+    } else if (!all_report || left->lease != LEASE_OWN || !raft_lead_first_term(right->raft)) {
+        if (liveness_may_vote(s->live))
+            raft_campaign(right->raft);
+    }
+}
+
 static status begin_right(struct replica *right, struct replica *left, uint64_t index)
 {
     struct store *s = right->s;
 
     right->applied = MAX(engine_applied(s->o.engine, right->range_id), (uint64_t)LOG_START_INDEX);
-    inherit(right, left);
     note_split(left, index);
+    inherit(right, left);
     metric_add(&s->metrics.splits, 1);
     if (!s->is_open)
         return STATUS_OK;
     TRY_RETURN(replica_join(right));
-    if (left->role == RAFT_LEADER && !replica_is_halted(left) && liveness_may_vote(s->live))
-        raft_campaign(right->raft);
+    find_first_leader(right, left);
     env_broadcast(s->env, &s->changed);
     return STATUS_OK;
 }
@@ -425,6 +448,7 @@ static status apply_alone(struct applier *a, const struct raft_entry *entry)
         st = apply_special(a->r, &e);
     if (st_ok(st) && a->r->applied >= e.index)
         proposals_applied(a->r, e.index, e.term);
+    raft_spread_commit(a->r->raft); /* the next step of a change waits until the others know */
     buf_deinit(&data);
     return st;
 }

@@ -488,8 +488,7 @@ static bool has_state(const struct store *s, const Kv__SnapshotBegin *m)
 {
     const struct replica *r = store_replica(s, m->range_id);
 
-    return r != NULL && r->desc != NULL && r->applied == LOG_START_INDEX &&
-           m->log_first <= LOG_START_INDEX + 1;
+    return r != NULL && r->desc != NULL && m->log_first <= LOG_START_INDEX + 1;
 }
 
 static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,

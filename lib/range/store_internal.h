@@ -38,7 +38,7 @@ enum store_entry_type {
     ENTRY_MERGE, /* absorb.c */
 };
 
-/* The version of the cluster from which ranges merge. */
+/* The version of the cluster from which ranges merge, and a split needs no election. */
 enum { VERSION_MERGES = 2 };
 
 /* MESSAGE_BYTES limits the entries of one message, and roughly the messages of one frame;
@@ -324,6 +324,8 @@ void           outbox_free(struct outbox *o);
 void           outbox_add(struct replica *r, const struct raft_message *m);
 void           outbox_flush(struct store *s);
 void           store_serve_messages(struct store *s);
+/* Tell the first leader of a new range that this replica has the first entry. */
+void           store_report(const struct replica *r, const struct replica_desc *leader);
 /* Tell a follower that its leader no longer leads, because that replica is not here. */
 void           store_resign(struct store *s, uint64_t node_id, uint64_t range_id, uint64_t leader,
                             uint64_t follower, uint64_t term);

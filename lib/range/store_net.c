@@ -226,6 +226,19 @@ void store_resign(struct store *s, uint64_t node_id, uint64_t range_id, uint64_t
     send_one(s, node_id, &m);
 }
 
+void store_report(const struct replica *r, const struct replica_desc *leader)
+{
+    Kv__RaftMessage m = KV__RAFT_MESSAGE__INIT;
+
+    m.range_id = r->range_id;
+    m.from = r->id;
+    m.to = leader->replica_id;
+    m.type = RAFT_APPEND_ACK;
+    m.term = LOG_START_TERM;
+    m.index = LOG_START_INDEX;
+    send_one(r->s, leader->node_id, &m);
+}
+
 static void step(struct replica *r, struct arena *arena, uint64_t node_id, const Kv__RaftMessage *p)
 {
     struct raft_entry  *entries = ARENA_ARRAY(arena, struct raft_entry, p->n_entries);

@@ -1,15 +1,17 @@
 /* What operators and the cluster itself change while everything goes on: leases and replicas
- * move, ranges are split. All of it may fail, for whoever does it may be gone before it has ended.
+ * move, ranges are split and merged. All of it may fail, for whoever does it may be gone before it has ended.
  */
 #include "range/keys.h"
 #include "range/store.h"
 #include "simulation/simulation_internal.h"
 
-enum { RANGES_MAX = 8, FIRST_ID = 1000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };
+enum { SPLITS_MAX = 16, FIRST_ID = 1000000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };
+enum { MERGE_AFTER_US = 20 * 1000 }; /* the new lease has begun by then */
 
 struct change {
     struct member *m; /* its store has the lease */
     uint64_t       range_id, other;
+    bool           is_second; /* attempt to merge */
     uint64_t       add[MOVES_MAX], remove[MOVES_MAX];
 };
 
@@ -112,12 +114,57 @@ static void split_main(struct env *env, void *arg)
     end(c, "split", split(env, c));
 }
 
+static void merge_soon(struct sim *sim, void *arg);
+
+/* A merge needs both leases on one node, so the first attempt may only hand over the left one. */
+static void merge_main(struct env *env, void *arg)
+{
+    struct change    *c = arg;
+    struct store     *store = node_store(c->m->node);
+    struct range_info left, right;
+    status            st;
+
+    (void)env;
+    if (!store_range(store, c->range_id, &left) || left.desc->end.size == 0 ||
+        !store_range_of(store, left.desc->end, &right))
+        return;
+    if (right.leaseholder || c->is_second) {
+        end(c, "merge", store_merge(store, c->range_id, right.desc->id));
+        return;
+    }
+    c->other = right.leader_node;
+    st = store_transfer_lease(store, c->range_id, c->other);
+    if (st_ok(st))
+        sim_after_us(c->m->s->sim, MERGE_AFTER_US, merge_soon, c);
+    end(c, "transfer", st);
+}
+
+static void merge_soon(struct sim *sim, void *arg)
+{
+    struct change     *c = arg;
+    struct simulation *s = c->m->s;
+
+    (void)sim;
+    c->is_second = true;
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (s->members[i].id != c->other || !member_serves(&s->members[i]))
+            continue;
+        c->m = &s->members[i];
+        simulation_spawn(sim_node_env(c->m->machine), "merge", merge_main, c);
+        return;
+    }
+}
+
 void change_bounds(struct simulation *s)
 {
-    struct change *c = s->splits < RANGES_MAX ? any_range(s) : NULL;
+    struct change *c = any_range(s);
 
     if (c == NULL)
         return;
+    if (s->splits == SPLITS_MAX || (s->splits > 1 && sim_rand_below(s->sim, 2) == 0)) {
+        simulation_spawn(sim_node_env(c->m->machine), "merge", merge_main, c);
+        return;
+    }
     c->other = FIRST_ID + s->splits++;
     simulation_spawn(sim_node_env(c->m->machine), "split", split_main, c);
 }

@@ -27,13 +27,13 @@ static struct cluster_node *some_node(struct cluster *c)
 
 static void change_range(struct env *env, void *arg)
 {
-    struct store_faults       *f = arg;
-    const struct cluster_node *n = stores_leaseholder(f->c, f->key);
-    uint64_t                   kind = env_rand_below(env, 5);
-    uint64_t                   to = some_node(f->c)->id, from = some_node(f->c)->id;
-    struct replica_change      move = {&to, &from, 1, 1};
-    slice                      at = slice_make(f->key.data, 1 + env_rand_below(env, f->key.size));
-    struct range_info          info;
+    struct store_faults  *f = arg;
+    struct cluster_node  *n = stores_leaseholder(f->c, f->key);
+    uint64_t              kind = env_rand_below(env, 6);
+    uint64_t              to = some_node(f->c)->id, from = some_node(f->c)->id;
+    struct replica_change move = {&to, &from, 1, 1};
+    slice                 at = slice_make(f->key.data, 1 + env_rand_below(env, f->key.size));
+    struct range_info     info;
 
     if (n == NULL || n->env != env || !store_range_of(n->store, f->key, &info))
         return;
@@ -41,8 +41,10 @@ static void change_range(struct env *env, void *arg)
         st_clear(store_transfer_lease(n->store, info.desc->id, to));
     else if (kind == 3)
         st_clear(store_split(n->store, info.desc->id, at, RANGE_FIRST + ++f->splits));
-    else
+    else if (kind == 4)
         st_clear(store_change_replicas(n->store, info.desc->id, &move));
+    else if (info.desc->start.size > 0) /* with the range of the next shorter prefix */
+        (void)stores_step_to_merge(n, slice_make(f->key.data, info.desc->start.size - 1), NULL);
 }
 
 static void restart(struct sim *s, void *arg)

@@ -8,7 +8,7 @@
 struct store_faults {
     struct cluster *c;
     slice           key;          /* borrowed; ranges are split at its prefixes */
-    bool            planned_only; /* only transfers of the lease, splits and moves */
+    bool            planned_only; /* only transfers of the lease, splits, merges and moves */
     int             left;         /* counts down */
     uint64_t        splits;
 };

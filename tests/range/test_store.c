@@ -1,6 +1,7 @@
 /* Replicated stores in the simulator, one promise at a time. tests/sim/test_replication.c is for
  * everything at once. */
 #include "range/raft.pb-c.h"
+#include "rpc/version.h"
 #include "tests/common/store_cluster.h"
 
 #define KEY                                                                                        \
@@ -513,6 +514,269 @@ static void commit_to_a_lone_replica(void **state)
     stores_close(&c);
 }
 
+/* ---- splits and merges ---- */
+
+enum { RIGHT = 2, MS = 1000 };
+
+struct order {
+    struct cluster_node *n;
+    uint64_t             range_id, other;
+    slice                key;
+    enum status_code     code;
+    bool                 is_done;
+};
+
+static void end_order(struct order *o, status st)
+{
+    o->code = status_code(st);
+    o->is_done = true;
+    st_clear(st);
+}
+
+static void cut_main(struct env *env, void *arg)
+{
+    struct order *o = arg;
+
+    (void)env;
+    end_order(o, store_split(o->n->store, o->range_id, o->key, o->other));
+}
+
+static void merge_main(struct env *env, void *arg)
+{
+    struct order *o = arg;
+
+    (void)env;
+    end_order(o, store_merge(o->n->store, o->range_id, o->other));
+}
+
+static void transfer_main(struct env *env, void *arg)
+{
+    struct order *o = arg;
+
+    (void)env;
+    end_order(o, store_transfer_lease(o->n->store, o->range_id, o->other));
+}
+
+static enum status_code order(struct cluster_node *n, env_fn *fn, uint64_t range_id, uint64_t other)
+{
+    struct order o = {.n = n, .range_id = range_id, .other = other, .key = KEY};
+
+    sim_do(n->c->sim, n->machine, fn, &o);
+    return o.code;
+}
+
+static struct range_info info_of(struct cluster_node *n, uint64_t range_id)
+{
+    struct range_info info;
+
+    assert_true(store_range(n->store, range_id, &info));
+    return info;
+}
+
+/* Node 1 leads two ranges, of which the right one begins at KEY. */
+static void open_halves(struct cluster *c, uint64_t seed)
+{
+    open_three(c, seed);
+    assert_int_equal(order(&c->nodes[1], cut_main, RANGE_FIRST, RIGHT), ST_SUCCESS);
+    sim_run_us(c->sim, 200 * MS);
+    assert_ptr_equal(stores_leaseholder(c, KEY), &c->nodes[1]);
+}
+
+static void check_one_range(struct cluster *c)
+{
+    check_equal(c, RANGE_FIRST, 3);
+    for (size_t i = 1; i <= 3; i++) {
+        assert_int_equal(store_range_count(c->nodes[i].store), 1);
+        assert_int_equal(info_of(&c->nodes[i], RANGE_FIRST).desc->end.size, 0);
+    }
+}
+
+static void crash_all(struct cluster *c)
+{
+    for (size_t i = 1; i <= c->count; i++)
+        stores_crash(&c->nodes[i], SIM_POWER_LOSS);
+    for (size_t i = 1; i <= c->count; i++)
+        stores_restart(&c->nodes[i]);
+    stores_await_up(c);
+}
+
+static void merge_and_crash(void **state)
+{
+    struct cluster c = {0};
+
+    (void)state;
+    open_halves(&c, test_seed(1));
+    assert_int_equal(put(&c.nodes[1], KEY, "right"), ST_SUCCESS);
+    assert_int_equal(order(&c.nodes[1], merge_main, RANGE_FIRST, RIGHT), ST_SUCCESS);
+    assert_string_equal(get(&c.nodes[1], KEY), "right");
+    crash_all(&c);
+    sim_run_us(c.sim, 2 * SECOND_US);
+    check_one_range(&c);
+    assert_string_equal(get(stores_await_lease(&c, KEY, SECOND_US), KEY), "right");
+    stores_close(&c);
+}
+
+static void merges_refused(void **state)
+{
+    struct cluster       c = {0};
+    struct cluster_node *n = &c.nodes[1];
+
+    (void)state;
+    open_halves(&c, test_seed(1));
+    assert_int_equal(order(n, merge_main, RIGHT, RANGE_FIRST), ST_INVALID_PARAMETER_VALUE);
+    assert_int_equal(order(n, merge_main, RIGHT, RIGHT), ST_INVALID_PARAMETER_VALUE);
+    assert_int_equal(order(n, merge_main, RANGE_FIRST, 77), ST_WRONG_STATE);
+    assert_int_equal(order(&c.nodes[2], merge_main, RANGE_FIRST, RIGHT), ST_WRONG_STATE);
+    rpc_set_versions(n->rpc, (struct rpc_versions){.oldest = 1, .newest = 2, .active = 1});
+    assert_int_equal(order(n, merge_main, RANGE_FIRST, RIGHT), ST_FEATURE_NOT_SUPPORTED);
+    rpc_set_versions(n->rpc, (struct rpc_versions){.oldest = 1, .newest = 2, .active = 2});
+
+    /* The first attempt seals the range before the node is missed; the second does not. */
+    stores_crash(&c.nodes[3], SIM_KILL);
+    assert_int_equal(order(n, merge_main, RANGE_FIRST, RIGHT), ST_TIMED_OUT);
+    assert_int_equal(put(n, KEY, "served again"), ST_SUCCESS);
+    uint64_t generation = info_of(n, RIGHT).desc->generation;
+
+    assert_int_equal(order(n, merge_main, RANGE_FIRST, RIGHT), ST_TIMED_OUT);
+    assert_int_equal(info_of(n, RIGHT).desc->generation, generation);
+    stores_close(&c);
+}
+
+static void merge_of_keys_that_were_away(void **state)
+{
+    (void)state;
+    for (int was_away = 0; was_away < 2; was_away++) {
+        struct cluster c = {0};
+        uint64_t       term;
+
+        open_halves(&c, test_seed(1));
+        term = info_of(&c.nodes[1], RANGE_FIRST).raft.term;
+        for (uint64_t from = 1; was_away && from <= 2; from++) {
+            assert_int_equal(order(&c.nodes[from], transfer_main, RIGHT, 3 - from), ST_SUCCESS);
+            sim_run_us(c.sim, 100 * MS);
+        }
+        assert_int_equal(order(&c.nodes[1], merge_main, RANGE_FIRST, RIGHT), ST_SUCCESS);
+        assert_int_equal(info_of(&c.nodes[1], RANGE_FIRST).raft.term, term + was_away);
+        check_one_range(&c);
+        stores_close(&c);
+    }
+}
+
+static bool has_seal(void *arg)
+{
+    struct cluster  *c = arg;
+    struct raft_peer peers[2];
+    uint64_t         last = info_of(&c->nodes[1], RIGHT).raft.last;
+
+    return info_of(&c->nodes[1], RIGHT).desc->sealed_for != 0 &&
+           store_range_peers(c->nodes[1].store, RIGHT, peers, 2) == 2 && peers[0].match == last &&
+           peers[1].match == last;
+}
+
+static void flush_main(struct env *env, void *arg)
+{
+    (void)env;
+    assert_st_ok(engine_checkpoint(arg));
+}
+
+/* Node 3 has the seal, and misses the merge and the end of the log. Then the merged range is split
+ * again: not at all, before the old bound, at it, or behind it. */
+static void miss_a_merge(uint64_t seed, slice split_at)
+{
+    struct cluster       c = {.options = {.log_size_max = 100}};
+    struct cluster_node *n = &c.nodes[1];
+    struct order         merge = {.n = n, .range_id = RANGE_FIRST, .other = RIGHT};
+    struct order         cut = {.n = n, .range_id = RANGE_FIRST, .other = 3, .key = split_at};
+    struct store_stats   stats;
+    struct range_info    info;
+
+    open_halves(&c, seed);
+    assert_st_ok(env_spawn(n->env, "merge", merge_main, &merge, NULL));
+    assert_int_equal(sim_run_until(c.sim, has_seal, &c, SECOND_US), SIM_DONE);
+    stores_crash(&c.nodes[3], SIM_POWER_LOSS);
+    sim_run_us(c.sim, 100 * MS);
+    assert_true(merge.is_done && merge.code == ST_SUCCESS);
+    assert_int_equal(put(n, KEY, "merged"), ST_SUCCESS);
+    if (split_at.size > 0)
+        sim_do(c.sim, n->machine, cut_main, &cut);
+    for (int i = 0; i < 40; i++)
+        assert_int_equal(put(n, SLICE_LIT("\005"), "fills the log"), ST_SUCCESS);
+    sim_do(c.sim, n->machine, flush_main, n->engine);
+    sim_run_us(c.sim, SECOND_US);
+    stores_restart(&c.nodes[3]);
+    stores_await_up(&c);
+    check_equal(&c, RANGE_FIRST, 3);
+    if (split_at.size > 0)
+        check_equal(&c, 3, 3);
+    store_stats(c.nodes[3].store, &stats);
+    assert_true(stats.snapshots_installed > 0);
+    if (split_at.size == 0 || slice_cmp(split_at, KEY) > 0)
+        assert_int_equal(stats.covered, 1);
+    assert_false(store_range(c.nodes[3].store, RIGHT, &info));
+    crash_all(&c);
+    assert_false(store_range(c.nodes[3].store, RIGHT, &info));
+    assert_string_equal(get(stores_await_lease(&c, KEY, 2 * SECOND_US), KEY), "merged");
+    stores_close(&c);
+}
+
+static void missed_merges(void **state)
+{
+    (void)state;
+    miss_a_merge(test_seed(1), SLICE_EMPTY);
+    miss_a_merge(test_seed(2), SLICE_LIT("\005a"));
+    miss_a_merge(test_seed(3), KEY);
+    miss_a_merge(test_seed(4), SLICE_LIT("\005z"));
+}
+
+/* How long KEY has no leaseholder that serves it, from the order on. */
+static uint64_t pause_of(struct cluster_node *n, env_fn *fn, uint64_t range_id, uint64_t other)
+{
+    struct order o = {.n = n, .range_id = range_id, .other = other, .key = KEY};
+    uint64_t     pause_us = 0;
+
+    assert_st_ok(env_spawn(n->env, "order", fn, &o, NULL));
+    for (int step = 0; step < 3000; step++) {
+        struct cluster_node *holder = stores_leaseholder(n->c, KEY);
+        struct range_lease   lease;
+        uint64_t             leader;
+
+        if (holder == NULL ||
+            replicator_find(store_replicator(holder->store), KEY, &lease, &leader) != RANGE_HERE)
+            pause_us += 100;
+        sim_run_us(n->c->sim, 100);
+    }
+    assert_true(o.is_done && o.code == ST_SUCCESS);
+    return pause_us;
+}
+
+/* Measured in commits, so that the simulated network and disks do not matter. */
+static void short_pauses(void **state)
+{
+    uint64_t commit_us = 0, split_us = 0, merge_us = 0, transfer_us = 0;
+
+    (void)state;
+    for (uint64_t round = 1; round <= 10; round++) {
+        struct cluster       c = {0};
+        struct cluster_node *n = &c.nodes[1];
+        uint64_t             from_us;
+
+        open_three(&c, test_seed(round));
+        sim_run_us(c.sim, 200 * MS);
+        from_us = sim_now_us(c.sim);
+        assert_int_equal(put(n, KEY, "one"), ST_SUCCESS);
+        commit_us += sim_now_us(c.sim) - from_us;
+        split_us += pause_of(n, cut_main, RANGE_FIRST, RIGHT);
+        merge_us += pause_of(n, merge_main, RANGE_FIRST, RIGHT);
+        transfer_us += pause_of(n, transfer_main, RANGE_FIRST, 2);
+        stores_close(&c);
+    }
+    print_message("commit %d us; pauses: split %d, merge %d, transfer %d\n", (int)commit_us / 10,
+                  (int)split_us / 10, (int)merge_us / 10, (int)transfer_us / 10);
+    assert_true(split_us < 4 * commit_us);
+    assert_true(merge_us < 4 * commit_us);
+    assert_true(transfer_us < 4 * commit_us);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -530,6 +794,13 @@ int main(void)
         T("a commit to a range with one replica is never denied", commit_to_a_lone_replica),
         T("a replica that leads does not keep its successor's snapshot waiting",
           successor_of_a_leader),
+        T("a merge survives the loss of all power", merge_and_crash),
+        T("a merge that cannot be done is refused, and both ranges serve", merges_refused),
+        T("keys that were led elsewhere do not return to the term that split them off",
+          merge_of_keys_that_were_away),
+        T("a store that has missed a merge gets snapshots, and drops the right replica",
+          missed_merges),
+        T("splits, merges and transfers pause a key for a few commits", short_pauses),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
