@@ -58,9 +58,7 @@ static status finish_right(struct store *s, const struct merge_entry *m, struct 
     replica_halt(right, REPLICA_ABSORBED);
     TRY_RETURN(store_check_running(s));
     *out = right;
-    if (store_has_bug(s, STORE_BUG_MERGE_NO_CATCH_UP) && slice_eq(right->desc->end, m->right.end))
-        return STATUS_OK;
-    while (right->applied < m->seal_index)
+    while (right->applied < m->seal_index && !store_has_bug(s, STORE_BUG_MERGE_NO_CATCH_UP))
         TRY_RETURN(apply_some(right, m->seal_index));
     return right->desc->generation == m->right.generation &&
                    slice_eq(right->desc->end, m->right.end)

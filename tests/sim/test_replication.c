@@ -561,10 +561,11 @@ static void checkpoint_main(struct env *env, void *arg)
     st_clear(engine_checkpoint(n->engine));
 }
 
-/* Only then logs are cut, and replicas that are behind need snapshots. */
+/* Only then logs are cut, and replicas that are behind need snapshots. Other seeds flush seldom, so
+ * that they replay splits and merges. */
 static void change_flush(struct world *w)
 {
-    for (size_t i = 1; i <= w->c.count; i++) {
+    for (size_t i = 1; i <= w->c.count && w->c.options.log_size_max != 0; i++) {
         if (serves(&w->c.nodes[i]) && below(w, 4) != 0)
             assert_st_ok(
                 env_spawn(w->c.nodes[i].env, "flush", checkpoint_main, &w->c.nodes[i], NULL));
