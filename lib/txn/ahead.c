@@ -29,7 +29,7 @@ struct wish {
     struct wish      *next;
     struct wish_list *list; /* NULL: the answer to a single request */
     uint32_t          step; /* of the statement that has made it: txn.steps */
-    bool              by_get;
+    bool by_get, reads_all_first;
     /* The snapshot of the answer to a read. */
     uint32_t          snapshot;
     hlc_ts            read_ts;
@@ -252,9 +252,20 @@ void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *h
     w->item.was_seen = how->was_seen;
     w->item.note = true;
     w->by_get = how->by_get;
+    w->reads_all_first = how->reads_all_first;
 }
 
 /* ---- fetching ---- */
+
+/* The locks from `w` on that were not served become reads. */
+static void only_read(struct wish *w)
+{
+    for (; w != NULL; w = w->next) {
+        if (w->item.outcome == KV_ITEM_OPEN)
+            w->item = (struct kv_item){.key = w->item.key, .kind = KV_ITEM_GET, .with_value = true};
+        w->by_get = w->reads_all_first = false;
+    }
+}
 
 /* Send the wish, and those behind it that have no answer. One alone is left to the caller, whose
  * request can wait for a lock, unless the answer may save a second request. */
@@ -297,6 +308,8 @@ static status fetch(struct txn *t, struct wish *first)
         served += items[i]->outcome != KV_ITEM_OPEN;
     list->window = served == count ? MIN(2 * list->window, (size_t)WINDOW_MAX)
                                    : MIN(2 * served + WINDOW_MIN, (size_t)WINDOW_MAX);
+    if (first->reads_all_first)
+        only_read(first);
     TRY_RETURN(st);
     return txn_charge(t);
 }
@@ -349,6 +362,7 @@ status ahead_lock(struct txn *t, const struct txn_lock_request *q, struct kv_loc
     if (w == NULL || (item->was_seen && !q->was_seen) || (q->arena != NULL && !item->with_value))
         return STATUS_OK;
     TRY_RETURN(resolve(t, w, is_known));
+    *is_known &= item->kind == KV_ITEM_LOCK;
     if (!*is_known)
         return STATUS_OK;
     if (item->outcome == KV_ITEM_SKIPPED) {

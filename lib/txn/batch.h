@@ -35,6 +35,9 @@ struct txn_expected_lock {
     bool               was_seen; /* txn_lock_seen() will be called */
     bool is_insert; /* txn_insert() will be called, which reads nothing in private storage */
     bool by_get;    /* txn_get() comes first, and takes the lock too */
+    /* With by_get: all keys of the list are read before the first is locked. So behind a conflict
+     * they are only read. */
+    bool reads_all_first;
 };
 /* The key will be locked and read unless the statement fails: others may have to wait for it. */
 void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *how);

@@ -507,6 +507,8 @@ static status look_ahead(struct scan_op *o, size_t position)
         return STATUS_OK;
     }
     o->spans_expected = count - 1;
+    if (position > 0) /* the caller may still wait for a row of the first list */
+        o->lock.strength = LOCK_NONE;
     if ((count == 1 && o->lock.strength == LOCK_NONE) || reads_nothing(o) ||
         !table_is_far(o->table))
         return STATUS_OK;
@@ -583,7 +585,7 @@ void scan_expect_locks(struct op *op, const struct txn_expected_lock *how)
     o->lock = (struct txn_expected_lock){.strength = how->strength,
                                          .keep = LOCK_KEEP_IF_FOUND,
                                          .may_skip = how->may_skip,
-                                         .by_get = true};
+                                         .by_get = true, .reads_all_first = true};
 }
 
 /* ---- rows ---- */
