@@ -1,6 +1,7 @@
 #include "tests/common/txn_workload.h"
 
 #include "range/keys.h"
+#include "txn/batch.h"
 
 enum { OPS_MAX = 5, BALANCE = 100 };
 
@@ -140,6 +141,145 @@ static status op_undone(struct txn_client *c, struct txn *t, struct arena *a, ui
     return txn_rollback_to(t, s);
 }
 
+/* ---- statements of several keys ---- */
+
+enum action { GET, SCAN, LOCK, GET_AND_LOCK, LOCK_AND_APPEND, GET_AND_APPEND, ACTION_COUNT };
+
+struct step {
+    uint64_t       key, number;
+    enum action    action;
+    enum lock_keep keep;
+    char           bytes[16];
+    slice          name;
+};
+
+static void expect_step(struct txn *t, const struct step *s)
+{
+    struct txn_expected_lock how = {
+        .strength = LOCK_NO_KEY_UPDATE, .keep = s->keep, .by_get = s->action == GET_AND_LOCK};
+    char end[16];
+
+    if (s->action == GET || s->action == GET_AND_APPEND)
+        txn_expect_get(t, s->name);
+    else if (s->action == SCAN)
+        txn_expect_scan(t, s->name, workload_list_key(end, s->key + 1));
+    else
+        txn_expect_lock(t, s->name, &how);
+}
+
+static status lock_step(struct txn *t, struct arena *a, const struct step *s, slice *value)
+{
+    uint32_t       mark = txn_lock_mark(t);
+    struct txn_row row;
+
+    TRY_RETURN(txn_get_for_if(t, s->name, LOCK_NO_KEY_UPDATE, LOCK_WAIT, s->keep, a, &row));
+    if (s->keep != LOCK_KEEP && row.found != (s->keep == LOCK_KEEP_IF_FOUND))
+        txn_unlock_since(t, mark);
+    *value = row.found ? row.value : SLICE_EMPTY;
+    return STATUS_OK;
+}
+
+static status inserted_meanwhile(struct txn_objector *o, slice key, slice value, uint64_t tag)
+{
+    (void)o, (void)key, (void)value, (void)tag;
+    return status_new(ST_UNIQUE_VIOLATION, "inserted meanwhile");
+}
+
+static status append_step(struct txn_client *c, struct txn *t, struct arena *a, struct step *s,
+                          slice value)
+{
+    struct txn_objector *o = ARENA_NEW(a, struct txn_objector);
+    char                *list = arena_alloc(a, value.size + 8);
+    struct txn_existing  e;
+
+    s->number = ++c->w->last_value;
+    if (value.size > 0)
+        memcpy(list, value.data, value.size);
+    put_u64le(list + value.size, s->number);
+    if (value.size > 0 || below(c, 2) == 0)
+        return txn_put(t, s->name, slice_make(list, value.size + 8));
+    o->object = inserted_meanwhile;
+    TRY_RETURN(txn_insert_later(t, s->name, slice_make(list, 8), o, &e));
+    return e.exists ? inserted_meanwhile(o, s->name, e.value, 0) : STATUS_OK;
+}
+
+static status run_step(struct txn_client *c, struct txn *t, struct arena *a, struct step *s)
+{
+    slice value = SLICE_EMPTY;
+    bool  found;
+
+    if (s->action == SCAN)
+        return op_scan(c, t, s->key, s->key + 1);
+    if (s->action == GET || s->action == GET_AND_LOCK || s->action == GET_AND_APPEND)
+        TRY_RETURN(txn_get(t, s->name, a, &value, &found));
+    if (s->action == LOCK || s->action == GET_AND_LOCK || s->action == LOCK_AND_APPEND)
+        TRY_RETURN(lock_step(t, a, s, &value));
+    if (s->action >= LOCK_AND_APPEND)
+        return append_step(c, t, a, s, value);
+    note_read(c, s->key, value);
+    return STATUS_OK;
+}
+
+/* One step for some of the keys that are not `used`, in any order. What is undone only appends. */
+static size_t choose_steps(struct txn_client *c, const struct txn *t, bool is_undone,
+                           unsigned *used, struct step *steps)
+{
+    size_t count = 0;
+
+    for (uint64_t n = 2 + below(c, OPS_MAX - 1); n > 0; n--) {
+        struct step *s = &steps[count];
+
+        *s = (struct step){.key = below(c, WORKLOAD_KEYS),
+                           .action = is_undone ? (enum action)(LOCK_AND_APPEND + below(c, 2))
+                                               : (enum action)below(c, ACTION_COUNT)};
+        if ((*used & 1u << s->key) != 0)
+            continue;
+        if (s->action == GET_AND_APPEND && txn_isolation(t) == TXN_READ_COMMITTED)
+            s->action = LOCK_AND_APPEND;
+        if (s->action < LOCK_AND_APPEND)
+            s->keep = (enum lock_keep)below(c, 3);
+        s->name = workload_list_key(s->bytes, s->key);
+        *used |= 1u << s->key;
+        count++;
+    }
+    return count;
+}
+
+static status op_batch(struct txn_client *c, struct txn *t, struct arena *a, unsigned *used)
+{
+    struct step      steps[OPS_MAX];
+    bool             is_undone = below(c, 6) == 0;
+    unsigned         taken = txn_isolation(t) == TXN_READ_COMMITTED ? *used : 0;
+    size_t           count = choose_steps(c, t, is_undone, &taken, steps);
+    txn_savepoint_id savepoint = 0;
+    status           st = STATUS_OK;
+
+    if (is_undone || below(c, 6) == 0)
+        TRY_RETURN(txn_savepoint(t, &savepoint));
+    if (txn_is_far(t, slice_make(steps[0].bytes, count > 0 ? 2 : 0))) {
+        txn_expect_list(t);
+        for (size_t i = 0; i < count; i++)
+            expect_step(t, &steps[i]);
+    }
+    txn_defer_begin(t);
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        st = run_step(c, t, a, &steps[i]);
+        if (st_ok(st))
+            st = pause(c);
+    }
+    TRY_RETURN(txn_defer_end(t, st));
+    c->w->batched += txn_has_travelled(t);
+    if (is_undone)
+        return txn_rollback_to(t, savepoint);
+    for (size_t i = 0; i < count; i++) {
+        if (steps[i].number != 0)
+            elle_append(c->w->history, c->txn, steps[i].key, steps[i].number);
+    }
+    *used |= taken;
+    txn_step(t);
+    return STATUS_OK;
+}
+
 static status list_ops(struct txn_client *c, struct txn *t, struct arena *a)
 {
     unsigned used = 0; /* one operation a key: READ COMMITTED may read it differently twice */
@@ -148,6 +288,10 @@ static status list_ops(struct txn_client *c, struct txn *t, struct arena *a)
         uint64_t key = below(c, WORKLOAD_KEYS), kind = below(c, 10);
         unsigned bit = 1u << key;
 
+        if (c->w->batches && below(c, 2) == 0) {
+            TRY_RETURN(op_batch(c, t, a, &used));
+            continue;
+        }
         if (t != NULL && (used & bit) != 0 && txn_isolation(t) == TXN_READ_COMMITTED)
             continue;
         if (kind < 4) {

@@ -17,6 +17,8 @@ struct txn_workload {
     enum txn_isolation level;    /* what transactions run at */
     bool               mixed;    /* each transaction has a level of its own */
     bool               no_locks; /* a planted bug: changes what it has read without locking it */
+    bool               batches;  /* half of the statements have several keys, and use txn/batch.h */
+    size_t             batched;  /* such statements that were done, and had asked another node */
     uint64_t           last_value;
     size_t             committed, bank_checks;
     bool               bank_wrong;

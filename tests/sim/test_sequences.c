@@ -69,7 +69,7 @@ static void take(struct env *env, void *arg)
     struct sequence_run        run;
 
     (void)env;
-    if (!succeeds(w, sequence_ask_next(&w->catalogs[n->id], &w->desc, &run)))
+    if (!succeeds(w, sequence_ask_next(&w->catalogs[n->id], &w->desc, 1, &run)))
         return;
     for (int64_t v = run.first; v <= run.last; v++)
         expect(w, umap_put(&w->seen, (uint64_t)v, w) == NULL, "a value came twice");
