@@ -196,12 +196,9 @@ struct table_conflict {
     bool  own_command;
     slice row_key;
 };
-/* With `count` arbiters, whose locks stay. */
-status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *oids,
-                            size_t count, struct arena *a, struct table_conflict *out) MUST_CHECK;
-status table_insert_unless(struct table *t, struct table_row *row,
-                           const struct table_arbiters *arbiters, struct arena *a,
-                           struct table_conflict *out) MUST_CHECK;
+status table_insert_or_find(struct table *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out) MUST_CHECK;
 
 /* Replace a row that the caller has locked. old->key names it; when the primary key changes, the
  * row moves, and row->key is set anew. */

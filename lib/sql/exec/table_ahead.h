@@ -29,7 +29,7 @@ void table_expect_row_of(struct table *t, const struct index_layout *ix, slice k
 status MAY_YIELD table_expect_rows_at(struct table *t, const struct index_layout *ix, slice key,
                                       const struct txn_expected_lock *how) MUST_CHECK;
 
-/* Expect what table_insert_unless() will lock for the row. With `how`, expect the lock of each row
+/* Expect what table_insert_or_find() will lock for the row. With `how`, expect the lock of each row
  * that it will find through a secondary index instead; NO_DATA as above. */
 status MAY_YIELD table_expect_probes(struct table *t, const struct table_row *row,
                                      const struct table_arbiters    *arbiters,

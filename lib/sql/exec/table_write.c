@@ -265,9 +265,9 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     return STATUS_OK;
 }
 
-status table_insert_unless(struct table *t, struct table_row *row,
-                           const struct table_arbiters *arbiters, struct arena *a,
-                           struct table_conflict *out)
+status table_insert_or_find(struct table *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out)
 {
     const struct table_layout *l = t->layout;
 
@@ -284,12 +284,6 @@ status table_insert_unless(struct table *t, struct table_row *row,
             TRY_RETURN(probe_unique(t, i, row, arbiters->keep, a, out));
     }
     return out->found ? STATUS_OK : table_insert(t, row);
-}
-
-status table_insert_or_find(struct table *t, struct table_row *row, const uint32_t *oids,
-                            size_t count, struct arena *a, struct table_conflict *out)
-{
-    return table_insert_unless(t, row, &(struct table_arbiters){oids, count, LOCK_KEEP}, a, out);
 }
 
 /* ---- deleting and updating ---- */

@@ -282,7 +282,7 @@ status write_insert_or_find(struct write_target *t, struct table_row *row,
 {
     if (t->has_exclusions)
         TRY_RETURN(refuse_deferrable_arbiter(t, arbiters->oids, arbiters->count));
-    TRY_RETURN(table_insert_unless(t->table, row, arbiters, a, out));
+    TRY_RETURN(table_insert_or_find(t->table, row, arbiters, a, out));
     return out->found ? STATUS_OK : note_change(t, NULL, row);
 }
 
