@@ -1,5 +1,5 @@
 /* Transactions over replicated stores in the simulator: list-append and bank clients on four nodes,
- * with crashes, power losses, cut links, splits, transfers of leases and replicas that move. Every
+ * with crashes, power losses, cut links, splits, merges, transfers of leases and replicas that move. Every
  * history must be serializable, or what its level promises. Further clients only hold locks, which
  * must exclude each other.
  *
@@ -35,7 +35,7 @@ struct world {
     bool                 is_calm; /* ranges change as planned, and nothing breaks */
     int                  faults_left;
     uint64_t             range_last;
-    size_t               splits, transfers, moves, crashes, checks_left;
+    size_t               splits, merges, transfers, moves, crashes, checks_left;
 };
 
 /* The world that a fiber belongs to; one at a time runs. */
@@ -194,10 +194,20 @@ static void move_main(struct env *env, void *arg)
     heap_free(o);
 }
 
+static void merge_main(struct env *env, void *arg)
+{
+    struct order *o = arg;
+
+    (void)env;
+    o->w->merges += stores_step_to_merge(o->node, o->at, NULL);
+    heap_free(o);
+}
+
 /* Something for the leaseholder of a random key. */
 static void change_range(struct world *w)
 {
-    static env_fn *const kinds[] = {split_main, transfer_main, transfer_main, move_main};
+    static env_fn *const kinds[] = {split_main, split_main, transfer_main, transfer_main,
+                                    move_main,  merge_main, merge_main,    merge_main};
     struct sim          *s = w->c.sim;
     uint64_t             number = sim_rand_below(s, WORKLOAD_KEYS);
     char                 key[16];
@@ -361,6 +371,7 @@ static void seeds(void **state)
         sum.locks.txns += w.locks.txns;
         sum.locks.lost += w.locks.lost;
         sum.splits += w.splits;
+        sum.merges += w.merges;
         sum.transfers += w.transfers;
         sum.moves += w.moves;
         sum.crashes += w.crashes;
@@ -369,6 +380,7 @@ static void seeds(void **state)
     }
     printf("%zu transactions, %zu committed; %zu splits, %zu transfers, %zu moves, %zu crashes\n",
            txns, sum.load.committed, sum.splits, sum.transfers, sum.moves, sum.crashes);
+    printf("%zu merges\n", sum.merges);
     printf("%zu holders of locks, %zu lost them\n", sum.locks.txns, sum.locks.lost);
     assert_true(sum.load.committed > txns / 4);
 }
