@@ -355,6 +355,7 @@ void raft_lead_send(struct raft *r)
 void raft_spread_commit(struct raft *r)
 {
     raft_enter(r);
+    r->commit_overdue = true;
     for (size_t i = 0; r->role == RAFT_LEADER && i < r->lead->peer_count; i++) {
         struct progress *p = &r->lead->peers[i];
 

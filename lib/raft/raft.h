@@ -189,7 +189,8 @@ void     raft_campaign(struct raft *r);
  * this, and only once. The others may not exist yet: they get entries when they have acknowledged
  * the first one, or after two ticks. False: this replica is in a later term. */
 bool     raft_lead_first_term(struct raft *r) MUST_CHECK;
-/* A leader tells its commit index now, instead of with the next entries or tick. */
+/* Write the commit index now, and as a leader tell it, instead of with the next entries or a later
+ * tick. */
 void     raft_spread_commit(struct raft *r);
 /* The leader resigns and campaigns at once, to lead a new term. Others do nothing. */
 void     raft_renew(struct raft *r);

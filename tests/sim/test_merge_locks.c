@@ -1,0 +1,221 @@
+/* Row locks while real ranges split, change hands and merge. Nodes 1 to 3 have the replicas; node 4
+ * is a gateway only. */
+#include "tests/common/store_cluster.h"
+
+#include "kv/kv.h"
+#include "txn/txn.h"
+
+enum { NODES = 4, GATEWAY = 4, RIGHT = 2, MS = 1000, SEEDS = 5 };
+
+#define KEY      SLICE_LIT("\005k")
+#define LEFT_KEY SLICE_LIT("\005a")
+
+struct world {
+    struct cluster     c;
+    struct txn_system *txns[NODES + 1];
+};
+
+/* A step that runs in a fiber of a node. */
+struct step {
+    struct cluster_node *n;
+    status (*fn)(struct step *s);
+    uint64_t         range_id, other;
+    struct txn      *txn;
+    enum status_code code;
+};
+
+static struct world *world_of(const struct cluster_node *n)
+{
+    return CONTAINER_OF(n->c, struct world, c);
+}
+
+static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
+{
+    (void)ctx, (void)max;
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i] = i + 1;
+    return NODES;
+}
+
+static void serve(struct cluster_node *n)
+{
+    struct kv_options o = {.clock = n->clock,
+                           .engine = n->engine,
+                           .replicator = store_replicator(n->store),
+                           .rpc = n->rpc,
+                           .node_id = n->id,
+                           .nodes = all_nodes};
+    struct kv        *kv;
+
+    assert_st_ok(kv_open(n->env, &o, &kv));
+    assert_st_ok(txn_system_new(n->env, n->clock, kv, &world_of(n)->txns[n->id]));
+}
+
+/* ---- steps ---- */
+
+static void step_main(struct env *env, void *arg)
+{
+    struct step *s = arg;
+    status       st = s->fn(s);
+
+    (void)env;
+    s->code = status_code(st);
+    st_clear(st);
+}
+
+static enum status_code run(struct step *s, status (*fn)(struct step *s))
+{
+    s->fn = fn;
+    sim_do(s->n->c->sim, s->n->machine, step_main, s);
+    return s->code;
+}
+
+static status replicate(struct step *s)
+{
+    static const uint64_t others[] = {2, 3};
+
+    return store_change_replicas(s->n->store, s->range_id,
+                                 &(struct replica_change){.add = others, .add_count = 2});
+}
+
+static status split(struct step *s)
+{
+    return store_split(s->n->store, s->range_id, KEY, s->other);
+}
+
+static status merge(struct step *s)
+{
+    return store_merge(s->n->store, s->range_id, s->other);
+}
+
+static status transfer(struct step *s)
+{
+    return store_transfer_lease(s->n->store, s->range_id, s->other);
+}
+
+/* The gateways have followed the change when it returns, unless they are cut off. */
+static void change(struct world *w, uint64_t node, status (*fn)(struct step *s), uint64_t range_id,
+                   uint64_t other)
+{
+    struct step s = {.n = &w->c.nodes[node], .range_id = range_id, .other = other};
+
+    assert_int_equal(run(&s, fn), ST_SUCCESS);
+    sim_run_us(w->c.sim, 30 * MS);
+}
+
+static status lock(struct step *s)
+{
+    TRY_RETURN(txn_begin(world_of(s->n)->txns[s->n->id], NULL, &s->txn));
+    return txn_lock(s->txn, KEY, LOCK_UPDATE, LOCK_NOWAIT, NULL);
+}
+
+/* Another key, so that only the lock can make the commit fail. */
+static status write_and_commit(struct step *s)
+{
+    TRY_RETURN(txn_put(s->txn, LEFT_KEY, SLICE_LIT("written under the lock")));
+    return txn_commit(s->txn);
+}
+
+static status end(struct step *s)
+{
+    txn_free(s->txn);
+    return STATUS_OK;
+}
+
+static bool is_free(struct world *w, uint64_t node)
+{
+    struct step      s = {.n = &w->c.nodes[node]};
+    enum status_code code = run(&s, lock);
+
+    assert_true(code == ST_SUCCESS || code == ST_LOCK_NOT_AVAILABLE);
+    assert_int_equal(run(&s, end), ST_SUCCESS);
+    return code == ST_SUCCESS;
+}
+
+static void world_open(struct world *w, uint64_t seed, uint32_t bugs)
+{
+    *w = (struct world){.c = {.on_open = serve, .options = {.bugs = bugs}}};
+    stores_open(&w->c, NODES, seed, NULL);
+    stores_await_up(&w->c);
+    (void)stores_await_lease(&w->c, KEY, SECOND_US);
+    change(w, 1, replicate, RANGE_FIRST, 0);
+    sim_run_us(w->c.sim, 300 * MS);
+}
+
+/* ---- cases ---- */
+
+/* The holder is the leaseholder's own node, a follower's, or one without replicas. */
+static void locks_stay(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < 2 * NODES; i++) {
+        struct world w;
+        struct step  holder = {.n = &w.c.nodes[1 + i % NODES]};
+
+        world_open(&w, test_seed(1) + i, 0);
+        assert_int_equal(run(&holder, lock), ST_SUCCESS);
+        change(&w, 1, split, RANGE_FIRST, RIGHT);
+        if (i >= NODES) {
+            change(&w, 1, transfer, RIGHT, 2);
+            change(&w, 2, transfer, RIGHT, 1);
+        }
+        change(&w, 1, merge, RANGE_FIRST, RIGHT);
+        assert_false(is_free(&w, 3));
+        change(&w, 1, transfer, RANGE_FIRST, 2);
+        assert_false(is_free(&w, 3));
+        assert_int_equal(run(&holder, write_and_commit), ST_SUCCESS);
+        sim_free(w.c.sim);
+    }
+}
+
+/* The gateway hears nothing while its key leaves the range, is locked by another transaction, and
+ * comes back. Then it presents its old claim to the next leaseholder. */
+static bool commits_without_lock(uint64_t seed, uint32_t bugs)
+{
+    struct world w;
+    struct step  holder = {.n = &w.c.nodes[GATEWAY]};
+
+    world_open(&w, seed, bugs);
+    assert_int_equal(run(&holder, lock), ST_SUCCESS);
+    sim_isolate(holder.n->machine, true);
+    change(&w, 1, split, RANGE_FIRST, RIGHT);
+    change(&w, 1, transfer, RIGHT, 2);
+    assert_true(is_free(&w, 2));
+    change(&w, 2, transfer, RIGHT, 1);
+    change(&w, 1, merge, RANGE_FIRST, RIGHT);
+    sim_run_us(w.c.sim, 250 * MS);
+    for (size_t i = 1; i < GATEWAY; i++)
+        sim_reset_conns(holder.n->machine, w.c.nodes[i].machine);
+    sim_heal(w.c.sim);
+    sim_run_us(w.c.sim, 400 * MS);
+    change(&w, 1, transfer, RANGE_FIRST, 3);
+    (void)run(&holder, write_and_commit);
+    sim_free(w.c.sim);
+    assert_true(holder.code == ST_SUCCESS || holder.code == ST_SERIALIZATION);
+    return holder.code == ST_SUCCESS;
+}
+
+static void lost_lock(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < SEEDS; i++)
+        assert_false(commits_without_lock(test_seed(1) + i, 0));
+}
+
+static void planted(void **state)
+{
+    (void)state;
+    test_notices(commits_without_lock, STORE_BUG_MERGE_SAME_TERM, "one term serves a key twice",
+                 SEEDS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("a lock holds through a split, a merge and the next lease", locks_stay),
+        T("a lock that was lost in another range does not return with a merge", lost_lock),
+        T("a planted bug is noticed", planted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
