@@ -16,6 +16,7 @@
 #define LINERA_STORAGE_RAFT_LOG_H
 
 #include "base/arena.h"
+#include "base/raft_entry.h"
 #include "storage/engine.h"
 
 struct raft_log;
@@ -23,20 +24,6 @@ struct raft_log;
 /* The Raft logs of a store, which lives as long as the engine; NULL: the engine has no directory.
  */
 struct raft_log *engine_raft_log(struct engine *e);
-
-/* An entry; the log does not look at `type` and `data`. */
-struct raft_entry {
-    uint64_t index, term;
-    uint8_t  type;
-    slice    data; /* RAFT_ENTRY_SIZE_MAX at most */
-};
-
-/* What a replica must not forget (Raft, figure 2); `commit` may be behind. */
-struct raft_hard_state {
-    uint64_t term, vote, commit;
-};
-
-enum { RAFT_ENTRY_SIZE_MAX = 64 << 20 };
 
 /* ---- writes ---- */
 
