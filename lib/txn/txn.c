@@ -119,7 +119,7 @@ void txn_system_stats(const struct txn_system *s, struct txn_stats *out)
 
 struct lock_info *txn_system_locks(const struct txn_system *s, struct arena *a, size_t *count)
 {
-    return lock_table_list(eval_locks(kv_evaluator(s->kv)), a, count);
+    return kv_list_locks(s->kv, a, count);
 }
 
 status txn_system_span_size(struct txn_system *s, slice start, slice end, uint64_t *size)
