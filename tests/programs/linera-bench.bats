@@ -130,7 +130,8 @@ end_of_background() {
     linera-bench init insert
     local first=$SQL_PORT
     node
-    linera-bench init insert
+    linera-bench init insert --shards 4
+    [[ $(q "select pg_get_indexdef('bench_insert_pkey'::regclass)") == *shards* ]]
     LINERA_URL=postgresql://postgres@127.0.0.1:$first,127.0.0.1:$SQL_PORT/postgres
     run_json insert --spread --clients 4 --operations 4 --no-check # two databases: the first lacks rows
     [ "$status" -eq 0 ]
