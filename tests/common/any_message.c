@@ -154,6 +154,17 @@ static slice any_division(struct any_source *s, struct arena *a)
     return encoded(a, &left, &right);
 }
 
+static slice any_sealed(struct any_source *s, struct arena *a)
+{
+    struct range_desc d = next_range(s, a);
+
+    d.id = any_u64(s);
+    d.has_merged = any_u8(s) % 2 == 0;
+    d.right_id = any_u64(s);
+    d.sealed_for = any_u64(s);
+    return encoded(a, &d, NULL);
+}
+
 static status add_operation(struct any_source *s, struct arena *a, struct engine_batch *b)
 {
     uint8_t  what = any_u8(s);
@@ -221,6 +232,8 @@ slice any_entry(struct any_source *s, struct arena *a, uint32_t type)
         return numbered(s, a, 2, any_batch(s, a));
     case ENTRY_WHOLE:
         return numbered(s, a, 3, SLICE_EMPTY);
+    case ENTRY_MERGE:
+        return numbered(s, a, 1, any_sealed(s, a));
     default:
         return any_raw(s);
     }
