@@ -15,8 +15,8 @@
 
 #include "base/buf.h"
 #include "base/heap.h"
+#include "base/raft_entry.h"
 #include "base/status.h"
-#include "storage/raft_log.h"
 
 struct raft;
 
