@@ -91,6 +91,26 @@ static slice bound_between(slice before, slice key)
     return key;
 }
 
+static bool is_round(const struct load_sample *samples, size_t at)
+{
+    slice key = key_of(&samples[at]);
+
+    return bound_between(key_of(&samples[at - 1]), key).size < key.size;
+}
+
+/* Whether a cut before the sample `at` divides the work of its own index or shard. Among ascending
+ * keys it does not, even if other work makes the two sides even. */
+static bool divides_index(const struct load_sample *samples, size_t count, size_t at)
+{
+    size_t from = at - 1, to = at + 1;
+
+    while (from > 0 && !is_round(samples, from))
+        from--;
+    while (to < count && !is_round(samples, to))
+        to++;
+    return side_percent(samples + from, to - from, at - from) >= SIDE_PERCENT_MIN;
+}
+
 enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                    unsigned straddle_percent, slice *key)
 {
@@ -103,21 +123,21 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
     for (size_t i = 1; i < count; i++) {
         slice    before = key_of(&samples[i - 1]), at = key_of(&samples[i]);
         slice    bound = bound_between(before, at);
-        bool     is_round = bound.size < at.size;
+        bool     is_bound = bound.size < at.size;
         unsigned side, both;
         int      score;
 
-        if (slice_eq(before, at) || (i < due && !is_round) || splitter_table_of(at).size == 0 ||
+        if (slice_eq(before, at) || (i < due && !is_bound) || splitter_table_of(at).size == 0 ||
             slice_cmp(bound, start) <= 0)
             continue;
         due = i + count / CANDIDATES;
         side = side_percent(samples, count, i);
-        if (side < SIDE_PERCENT_MIN)
+        if (side < SIDE_PERCENT_MIN || (!is_bound && !divides_index(samples, count, i)))
             continue;
         both = shard_start(bound).size == bound.size
                    ? 0
                    : splitter_straddle_percent(samples, count, bound);
-        score = (int)side - (int)both / 2 + (is_round ? BOUND_POINTS : 0);
+        score = (int)side - (int)both / 2 + (is_bound ? BOUND_POINTS : 0);
         if (both > straddle_percent) {
             if (verdict != SPLIT_FOUND && splitter_table_of(before).size > 0)
                 verdict = SPLIT_STRADDLED;
