@@ -10,6 +10,7 @@
 #include "base/sort.h"
 #include "kv/bulk.h"
 #include "range/keys.h"
+#include "txn/batch.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -370,7 +371,10 @@ status txn_spill_if_large(struct txn *t)
         return STATUS_OK;
     if (t->spilled == NULL && !t->stays_here)
         TRY_RETURN(begin_spilling(t));
-    return t->stays_here ? check_share(t) : spill(t);
+    if (t->stays_here)
+        return check_share(t);
+    TRY_RETURN(txn_settle(t)); /* deferred locks point into the buffer */
+    return spill(t);
 }
 
 void spill_free(struct txn *t)

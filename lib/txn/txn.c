@@ -2,8 +2,10 @@
 #include "txn/txn.h"
 
 #include "base/assert.h"
+#include "kv/batch.h"
 #include "kv/bulk.h"
 #include "kv/clocks.h"
+#include "txn/batch.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
 #include "txn/txn_internal.h"
@@ -220,6 +222,7 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
     t->kv.owner.id = t->id;
     t->kv.owner.process_id = options->process_id;
     t->seq = 1;
+    t->can_batch = kv_can_batch(s->kv);
     list_push_back(&s->active, &t->link);
     s->stats.begun++;
     s->stats.active++;
@@ -377,6 +380,7 @@ void txn_forget_snapshot(struct txn *t)
 void txn_step(struct txn *t)
 {
     t->must_confirm = true;
+    t->steps++;
     t->target = 0;
     t->must_guard_insert = false;
     next_command(t);
@@ -569,7 +573,7 @@ status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
     t->has_shared_writes = s->has_shared_writes;
     t->savepoint = s;
     run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
-    txn_unlock_since(t, savepoint);
+    txn_undo_locks(t, savepoint);
     txn_step(t);
     return STATUS_OK;
 }
@@ -648,6 +652,7 @@ static void txn_end(struct txn *t, enum txn_event event)
     t->state = TXN_ENDED;
     run_hooks(t, event, 0);
     kv_end(t->system->kv, &t->kv, true);
+    batches_free(t);
     spill_free(t);
     buffer_deinit(&t->buffer);
     list_remove(&t->link);
@@ -727,6 +732,8 @@ status txn_commit(struct txn *t)
         t->read_only = t->as_of; /* SET TRANSACTION READ ONLY may have followed the writes */
         st = t->last_step(t->last_step_arg);
     }
+    if (st_ok(st))
+        st = txn_settle(t);
     DCHECK(txn_check_invariants(t));
     if (st_ok(st) && txn_has_writes(t)) {
         t->state = TXN_COMMITTING;
