@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "simulation/eager.h"
 #include "simulation/simulation_internal.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS };
@@ -147,6 +148,7 @@ static void node_main(struct env *env, void *arg)
     st = start(m, env);
     if (st_ok(st)) {
         store_note_start(m);
+        eager_begin(m);
         return;
     }
     log_error(env_log(env), "the node does not start", kv_status(st));

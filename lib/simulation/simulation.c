@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "client/check.h"
+#include "simulation/eager.h"
 #include "simulation/schema.h"
 
 enum {
@@ -146,6 +147,7 @@ static bool run(struct simulation *s)
     simulation_say(s, "everything is mended");
     nemesis_stop(s);
     s->load_over = true;
+    eager_end(s);
     return await(s, all_is_well, HEAL_US, "not all nodes and clients come back to life") &&
            read_and_verify(s) && (!s->o.disaster || survive_disaster(s));
 }
