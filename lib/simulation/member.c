@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "simulation/eager.h"
 #include "simulation/simulation_internal.h"
+#include "txn/txn.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS };
 
@@ -147,6 +148,8 @@ static void node_main(struct env *env, void *arg)
     open_log(m, env);
     st = start(m, env);
     if (st_ok(st)) {
+        if (m->s->o.seed % 8 == 3) /* every transaction is larger than its buffer */
+            txn_system_set_buffer_size(node_txns(m->node), 1);
         store_note_start(m);
         eager_begin(m);
         return;
