@@ -34,6 +34,7 @@ struct world {
     bool                 started, finished, held_twice;
     bool                 is_calm; /* ranges change as planned, and nothing breaks */
     int                  faults_left;
+    size_t               buffer_size; /* 1: every transaction is larger than its buffer */
     uint64_t             range_last;
     size_t               splits, merges, transfers, moves, crashes, checks_left;
 };
@@ -126,6 +127,7 @@ static void serve(struct cluster_node *n)
 
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
+    txn_system_set_buffer_size(w->txns[n->id], w->buffer_size);
     for (int i = 0; i < CLIENTS; i++) {
         struct client *c = &w->clients[n->id][i];
 
@@ -318,6 +320,7 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
 
     *w = (struct world){.c = {.on_open = serve}, .range_last = 100, .checks_left = NODES};
     w->c.options.bugs = bugs;
+    w->buffer_size = bugs == 0 && seed % 8 == 3;
     stores_open(&w->c, NODES, seed, &o);
     dice = sim_rand64(w->c.sim);
     w->load = (struct txn_workload){.sim = w->c.sim,
