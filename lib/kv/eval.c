@@ -4,12 +4,14 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/eval_internal.h"
+#include "kv/unwritten.h"
 
 enum { GC_RETENTION_US = 4000000, GC_INTERVAL_US = 500000 };
 
 static void eval_free(struct evaluator *e)
 {
     eval_gc_deinit(e);
+    stage_deinit(e);
     tscache_free(e->tscache);
     lock_table_free(e->locks);
     latches_deinit(&e->latches);
@@ -80,6 +82,7 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
     if (e->options.gc_interval_us == 0)
         e->options.gc_interval_us = GC_INTERVAL_US;
     latches_init(&e->latches, env);
+    stage_init(e);
     list_init(&e->guards);
     list_init(&e->prepared);
     list_init(&e->decisions);
@@ -132,8 +135,8 @@ void eval_stats(const struct evaluator *e, struct eval_stats *out)
 {
     *out = e->stats;
     out->garbage_queued = e->gc.count;
-    LIST_FOR_EACH (held, &e->latches.held)
-        out->latches++;
+    LIST_FOR_EACH (it, &e->latches.held)
+        out->latches += CONTAINER_OF(it, struct latch, link)->state == LATCH_UNDECIDED;
     LIST_FOR_EACH (record, &e->prepared)
         out->prepared++;
 }
@@ -164,6 +167,20 @@ static hlc_ts uncertainty_limit(const struct evaluator *e, const struct kv_read 
     return MIN(read->limit, MAX(read->ts, seen));
 }
 
+/* False: no open latch has a version at or below `ts`. One that has is not behind the engine. */
+static bool get_from_latch(const struct evaluator *e, slice key, uint64_t hash, hlc_ts ts,
+                           struct engine_value *out)
+{
+    const struct latch_point *p;
+
+    if (LIKELY(e->latches.open_count == 0) || stage_has_bug(e, STAGE_BUG_NO_VALUES))
+        return false;
+    p = latches_value_at(&e->latches, key, hash, ts);
+    if (p != NULL)
+        *out = (struct engine_value){true, p->is_tombstone, p->latch->ts, p->value};
+    return p != NULL;
+}
+
 status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint64_t hash,
                 struct engine_value *out)
 {
@@ -178,6 +195,8 @@ status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint
         limit = uncertainty_limit(e, read);
         TRY_RETURN(latches_wait_point(&e->latches, key, hash, limit));
     } while (limit < uncertainty_limit(e, read)); /* the awaited write may have raised it */
+    if (get_from_latch(e, key, hash, limit, out))
+        return STATUS_OK;
     return engine_get(e->engine, NULL, key, limit, out);
 }
 
@@ -190,6 +209,8 @@ static status await_writes(struct evaluator *e, slice key, uint64_t hash)
 status eval_get_newest(struct evaluator *e, slice key, uint64_t hash, struct engine_value *out)
 {
     TRY_RETURN(await_writes(e, key, hash));
+    if (get_from_latch(e, key, hash, HLC_TS_MAX, out))
+        return STATUS_OK;
     return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
 }
 
@@ -198,6 +219,8 @@ status eval_get_newest_seen(struct evaluator *e, slice key, uint64_t hash, hlc_t
 {
     ASSERT(seen != 0);
     TRY_RETURN(await_writes(e, key, hash));
+    if (get_from_latch(e, key, hash, HLC_TS_MAX, out))
+        return STATUS_OK;
     TRY_RETURN(engine_get_since(e->engine, key, seen, out));
     if (out->found)
         return STATUS_OK;
@@ -219,24 +242,30 @@ struct scan_state {
     size_t          capacity, bytes;
 };
 
-static void scan_add(struct scan_state *s, struct engine_iter *it)
+/* The row's slices are in the scan's arena, or pinned. */
+static void scan_add(struct scan_state *s, struct kv_row row)
 {
-    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
     struct kv_scan *scan = s->scan;
-    struct arena   *a = scan->arena;
-    slice           value = it->value;
 
     if (scan->row_count == s->capacity) {
         size_t capacity = s->capacity == 0 ? MIN(scan->rows_max, (size_t)16) : 2 * s->capacity;
 
-        scan->rows = arena_realloc(a, scan->rows, s->capacity * sizeof *scan->rows,
+        scan->rows = arena_realloc(scan->arena, scan->rows, s->capacity * sizeof *scan->rows,
                                    capacity * sizeof *scan->rows);
         s->capacity = capacity;
     }
+    scan->rows[scan->row_count++] = row;
+    s->bytes += row.key.size + row.value.size;
+}
+
+static struct kv_row stored_row(const struct kv_scan *scan, struct engine_iter *it)
+{
+    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
+    slice value = it->value;
+
     if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
-        value = arena_copy(a, value);
-    scan->rows[scan->row_count++] = (struct kv_row){arena_copy(a, it->key), value, it->ts};
-    s->bytes += it->key.size + value.size;
+        value = arena_copy(scan->arena, value);
+    return (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts};
 }
 
 static bool scan_is_full(const struct scan_state *s)
@@ -257,28 +286,66 @@ static status scan_move(struct engine_iter *it, bool reverse, bool begin)
     return reverse ? engine_iter_prev(it) : engine_iter_next(it);
 }
 
-static status scan_rows(struct engine_iter *it, const struct kv_read *read, struct kv_scan *scan)
+/* Whether the scan ends at a version with this timestamp. */
+static bool is_uncertain(const struct kv_read *read, struct kv_scan *scan, hlc_ts ts)
+{
+    if (LIKELY(ts <= read->ts))
+        return false;
+    scan->ended = KV_SCAN_UNCERTAIN;
+    scan->uncertain_ts = ts;
+    return true;
+}
+
+/* Whether the scan ends behind its last row. */
+static bool is_at_limit(const struct scan_state *s)
+{
+    if (!scan_is_full(s))
+        return false;
+    s->scan->ended = KV_SCAN_LIMIT;
+    s->scan->resume = resume_behind(s->scan, s->scan->rows[s->scan->row_count - 1].key);
+    return true;
+}
+
+/* Take the first of the unwritten versions. Returns whether the scan ends there. */
+static bool take_unwritten(struct scan_state *s, const struct kv_read *read, struct unwritten *u)
+{
+    const struct unwritten_version *v = u->versions++;
+
+    u->count--;
+    if (is_uncertain(read, s->scan, v->row.ts))
+        return true;
+    if (v->is_tombstone)
+        return false;
+    scan_add(s, v->row);
+    return is_at_limit(s);
+}
+
+static status scan_rows(struct engine_iter *it, const struct kv_read *read, struct kv_scan *scan,
+                        struct unwritten u)
 {
     struct scan_state s = {.scan = scan};
 
     scan->ended = KV_SCAN_DONE;
     for (bool begin = true;; begin = false) {
+        int order = 1;
+
         TRY_RETURN(scan_move(it, scan->reverse, begin));
-        if (!it->valid)
-            return STATUS_OK;
-        if (it->ts > read->ts) {
-            scan->ended = KV_SCAN_UNCERTAIN;
-            scan->uncertain_ts = it->ts;
-            return STATUS_OK;
+        while (UNLIKELY(u.count > 0) && order != 0) {
+            order = it->valid ? unwritten_order(&u, it->key) : -1;
+            if (order > 0)
+                break;
+            if (take_unwritten(&s, read, &u))
+                return STATUS_OK;
         }
+        if (order == 0)
+            continue;
+        if (!it->valid || is_uncertain(read, scan, it->ts))
+            return STATUS_OK;
         if (it->tombstone)
             continue;
-        scan_add(&s, it);
-        if (scan_is_full(&s)) {
-            scan->ended = KV_SCAN_LIMIT;
-            scan->resume = resume_behind(scan, it->key);
+        scan_add(&s, stored_row(scan, it));
+        if (is_at_limit(&s))
             return STATUS_OK;
-        }
     }
 }
 
@@ -299,6 +366,7 @@ static status scan_guarded(struct evaluator *e, const struct kv_read *read, stru
 {
     struct engine_iter_options options = {.start = scan->start, .end = scan->end};
     struct engine_iter        *it = NULL;
+    struct unwritten           unwritten = {0};
     status                     st;
 
     do {
@@ -307,8 +375,10 @@ static status scan_guarded(struct evaluator *e, const struct kv_read *read, stru
     } while (options.ts < uncertainty_limit(e, read));
     /* With an uncertainty interval the newest version up to its top matters, tombstones too. */
     options.mode = options.ts > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
+    if (UNLIKELY(e->latches.open_count > 0) && !stage_has_bug(e, STAGE_BUG_NO_VALUES))
+        unwritten = unwritten_collect(&e->latches, scan, options.ts);
     TRY_RETURN(engine_iter_open(e->engine, &options, &it));
-    st = scan_rows(it, read, scan);
+    st = scan_rows(it, read, scan, unwritten);
     engine_iter_close(it);
     return st;
 }

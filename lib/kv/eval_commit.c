@@ -2,8 +2,9 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "kv/eval_internal.h"
+#include "kv/write_set.h"
 
-static status read_write_conflict(void)
+status eval_reads_changed(void)
 {
     status st = status_new(ST_SERIALIZATION, "could not serialize access due to read/write "
                                              "dependencies among transactions");
@@ -46,6 +47,15 @@ static status above_all_reads(struct evaluator *e, hlc_ts *ts)
     return STATUS_OK;
 }
 
+status eval_above_reads(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
+{
+    if (latch->span_count > 0)
+        return above_all_reads(e, ts);
+    for (size_t i = 0; i < latch->point_count; i++)
+        *ts = above_reads_of(e, &latch->points[i], *ts, latch->txn_id);
+    return STATUS_OK;
+}
+
 static status above_versions(struct evaluator *e, const struct eval_commit *c, hlc_ts *ts)
 {
     for (size_t i = 0; i < c->latch.point_count; i++) {
@@ -69,12 +79,7 @@ static status fix_timestamp(struct evaluator *e, struct eval_commit *c)
         TRY_RETURN(hlc_now(e->clock, &ts));
     if (c->check_versions)
         TRY_RETURN(above_versions(e, c, &ts));
-    if (c->latch.span_count > 0) {
-        TRY_RETURN(above_all_reads(e, &ts));
-    } else {
-        for (size_t i = 0; i < c->latch.point_count; i++)
-            ts = above_reads_of(e, &c->latch.points[i], ts, c->txn_id);
-    }
+    TRY_RETURN(eval_above_reads(e, &c->latch, &ts));
     c->pushed = c->ts != 0 && ts > c->ts;
     c->ts = ts;
     c->latch.ts = ts;
@@ -90,7 +95,7 @@ static status validate_reads(struct eval_commit *c)
         return STATUS_OK;
     TRY_RETURN(c->prove(c->prove_arg, c->read_ts, c->ts, &changed));
     c->refreshed = true;
-    return changed ? read_write_conflict() : STATUS_OK;
+    return changed ? eval_reads_changed() : STATUS_OK;
 }
 
 void eval_note_garbage(struct evaluator *e, const struct eval_commit *c)
@@ -102,6 +107,21 @@ void eval_note_garbage(struct evaluator *e, const struct eval_commit *c)
     /* Too many to queue one by one. */
     if (c->latch.span_count > 0)
         eval_gc_want_sweep(e);
+}
+
+static status propose(struct evaluator *e, struct eval_commit *c)
+{
+    struct replicator_proposal q = {.lease = c->lease,
+                                    .txn_id = c->prepares ? 0 : c->txn_id,
+                                    .batch = c->batch,
+                                    .purpose = engine_batch_encoded(c->batch)};
+    struct stage_entry         entry = {.batch = c->batch, .latch = &c->latch};
+
+    if (LIKELY(list_empty(&e->stage.pending)) || !c->latch.may_pass)
+        return replicator_propose(e->replicator, &q.lease, q.txn_id, c->batch);
+    entry.key = latch_first_key(&c->latch);
+    stage_propose(e, &q, &entry, 1);
+    return q.st;
 }
 
 status eval_write_latched(struct evaluator *e, struct eval_commit *c)
@@ -117,7 +137,7 @@ status eval_write_latched(struct evaluator *e, struct eval_commit *c)
     if (c->decision != NULL)
         TRY_RETURN(eval_encode_decision(c));
     ASSERT(c->ts <= hlc_last(e->clock)); /* rule 3 */
-    status st = replicator_propose(e->replicator, &c->lease, c->prepares ? 0 : c->txn_id, c->batch);
+    status st = propose(e, c);
 
     c->refused = status_code(st) == ST_SERIALIZATION;
     return st;
@@ -129,6 +149,7 @@ status eval_commit(struct evaluator *e, struct eval_commit *c)
 
     c->pushed = c->refreshed = false;
     c->latch.txn_id = c->txn_id;
+    c->latch.may_pass = !c->check_versions && c->tables == NULL;
     TRY_RETURN(eval_await_latch(e, &c->latch));
     TRY_RETURN(latches_acquire(&e->latches, &c->latch));
     st = c->decision != NULL ? eval_commit_decision(e, c) : eval_write_latched(e, c);

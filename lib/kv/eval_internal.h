@@ -2,7 +2,7 @@
 #ifndef LINERA_KV_EVAL_INTERNAL_H
 #define LINERA_KV_EVAL_INTERNAL_H
 
-#include "kv/eval.h"
+#include "kv/stage_internal.h"
 
 /* A running scan. Writers treat its span as read from the beginning; the timestamp cache gets the
  * exact span when the scan has ended. */
@@ -97,6 +97,7 @@ struct evaluator {
     struct env_cond          restore, restored, resolved;
     struct fiber            *restorer;
     bool                     closing;
+    struct stage             stage;
     struct eval_gc           gc;
     struct eval_stats        stats;
 };
@@ -106,7 +107,15 @@ struct evaluator {
 status MAY_YIELD eval_write_latched(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
 void             eval_note_garbage(struct evaluator *e, const struct eval_commit *c);
 
+/* Raise *ts above what other transactions have read under the latch. */
+status MAY_YIELD eval_above_reads(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
+    MUST_CHECK;
+status eval_reads_changed(void) MUST_CHECK;
+
 /* ---- eval_prepare.c ---- */
+enum { EVAL_DECIDE_WITHIN_US = 30 * 1000 * 1000 }; /* from the first part to the commit */
+/* The error of a commit that comes too late for one of its parts. */
+status           eval_given_up(void) MUST_CHECK;
 status           eval_prepare_start(struct evaluator *e) MUST_CHECK;
 void MAY_YIELD   eval_prepare_stop(struct evaluator *e);
 void             eval_restore(struct evaluator *e, slice start, slice end);

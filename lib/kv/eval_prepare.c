@@ -17,19 +17,18 @@
 #include "base/log.h"
 #include "kv/eval_internal.h"
 #include "kv/fence.h"
-#include "range/keys.h"
+#include "range/commit_mark.h"
 #include "kv/kv.pb-c.h"
 #include "range/pb.h"
 #include "kv/write_set.h"
 
 enum {
     SECOND_US = 1000 * 1000,
-    DECIDE_WITHIN_US = 30 * SECOND_US, /* from the first part to the decision */
-    RETRY_US = SECOND_US,              /* between two attempts to finish a leftover */
+    RETRY_US = SECOND_US, /* between two attempts to finish a leftover */
     RESTORE_RETRY_US = 100 * 1000,
 };
 
-_Static_assert((int)DECIDE_WITHIN_US < (int)EVAL_DECISION_US,
+_Static_assert((int)EVAL_DECIDE_WITHIN_US < (int)EVAL_DECISION_US,
                "that a transaction has not committed is known for as long as it could");
 
 /* ---- records ---- */
@@ -407,14 +406,18 @@ static void deciding_end(struct evaluator *e, struct deciding *d)
     env_broadcast(e->env, &e->resolved);
 }
 
+status eval_given_up(void)
+{
+    return status_new(ST_SERIALIZATION, "could not commit: a part of the transaction has given up");
+}
+
 static status commit_undecided(struct evaluator *e, struct eval_commit *c)
 {
     const struct decision *d;
 
     TRY_RETURN(decision_read(e, c->decision->anchor, c->txn_id, &d));
-    if (d != NULL || age_us(hlc_last(e->clock), c->decision->begun) >= DECIDE_WITHIN_US)
-        return status_new(ST_SERIALIZATION,
-                          "could not commit: a part of the transaction has given up");
+    if (d != NULL || age_us(hlc_last(e->clock), c->decision->begun) >= EVAL_DECIDE_WITHIN_US)
+        return eval_given_up();
     TRY_RETURN(eval_write_latched(e, c));
     note_decision(e, c);
     return STATUS_OK;
@@ -563,7 +566,7 @@ static bool is_due(const struct evaluator *e, hlc_ts since, uint64_t looked_us, 
 
 bool eval_has_records(const struct evaluator *e)
 {
-    return !list_empty(&e->prepared) || !list_empty(&e->decisions);
+    return !list_empty(&e->prepared) || !list_empty(&e->decisions) || !list_empty(&e->stage.parts);
 }
 
 bool eval_next_leftover(struct evaluator *e, uint64_t min_age_us, struct arena *a,
@@ -602,7 +605,7 @@ bool eval_next_leftover(struct evaluator *e, uint64_t min_age_us, struct arena *
 
 bool eval_may_split(void *ctx, slice key)
 {
-    const struct evaluator *e = ctx;
+    struct evaluator *e = ctx;
 
     LIST_FOR_EACH (it, &e->restoring) {
         const struct restoring *r = CONTAINER_OF(it, struct restoring, link);
@@ -616,12 +619,13 @@ bool eval_may_split(void *ctx, slice key)
         if (slice_cmp(p->key, key) < 0 && slice_cmp(p->last, key) >= 0)
             return false;
     }
-    return fences_allow_split(e, key);
+    return fences_allow_split(e, key) && stage_may_split(e, key);
 }
 
 void eval_drop_prepared(struct evaluator *e, slice start, slice end)
 {
     fences_drop(e, start, end);
+    stage_drop(e, start, end);
     LIST_FOR_EACH (it, &e->prepared) {
         struct prepared *p = CONTAINER_OF(it, struct prepared, link);
 
@@ -724,9 +728,11 @@ static status restore_record(struct evaluator *e, const struct engine_iter *it)
         return fence_restore(e, it->key, it->value);
     if (kind == RECORD_PREPARED)
         return restore_part(e, txn_id, it->value);
-    if (kind != RECORD_DECISION)
+    if (kind != RECORD_DECISION && (int)kind != RECORD_STAGED)
         return STATUS_OK;
     TRY_RETURN(local_key(it->key, a, &anchor));
+    if (kind != RECORD_DECISION)
+        return stage_restore(e, txn_id, anchor, it->value);
     return restore_decision(e, anchor, txn_id, it->value);
 }
 

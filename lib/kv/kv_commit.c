@@ -1,6 +1,7 @@
 /* Commits of write sets that lie in one range, on this store or another, or in several ranges.
  *
- * A commit over several ranges has two phases. First all parts except the *anchor*, the part with
+ * A commit over several ranges is tried in one round first (kv_parallel.h). If that declines, it has
+ * two phases. First all parts except the *anchor*, the part with
  * the first key, are prepared: latched at a timestamp, with their writes replicated as a record.
  * Then the anchor's part commits, together with a record of the decision, at a timestamp that suits
  * all parts. At that moment the transaction is committed, and the client is told. The other parts
@@ -9,9 +10,12 @@
  * Parts are prepared from the last to the first, so that commits which wait for each other's
  * latches all wait in one direction. */
 #include "base/assert.h"
+#include "base/sort.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
+#include "kv/kv_parallel.h"
+#include "kv/kv_route.h"
 #include "rpc/version.h"
 
 enum {
@@ -27,18 +31,62 @@ enum {
 
 /* ---- in one range ---- */
 
-struct proof {
-    struct kv              *kv;
-    struct kv_txn          *txn;
-    const struct kv_commit *commit;
+struct read_at_store {
+    uint64_t       node;
+    struct kv_span span;
 };
 
-static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+static int compare_nodes(const void *a, const void *b, void *ctx)
 {
-    const struct proof *p = arg;
+    return sort_compare_u64(&((const struct read_at_store *)a)->node,
+                            &((const struct read_at_store *)b)->node, ctx);
+}
 
-    return kv_refresh(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count, from, to,
-                      changed);
+/* The spans in `a`: first those of this store, then those of each other one, as far as is known. */
+static struct kv_span *sort_by_store(struct kv *kv, const struct kv_span *spans, size_t count,
+                                     struct arena *a)
+{
+    struct read_at_store *reads = ARENA_ARRAY(a, struct read_at_store, count);
+    struct kv_span       *out = ARENA_ARRAY(a, struct kv_span, count);
+
+    for (size_t i = 0; i < count; i++) {
+        struct range_lease  lease;
+        const struct route *route;
+
+        reads[i].span = spans[i];
+        if (replicator_find(kv->replicator, spans[i].start, &lease, &reads[i].node) ==
+                RANGE_UNKNOWN &&
+            (route = route_at(kv, spans[i].start)) != NULL)
+            reads[i].node = route->node;
+    }
+    sort_stable(env_heap(kv->env), reads, count, sizeof *reads, compare_nodes, NULL);
+    for (size_t i = 0; i < count; i++)
+        out[i] = reads[i].span;
+    return out;
+}
+
+status prove_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
+                   hlc_ts from, hlc_ts to, bool *changed)
+{
+    struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
+    bool           moved;
+    status         st = local_refresh(kv, &r, &moved);
+
+    *changed = r.changed;
+    if (st_ok(st) && moved)
+        st = kv_refresh(kv, txn_id,
+                        sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv, &r)),
+                        count - r.at, from, to, changed);
+    arena_free(r.arena);
+    return st;
+}
+
+status own_proof_of_reads(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+{
+    const struct own_proof *p = arg;
+
+    return prove_reads(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count, from, to,
+                       changed);
 }
 
 /* A store of the previous release gives no stamps; it is asked about the transaction. */
@@ -70,9 +118,9 @@ static status check_old_stores(struct kv *kv, struct kv_txn *t, uint64_t but_nod
     return STATUS_OK;
 }
 
-static status confirm(void *arg)
+status own_proof_of_locks(void *arg)
 {
-    const struct proof *p = arg;
+    const struct own_proof *p = arg;
 
     TRY_RETURN(check_old_stores(p->kv, p->txn, 0));
     return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_FOR_WRITE);
@@ -88,14 +136,14 @@ enum verdict {
 static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
                           const struct eval_decision *decision, enum verdict *verdict)
 {
-    struct proof        proof = {kv, t, c};
+    struct own_proof    proof = {kv, t, c};
     struct local_commit l = {.commit = {.latch = c->latch,
                                         .txn_id = t->owner.id,
                                         .ts = c->ts,
                                         .read_ts = c->read_ts,
-                                        .prove = c->read_count > 0 ? prove : NULL,
+                                        .prove = c->read_count > 0 ? own_proof_of_reads : NULL,
                                         .prove_arg = &proof,
-                                        .confirm = confirm,
+                                        .confirm = own_proof_of_locks,
                                         .encode = c->encode,
                                         .encode_arg = c->encode_arg,
                                         .tables = c->tables,
@@ -105,8 +153,10 @@ static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
     status              st = local_commit(kv, &l, &moved);
 
     *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
-    if (*verdict != DONE)
+    if (*verdict != DONE) {
+        engine_batch_reset(c->batch); /* a refused proposal has left versions of its timestamp */
         return st;
+    }
     c->ts = l.commit.ts;
     c->pushed = l.commit.pushed;
     c->refreshed = l.commit.refreshed;
@@ -120,12 +170,16 @@ static bool has_visit(const struct kv_txn *t, uint64_t node)
     return c != NULL && c->locks && c->visit != 0;
 }
 
-/* Take at least one lock on the store that is to write. A commit request that arrives late, after
- * the outcome was asked for, then finds no lock and does nothing. */
-static status begin_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key)
+/* A commit request that arrives late, after the outcome was asked for, finds no lock and does
+ * nothing. */
+status commit_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, bool *was_there)
 {
-    struct kv_lock l = {.key = key, .hash = key_hash(key), .strength = LOCK_UPDATE};
+    struct kv_lock l = {.key = key, .strength = LOCK_UPDATE};
 
+    *was_there = has_visit(t, node);
+    if (*was_there)
+        return STATUS_OK;
+    l.hash = key_hash(key);
     TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED)); /* locks may be on their way there */
     return has_visit(t, node) ? STATUS_OK : kv_lock(kv, t, &l);
 }
@@ -201,16 +255,16 @@ static status send_writes(struct kv *kv, struct kv_txn *t, struct ask *q, slice 
     put_writes(q, batch);
     for (;;) {
         uint64_t node;
+        bool     was_there;
         status   st;
 
         TRY_RETURN(attempt_next(kv, q->key, &tries, &node));
         *verdict = node == 0 ? MOVED : DONE;
         if (node == 0)
             return STATUS_OK;
-        if (!has_visit(t, node)) {
-            TRY_RETURN(begin_visit(kv, t, node, q->key));
+        TRY_RETURN(commit_visit(kv, t, node, q->key, &was_there));
+        if (!was_there)
             continue;
-        }
         st = send_pieces(kv, t, node, batch);
         if (st_ok(st) && q->request.of_case == KV__REQUEST__OF_COMMIT)
             TRY_RETURN(put_locks(kv, t, q, node));
@@ -247,9 +301,8 @@ static status put_commit(struct kv_commit *c, const struct eval_decision *decisi
     }
     if (decision != NULL) {
         out->begun = decision->begun;
-        out->parts = ARENA_ARRAY(a, ProtobufCBinaryData, decision->part_count);
-        for (; out->n_parts < decision->part_count; out->n_parts++)
-            out->parts[out->n_parts] = pb_bytes(decision->parts[out->n_parts]);
+        out->parts = put_keys(a, decision->parts, decision->part_count);
+        out->n_parts = decision->part_count;
     }
     engine_batch_reset(c->batch);
     return c->encode(c->encode_arg, 0, c->batch);
@@ -338,7 +391,7 @@ static status find_outcome(struct kv *kv, struct kv_txn *t, slice key, struct co
     return STATUS_OK;
 }
 
-static status lost_on_the_way(void)
+status commit_was_lost(void)
 {
     return status_new(ST_SERIALIZATION,
                       "could not commit: the data moved to another node meanwhile");
@@ -346,7 +399,7 @@ static status lost_on_the_way(void)
 
 /* The answer to a commit, or its leader, was lost. Ask the present leader for the outcome. It knows
  * it unless its store was started after the commit had begun. The commit is not sent again. */
-static status settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint64_t since_us,
+status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint64_t since_us,
                      status unknown)
 {
     struct commit_outcome o = {0};
@@ -358,7 +411,7 @@ static status settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint6
     }
     st_clear(unknown);
     if (!o.committed)
-        return lost_on_the_way();
+        return commit_was_lost();
     /* The commit timestamp is lost, but it was at or below the clock when the answer was given. */
     c->ts = MAX(c->ts, hlc_last(kv->options.clock));
     return STATUS_OK;
@@ -391,8 +444,8 @@ static void parts_free(struct parts *p)
     p->count = 0;
 }
 
-/* The part of the range that has the key, made if need be. Bounds may be older than a split, so a
- * new part ends at its neighbours. Ranges do not merge: no two parts lie in one range. */
+/* The part of the range that has the key, made if need be. Bounds may be older than a split or a
+ * merge, so a new part ends at its neighbours, and several parts may lie in one range. */
 static status part_of(struct parts *p, slice key, struct part **out)
 {
     struct kv_span range;
@@ -539,7 +592,7 @@ static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc
     if (status_code(st) != ST_OUTCOME_UNKNOWN)
         return st;
     st_clear(st); /* the part may be prepared, but nothing is decided */
-    return lost_on_the_way();
+    return commit_was_lost();
 }
 
 static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
@@ -576,8 +629,7 @@ static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const
     return st;
 }
 
-/* Whether a decision that was made for a commit which began then may have been dropped. */
-static bool is_forgotten(const struct kv *kv, hlc_ts begun)
+bool commit_is_forgotten(const struct kv *kv, hlc_ts begun)
 {
     return hlc_wall_us(hlc_last(kv->options.clock)) >= hlc_wall_us(begun) + EVAL_DECISION_US;
 }
@@ -590,13 +642,13 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
     hlc_ts ts = 0;
     status st = find_decision(kv, t->owner.id, anchor, &committed, &ts);
 
-    if (!st_ok(st) || (!committed && is_forgotten(kv, begun))) {
+    if (!st_ok(st) || (!committed && commit_is_forgotten(kv, begun))) {
         st_clear(st);
         return unknown;
     }
     st_clear(unknown);
     if (!committed)
-        return lost_on_the_way();
+        return commit_was_lost();
     c->ts = ts;
     return STATUS_OK;
 }
@@ -690,6 +742,22 @@ static status commit_tables(struct kv *kv, struct kv_txn *t, struct kv_commit *c
 
 /* ---- the door ---- */
 
+/* The write set is not in one range of this store. `verdict` says what this store has found. */
+static status commit_further(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
+                             uint64_t since_us, enum verdict verdict)
+{
+    bool   declined;
+    status st = commit_in_parallel(kv, t, c, &declined);
+
+    if (!st_ok(st) || !declined)
+        return st;
+    if (verdict == MOVED)
+        st = commit_at_leaseholder(kv, t, c, NULL, &verdict);
+    if (status_code(st) == ST_OUTCOME_UNKNOWN)
+        return commit_settle(kv, t, c, since_us, st);
+    return st_ok(st) && verdict != DONE ? commit_in_pieces(kv, t, c) : st;
+}
+
 status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {
     uint64_t     since_us = kv->options.rpc != NULL ? env_mono_us(kv->env) : 0;
@@ -701,14 +769,14 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
     if (UNLIKELY(c->tables != NULL))
         return commit_tables(kv, t, c);
-    st = commit_at_leaseholder(kv, t, c, NULL, &verdict);
+    st = commit_here(kv, t, c, NULL, &verdict);
     if (LIKELY(verdict == DONE && status_code(st) != ST_OUTCOME_UNKNOWN))
         return st;
     cancellable = env_set_cancellable(kv->env, false);
     if (st_ok(st))
-        st = commit_in_pieces(kv, t, c);
+        st = commit_further(kv, t, c, since_us, verdict);
     else if (status_code(st) == ST_OUTCOME_UNKNOWN)
-        st = settle(kv, t, c, since_us, st);
+        st = commit_settle(kv, t, c, since_us, st);
     env_set_cancellable(kv->env, cancellable);
     return st;
 }

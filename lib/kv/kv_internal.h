@@ -5,6 +5,7 @@
  * kv_ask.c   asking the leaseholder on another node; kv_route.c finds it
  * kv_serve.c answering other nodes
  * kv_commit.c, kv_resolve.c: commits of one range and of several, and what comes after those
+ * kv_parallel.h lists the files of commits over several ranges in one round
  * kv_deadlock.c deadlocks over several stores
  * kv_visit.c transactions of other nodes that hold locks here; what nodes tell each other of them
  * kv_locks.h lists the files by which locks follow their leases
@@ -75,19 +76,21 @@ struct kv {
     struct meta_index *meta_index;   /* NULL: this node is alone */
     uint64_t           next_poll_us; /* clocks.c */
 
-    struct list     travellers; /* struct kv_txn.link: this node's, with contacts */
-    struct umap     visitors;   /* by transaction */
-    struct list     visitor_list;
-    uint64_t        visit_last;
-    struct umap     gateways; /* by node */
-    struct fiber   *upkeep;
-    size_t          background; /* fibers that kv_close() waits for */
-    struct env_cond background_ended;
-    bool            recovering, searching;
-    struct env_cond stop;
-    bool            stopping;
-    uint64_t        reports;       /* sent so far */
-    bool            has_old_peers; /* of the previous release, which do not wait for promise_us */
+    struct list        travellers; /* struct kv_txn.link: this node's, with contacts */
+    struct umap        visitors;   /* by transaction */
+    struct list        visitor_list;
+    uint64_t           visit_last;
+    struct umap        gateways; /* by node */
+    struct fiber      *upkeep;
+    size_t             background; /* fibers that kv_close() waits for */
+    struct env_cond    background_ended;
+    bool               recovering, searching, finishing;
+    bool               recovers_again;
+    struct unfinished *unfinished; /* kv_finish.c */
+    struct env_cond    stop;
+    bool               stopping;
+    uint64_t           reports; /* sent so far */
+    bool has_old_peers;         /* of the previous release, which do not wait for promise_us */
 
     /* kv_locks.h, as a store. */
     uint64_t         era;
@@ -315,9 +318,12 @@ hlc_ts         visitors_oldest_read(const struct kv *kv);
 
 /* ---- kv_serve.c ---- */
 
-void           serve_start(struct kv *kv);
-void MAY_YIELD serve_stop(struct kv *kv);
+ProtobufCBinaryData *put_keys(struct arena *a, const slice *keys, size_t count);
+/* The keys are borrowed. */
+slice               *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count);
+void                 serve_start(struct kv *kv);
+void MAY_YIELD       serve_stop(struct kv *kv);
 /* See kv_on_system_write(). */
-void           kv_tell_system_writes(struct kv *kv, slice encoded);
+void                 kv_tell_system_writes(struct kv *kv, slice encoded);
 
 #endif

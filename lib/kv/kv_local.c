@@ -9,6 +9,7 @@
 #include "range/keys.h"
 #include "kv/kv_locks.h"
 #include "kv/load.h"
+#include "kv/stage.h"
 
 enum {
     SUCCESSOR_US = 2 * 1000 * 1000, /* a lease that is given up: support_us and an election */
@@ -392,11 +393,17 @@ status local_outcome(struct kv *kv, slice key, uint64_t txn_id, struct commit_ou
                      bool *moved)
 {
     struct range_lease lease;
+    bool               has_part = false;
+    status             st;
 
     *moved = true;
     if (!find_here(kv, key, &lease))
         return STATUS_OK;
-    return finish(kv, &lease, replicator_outcome(kv->replicator, &lease, txn_id, out), moved);
+    st = stage_outcome(kv->evaluator, txn_id, key, &has_part);
+    if (st_ok(st))
+        st = replicator_outcome(kv->replicator, &lease, txn_id, out);
+    out->committed |= has_part;
+    return finish(kv, &lease, st, moved);
 }
 
 status local_increment(struct kv *kv, struct kv_increment *i, bool *moved)

@@ -3,7 +3,7 @@
  * gone, the stores do it: a prepared part asks the anchor for the decision, and the anchor tells
  * the parts. */
 #include "base/assert.h"
-#include "kv/kv_internal.h"
+#include "kv/kv_parallel.h"
 
 enum { LEFT_BEHIND_US = 3 * 1000 * 1000 };
 
@@ -163,6 +163,8 @@ static void recovery_main(struct env *env, void *arg)
     struct arena        *a = arena_new(env_heap(env), NULL);
     struct eval_leftover l;
 
+    kv->recovers_again = false;
+    recover_staged(kv, LEFT_BEHIND_US);
     /* A failed attempt is repeated later. */
     while (!kv->stopping && eval_next_leftover(kv->evaluator, LEFT_BEHIND_US, a, &l)) {
         st_clear(see_to(kv, &l));
@@ -172,11 +174,14 @@ static void recovery_main(struct env *env, void *arg)
         st_clear(eval_sweep_decisions(kv->evaluator));
     arena_free(a);
     kv->recovering = false;
+    if (kv->recovers_again)
+        recover_leftovers(kv);
     background_end(kv);
 }
 
 void recover_leftovers(struct kv *kv)
 {
-    if (!kv->recovering && eval_has_records(kv->evaluator))
+    kv->recovers_again = true;
+    if (!kv->recovering && !kv->stopping && eval_has_records(kv->evaluator))
         kv->recovering = background_start(kv, "kv recovery", recovery_main, kv);
 }

@@ -7,6 +7,7 @@
 #include "kv/holders.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
+#include "kv/kv_parallel.h"
 #include "kv/load.h"
 
 struct served {
@@ -415,7 +416,7 @@ static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
 {
     const struct proof *p = arg;
 
-    return kv_refresh(p->kv, p->txn_id, p->reads, p->count, from, to, changed);
+    return prove_reads(p->kv, p->txn_id, p->reads, p->count, from, to, changed);
 }
 
 static Kv__Committed *put_committed(struct served *s, const struct eval_commit *c, bool committed)
@@ -432,7 +433,16 @@ static Kv__Committed *put_committed(struct served *s, const struct eval_commit *
     return out;
 }
 
-static slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count)
+ProtobufCBinaryData *put_keys(struct arena *a, const slice *keys, size_t count)
+{
+    ProtobufCBinaryData *out = ARENA_ARRAY(a, ProtobufCBinaryData, count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        out[i] = pb_bytes(keys[i]);
+    return out;
+}
+
+slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count)
 {
     slice *out = ARENA_ARRAY(a, slice, count + 1);
 
@@ -441,30 +451,70 @@ static slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t
     return out;
 }
 
-static status commit(struct served *s, struct visitor *v, Kv__Commit *m, struct engine_batch *batch)
+static void put_pieces(struct served *s, const struct stage_share *share)
+{
+    struct eval_commit c = {
+        .ts = share->ts, .pushed = share->pushed, .refreshed = share->refreshed};
+    Kv__Committed *out = put_committed(s, &c, share->result == STAGE_COMMITTED);
+    Kv__Piece     *each = ARENA_ARRAY(s->arena, Kv__Piece, share->piece_count);
+
+    out->busy = share->result == STAGE_BUSY;
+    out->pieces = ARENA_ARRAY(s->arena, Kv__Piece *, share->piece_count);
+    for (size_t i = 0; i < share->piece_count && !out->busy; i++) {
+        kv__piece__init(&each[i]);
+        each[i].size = share->pieces[i].batch.size;
+        each[i].is_staged = share->pieces[i].is_staged;
+        out->pieces[out->n_pieces++] = &each[i];
+    }
+}
+
+static status stage(struct served *s, const Kv__Commit *m, slice batch, struct proof *proof)
+{
+    const Kv__Staging *staging = m->staging;
+    struct stage_share share = {.txn_id = s->q->txn_id,
+                                .batch = batch,
+                                .fresh = m->fresh,
+                                .fresh_count = m->n_fresh,
+                                .others = take_keys(s->arena, staging->others, staging->n_others),
+                                .other_count = staging->n_others,
+                                .begun = staging->begun,
+                                .ts = m->ts,
+                                .read_ts = m->read_ts,
+                                .proved_ts = staging->proved_ts,
+                                .prove = m->n_reads > 0 ? prove : NULL,
+                                .confirm = confirm,
+                                .prove_arg = proof,
+                                .load = s->kv->load,
+                                .arena = s->arena};
+
+    TRY_RETURN(stage_share(s->kv->evaluator, &share));
+    s->answer->moved = share.result == STAGE_MOVED;
+    if (!s->answer->moved)
+        put_pieces(s, &share);
+    return STATUS_OK;
+}
+
+/* In one range; *in_pieces: the writes are not. */
+static status commit_at_once(struct served *s, const Kv__Commit *m, slice batch,
+                             struct proof *proof, bool *in_pieces)
 {
     struct kv           *kv = s->kv;
-    struct writes        writes = {.env = kv->env};
-    struct proof         proof = {.kv = kv,
-                                  .txn_id = s->q->txn_id,
-                                  .reads = take_spans(s->arena, m->reads, m->n_reads),
-                                  .count = m->n_reads,
-                                  .visitor = v,
-                                  .locks = m->locks};
+    struct writes        writes = {kv->env, batch};
+    struct engine_batch  scratch;
     struct local_commit  c = {.commit = {.txn_id = s->q->txn_id,
                                          .ts = m->ts,
                                          .read_ts = m->read_ts,
                                          .prove = m->n_reads > 0 ? prove : NULL,
-                                         .prove_arg = &proof,
+                                         .prove_arg = proof,
                                          .confirm = confirm,
                                          .encode = encode_writes,
                                          .encode_arg = &writes,
-                                         .batch = batch}};
+                                         .batch = &scratch}};
     struct eval_decision decision = {.part_count = m->n_parts, .begun = m->begun};
     bool                 moved;
+    status               st;
 
-    TRY_RETURN(take_writes(s, v, m->batch, m->sent, &writes.batch));
-    TRY_RETURN(batch_latch(kv->env, writes.batch, s->arena, &c.commit.latch));
+    TRY_RETURN(batch_latch(kv->env, batch, s->arena, &c.commit.latch));
     for (size_t i = 0; i < m->n_fresh; i++) {
         if (m->fresh[i] < c.commit.latch.point_count)
             c.commit.latch.points[m->fresh[i]].leaves_no_garbage = true;
@@ -474,36 +524,58 @@ static status commit(struct served *s, struct visitor *v, Kv__Commit *m, struct 
         decision.parts = take_keys(s->arena, m->parts, m->n_parts);
         c.commit.decision = &decision;
     }
-    status st = local_commit(kv, &c, &moved);
-
-    if (proof.unproved) { /* the gateway may get newer stamps */
-        st_clear(st);
-        put_committed(s, &c.commit, false)->unproved = true;
-        return STATUS_OK;
-    }
+    engine_batch_init(&scratch, env_heap(kv->env));
+    st = local_commit(kv, &c, &moved);
+    engine_batch_deinit(&scratch);
     TRY_RETURN(st);
     s->answer->moved = moved;
+    *in_pieces = !moved && c.in_pieces;
     if (moved)
         return STATUS_OK;
     put_committed(s, &c.commit, !c.in_pieces)->in_pieces = c.in_pieces;
     if (!c.in_pieces)
-        kv_tell_system_writes(kv, writes.batch);
+        kv_tell_system_writes(kv, batch);
+    return STATUS_OK;
+}
+
+static status commit(struct served *s, struct visitor *v, const Kv__Commit *m)
+{
+    struct proof proof = {.kv = s->kv,
+                          .txn_id = s->q->txn_id,
+                          .reads = take_spans(s->arena, m->reads, m->n_reads),
+                          .count = m->n_reads,
+                          .visitor = v,
+                          .locks = m->locks};
+    bool         in_pieces = m->staging != NULL && m->staging->n_others > 0;
+    slice        batch;
+    status       st = STATUS_OK;
+
+    TRY_RETURN(take_writes(s, v, m->batch, m->sent, &batch));
+    if (!in_pieces)
+        st = commit_at_once(s, m, batch, &proof, &in_pieces);
+    if (st_ok(st) && in_pieces && m->staging != NULL) {
+        s->answer->of_case = KV__ANSWER__OF__NOT_SET;
+        s->answer->committed = NULL;
+        st = stage(s, m, batch, &proof);
+    }
+    if (!proof.unproved)
+        return st;
+    st_clear(st); /* the gateway may get newer stamps */
+    s->answer->moved = false;
+    put_committed(s, &(struct eval_commit){0}, false)->unproved = true;
     return STATUS_OK;
 }
 
 static status serve_commit(struct served *s, Kv__Commit *m)
 {
-    struct engine_batch batch;
-    struct visitor     *v;
-    bool                is_over;
-    status              st;
+    struct visitor *v;
+    bool            is_over;
+    status          st;
 
     if (s->q->visit == 0)
         return malformed("no locks that it rests on");
     TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
-    engine_batch_init(&batch, env_heap(s->kv->env));
-    st = commit(s, v, m, &batch);
-    engine_batch_deinit(&batch);
+    st = commit(s, v, m);
     buf_deinit(&v->writes);
     /* Keep the locks if the gateway may send the commit again. */
     is_over = status_code(st) == ST_SERIALIZATION ||
@@ -654,6 +726,10 @@ static status serve(struct served *s)
         return serve_resolve(s, s->q->resolve);
     case KV__REQUEST__OF_DECIDE:
         return serve_decide(s, s->q->decide);
+    case KV__REQUEST__OF_PROBE:
+        return serve_probe(s->kv, s->q->txn_id, s->q->probe, s->arena, s->answer);
+    case KV__REQUEST__OF_FINISH:
+        return serve_finish(s->kv, s->q->finish, s->arena, s->answer);
     case KV__REQUEST__OF_ANNOUNCE:
         return announcement_take(s->kv, s->from->node_id, s->q->announce);
     case KV__REQUEST__OF_RECLAIM:
@@ -692,6 +768,8 @@ static slice asked_key(const struct served *s)
         return pb_slice(q->resolve->key);
     case KV__REQUEST__OF_DECIDE:
         return pb_slice(q->decide->anchor);
+    case KV__REQUEST__OF_PROBE:
+        return pb_slice(q->probe->key);
     default:
         return s->key;
     }
@@ -742,8 +820,14 @@ static status on_lookup(void *ctx, const struct rpc_peer *from, const ProtobufCM
     return STATUS_OK;
 }
 
+static void on_urgent(void *kv)
+{
+    recover_leftovers(kv);
+}
+
 void serve_start(struct kv *kv)
 {
+    stage_on_urgent(kv->evaluator, on_urgent, kv);
     rpc_on_call(kv->options.rpc, RPC_KV, &kv__request__descriptor, on_request, kv);
     rpc_on_call(kv->options.rpc, RPC_RANGE_LOOKUP, &kv__lookup__descriptor, on_lookup, kv);
     holders_serve(kv);

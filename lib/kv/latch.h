@@ -6,7 +6,12 @@
  * it does not concern it. Readers take none: they record themselves in the timestamp cache first,
  * so that every batch which fixes its timestamp later goes above them.
  *
- * Invariant: once `ts` is set, no reader at or above it passes, and it never changes. */
+ * The latch of a staged part (stage.h) stays after its transaction has committed, until the
+ * versions are in the engine. Meanwhile it may be *open*: readers take the values from the latch,
+ * and writers that ask for it may pass.
+ *
+ * Invariant: once `ts` is set, no reader at or above it passes without the values. It rises only
+ * to the commit timestamp. */
 #ifndef LINERA_KV_LATCH_H
 #define LINERA_KV_LATCH_H
 
@@ -24,8 +29,16 @@ struct latch_point {
     slice               key;
     uint64_t            hash;
     bool                leaves_no_garbage; /* the key has no version yet and gets a value */
+    bool                is_tombstone;      /* these two count while the latch is open */
+    slice               value;
     struct latch       *latch;
     struct latch_point *bucket_next;
+};
+
+enum latch_state {
+    LATCH_UNDECIDED,
+    LATCH_OPEN,   /* committed, and the points have the values */
+    LATCH_CLOSED, /* committed, but waiters must have the versions written: see `hasten` */
 };
 
 struct latch {
@@ -35,20 +48,31 @@ struct latch {
     size_t                point_count;
     const struct kv_span *spans;
     size_t                span_count;
-    uint64_t              txn_id; /* whose writes it covers; 0: nobody's that reads */
-    hlc_ts                ts;     /* 0: not known yet */
+    uint64_t              txn_id;   /* whose writes it covers; 0: nobody's that reads */
+    hlc_ts                ts;       /* 0: not known yet */
+    bool                  may_pass; /* open latches; its writes will be applied behind theirs */
     /* The table's. */
+    bool                  has_passed;
+    enum latch_state      state;
+    struct list           span_link;
     struct list           link;
     struct env_cond       released;
 };
 
 struct latches {
     struct env          *env;
-    struct list          held;
+    struct list          held, with_spans;
+    size_t               open_count;
     size_t               point_count; /* all held points */
     struct latch_point **buckets;
     size_t               bucket_count;
+    /* Takes the place of a wait for a committed latch. It may return before the latch is gone. */
+    status (*MAY_YIELD hasten)(void *ctx, struct latch *latch);
+    void *hasten_ctx;
 };
+
+/* Whether the latch covers a key of the span. */
+bool latch_covers(const struct latch *latch, slice start, slice end);
 
 void latches_init(struct latches *l, struct env *env);
 /* None may be held. */
@@ -60,7 +84,28 @@ status MAY_YIELD latches_acquire(struct latches *l, struct latch *latch) MUST_CH
 void             latches_force(struct latches *l, struct latch *latch);
 void             latches_release(struct latches *l, struct latch *latch);
 
-/* Wait until no write at or below `ts` is in flight on the key or in the span. */
+/* A held latch that is in the way of `wanted`; NULL: there is none. */
+struct latch    *latches_in_the_way(const struct latches *l, const struct latch *wanted);
+/* Wait until the latch may be gone or open. */
+status MAY_YIELD latches_await(struct latches *l, struct latch *latch) MUST_CHECK;
+
+/* The latch's transaction has committed at `ts`. The latch opens if it has no spans. */
+void latches_commit(struct latches *l, struct latch *latch, hlc_ts ts);
+void latches_close(struct latches *l, struct latch *latch);
+/* Close the open latches that `latch` has passed: its own versions may be in the engine now. */
+void latches_close_passed(struct latches *l, const struct latch *latch);
+
+/* The newest value at or below `ts` that an open latch has for the key; NULL: none has one.
+ * Borrowed until the caller yields. */
+const struct latch_point *latches_value_at(const struct latches *l, slice key, uint64_t hash,
+                                           hlc_ts ts);
+/* Call `fn`, which must not yield, for all such values in the span, in no order. */
+typedef void              latch_value_fn(void *ctx, const struct latch_point *p);
+void latches_values_in(const struct latches *l, slice start, slice end, hlc_ts ts,
+                       latch_value_fn *fn, void *ctx);
+
+/* Wait until no write at or below `ts` is in flight on the key or in the span. Open latches do not
+ * count. */
 status MAY_YIELD latches_wait_point(struct latches *l, slice key, uint64_t hash, hlc_ts ts)
     MUST_CHECK;
 status MAY_YIELD latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts) MUST_CHECK;

@@ -1,5 +1,7 @@
 #include "tests/common/lease_world.h"
 
+#include "range/commit_mark.h"
+
 enum { PORT = 7432, MS = 1000 };
 
 static uint64_t below(struct lease_node *n, uint64_t bound)
@@ -48,6 +50,7 @@ static void end_term(struct lease_world *w, size_t range)
 {
     struct lease_range *r = &w->ranges[range];
     struct lease_node  *old = &w->nodes[r->leader];
+    bool                drops = false;
 
     if (r->leader != 0)
         r->floor = old->is_open ? hlc_last(old->clock) : old->clock_last;
@@ -59,10 +62,10 @@ static void end_term(struct lease_world *w, size_t range)
 
         if (e->range != range || e->in_log || e->dropped)
             continue;
-        if (sim_rand_below(w->sim, 2) == 0)
+        drops = drops || sim_rand_below(w->sim, 2) == 0;
+        e->dropped = drops;
+        if (!drops)
             put_in_log(w, e);
-        else
-            e->dropped = true;
     }
     r->term++;
 }
@@ -167,36 +170,77 @@ static status moved(void)
     return status_new(ST_SERIALIZATION, "the lease has moved");
 }
 
-static status op_propose(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
-                         const struct engine_batch *batch)
+static struct lease_entry *submit(struct lease_node *n, const struct replicator_proposal *q)
 {
-    struct lease_node  *n = node_of(base);
     struct lease_world *w = n->w;
-    slice               bytes = engine_batch_encoded(batch);
+    slice               bytes = engine_batch_encoded(q->batch);
     struct lease_entry *e = calloc(1, sizeof *e + bytes.size);
-    bool                tells = w->lost_answers == 0 || below(n, w->lost_answers) != 0;
 
-    *e = (struct lease_entry){.range = lease->range_id - 1,
-                              .term = lease->term,
-                              .txn_id = txn_id,
+    *e = (struct lease_entry){.range = q->lease.range_id - 1,
+                              .term = q->lease.term,
+                              .txn_id = q->txn_id,
                               .node = n->id,
                               .size = bytes.size};
     memcpy(e->bytes, bytes.data, bytes.size);
     append(&w->proposed, &w->proposed_count, &w->proposed_capacity, e);
-    if (w->ranges[e->range].term != e->term || w->ranges[e->range].leader != n->id)
-        e->dropped = true;
-    bool cancellable = env_set_cancellable(n->env, false);
-    st_clear(env_sleep_us(n->env, w->quorum_us + 100 + below(n, 1 * MS)));
-    if (!e->dropped && !e->in_log) {
-        put_in_log(w, e);
-        wake_all(w);
+    e->dropped = w->ranges[e->range].term != e->term || w->ranges[e->range].leader != n->id;
+    return e;
+}
+
+/* With those of its range that were proposed before it. */
+static void commit_entry(struct lease_world *w, const struct lease_entry *last)
+{
+    for (size_t i = 0; !last->dropped && !last->in_log; i++) {
+        struct lease_entry *e = w->proposed[i];
+
+        if (e->range == last->range && !e->dropped && !e->in_log)
+            put_in_log(w, e);
     }
+    wake_all(w);
+}
+
+static status conclude(struct lease_node *n, const struct lease_entry *e)
+{
+    commit_entry(n->w, e);
     while (e->in_log && n->applied <= e->position)
         st_clear(env_wait(n->env, &n->changed, 0));
-    env_set_cancellable(n->env, cancellable);
-    if (!tells)
+    if (n->w->lost_answers != 0 && below(n, n->w->lost_answers) == 0)
         return status_new(ST_OUTCOME_UNKNOWN, "the answer was lost");
     return e->in_log ? STATUS_OK : moved();
+}
+
+static void op_propose_all(struct replicator *base, struct replicator_proposal *all, size_t count)
+{
+    struct lease_node *n = node_of(base);
+    size_t             first = n->w->proposed_count;
+    bool               cancellable = env_set_cancellable(n->env, false);
+
+    for (size_t i = 0; i < count; i++)
+        all[i].is_appended = !submit(n, &all[i])->dropped;
+    if (count > 0)
+        st_clear(env_sleep_us(n->env, n->w->quorum_us + 100 + below(n, 1 * MS)));
+    for (size_t i = 0; i < count; i++)
+        all[i].st = conclude(n, n->w->proposed[first + i]);
+    env_set_cancellable(n->env, cancellable);
+}
+
+static status op_propose(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
+                         const struct engine_batch *batch)
+{
+    struct replicator_proposal q = {.lease = *lease, .txn_id = txn_id, .batch = batch};
+
+    op_propose_all(base, &q, 1);
+    return q.st;
+}
+
+static bool commits(const struct lease_entry *e, uint64_t txn_id)
+{
+    slice    ops = slice_make(e->bytes, e->size);
+    uint64_t id = e->txn_id;
+
+    while (id != txn_id && take_commit_mark(&ops, &id))
+        ;
+    return id == txn_id;
 }
 
 static status op_outcome(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
@@ -209,7 +253,7 @@ static status op_outcome(struct replicator *base, const struct range_lease *leas
         return moved();
     *out = (struct commit_outcome){.memory_us = w->memory_us};
     for (size_t i = 0; i < w->log_size && !out->committed && w->bug != LEASE_BUG_DENIES; i++)
-        out->committed = w->log[i]->txn_id == txn_id && w->log[i]->range == lease->range_id - 1;
+        out->committed = w->log[i]->range == lease->range_id - 1 && commits(w->log[i], txn_id);
     return STATUS_OK;
 }
 
@@ -226,6 +270,7 @@ static void op_free(struct replicator *base)
 static const struct replicator_ops ops = {.find = op_find,
                                           .holds = op_holds,
                                           .propose = op_propose,
+                                          .propose_all = op_propose_all,
                                           .outcome = op_outcome,
                                           .set_events = op_set_events,
                                           .free = op_free};
