@@ -52,8 +52,8 @@ static void end_term(struct lease_world *w, size_t range)
     struct lease_node  *old = &w->nodes[r->leader];
     bool                drops = false;
 
-    if (r->leader != 0)
-        r->floor = old->is_open ? hlc_last(old->clock) : old->clock_last;
+    if (r->leader != 0) /* it may not have begun to serve, and be behind its predecessor */
+        r->floor = MAX(r->floor, old->is_open ? hlc_last(old->clock) : old->clock_last);
     r->last_leader = r->leader;
     r->ended_us = sim_now_us(w->sim);
     r->leader = 0;
