@@ -3,7 +3,9 @@
  */
 #include "tests/common/lease_world.h"
 
+#include "kv/stage.h"
 #include "range/keys.h"
+#include "rpc/version.h"
 
 enum { NODES = 3, MS = 1000, SECOND_US = 1000 * MS };
 
@@ -25,14 +27,20 @@ static bool all_serve(void *arg)
 
 /* Node 1 holds all leases; the bounds of ranges as in lease_world_init(). Node 3 has no replicas.
  */
-static void scene_open(struct scene *s, const char *const *bounds, size_t count)
+static void scene_open_with(struct scene *s, const char *const *bounds, size_t count, uint32_t bugs)
 {
     *s = (struct scene){.sim = sim_new(1, NULL)};
     lease_world_init(&s->w, s->sim, bounds, count);
+    s->w.eval.bugs = bugs;
     for (int i = 0; i < NODES; i++)
         lease_world_add(&s->w, i + 1 < NODES, serve, s);
     assert_int_equal(sim_run_until(s->sim, all_serve, s, SECOND_US), SIM_DONE);
     sim_run_us(s->sim, 10 * MS);
+}
+
+static void scene_open(struct scene *s, const char *const *bounds, size_t count)
+{
+    scene_open_with(s, bounds, count, 0);
 }
 
 static void scene_close(struct scene *s)
@@ -486,24 +494,25 @@ static void commit_of_a_silent_gateway(void **state)
 
 /* The coordinator stands still from when the decision is made, and does not get the answer. The
  * stores tidy up meanwhile. */
-static enum status_code commit_with_a_pause(uint64_t pause_us)
+static enum status_code commit_with_a_pause(uint32_t version, uint32_t bugs, uint64_t pause_us)
 {
     static const char *const bounds[] = {"m"};
     struct scene             s;
     struct order             o = {.fn = commit};
     size_t                   before;
 
-    scene_open(&s, bounds, 1);
+    scene_open_with(&s, bounds, 1, bugs);
     lease_world_move(&s.w, 1, 2);
     sim_run_us(s.sim, 20 * MS);
     o.n = &s.w.nodes[3];
+    rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
     assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
     assert_int_equal(run(&s, &o, put, "a", "1"), ST_SUCCESS);
     assert_int_equal(run(&s, &o, put, "z", "1"), ST_SUCCESS);
     before = s.w.log_size;
     o.fn = commit;
     start(&o);
-    while (s.w.log_size < before + 2) /* the part, and the decision */
+    while (s.w.log_size < before + 2 && !o.done) /* both parts */
         sim_run_us(s.sim, 10);
     sim_reset_conns(s.w.nodes[1].machine, o.n->machine);
     sim_pause(o.n->machine, pause_us);
@@ -515,8 +524,196 @@ static enum status_code commit_with_a_pause(uint64_t pause_us)
 static void late_question(void **state)
 {
     (void)state;
-    assert_int_equal(commit_with_a_pause(10 * (uint64_t)SECOND_US), ST_SUCCESS);
-    assert_int_equal(commit_with_a_pause(100 * (uint64_t)SECOND_US), ST_OUTCOME_UNKNOWN);
+    for (uint32_t version = 1; version <= 2; version++) {
+        assert_int_equal(commit_with_a_pause(version, 0, 10 * (uint64_t)SECOND_US), ST_SUCCESS);
+        assert_int_equal(commit_with_a_pause(version, 0, 100 * (uint64_t)SECOND_US),
+                         ST_OUTCOME_UNKNOWN);
+    }
+#ifdef LINERA_DEBUG
+    assert_int_equal(commit_with_a_pause(2, STAGE_BUG_NO_PROBE, 10 * (uint64_t)SECOND_US),
+                     ST_SERIALIZATION);
+#endif
+}
+
+/* ---- parallel commits ---- */
+
+/* Write o->value to each key, one letter each, of o->key. A capital letter deletes its key. */
+static void write_keys(struct order *o)
+{
+    begin(o);
+    for (const char *k = o->key; *k != '\0'; k++) {
+        char key = (char)(*k | 0x20);
+
+        if (key == *k)
+            assert_st_ok(txn_put(o->txn, slice_make(&key, 1), slice_cstr(o->value)));
+        else
+            assert_st_ok(txn_delete(o->txn, slice_make(&key, 1)));
+    }
+    commit(o);
+}
+
+static void put_without_lock(struct order *o)
+{
+    end(o, txn_write_covered(o->txn, slice_cstr(o->key), slice_cstr(o->value)));
+}
+
+static void assert_rows(struct scene *s, size_t node, const char *forward, const char *reverse)
+{
+    struct order r = {.n = &s->w.nodes[node]};
+
+    assert_int_equal(run(s, &r, scan, NULL, NULL), ST_SUCCESS);
+    assert_string_equal(r.text, forward);
+    r.number = 1;
+    assert_int_equal(run(s, &r, scan, NULL, NULL), ST_SUCCESS);
+    assert_string_equal(r.text, reverse);
+}
+
+/* Three ranges, of which node 2 leads the second. */
+static void open_two_stores(struct scene *s, uint32_t bugs)
+{
+    static const char *const bounds[] = {"h", "p"};
+
+    scene_open_with(s, bounds, ARRAY_LEN(bounds), bugs);
+    lease_world_move(&s->w, 1, 2);
+    sim_run_us(s->sim, 50 * MS);
+}
+
+static void one_round(void **state)
+{
+    enum { ROUND_US = 20 * MS, TXNS = 3 };
+
+    (void)state;
+    for (size_t node = 1; node <= NODES; node++) {
+        struct scene s;
+        struct order o = {.n = &s.w.nodes[node]};
+        uint64_t     from_us;
+        size_t       before;
+
+        open_two_stores(&s, 0);
+        assert_rows(&s, node, "", ""); /* for the routes */
+        s.w.quorum_us = ROUND_US;
+        from_us = sim_now_us(s.sim);
+        before = s.w.log_size;
+        for (int i = 0; i < TXNS; i++)
+            assert_int_equal(run(&s, &o, write_keys, "bkx", "1"), ST_SUCCESS);
+        assert_true(sim_now_us(s.sim) - from_us < TXNS * ROUND_US * 3 / 2);
+        assert_int_equal(s.w.log_size - before, TXNS * 3);
+        sim_run_us(s.sim, 2 * SECOND_US);
+        assert_false(eval_has_records(kv_evaluator(s.w.nodes[1].kv)));
+        assert_false(eval_has_records(kv_evaluator(s.w.nodes[2].kv)));
+        scene_close(&s);
+    }
+}
+
+static void scans_of_open_latches(void **state)
+{
+    struct scene s;
+    struct order o = {.n = &s.w.nodes[1]};
+    size_t       before;
+
+    (void)state;
+    open_two_stores(&s, 0);
+    assert_int_equal(run(&s, &o, write_keys, "bdfkxz", "1"), ST_SUCCESS);
+    sim_run_us(s.sim, 2 * SECOND_US);
+    assert_int_equal(run(&s, &o, write_keys, "acDfgKyZ", "2"), ST_SUCCESS);
+    before = s.w.log_size;
+    for (int pass = 0; pass < 2; pass++) {
+        assert_rows(&s, 1, "a=2 b=1 c=2 f=2 g=2 x=1 y=2 ", "y=2 x=1 g=2 f=2 c=2 b=1 a=2 ");
+        assert_true((s.w.log_size == before) == (pass == 0));
+        sim_run_us(s.sim, 2 * SECOND_US);
+    }
+    scene_close(&s);
+}
+
+/* Each takes the latches of its own store first. */
+static void crossed_latches(void **state)
+{
+    struct scene s;
+    struct order o[2] = {{.n = &s.w.nodes[1]}, {.n = &s.w.nodes[2]}};
+
+    (void)state;
+    open_two_stores(&s, 0);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(run(&s, &o[i], begin, NULL, NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o[i], lock_at_once, i == 0 ? "m" : "c", NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o[i], put_without_lock, "b", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o[i], put_without_lock, "k", "1"), ST_SUCCESS);
+        o[i].fn = commit;
+    }
+    start(&o[0]);
+    start(&o[1]);
+    for (int i = 0; i < 2; i++) {
+        finish(&s, &o[i], 50 * MS);
+        assert_int_equal(o[i].code, ST_SUCCESS);
+        assert_int_equal(stage_stats(kv_evaluator(o[i].n->kv))->busy, 1);
+    }
+    assert_rows(&s, 3, "b=1 k=1 ", "k=1 b=1 ");
+    scene_close(&s);
+}
+
+/* The commit waits for a latch, and loses its lock at the other store meanwhile. */
+static enum status_code commit_behind_a_latch(uint32_t bugs)
+{
+    struct scene s;
+    struct order slow = {.n = &s.w.nodes[1], .fn = write_keys, .key = "b", .value = "1"}, o;
+
+    open_two_stores(&s, bugs);
+    hold(&s, &o, 1, "k");
+    assert_int_equal(run(&s, &o, put_without_lock, "b", "2"), ST_SUCCESS);
+    assert_int_equal(run(&s, &o, put_without_lock, "x", "2"), ST_SUCCESS);
+    s.w.quorum_us = 5 * (uint64_t)SECOND_US;
+    start(&slow);
+    sim_run_us(s.sim, 10 * MS);
+    s.w.quorum_us = 0;
+    o.fn = commit;
+    start(&o);
+    sim_run_us(s.sim, 10 * MS);
+    sim_link_cut(o.n->machine, s.w.nodes[2].machine, true);
+    sim_run_us(s.sim, 3 * SECOND_US);
+    assert_true(is_free(&s, 2, "k"));
+    sim_heal(s.sim);
+    finish(&s, &o, 20 * (uint64_t)SECOND_US);
+    scene_close(&s);
+    return o.code;
+}
+
+static void locks_under_latches(void **state)
+{
+    (void)state;
+    assert_int_equal(commit_behind_a_latch(0), ST_SERIALIZATION);
+#ifdef LINERA_DEBUG
+    assert_int_equal(commit_behind_a_latch(STAGE_BUG_NO_CONFIRM), ST_SUCCESS);
+#endif
+}
+
+/* The gateway and the store of one part crash together, at each moment of the commit. */
+static void crashes_during_a_commit(void **state)
+{
+    int outcomes[2] = {0};
+
+    (void)state;
+    for (uint64_t after_us = 0; after_us < 3 * MS; after_us += 150) {
+        struct scene s;
+        struct order o = {.n = &s.w.nodes[2]}, r = {.n = &s.w.nodes[3]};
+
+        open_two_stores(&s, 0);
+        assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "b", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "k", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "x", "1"), ST_SUCCESS);
+        o.fn = commit;
+        start(&o);
+        sim_run_us(s.sim, after_us);
+        lease_world_crash(&s.w, 2);
+        lease_world_move(&s.w, 1, 1);
+        sim_run_us(s.sim, 5 * SECOND_US);
+        assert_int_equal(run(&s, &r, scan, NULL, NULL), ST_SUCCESS);
+        if (o.done || r.text[0] != '\0')
+            assert_string_equal(r.text, "b=1 k=1 x=1 ");
+        outcomes[r.text[0] != '\0']++;
+        scene_close(&s);
+    }
+    assert_true(outcomes[0] > 0 && outcomes[1] > 0);
 }
 
 static void counters(void **state)
@@ -623,6 +820,13 @@ int main(void)
         T("a commit under way is not denied, though its gateway was taken for dead",
           commit_of_a_silent_gateway),
         T("who asks late for a decision is not told that there was none", late_question),
+        T("hot rows in three ranges take one round and three entries a commit", one_round),
+        T("scans see committed puts and deletes before their versions are written",
+          scans_of_open_latches),
+        T("commits whose latches cross fall back to one order, and both succeed", crossed_latches),
+        T("a parallel commit confirms its locks when it has its latches", locks_under_latches),
+        T("a crash at any moment of a parallel commit leaves all parts or none",
+          crashes_during_a_commit),
         T("of two that wait for each other on two stores one is told", distributed_deadlock),
         T("counters count on wherever the lease is", counters),
         T("without a leaseholder there is an error in the end, and none before", nobody_leads),

@@ -6,7 +6,11 @@
 #include "tests/common/lease_world.h"
 #include "tests/common/lock_workload.h"
 
+#include <inttypes.h>
+
+#include "kv/stage.h"
 #include "range/keys.h"
+#include "rpc/version.h"
 
 enum {
     NODES = 4,
@@ -35,6 +39,8 @@ struct world {
     int                  crashes_left;
     bool                 bank_is_open, finished;
     size_t               checks_left;
+    uint64_t             upgrade_us; /* until then commits over several ranges have two phases */
+    struct stage_stats   staged;     /* of the nodes' last lives */
 };
 
 static bool all_done(const struct world *w)
@@ -71,6 +77,28 @@ static void holder_main(struct env *env, void *arg)
         lock_workload_run(&w->locks, env, n->txns);
 }
 
+static void add_stats(struct stage_stats *sum, const struct stage_stats *s)
+{
+    sum->parts += s->parts;
+    sum->pushed += s->pushed;
+    sum->busy += s->busy;
+    sum->passed += s->passed;
+    sum->carried += s->carried;
+    sum->entries += s->entries;
+    sum->probes += s->probes;
+    sum->refusals += s->refusals;
+}
+
+static void upgrade_main(struct env *env, void *arg)
+{
+    struct lease_node *n = arg;
+    struct world      *w = n->arg;
+
+    while (sim_now_us(w->sim) < w->upgrade_us)
+        st_clear(env_sleep_us(env, 20 * MS));
+    rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, RPC_VERSION_MAX});
+}
+
 /* Once everybody is done, each node sees the same, and no lock or record is left anywhere. */
 static void final_check(struct lease_node *n)
 {
@@ -88,7 +116,8 @@ static void final_check(struct lease_node *n)
     workload_audit(&c);
     st_clear(env_sleep_us(n->env, 70 * SECOND_US));
     txn_system_stats(n->txns, &stats);
-    if (w->leases.bug == LEASE_BUG_NONE) {
+    add_stats(&w->staged, stage_stats(kv_evaluator(n->kv)));
+    if (w->leases.bug == LEASE_BUG_NONE && w->leases.eval.bugs == 0) {
         assert_int_equal(stats.active, 0);
         assert_int_equal(lock_table_count(eval_locks(kv_evaluator(n->kv))), 0);
         assert_false(eval_has_records(kv_evaluator(n->kv)));
@@ -100,6 +129,10 @@ static void serve(struct lease_node *n)
 {
     struct world *w = n->arg;
 
+    if (sim_now_us(w->sim) < w->upgrade_us) {
+        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
+        assert_st_ok(env_spawn(n->env, "upgrade", upgrade_main, n, NULL));
+    }
     for (int i = 0; i < CLIENTS; i++) {
         struct client *c = &w->clients[n->id][i];
 
@@ -216,9 +249,10 @@ static bool is_finished(void *arg)
 /* ---- a run ---- */
 
 struct outcome {
-    uint64_t hash, moves;
-    bool     stuck, bank_wrong, held_twice;
-    size_t   anomalies, txns, committed, bank_checks, holders, holders_lost;
+    uint64_t           hash, moves;
+    bool               stuck, bank_wrong, held_twice;
+    size_t             anomalies, txns, committed, bank_checks, holders, holders_lost;
+    struct stage_stats staged;
 };
 
 /* In order of key: between accounts, between accounts and lists, between lists. */
@@ -244,7 +278,8 @@ static void report_locks(const struct world *w, struct buf *report)
     sim_report(w->sim, report);
 }
 
-static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *report)
+static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage_bugs,
+                               struct buf *report)
 {
     struct sim_options options = {.clock_skew_max_us = seed % 2 * 20 * MS};
     struct world       w = {.sim = sim_new(seed, &options), .checks_left = NODES};
@@ -263,13 +298,20 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
     w.locks.sim = w.sim;
     w.cuts = bug == LEASE_BUG_NONE ? dice / 16384 % 4 == 0 : bug == LEASE_BUG_LOSES_LOCKS;
     range_count = dice / (1 << 20) % 2 * (1 + dice / (1 << 21) % ARRAY_LEN(bounds));
+    if (stage_bugs != 0) {
+        range_count = ARRAY_LEN(bounds);
+        w.cuts = dice / 16384 % 2 == 0;
+    } else if (dice / (1 << 28) % 4 == 0) {
+        w.upgrade_us = sim_now_us(w.sim) + sim_rand_below(w.sim, 3 * SECOND_US);
+    }
     lease_world_init(&w.leases, w.sim, bounds, range_count);
     w.leases.bug = bug;
     w.leases.lost_answers = dice / 8192 % 2 == 0 ? 0 : 20;
-    w.leases.eval = (struct eval_options){.gc_retention_us = 100 * MS, .gc_interval_us = 10 * MS};
+    w.leases.eval = (struct eval_options){
+        .gc_retention_us = 100 * MS, .gc_interval_us = 10 * MS, .bugs = stage_bugs};
     for (int i = 0; i < NODES; i++)
         lease_world_add(&w.leases, i + 1 < NODES, serve, &w);
-    if (bug != LEASE_BUG_NONE && w.move_us == 0)
+    if ((bug != LEASE_BUG_NONE || stage_bugs != 0) && w.move_us == 0)
         w.move_us = 10 * MS;
     w.leases.promise_us = w.move_us / 8; /* a lease that is shorter grants nothing */
     if (w.move_us != 0)
@@ -296,6 +338,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, struct buf *re
     out.committed = w.load.committed;
     out.bank_checks = w.load.bank_checks;
     out.moves = w.leases.moves;
+    out.staged = w.staged;
     out.hash = sim_trace_hash(w.sim);
     sim_free(w.sim);
     lease_world_free(&w.leases);
@@ -315,7 +358,7 @@ static void seeds(void **state)
         struct outcome out;
 
         buf_init(&report, NULL);
-        out = run_seed(from, LEASE_BUG_NONE, &report);
+        out = run_seed(from, LEASE_BUG_NONE, 0, &report);
         printf("seed %llu hash %016llx\n", from, (unsigned long long)out.hash);
         if (out.stuck || out.anomalies > 0 || out.bank_wrong || out.held_twice)
             fail_seed(from, "%s%s%s", out.stuck ? "stuck " : "",
@@ -326,11 +369,17 @@ static void seeds(void **state)
         sum.holders += out.holders;
         sum.holders_lost += out.holders_lost;
         sum.moves += out.moves;
+        add_stats(&sum.staged, &out.staged);
         buf_deinit(&report);
     }
     printf("%zu transactions, %zu committed, %zu audits, %llu moves of leases\n", sum.txns,
            sum.committed, sum.bank_checks, (unsigned long long)sum.moves);
     printf("%zu holders of locks, %zu lost them\n", sum.holders, sum.holders_lost);
+    printf("%" PRIu64 " parts staged, %" PRIu64 " shares pushed, %" PRIu64 " busy; %" PRIu64
+           " writes passed a latch; %" PRIu64 " changes carried, %" PRIu64
+           " entries for others; %" PRIu64 " probes, %" PRIu64 " refusals\n",
+           sum.staged.parts, sum.staged.pushed, sum.staged.busy, sum.staged.passed,
+           sum.staged.carried, sum.staged.entries, sum.staged.probes, sum.staged.refusals);
     assert_true(sum.committed > sum.txns / 4);
 }
 
@@ -341,8 +390,8 @@ static void same_seed(void **state)
     (void)state;
     buf_init(&report, NULL);
     for (uint64_t seed = 1; seed <= 3; seed++)
-        assert_true(run_seed(seed, LEASE_BUG_NONE, &report).hash ==
-                    run_seed(seed, LEASE_BUG_NONE, &report).hash);
+        assert_true(run_seed(seed, LEASE_BUG_NONE, 0, &report).hash ==
+                    run_seed(seed, LEASE_BUG_NONE, 0, &report).hash);
     buf_deinit(&report);
 }
 
@@ -352,7 +401,7 @@ static bool fails(uint64_t seed, uint32_t bug)
     struct outcome out;
 
     buf_init(&report, NULL);
-    out = run_seed(seed, (enum lease_bug)bug, &report);
+    out = run_seed(seed, (enum lease_bug)bug, 0, &report);
     buf_deinit(&report);
     return bug == LEASE_BUG_LOSES_LOCKS ? out.held_twice : out.anomalies > 0 || out.bank_wrong;
 }
@@ -368,12 +417,55 @@ static void planted(void **state)
         test_notices(fails, bug, names[bug], 40);
 }
 
+static bool fails_staged(uint64_t seed, uint32_t bug)
+{
+    struct buf     report;
+    struct outcome out;
+
+    buf_init(&report, NULL);
+    out = run_seed(seed, LEASE_BUG_NONE, bug, &report);
+    buf_deinit(&report);
+    return out.anomalies > 0 || out.bank_wrong;
+}
+
+/* The search begins at the first seed that is known to notice the bug. */
+static void planted_in_parallel_commits(void **state)
+{
+    static const struct {
+        enum stage_bug bug;
+        uint64_t       seed;
+        const char    *name;
+    } bugs[] = {
+        {STAGE_BUG_NO_PROOF, 2, "a pushed part that does not prove the reads"},
+        {STAGE_BUG_OWN_TS, 1, "parts that commit at their own timestamps"},
+        {STAGE_BUG_NO_VALUES, 1, "reads that miss the values of open latches"},
+        {STAGE_BUG_NO_RESTORE, 1, "a new lease that does not latch staged parts"},
+        {STAGE_BUG_NO_REFUSAL, 20, "a missing part that is staged later"},
+        {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
+        {STAGE_BUG_EARLY_FORGET, 23, "markers that go too early"},
+        {STAGE_BUG_NO_FOLLOW, 3, "recovery that looks at one part"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(bugs); i++) {
+        uint64_t seed = bugs[i].seed;
+
+        while (!test_fails_apart(fails_staged, seed, bugs[i].bug)) {
+            if (++seed > bugs[i].seed + 500)
+                fail_msg("no seed notices: %s", bugs[i].name);
+        }
+        printf("%s: noticed at seed %" PRIu64 "\n", bugs[i].name, seed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("every history keeps its level's promise, wherever the leases are", seeds),
         T("the same seed is the same run", same_seed),
         T("planted bugs are noticed", planted),
+        T("each step of a parallel commit is missed when it is left out",
+          planted_in_parallel_commits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
