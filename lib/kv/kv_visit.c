@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "kv/kv_locks.h"
+#include "kv/stage.h"
 #include "range/pb.h"
 
 enum {
@@ -399,6 +400,8 @@ static void on_end(void *ctx, const struct rpc_peer *from, const ProtobufCMessag
         kv->on_hint(kv->on_hint_ctx, pb_slice(m->hint));
     if (m->is_report)
         take_report(kv, from, m);
+    if (m->decision != NULL)
+        st_clear(stage_decide(kv->evaluator, m->decision->txn_id, m->decision->ts));
     if (m->undo != NULL)
         undo_locks(kv, from, m->undo);
     for (size_t i = 0; i < m->n_ended; i++) {
