@@ -2,6 +2,7 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "sql/ddl/online.h"
+#include "sql/exec/table_ahead.h"
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
 enum {
@@ -11,6 +12,7 @@ enum {
     VALIDATE_ROWS = 16384,
     REPAIR_ROWS = 4096,
     CHANGES_MAX = 128,
+    FETCHED_ROWS = 256,
     TRIAL_ROWS = 3, /* with has_tiny_pieces */
 };
 
@@ -57,6 +59,25 @@ static status give_way_to_writers(const struct online *o)
     return STATUS_OK;
 }
 
+/* Rows behind today's last one come from writers that log them. Without this bound the fill would
+ * chase the inserts of an ascending key, and might never reach their end. */
+static status note_last_row(struct work *w)
+{
+    struct table_scan scan = {
+        .index = &table_layout_of(w->table)->indexes[0], .reverse = true, .limit_hint = 1};
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(table_scan_open(w->table, &scan, &cursor));
+    st = txn_cursor_next(cursor, &key, &value);
+    if (st_ok(st))
+        w->o->change->last_row =
+            pb_bytes(arena_copy(w->o->d.a, slice_from(key, scan.index->prefix.size)));
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 static status fill(struct work *w)
 {
     struct online *o = w->o;
@@ -76,7 +97,10 @@ static status fill(struct work *w)
         TRY_RETURN(index_is_new(&o->d, o->table, o->index));
         TRY_RETURN(table_fill_index(w->table, o->index, size, &w->piece));
     }
-    o->change->pieces++;
+    if (o->change->pieces++ == 0 && w->piece.next.size > 0)
+        TRY_RETURN(note_last_row(w));
+    if (o->change->last_row.len > 0 && slice_cmp(w->piece.next, pb_slice(o->change->last_row)) > 0)
+        w->piece.next = SLICE_EMPTY;
     count_rows(w);
     end_piece(w, o->copy != NULL ? STAGE_CATCH_UP : STAGE_OPEN);
     return STATUS_OK;
@@ -105,7 +129,43 @@ static status apply_change(struct work *w, slice key, slice value)
     if (w->o->copy == NULL)
         return mend_index(w, &change);
     TRY_RETURN(table_mend_copy(w->table, &w->copy, &change, a));
-    return txn_delete(w->o->d.c->txn, key); /* the log of a copy is read again and again */
+    /* The log of a copy is read again and again. The record's writer has ended, and the lock of the
+     * job orders its steps. */
+    return txn_write_covered(w->o->d.c->txn, key, SLICE_EMPTY);
+}
+
+/* A copy must be mended faster than writers change the table, so it cannot ask another node for
+ * each row. Fetch the rows of `record` and of the *count records that the cursor has behind it. */
+static status fetch_changed_rows(struct work *w, const struct txn_cursor *cursor, slice record,
+                                 size_t *count)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(w->o->d.a), NULL);
+    const struct table_layout  *l = table_layout_of(w->table);
+    struct txn                 *txn = w->o->d.c->txn;
+    struct txn_preview          next = {.value = record}, rows[TXN_PREVIEW_ROWS_MAX];
+    slice                       keys[FETCHED_ROWS];
+    size_t                      key_count = 0, found;
+
+    txn_expect_list(txn);
+    do {
+        SCOPED(buf) struct buf key = {0};
+        struct table_change    change;
+
+        TRY_RETURN(table_decode_change(l, a, next.value, &change));
+        buf_set(&key, l->indexes[0].prefix);
+        buf_append_slice(&key, change.row_key);
+        keys[key_count] = arena_copy(a, buf_slice(&key));
+        txn_expect_get(txn, keys[key_count++]);
+    } while (key_count < FETCHED_ROWS && txn_cursor_preview(cursor, key_count - 1, &next));
+    *count = key_count - 1;
+    /* Mending a row ends all expectations, but answers stay. */
+    for (size_t i = 0; i < key_count; i++) {
+        status st = txn_preview(txn, keys[i], rows, &found);
+
+        if (st != STATUS_NO_DATA)
+            TRY_RETURN(st);
+    }
+    return STATUS_OK;
 }
 
 static status apply_changes(struct work *w, uint64_t count_max)
@@ -115,11 +175,18 @@ static status apply_changes(struct work *w, uint64_t count_max)
     struct txn_scan    scan = {.start = w->piece.from.size > 0 ? w->piece.from : prefix,
                                .end = key_prefix_end(o->d.a, prefix)};
     struct txn_cursor *cursor;
+    bool               is_far = o->copy != NULL && table_is_far(w->table);
+    size_t             fetched = 0; /* of the next records */
     status             st;
 
     TRY_RETURN(txn_scan_open(o->d.c->txn, &scan, &cursor));
     for (; st_ok(st = txn_cursor_next(cursor, &key, &value)); w->piece.rows++) {
-        st = w->piece.rows == count_max ? STATUS_NO_DATA : apply_change(w, key, value);
+        if (w->piece.rows == count_max)
+            st = STATUS_NO_DATA;
+        else if (is_far && fetched-- == 0)
+            st = fetch_changed_rows(w, cursor, value, &fetched);
+        if (st_ok(st))
+            st = apply_change(w, key, value);
         if (!st_ok(st)) {
             w->piece.next = arena_copy(o->d.a, key);
             break;
