@@ -3,7 +3,6 @@
 #include "cluster/version.h"
 #include "kv/kv.h"
 #include "range/keys.h"
-#include "range/shard.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"
 #include "sql/catalog/internal.h"
@@ -40,24 +39,22 @@ static bool advise(const struct catalog_view *v, struct arena *a, const struct t
                    uint64_t key_id, struct advice *out)
 {
     const struct index_desc *x = t->indexes, *end = x + t->index_count;
-    unsigned                 shards;
 
     while (x < end && x->key_id != key_id)
         x++;
     if (x == end || x->state != INDEX_PUBLIC || index_is_inverted(x) ||
-        x->enforces == CONSTRAINT_EXCLUSION || x->shard_count == SHARDS_MAX)
+        x->enforces == CONSTRAINT_EXCLUSION || x->shard_count > 0)
         return false;
-    shards = MIN(MAX(2 * x->shard_count, (unsigned)SHARDS_ADVISED), (unsigned)SHARDS_MAX);
     out->problem = arena_printf(
         a, "inserts into table \"%s\" are limited by one range, because %s ascend", t->name,
         x->oid == 0 ? "its hidden row ids" : arena_printf(a, "the keys of index \"%s\"", x->name));
     if (x->method != METHOD_BTREE)
-        out->remedy =
-            arena_printf(a, "replace the index by a btree index WITH (shards = %u)", shards);
+        out->remedy = arena_printf(a, "replace the index by a btree index WITH (shards = %d)",
+                                   SHARDS_ADVISED);
     else
         out->remedy = arena_printf(
-            a, "run ALTER %s %s SET (shards = %u)%s", x->oid == 0 ? "TABLE" : "INDEX",
-            qualified(v, a, t, x->oid == 0 ? t->name : x->name), shards,
+            a, "run ALTER %s %s SET (shards = %d)%s", x->oid == 0 ? "TABLE" : "INDEX",
+            qualified(v, a, t, x->oid == 0 ? t->name : x->name), SHARDS_ADVISED,
             x->unique || x->enforces != 0
                 ? ""
                 : "; equal keys share a shard, so add a column to the index if most are equal");
