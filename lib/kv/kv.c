@@ -376,8 +376,6 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
     return STATUS_OK;
 }
 
-/* ---- refresh ---- */
-
 Kv__Span **put_spans(struct arena *a, const struct kv_span *spans, size_t count)
 {
     Kv__Span **out = ARENA_ARRAY(a, Kv__Span *, count + 1);
@@ -388,68 +386,6 @@ Kv__Span **put_spans(struct arena *a, const struct kv_span *spans, size_t count)
         out[i] = &each[i];
     }
     return out;
-}
-
-/* Whether the question that follows is another one. */
-static bool is_progress(const Kv__Refresh *asked, const Kv__Refreshed *m)
-{
-    slice resume = pb_slice(m->resume);
-
-    if (m->changed || m->done >= asked->n_spans)
-        return m->done <= asked->n_spans;
-    return resume.size == 0 ? m->done > 0
-                            : slice_cmp(resume, pb_slice(asked->spans[m->done]->start)) > 0;
-}
-
-static status refresh_elsewhere(struct kv *kv, struct refresh *r)
-{
-    struct ask  q;
-    Kv__Refresh m;
-
-    ask_init(&q, r->resume.size > 0 ? r->resume : r->spans[r->at].start, refresh_arena(kv, r));
-    kv__refresh__init(&m);
-    m.n_spans = r->count - r->at;
-    m.spans = put_spans(r->arena, &r->spans[r->at], m.n_spans);
-    if (r->resume.size > 0)
-        m.spans[0]->start = pb_bytes(r->resume);
-    m.from = r->from;
-    m.to = r->to;
-    q.request.txn_id = r->txn_id;
-    q.request.of_case = KV__REQUEST__OF_REFRESH;
-    q.request.refresh = &m;
-    TRY_RETURN(ask(kv, NULL, &q));
-    if (q.answer == NULL)
-        return STATUS_OK;
-    if (q.answer->of_case != KV__ANSWER__OF_REFRESHED || !is_progress(&m, q.answer->refreshed))
-        return ask_malformed(&q);
-    r->changed = q.answer->refreshed->changed;
-    r->at += q.answer->refreshed->done;
-    r->resume = pb_slice(q.answer->refreshed->resume);
-    return STATUS_OK;
-}
-
-static status refresh_pieces(struct kv *kv, struct refresh *r)
-{
-    bool moved;
-
-    while (!refresh_is_done(r)) {
-        TRY_RETURN(local_refresh(kv, r, &moved));
-        if (!moved)
-            break;
-        TRY_RETURN(refresh_elsewhere(kv, r));
-    }
-    return STATUS_OK;
-}
-
-status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                  hlc_ts from, hlc_ts to, bool *changed)
-{
-    struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
-    status         st = refresh_pieces(kv, &r);
-
-    *changed = r.changed;
-    arena_free(r.arena);
-    return st;
 }
 
 /* ---- locks ---- */

@@ -29,7 +29,7 @@ struct wish {
     struct wish      *next;
     struct wish_list *list; /* NULL: the answer to a single request */
     uint32_t          step; /* of the statement that has made it: txn.steps */
-    bool by_get, reads_all_first;
+    bool              by_get, reads_all_first;
     /* The snapshot of the answer to a read. */
     uint32_t          snapshot;
     hlc_ts            read_ts;
@@ -205,7 +205,7 @@ void txn_expect_get(struct txn *t, slice key)
     const struct wish        *w = find_useful(t, key, hash);
     const struct keymap_node *n;
 
-    if (w != NULL && w->item.kind != KV_ITEM_SCAN)
+    if ((w != NULL && w->item.kind != KV_ITEM_SCAN) || txn_is_fresh(t, key))
         return;
     n = written_node(t, key);
     if (n == NULL || buffer_visible(n, txn_read_seq(t)) == NULL)

@@ -76,6 +76,11 @@ status MAY_YIELD defer_send(struct txn *t, struct kv_item *const *more, size_t c
 /* After a rollback to a savepoint. */
 void             defer_forget(struct txn *t);
 
+/* ---- read.c ---- */
+
+/* Whether no store can have a version of the key: see fresh.h. */
+bool txn_is_fresh(const struct txn *t, slice key);
+
 /* ---- write.c ---- */
 
 /* Whether the buffer knows that the lock is held, or deferred. */

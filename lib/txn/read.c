@@ -126,12 +126,25 @@ static void give_own_value(const struct own_write *own, struct arena *a, slice *
         *value = arena_copy(a, own->value);
 }
 
+bool txn_is_fresh(const struct txn *t, slice key)
+{
+    for (const struct private_span *p = t->privates; p != NULL; p = p->next) {
+        if (p->is_fresh && slice_cmp(key, p->start) >= 0 && slice_cmp(key, p->end) < 0)
+            return true;
+    }
+    return false;
+}
+
 static status get_version(struct txn *t, struct kv_read *read, slice key, uint64_t hash,
                           struct arena *a, struct engine_value *out)
 {
     uint64_t trips;
     bool     is_known = false;
 
+    if (UNLIKELY(read->untracked) && txn_is_fresh(t, key)) {
+        *out = (struct engine_value){0};
+        return STATUS_OK;
+    }
     if (UNLIKELY(t->batches != NULL))
         TRY_RETURN(ahead_get(t, key, hash, a, out, &is_known));
     if (is_known)

@@ -8,6 +8,7 @@
 #include "sql/bind/authorize.h"
 #include "sql/catalog/facts.h"
 #include "sql/catalog/statistics.h"
+#include "sql/exec/table_ahead.h"
 #include "sql/exec/exec.h"
 #include "txn/exempt.h"
 
@@ -133,6 +134,14 @@ static status run_query(struct refresh *r, const struct table_desc *t)
 
 /* ---- CONCURRENTLY ---- */
 
+static void take_key(const struct side *from, const struct side *to, datum *parts, bool *nulls)
+{
+    for (size_t i = 0; i < to->key->part_count; i++) {
+        parts[i] = from->row.values[to->key->parts[i].column - 1];
+        nulls[i] = from->row.nulls[to->key->parts[i].column - 1];
+    }
+}
+
 /* Read the row of `to` with the key of the current row of `from`. A key with a null finds none. */
 static status find_partner(struct refresh *r, const struct side *from, struct side *to, bool *found)
 {
@@ -140,10 +149,7 @@ static status find_partner(struct refresh *r, const struct side *from, struct si
     bool  nulls[INDEX_KEY_PARTS_MAX];
     slice key;
 
-    for (size_t i = 0; i < to->key->part_count; i++) {
-        parts[i] = from->row.values[to->key->parts[i].column - 1];
-        nulls[i] = from->row.nulls[to->key->parts[i].column - 1];
-    }
+    take_key(from, to, parts, nulls);
     TRY_RETURN(table_find_unique(to->table, to->key, parts, nulls, r->scratch, &key, found));
     return *found ? table_get(to->table, key, r->scratch, NULL, &to->row, found) : STATUS_OK;
 }
@@ -156,16 +162,90 @@ static status delete_if_outdated(struct refresh *r)
     return found && rows_are_identical(r) ? STATUS_OK : table_delete(r->old.table, &r->old.row);
 }
 
-static status insert_if_missing(struct refresh *r)
-{
-    bool found;
+/* The rows of the new side that wait for a look at the old one. */
+struct newcomers {
+    struct arena *arena;
+    struct {
+        slice key, value;
+    } rows[EXPECTED_ROWS_MAX];
+    size_t count;
+};
 
-    TRY_RETURN(find_partner(r, &r->new_, &r->old, &found));
-    r->new_.row.key = SLICE_EMPTY;
-    return found ? STATUS_OK : table_insert(r->old.table, &r->new_.row);
+static status take_newcomer(struct refresh *r, const struct newcomers *n, size_t position,
+                            datum *parts, bool *nulls)
+{
+    const struct table_layout *l = table_layout_of(r->new_.table);
+
+    arena_reset(r->scratch);
+    TRY_RETURN(table_decode_entry(l, &l->indexes[0], r->scratch, n->rows[position].key,
+                                  n->rows[position].value, NULL, &r->new_.row));
+    take_key(&r->new_, &r->old, parts, nulls);
+    return STATUS_OK;
 }
 
-static status each_row(struct refresh *r, struct side *s, status (*visit)(struct refresh *))
+static status expect_old_rows(struct refresh *r, const struct newcomers *n)
+{
+    datum                  parts[INDEX_KEY_PARTS_MAX];
+    bool                   nulls[INDEX_KEY_PARTS_MAX];
+    SCOPED(buf) struct buf key = {0};
+
+    txn_expect_list(r->d->c->txn);
+    for (size_t i = 0; i < n->count; i++) {
+        TRY_RETURN(take_newcomer(r, n, i, parts, nulls));
+        buf_reset(&key);
+        table_encode_parts(r->old.key, parts, nulls, r->old.key->part_count, &key, NULL);
+        table_expect_get(r->old.table, r->old.key, buf_slice(&key));
+    }
+    return STATUS_OK;
+}
+
+static status insert_missing(struct refresh *r, struct newcomers *n)
+{
+    datum parts[INDEX_KEY_PARTS_MAX];
+    bool  nulls[INDEX_KEY_PARTS_MAX], found;
+    slice key;
+
+    if (table_is_far(r->old.table))
+        TRY_RETURN(expect_old_rows(r, n));
+    for (size_t i = 0; i < n->count; i++) {
+        TRY_RETURN(take_newcomer(r, n, i, parts, nulls));
+        TRY_RETURN(
+            table_find_unique(r->old.table, r->old.key, parts, nulls, r->scratch, &key, &found));
+        r->new_.row.key = SLICE_EMPTY;
+        if (!found)
+            TRY_RETURN(table_insert(r->old.table, &r->new_.row));
+        TRY_RETURN(sql_turn(r->d->c));
+    }
+    n->count = 0;
+    arena_reset(n->arena);
+    return STATUS_OK;
+}
+
+static status visit_new(struct refresh *r, slice key, slice value, void *newcomers)
+{
+    enum { SIZE_MAX_WAITING = 1 << 20 };
+    struct newcomers *n = newcomers;
+
+    n->rows[n->count].key = arena_copy(n->arena, key);
+    n->rows[n->count++].value = arena_copy(n->arena, value);
+    return n->count < EXPECTED_ROWS_MAX && arena_size(n->arena) < SIZE_MAX_WAITING
+               ? STATUS_OK
+               : insert_missing(r, n);
+}
+
+static status visit_old(struct refresh *r, slice key, slice value, void *unused)
+{
+    const struct table_layout *l = table_layout_of(r->old.table);
+
+    (void)unused;
+    arena_reset(r->scratch);
+    TRY_RETURN(table_decode_entry(l, &l->indexes[0], r->scratch, key, value, NULL, &r->old.row));
+    return delete_if_outdated(r);
+}
+
+static status each_row(struct refresh *r, struct side *s,
+                       status (*visit)(struct refresh *, slice key, slice value, void *ctx),
+                       void *ctx)
 {
     const struct table_layout *l = table_layout_of(s->table);
     struct txn_cursor         *cursor;
@@ -175,10 +255,8 @@ static status each_row(struct refresh *r, struct side *s, status (*visit)(struct
     txn_step_within_statement(r->d->c->txn);
     TRY_RETURN(table_scan_open(s->table, &(struct table_scan){.index = &l->indexes[0]}, &cursor));
     for (;;) {
-        arena_reset(r->scratch);
         TRY(st, txn_cursor_next(cursor, &key, &value), done);
-        TRY(st, table_decode_entry(l, &l->indexes[0], r->scratch, key, value, NULL, &s->row), done);
-        TRY(st, visit(r), done);
+        TRY(st, visit(r, key, value, ctx), done);
         TRY(st, sql_turn(r->d->c), done);
     }
 done:
@@ -187,14 +265,25 @@ done:
 }
 
 /* All deletions come first: a value of another unique index may pass from one row to another. */
+static status delete_and_insert(struct refresh *r)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(r->d->a), r->d->c->account);
+    struct newcomers           *n = ARENA_NEW(r->d->a, struct newcomers);
+
+    n->arena = a;
+    TRY_RETURN(each_row(r, &r->old, visit_old, NULL));
+    TRY_RETURN(each_row(r, &r->new_, visit_new, n));
+    return insert_missing(r, n);
+}
+
 static status write_differences(struct refresh *r, const struct table_desc *before,
                                 const struct table_desc *t)
 {
     TRY_RETURN(side_open(r, before, &r->old));
     TRY_RETURN(table_catch_up(r->old.table));
     TRY_RETURN(run_query(r, t));
-    TRY_RETURN(each_row(r, &r->old, delete_if_outdated));
-    return each_row(r, &r->new_, insert_if_missing);
+    txn_defer_begin(r->d->c->txn);
+    return txn_defer_end(r->d->c->txn, delete_and_insert(r));
 }
 
 static bool can_match_rows(const struct index_desc *x)

@@ -6,6 +6,14 @@
 
 enum { GATHERED_ROWS = EXPECTED_ROWS_MAX / 4, GATHERED_SIZE = 1 << 20 }; /* enough of either */
 
+status list_has_ended(status st)
+{
+    if (st != STATUS_NO_DATA && !is_data_exception(st))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static bool drains_its_input(const struct op *op)
 {
     switch (op->node->kind) {
@@ -31,6 +39,47 @@ bool op_is_drained(const struct op *op)
     while (at != NULL && at != op && drains_its_input(at))
         at = at->left;
     return at == op;
+}
+
+/* ---- inner sides ---- */
+
+/* The scan with which the operator begins, if nothing but the outer values decides what it reads. */
+static struct op *first_scan(struct op *op, const struct outer_rows *rows)
+{
+    while (op != NULL && (op->node->kind == PLAN_RESULT || op->node->kind == PLAN_LIMIT ||
+                          op->node->kind == PLAN_SORT || op->node->kind == PLAN_AGGREGATE ||
+                          op->node->kind == PLAN_NESTED_LOOP))
+        op = op->left;
+    if (op == NULL || op->node->kind != PLAN_SCAN || !scan_can_expect(op))
+        return NULL;
+    for (size_t i = 0; i < rows->value_count; i++) {
+        if (expr_volatility(rows->values[i]) == VOLATILITY_VOLATILE)
+            return NULL;
+    }
+    return op;
+}
+
+static status expect_each(struct op *scan, const struct outer_rows *rows, bool second_pass)
+{
+    status st = STATUS_OK;
+
+    txn_expect_list(scan->x->c->txn);
+    for (size_t i = 0; st_ok(st) && i < rows->count; i++) {
+        st = rows->hand_in(rows->ctx, i);
+        if (st_ok(st))
+            st = scan_expect(scan, second_pass);
+    }
+    return list_has_ended(st);
+}
+
+status op_expect_runs(struct op *op, const struct outer_rows *rows)
+{
+    struct op *scan = rows->count > 1 && rows->value_count > 0 ? first_scan(op, rows) : NULL;
+
+    if (scan == NULL)
+        return STATUS_OK;
+    TRY_RETURN(expect_each(scan, rows, false));
+    return expect_each(scan, rows, true);
 }
 
 /* ---- sequences ---- */

@@ -6,8 +6,22 @@
 #include "sql/exec/op.h"
 #include "sql/exec/table_ahead.h"
 
+/* Takes over the result of making a list of expected requests. NO_DATA, and a value that cannot be
+ * computed, only end the list: the statement fails if it gets to that row. */
+status list_has_ended(status st) MUST_CHECK;
+
 /* Whether all rows of the operator will be taken, unless the statement fails. */
 bool op_is_drained(const struct op *op);
+
+/* The rows for which an inner side or a subquery is about to run. */
+struct outer_rows {
+    struct expr *const *values; /* that each row hands in */
+    size_t              value_count, count;
+    status (*hand_in)(void *ctx, size_t position);
+    void *ctx;
+};
+/* Expect what each run of `op` will read first. `op` must be rewound before it is used. */
+status MAY_YIELD op_expect_runs(struct op *op, const struct outer_rows *rows) MUST_CHECK;
 
 /* ---- sequences ---- */
 

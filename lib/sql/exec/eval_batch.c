@@ -247,6 +247,9 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
         return batch_and_or(e, columns, selected, count, a, out);
     case EXPR_NOT:
         return batch_not(e, columns, selected, count, a, out);
+    case EXPR_SUBQUERY:
+        TRY_RETURN(subplan_expect(e->subplan, columns, selected, count, a));
+        return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_BOOL_TEST:
         if (e->expr->unary.test == TEST_TRUE)
             return batch_is_true(e, columns, selected, count, a, out);

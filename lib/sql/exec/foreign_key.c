@@ -950,10 +950,7 @@ static status expect_events(struct write_session *s, const struct fk_event *e,
         if (e->kind != FK_RIVAL && !may_wait(e))
             st = e->kind == FK_CHILD ? expect_parent(s, e, pass) : expect_children(s, e, pass);
     }
-    if (st != STATUS_NO_DATA && !is_data_exception(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return list_has_ended(st);
 }
 
 status fk_expect(struct write_session *s, const struct fk_event *events,

@@ -175,51 +175,23 @@ static status set_params(struct join_op *o, size_t row)
     return STATUS_OK;
 }
 
-/* The scan with which the inner side begins, if nothing but the left row decides what it reads. */
-static struct op *inner_scan(const struct join_op *o)
+static status set_params_at(void *join, size_t position)
 {
-    struct op *op = o->op.right;
+    struct join_op *o = join;
 
-    while (op != NULL && (op->node->kind == PLAN_RESULT || op->node->kind == PLAN_LIMIT ||
-                          op->node->kind == PLAN_SORT || op->node->kind == PLAN_AGGREGATE ||
-                          op->node->kind == PLAN_NESTED_LOOP))
-        op = op->left;
-    if (op == NULL || op->node->kind != PLAN_SCAN || !scan_can_expect(op))
-        return NULL;
-    for (size_t i = 0; i < o->op.node->join.param_count; i++) {
-        if (expr_volatility(o->op.node->join.param_values[i]) == VOLATILITY_VOLATILE)
-            return NULL;
-    }
-    return op;
-}
-
-/* A value that cannot be computed ends the list. The join fails when it gets to that row. */
-static status expect_inner(struct join_op *o, struct op *scan, bool rows)
-{
-    status st = STATUS_OK;
-
-    txn_expect_list(o->op.x->c->txn);
-    for (size_t i = 0; st_ok(st) && i < batch_live_count(o->left); i++) {
-        st = set_params(o, batch_live_row(o->left, i));
-        if (st_ok(st))
-            st = scan_expect(scan, rows);
-    }
-    if (st != STATUS_NO_DATA && !is_data_exception(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return set_params(o, batch_live_row(o->left, position));
 }
 
 static status loop_fetch_left(struct join_op *o)
 {
-    struct op *scan;
+    const struct plan_node *n = o->op.node;
 
     TRY_RETURN(join_fetch_left(o));
-    if (o->left == NULL || batch_live_count(o->left) < 2 || o->op.node->join.param_count == 0 ||
-        (scan = inner_scan(o)) == NULL)
+    if (o->left == NULL)
         return STATUS_OK;
-    TRY_RETURN(expect_inner(o, scan, false));
-    return expect_inner(o, scan, true);
+    return op_expect_runs(o->op.right,
+                          &(struct outer_rows){n->join.param_values, n->join.param_count,
+                                               batch_live_count(o->left), set_params_at, o});
 }
 
 static void put_right(struct join_op *o, size_t right_row, size_t at)

@@ -593,7 +593,6 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
     return STATUS_OK;
 }
 
-/* A value that cannot be computed ends the list. The statement fails when it gets to that row. */
 static status expect_locks(struct modify_op *o, const struct batch *b)
 {
     status st = STATUS_OK;
@@ -605,10 +604,7 @@ static status expect_locks(struct modify_op *o, const struct batch *b)
         st = expect_merges(o, b);
     else
         expect_changes(o, b);
-    if (st != STATUS_NO_DATA && !is_data_exception(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return list_has_ended(st);
 }
 
 /* A plain INSERT defers its locks instead. */

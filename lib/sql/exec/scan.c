@@ -585,7 +585,8 @@ void scan_expect_locks(struct op *op, const struct txn_expected_lock *how)
     o->lock = (struct txn_expected_lock){.strength = how->strength,
                                          .keep = LOCK_KEEP_IF_FOUND,
                                          .may_skip = how->may_skip,
-                                         .by_get = true, .reads_all_first = true};
+                                         .by_get = true,
+                                         .reads_all_first = true};
 }
 
 /* ---- rows ---- */
@@ -756,18 +757,27 @@ static status next_scanned(struct scan_op *o, size_t *count)
     return STATUS_OK;
 }
 
+/* The keys of a batch are found first, so that their rows can be read together. */
 static status next_searched(struct scan_op *o, size_t *count)
 {
-    while (*count < o->batch_rows) {
-        slice  row_key;
-        status st = term_search_next(o->search, &row_key);
+    slice *keys = ARENA_ARRAY(o->op.rows, slice, o->batch_rows);
+    size_t found = 0;
+    status st = STATUS_OK;
 
-        if (!st_ok(st))
-            return st == STATUS_NO_DATA ? STATUS_OK : st;
+    for (; found < o->batch_rows && st_ok(st = term_search_next(o->search, &keys[found])); found++)
+        keys[found] = arena_copy(o->op.rows, keys[found]);
+    if (st != STATUS_NO_DATA)
+        TRY_RETURN(st);
+    if (found > 1 && o->op.node->scan.reads_row && table_is_far(o->table)) {
+        txn_expect_list(o->op.x->c->txn);
+        for (size_t i = 0; i < found; i++)
+            table_expect_get(o->table, o->index, keys[i]);
+    }
+    for (size_t i = 0; i < found; i++) {
         if (o->op.node->scan.reads_row)
-            TRY_RETURN(fetch_row(o, row_key));
+            TRY_RETURN(fetch_row(o, keys[i]));
         else
-            o->row.key = arena_copy(o->op.rows, row_key);
+            o->row.key = keys[i];
         put_row(o, (*count)++);
     }
     return STATUS_OK;

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/exec/ahead.h"
+#include "sql/exec/eval_internal.h"
 #include "sql/exec/spill.h"
 #include "sql/types/array.h"
 
@@ -535,6 +537,36 @@ static status set_args(struct subplan_site *site, const struct eval_row *row, st
         TRY_RETURN(eval_one(site->args[i], row, a, &ec->outer[slot], &ec->outer_nulls[slot]));
     }
     return STATUS_OK;
+}
+
+struct outer_batch {
+    struct subplan_site *site;
+    const struct column *columns;
+    const uint16_t      *selected;
+    struct arena        *arena;
+};
+
+static status set_args_at(void *batch, size_t position)
+{
+    const struct outer_batch *b = batch;
+    struct eval_row           row = {.columns = b->columns,
+                                     .row = b->selected != NULL ? b->selected[position] : position};
+
+    return set_args(b->site, &row, b->arena);
+}
+
+status subplan_expect(struct subplan_site *site, const struct column *columns,
+                      const uint16_t *selected, size_t count, struct arena *a)
+{
+    const struct expr *e = site->expr;
+    struct outer_batch b = {site, columns, selected, a};
+
+    if (count < 2 || e->subquery.arg_count == 0)
+        return STATUS_OK;
+    TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
+    return op_expect_runs(
+        site->state->root,
+        &(struct outer_rows){e->subquery.args, e->subquery.arg_count, count, set_args_at, &b});
 }
 
 static status eval_left(struct subplan_site *site, const struct eval_row *row, struct arena *a,
