@@ -8,7 +8,7 @@
 #include "txn/batch_internal.h"
 
 enum {
-    GENERATION_SIZE = 4 << 20,
+    GENERATION_SIZE = 2 << 20,
     WINDOW_MAX = KV_BATCH_ITEMS_MAX / 2,
     WINDOW_MIN = 4,
     WINDOW_SIZE = 512 << 10,  /* bytes of keys */
@@ -74,14 +74,17 @@ void batches_free(struct txn *t)
 
 static void make_room(struct txn *t)
 {
-    struct batches *b = batches_of(t);
+    struct batches   *b = batches_of(t);
+    struct generation dropped = b->old;
 
     if (arena_size(b->young.arena) < GENERATION_SIZE)
         return;
-    if (b->old.arena != NULL)
-        generation_deinit(&b->old);
+    if (dropped.arena == NULL)
+        generation_init(&dropped, t);
+    arena_reset(dropped.arena);
+    umap_reset(&dropped.by_hash);
     b->old = b->young;
-    generation_init(&b->young, t);
+    b->young = dropped;
     b->list = NULL;
 }
 

@@ -86,7 +86,8 @@ status op_expect_runs(struct op *op, const struct outer_rows *rows)
 
 static bool is_plain_argument(const struct expr *e)
 {
-    return e->kind == EXPR_CONST || (e->kind == EXPR_CAST && is_plain_argument(e->cast.arg)) ||
+    return e->kind == EXPR_CONST || e->kind == EXPR_PARAM ||
+           (e->kind == EXPR_CAST && is_plain_argument(e->cast.arg)) ||
            (e->kind == EXPR_CALL && e->call.is_cast && is_plain_argument(e->call.args[0]));
 }
 

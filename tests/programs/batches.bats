@@ -1,0 +1,61 @@
+#!/usr/bin/env bats
+# Statements through a gateway without leases: they give the leaseholder's answers, and cost few calls.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() { export LINERA_CLUSTER; }
+teardown() { end_all; }
+
+admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
+statements() { grep -v '^--' "$BATS_TEST_DIRNAME/batches.sql"; }
+
+# script SCHEMA NODE: the statements, each followed by a note of how many calls the node has made.
+script() {
+    local calls="curl -s http://$(field_of "$2" http)/metrics | awk '/rpc_call_us_count.*\"kv\"/ { print \$2 }' >>$BATS_TEST_TMPDIR/$1.calls"
+    echo "set linera.shipping = off; create schema $1; set search_path = $1;"
+    printf '\\! %s\n' "$calls"
+    statements | while read -r statement; do
+        [[ $statement == \\* ]] || statement+=';'
+        printf '%s\n\\! %s\n' "$statement" "$calls"
+    done
+}
+
+run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.out" 2>&1; }
+
+@test "bulk statements give the same answers and errors through any gateway, in few calls" {
+    three_nodes
+    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    run_at near 1
+    run_at far 2
+    diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/far.out"
+    grep -q 'COPY odd, line 1500$' "$BATS_TEST_TMPDIR/far.out"
+    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 7 ]
+    awk 'NR > 1 { print $1 - last } { last = $1 }' "$BATS_TEST_TMPDIR/far.calls" | paste -d ' ' - <(statements) |
+        awk '$1 !~ /^[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
+}
+
+@test "a batch keeps no lock behind one that it waits for, and none that the statement does not need" {
+    three_nodes
+    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    free() { on 1 "select count(*) from (select from t for update skip locked) s"; }
+    has_free() { [ "$(free)" = "$1" ]; }
+    connect a 1
+    connect b 2
+    say b 'set linera.shipping = off'
+    say a 'begin; select k from t where k = 40 for update' 40
+    send b 'begin; select count(*) from (select from t where k in (10, 20, 30, 40, 50, 60) for update) s'
+    until_true 10 has_free 96
+    say a 'select k from t where k = 50 for update nowait; commit' 50
+    expect b 6
+    say b 'rollback; begin; insert into t select generate_series(1, 200) on conflict do nothing'
+    until_true 30 has_free 100
+    say b 'select count(*) from (select from t order by k limit 7 for update) s' 7
+    has_free 93
+    say b 'declare c cursor for select k from t where k > 50 for update; fetch 2 from c' 52
+    has_free 91
+    send a 'insert into t values (150)'
+    say b commit
+    expect a 23505
+}
