@@ -11,7 +11,7 @@
 #include "clock.h"
 #include "load.h"
 
-enum { ASK_US = 30000000, SPREAD_TRIES = 300, SPREAD_PAUSE_US = 100000 };
+enum { ASK_US = 30000000, SPREAD_TRIES = 300, SCATTER_EVERY = 10, SPREAD_PAUSE_US = 100000 };
 
 enum column { ID, START_KEY, SIZE, LEASEHOLDER, NODES, COLUMNS };
 
@@ -96,6 +96,18 @@ static bool is_spread(const struct demo *d, const cJSON *ranges)
     return with_lease >= MIN(serving, cJSON_GetArraySize(ranges));
 }
 
+/* To be repeated: a scatter leaves out the ranges that the cluster moves at the same time, and none
+ * begins while another runs. */
+static status scatter(struct demo *d)
+{
+    status st = change_ranges(d, "scatter", NULL);
+
+    if (status_code(st) != ST_WRONG_STATE)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 /* While the table is empty, its ranges move at no cost. If the cluster's settings keep the leases
  * together, the demo shows that. */
 static status spread(struct demo *d)
@@ -105,10 +117,11 @@ static status spread(struct demo *d)
     for (uint64_t i = 0; i < d->bench->options->ranges; i++)
         TRY_RETURN(change_ranges(
             d, "split", i == 0 ? NULL : arena_printf(d->arena, "%" PRIu64, first_key(d, i))));
-    TRY_RETURN(change_ranges(d, "scatter", NULL));
     for (int tries = 0; !done && tries < SPREAD_TRIES; tries++) {
         cJSON *document;
 
+        if (tries % SCATTER_EVERY == 0)
+            TRY_RETURN(scatter(d));
         usleep(SPREAD_PAUSE_US);
         TRY_RETURN(list_ranges(d, &document));
         done = is_spread(d, cJSON_GetObjectItem(document, "ranges"));
