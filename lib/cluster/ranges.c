@@ -15,7 +15,8 @@ enum {
     PATIENCE_US = 3 * 1000 * 1000,
     PAUSE_US = 20 * 1000,
     NODES_MAX = ALLOCATOR_NODES_MAX,
-    MERGE_STEPS_MAX = 4 * REPLICAS_MAX,
+    STEPS_MAX = 4 * REPLICAS_MAX,
+    FAILURES_MAX = 3, /* of the steps for one range of a table that is scattered */
     OVERLAPS_MAX = 1000,
     COPIES_AT_ONCE = 500,
     COMPARISONS_MIN = 3, /* attempts, however long they take */
@@ -554,7 +555,7 @@ status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to)
     return change(r, &q);
 }
 
-/* ---- merges ---- */
+/* ---- bringing a range to given nodes, which are those of `goal` ---- */
 
 /* The node of a replica of `d` that has none of `other`, and is not `except`; 0: there is none. */
 static uint64_t node_apart(const struct range_desc *d, const struct range_desc *other,
@@ -568,6 +569,34 @@ static uint64_t node_apart(const struct range_desc *d, const struct range_desc *
     }
     return 0;
 }
+
+static bool has_arrived(const struct range_state *s, const struct range_desc *goal,
+                        uint64_t leaseholder)
+{
+    return s->leaseholder == leaseholder && node_apart(&s->desc, goal, 0) == 0 &&
+           node_apart(goal, &s->desc, 0) == 0;
+}
+
+/* One step. A replica goes to the future leaseholder first, and the lease follows: then no
+ * leaseholder has to remove itself. */
+static status approach(struct ranges *r, const struct range_state *s, const struct range_desc *goal,
+                       uint64_t leaseholder)
+{
+    uint64_t from = node_apart(&s->desc, goal, s->leaseholder);
+
+    if (range_desc_on_node(&s->desc, leaseholder) == NULL)
+        return ranges_move(r, s->desc.id, from, leaseholder);
+    if (s->leaseholder != leaseholder)
+        return ranges_transfer_lease(r, s->desc.id, leaseholder);
+    return ranges_move(r, s->desc.id, from, node_apart(goal, &s->desc, 0));
+}
+
+static status keeps_moving(uint64_t range_id)
+{
+    return status_new(ST_OBJECT_IN_USE, "range %llu keeps moving", (unsigned long long)range_id);
+}
+
+/* ---- merges ---- */
 
 static status find_neighbours(struct ranges *r, struct arena *a, uint64_t range_id,
                               uint64_t right_id, struct range_state *left,
@@ -589,46 +618,31 @@ static status find_neighbours(struct ranges *r, struct arena *a, uint64_t range_
     return left->leaseholder != 0 ? STATUS_OK : no_leader(range_id);
 }
 
-/* One step towards the merge. A replica goes to the left leaseholder first, and the lease follows:
- * then no leaseholder has to remove itself. */
-static status approach(struct ranges *r, const struct range_state *left,
-                       const struct range_state *right, bool *is_done)
+static status merge_there(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
     Cluster__RangeMerge   merge = CLUSTER__RANGE_MERGE__INIT;
-    uint64_t              from = node_apart(&right->desc, &left->desc, right->leaseholder);
-    uint64_t              to = node_apart(&left->desc, &right->desc, 0);
 
-    if (range_desc_on_node(&right->desc, left->leaseholder) == NULL)
-        return ranges_move(r, right->desc.id, from, left->leaseholder);
-    if (right->leaseholder != left->leaseholder)
-        return ranges_transfer_lease(r, right->desc.id, left->leaseholder);
-    if (from != 0 || to != 0)
-        return ranges_move(r, right->desc.id, from, to);
-    merge.right_id = right->desc.id;
-    q.range_id = left->desc.id;
+    merge.right_id = right_id;
+    q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_MERGE;
     q.merge = &merge;
-    *is_done = true;
     return change(r, &q);
 }
 
 status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
-    bool is_done = false;
-
-    for (unsigned steps = 0; !is_done; steps++) {
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
         SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
         struct range_state          left, *right;
 
-        if (steps == MERGE_STEPS_MAX)
-            return status_new(ST_OBJECT_IN_USE, "range %llu and its neighbour keep moving",
-                              (unsigned long long)range_id);
         TRY_RETURN(find_neighbours(r, a, range_id, right_id, &left, &right));
         right_id = right->desc.id;
-        TRY_RETURN(approach(r, &left, right, &is_done));
+        if (has_arrived(right, &left.desc, left.leaseholder))
+            return merge_there(r, range_id, right_id);
+        TRY_RETURN(approach(r, right, &left.desc, left.leaseholder));
     }
-    return STATUS_OK;
+    return keeps_moving(right_id);
 }
 
 /* ---- comparing replicas ---- */
@@ -720,24 +734,43 @@ struct scattering {
     size_t               count;
 };
 
-/* The lease goes first to a replica that stays: who has it would have to remove itself. */
+/* The allocator may have moved the range since the plan was made, and may be at it until the first
+ * step holds the range. So each step starts from where the range is. The last one only holds it. */
 static status follow_plan(struct ranges *r, const struct scatter_plan *p)
 {
-    uint64_t stays = 0;
-    bool     holder_stays = false;
+    struct range_desc goal = {.replica_count = p->count};
+    unsigned          failures = 0;
 
-    for (size_t i = 0; i < p->count; i++) {
-        if (p->nodes[i] == p->was[i])
-            stays = p->was[i];
-        holder_stays |= p->nodes[i] == p->was[i] && p->was[i] == p->was_leaseholder;
+    for (size_t i = 0; i < p->count; i++)
+        goal.replicas[i].node_id = p->nodes[i];
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+        struct range_state          now;
+        status                      st;
+
+        TRY_RETURN(ranges_get(r, a, p->range_id, &now));
+        if (has_arrived(&now, &goal, p->leaseholder))
+            return ranges_transfer_lease(r, p->range_id, p->leaseholder);
+        st = approach(r, &now, &goal, p->leaseholder);
+        if (!st_ok(st) && (++failures == FAILURES_MAX || status_code(st) == ST_TIMED_OUT))
+            return st;
+        st_clear(st);
     }
-    if (!holder_stays && stays != 0)
-        TRY_RETURN(ranges_transfer_lease(r, p->range_id, stays));
-    for (size_t i = 0; i < p->count; i++) {
-        if (p->nodes[i] != p->was[i])
-            TRY_RETURN(ranges_move(r, p->range_id, p->was[i], p->nodes[i]));
+    return keeps_moving(p->range_id);
+}
+
+/* Plans start from the voters that a change under way will leave. */
+static void settle_replicas(struct range_desc *d)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < d->replica_count; i++) {
+        if (d->replicas[i].type != REPLICA_VOTER && d->replicas[i].type != REPLICA_INCOMING)
+            continue;
+        d->replicas[kept] = d->replicas[i];
+        d->replicas[kept++].type = REPLICA_VOTER;
     }
-    return ranges_transfer_lease(r, p->range_id, p->leaseholder);
+    d->replica_count = kept;
 }
 
 static void scatter_main(struct env *env, void *arg)
@@ -794,6 +827,8 @@ status ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *change
     if (st_ok(st)) {
         s->plans = heap_must_alloc(env_heap(r->env), count + 1, sizeof *s->plans);
         s->count = count;
+        for (size_t i = 0; i < count; i++)
+            settle_replicas(&states[i].desc);
         *changes = scatter_make_plans(states, count, nodes, staying_nodes(r, nodes), s->plans);
         st = env_spawn(r->env, "scatter", scatter_main, s, &r->scatterer);
     }
