@@ -110,7 +110,7 @@ static void read_nodes(struct placement *p)
         cpu_us += n.live ? (double)n.load.cpu_us : 0;
         work_us += n.live ? (double)n.load.work_us : 0;
     }
-    p->scale = MIN(MAX(cpu_us / work_us, 1.0 / SCALE_MAX), (double)SCALE_MAX);
+    p->scale = MIN(MAX(cpu_us / work_us, 0.5), (double)SCALE_MAX);
 }
 
 struct allocator_node *placement_node(struct placement *p, uint64_t id)

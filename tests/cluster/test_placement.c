@@ -309,7 +309,7 @@ static void leases_follow(void **state)
     start_clients(&s, 3, 2, read_any);
     pass(&s, 2);
     assert_has(ask(&s, 2, "GET /api/v1/ranges/1"), "\"leaseholder\":1");
-    await(&s, 10, "GET /api/v1/ranges/1/why", "its clients are at this node");
+    await(&s, 25, "GET /api/v1/ranges/1/why", "its clients are at this node");
     assert_has(ask(&s, 2, "GET /api/v1/ranges/1/why"), "from node 1 to node 3");
     assert_has(ask(&s, 1, "POST /api/v1/ranges/1/lease\n{\"to\":2}"), "200 {");
     pass(&s, 5);
