@@ -5,7 +5,7 @@
  * later (stage_write.c). If the lease ends before, the next leaseholder finds the older record and
  * comes to the same verdict by recovery.
  *
- *     01 <first key> 's' <transaction>   u8 COMMIT_MARK for a marker, else 0; Kv__StagedRecord */
+ *     01 <first key> 't' <transaction>   u8 COMMIT_MARK for a marker, else 0; Kv__StagedRecord */
 #include "base/assert.h"
 #include "kv/eval_internal.h"
 #include "kv/kv.pb-c.h"

@@ -2,7 +2,7 @@
  * that it was proposed for. The parts of a parallel commit learn their verdict afterwards, and
  * several of them share an entry. replicator_outcome() remembers these transactions too.
  *
- *     PUT_META   01 <key> 's' <transaction, u64 big-endian>   ->   COMMIT_MARK ... */
+ *     PUT_META   01 <key> 't' <transaction, u64 big-endian>   ->   COMMIT_MARK ... */
 #ifndef LINERA_RANGE_COMMIT_MARK_H
 #define LINERA_RANGE_COMMIT_MARK_H
 
@@ -10,7 +10,8 @@
 #include "range/keys.h"
 #include "storage/batch.h"
 
-enum { RECORD_STAGED = 's', COMMIT_MARK = 1 };
+/* Not 's': a new term deletes those keys at the start of its range (parts.c). */
+enum { RECORD_STAGED = 't', COMMIT_MARK = 1 };
 
 /* Take operations off the front of *encoded up to the next mark. False: there is none. */
 static inline bool take_commit_mark(slice *encoded, uint64_t *txn_id)
