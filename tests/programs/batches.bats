@@ -31,7 +31,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     run_at far 2
     diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/far.out"
     grep -q 'COPY odd, line 1500$' "$BATS_TEST_TMPDIR/far.out"
-    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 7 ]
+    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 8 ]
     awk 'NR > 1 { print $1 - last } { last = $1 }' "$BATS_TEST_TMPDIR/far.calls" | paste -d ' ' - <(statements) |
         awk '$1 !~ /^[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
 }

@@ -42,6 +42,9 @@ select sum(tags[2]) from tagged where tags @> '{1}'
 create materialized view seen as select id, n from parent; create unique index on seen (id)
 update parent set n = -n where id % 2 = 0; refresh materialized view concurrently seen; select sum(n), count(*) from seen
 begin; create table fresh (k int primary key); insert into fresh select i / 2 from generate_series(1, 4000) i on conflict do nothing; commit
+alter table heap add foreign key (a) references odd
+alter table heap add foreign key (a) references tagged
+alter table heap drop constraint heap_a_fkey
 update heap set a = nextval('child_id_seq'); select sum(a) from heap
 begin; set constraints all deferred; insert into coded (code) select 'c' || i from generate_series(1, 2000) i; commit
 begin; savepoint s; insert into odd select -i, -i from generate_series(1, 2000) i; rollback to s; insert into odd select -i, -i from generate_series(1, 2000) i; commit

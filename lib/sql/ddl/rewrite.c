@@ -8,7 +8,7 @@
 #include "sql/exec/disclose.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
-#include "sql/exec/table.h"
+#include "sql/exec/table_ahead.h"
 
 status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)
 {
@@ -150,6 +150,10 @@ struct fk_target {
     const struct index_layout    *index;
     struct key_match             *match;
     size_t                        places[INDEX_KEY_PARTS_MAX];
+    /* Rows whose parents at other nodes are read together; they have only the key's columns. */
+    struct arena                 *waiting_arena;
+    struct table_row             *waiting;
+    size_t                        waiting_count;
 };
 
 static status target_open(const struct ddl *d, const struct table_desc *t,
@@ -212,6 +216,21 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
         table_schema_name(d->c, t), t->name, NULL, NULL, k->name);
 }
 
+/* *exists turns false if the parent's types cannot hold the row's values, or one is null. */
+static status parent_key(const struct fk_target *target, const struct table_row *row,
+                         struct arena *a, datum *values, bool *exists)
+{
+    for (size_t i = 0; *exists && i < target->index->part_count; i++) {
+        size_t place = target->places[i], at = (size_t)target->key->columns[place] - 1;
+
+        *exists = !row->nulls[at];
+        if (*exists)
+            TRY_RETURN(key_match_find_parent(&target->match[place], a, row->values[at], &values[i],
+                                             exists));
+    }
+    return STATUS_OK;
+}
+
 static status check_reference(void *arg, const struct table_row *row, struct arena *a)
 {
     struct fk_target             *target = arg;
@@ -234,16 +253,67 @@ static status check_reference(void *arg, const struct table_row *row, struct are
                                         t->name, k->name),
                              "MATCH FULL does not allow mixing of null and nonnull key values.");
     }
-    for (size_t i = 0; found && i < target->index->part_count; i++) {
-        size_t place = target->places[i];
-
-        TRY_RETURN(key_match_find_parent(&target->match[place], a,
-                                         row->values[k->columns[place] - 1], &values[i], &found));
-    }
+    TRY_RETURN(parent_key(target, row, a, values, &found));
     if (found)
         TRY_RETURN(
             table_find_unique(target->table, target->index, values, nulls, a, &row_key, &found));
     return found ? STATUS_OK : fk_violated(d, row, t, k, target);
+}
+
+static status check_waiting(struct fk_target *target)
+{
+    datum                  values[INDEX_KEY_PARTS_MAX];
+    bool                   nulls[INDEX_KEY_PARTS_MAX] = {false};
+    SCOPED(buf) struct buf key = {0};
+
+    txn_expect_list(target->d->c->txn);
+    for (size_t i = 0; i < target->waiting_count; i++) {
+        bool exists = true;
+
+        TRY_RETURN(parent_key(target, &target->waiting[i], target->waiting_arena, values, &exists));
+        if (!exists)
+            continue;
+        buf_reset(&key);
+        table_encode_parts(target->index, values, nulls, target->index->part_count, &key, NULL);
+        table_expect_get(target->table, target->index, buf_slice(&key));
+    }
+    for (size_t i = 0; i < target->waiting_count; i++)
+        TRY_RETURN(check_reference(target, &target->waiting[i], target->waiting_arena));
+    target->waiting_count = 0;
+    arena_reset(target->waiting_arena);
+    return STATUS_OK;
+}
+
+static status check_reference_later(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct fk_target *target = arg;
+    struct arena     *kept = target->waiting_arena;
+    struct table_row *copy = &target->waiting[target->waiting_count++];
+
+    (void)a;
+    copy->values = ARENA_ARRAY(kept, datum, target->from->column_count);
+    copy->nulls = ARENA_ARRAY(kept, bool, target->from->column_count);
+    for (size_t i = 0; i < target->key->column_count; i++) {
+        size_t at = (size_t)target->key->columns[i] - 1;
+
+        copy->nulls[at] = row->nulls[at];
+        if (!row->nulls[at])
+            copy->values[at] =
+                datum_copy(kept, type_by_oid(target->from->columns[at].type), row->values[at]);
+    }
+    return target->waiting_count < EXPECTED_ROWS_MAX ? STATUS_OK : check_waiting(target);
+}
+
+static status check_far_references(struct fk_target *target, struct table_piece *piece)
+{
+    const struct ddl           *d = target->d;
+    SCOPED(arena) struct arena *list = arena_new(arena_heap(d->a), d->c->account);
+    SCOPED(arena) struct arena *rows = arena_new(arena_heap(d->a), d->c->account);
+
+    target->waiting = ARENA_ARRAY(list, struct table_row, EXPECTED_ROWS_MAX);
+    target->waiting_arena = rows;
+    TRY_RETURN(for_rows(d, target->from, piece, check_reference_later, target));
+    return check_waiting(target);
 }
 
 static status verify_foreign_key(const struct ddl *d, const struct table_desc *t,
@@ -255,7 +325,8 @@ static status verify_foreign_key(const struct ddl *d, const struct table_desc *t
     if (st_ok(st) && piece == NULL)
         st = table_catch_up(target.table);
     if (st_ok(st))
-        st = for_rows(d, t, piece, check_reference, &target);
+        st = table_is_far(target.table) ? check_far_references(&target, piece)
+                                        : for_rows(d, t, piece, check_reference, &target);
     table_close(target.table);
     return st;
 }
