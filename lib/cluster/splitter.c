@@ -111,6 +111,7 @@ static bool divides_index(const struct load_sample *samples, size_t count, size_
     return side_percent(samples + from, to - from, at - from) >= SIDE_PERCENT_MIN;
 }
 
+/* The system's keys stay with the first busy table: its writers lock a descriptor among them. */
 enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                    unsigned straddle_percent, slice *key)
 {
@@ -127,7 +128,7 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
         unsigned side, both;
         int      score;
 
-        if (slice_eq(before, at) || (i < due && !is_bound) || splitter_table_of(at).size == 0 ||
+        if (slice_eq(before, at) || (i < due && !is_bound) || splitter_table_of(before).size == 0 ||
             slice_cmp(bound, start) <= 0)
             continue;
         due = i + count / CANDIDATES;
@@ -139,7 +140,7 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
                    : splitter_straddle_percent(samples, count, bound);
         score = (int)side - (int)both / 2 + (is_bound ? BOUND_POINTS : 0);
         if (both > straddle_percent) {
-            if (verdict != SPLIT_FOUND && splitter_table_of(before).size > 0)
+            if (verdict != SPLIT_FOUND)
                 verdict = SPLIT_STRADDLED;
         } else if (verdict != SPLIT_FOUND || score > best) {
             verdict = SPLIT_FOUND;
