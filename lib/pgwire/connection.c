@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/net.h"
+#include "pgwire/ship.h"
 #include "sql/types/encoding.h"
 #include "sql/types/string.h"
 
@@ -35,21 +36,30 @@ static status put_notifications(struct connection *c)
     return STATUS_OK;
 }
 
-static status ready(struct connection *c)
+status connection_notify(struct connection *c)
+{
+    TRY_RETURN(put_notifications(c));
+    return wire_flush(&c->wire);
+}
+
+status connection_ready(struct connection *c)
 {
     session_get_ready(c->session);
     TRY_RETURN(put_notifications(c));
-    wire_begin(&c->wire, 'Z');
-    buf_put_u8(&c->wire.out, (uint8_t)session_transaction_state(c->session));
-    wire_end(&c->wire);
+    if (c->wire.port == NULL) { /* for a twin, the client's node does it */
+        wire_begin(&c->wire, 'Z');
+        buf_put_u8(&c->wire.out, (uint8_t)session_transaction_state(c->session));
+        wire_end(&c->wire);
+    }
+    TRY_RETURN(wire_flush(&c->wire));
     c->at_rest = true;
-    return wire_flush(&c->wire);
+    return STATUS_OK;
 }
 
 /* An error of a statement, or of what a message says: told to the client, the connection goes on.
  * One of the connection itself shows again as soon as the next message is sent or read; its code
  * does not tell, as connections between nodes break, too. */
-static status report(struct connection *c, status st)
+status connection_report(struct connection *c, status st)
 {
     if (c->sink.broken && !st_ok(st))
         return st;
@@ -286,7 +296,7 @@ static status on_extended(struct connection *c, char type, slice body)
     if (!st_ok(st)) {
         c->skip_to_sync = true;
         session_note_error(c->session);
-        return report(c, st);
+        return connection_report(c, st);
     }
     return wire_flush_if_full(&c->wire);
 }
@@ -300,8 +310,8 @@ static status on_sync(struct connection *c, slice body)
     else
         session_note_error(c->session);
     c->skip_to_sync = false; /* also when the commit failed: nothing is skipped behind a Sync */
-    TRY_RETURN(report(c, st));
-    return ready(c);
+    TRY_RETURN(connection_report(c, st));
+    return connection_ready(c);
 }
 
 /* ---- the loop ---- */
@@ -320,8 +330,8 @@ static status on_query(struct connection *c, slice body)
         st = session_simple_query(c->session, slice_cstr(text));
     else
         session_note_error(c->session);
-    TRY_RETURN(report(c, st));
-    return ready(c);
+    TRY_RETURN(connection_report(c, st));
+    return connection_ready(c);
 }
 
 static status on_message(struct connection *c, char type, slice body)
@@ -349,16 +359,16 @@ static status on_message(struct connection *c, char type, slice body)
         if (c->skip_to_sync)
             return STATUS_OK;
         session_note_error(c->session);
-        TRY_RETURN(report(c, status_new(ST_FEATURE_NOT_SUPPORTED,
-                                        "the function call protocol is not supported")));
-        return ready(c);
+        TRY_RETURN(connection_report(c, status_new(ST_FEATURE_NOT_SUPPORTED,
+                                                   "the function call protocol is not supported")));
+        return connection_ready(c);
     default:
         return status_new(ST_PROTOCOL_VIOLATION, "invalid frontend message type %d",
                           (unsigned char)type);
     }
 }
 
-static status stopped(void)
+status connection_stopped(void)
 {
     return status_new(ST_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
@@ -385,10 +395,27 @@ static status notify_while_idle(struct connection *c, uint64_t deadline_us)
 
         if (st != STATUS_NO_DATA)
             return st;
-        TRY_RETURN(put_notifications(c));
-        TRY_RETURN(wire_flush(&c->wire));
+        TRY_RETURN(connection_notify(c));
         if (c->stopping != STOP_NOT)
-            return stopped();
+            return connection_stopped();
+    }
+    return STATUS_OK;
+}
+
+/* The same for a session that is bound to its twin. */
+static status poll_while_idle(struct connection *c, uint64_t deadline_us)
+{
+    while (c->idle && ship_poll_interval_us(c) != 0) {
+        uint64_t poll_us = env_deadline(c->env, ship_poll_interval_us(c));
+        status   st;
+
+        if (deadline_us != 0 && deadline_us < poll_us)
+            break;
+        st = conn_readable_wait(c->conn, poll_us);
+        if (status_code(st) != ST_TIMED_OUT)
+            return st;
+        st_clear(st);
+        TRY_RETURN(ship_poll(c));
     }
     return STATUS_OK;
 }
@@ -403,14 +430,16 @@ static status next_message(struct connection *c, char *type, slice *body)
     c->idle =
         c->at_rest && session_transaction_state(c->session) == 'I' && !wire_has_input(&c->wire);
     if (c->stopping == STOP_NOW || (c->stopping == STOP_WHEN_IDLE && c->idle))
-        return stopped();
-    st = notify_while_idle(c, deadline_us);
+        return connection_stopped();
+    st = c->shipping != NULL ? poll_while_idle(c, deadline_us) : STATUS_OK;
+    if (st_ok(st))
+        st = notify_while_idle(c, deadline_us);
     if (st_ok(st))
         st = wire_read_message(&c->wire, deadline_us, type, body);
     c->idle = false;
     if (status_code(st) == ST_CANCELLED) { /* the server stops, or somebody ends this session */
         st_clear(st);
-        return stopped();
+        return connection_stopped();
     }
     if (status_code(st) == ST_TIMED_OUT) {
         st_clear(st);
@@ -428,27 +457,48 @@ static status on_dropped(struct connection *c, char type, status st)
         return STATUS_OK;
     }
     session_note_error(c->session);
-    TRY_RETURN(report(c, st));
+    TRY_RETURN(connection_report(c, st));
     if (type == 'Q' || type == 'F')
-        return ready(c);
+        return connection_ready(c);
     c->skip_to_sync = true;
     return STATUS_OK;
+}
+
+status connection_run(struct connection *c, char type, slice body, status read)
+{
+    status st = read;
+
+    if (status_code(st) == ST_OUT_OF_MEMORY)
+        st = on_dropped(c, type, st);
+    else if (st_ok(st))
+        st = on_message(c, type, body);
+    arena_free(c->texts);
+    c->texts = NULL;
+    return st;
+}
+
+static status run_anywhere(struct connection *c, char type, slice body, status read)
+{
+    bool is_done = false;
+
+    if (st_ok(read)) {
+        TRY_RETURN(ship_message(c, type, body, &is_done));
+    } else if (status_code(read) == ST_OUT_OF_MEMORY && !ship_abandon(c)) {
+        return read;
+    }
+    return is_done ? STATUS_OK : connection_run(c, type, body, read);
 }
 
 status connection_serve(struct connection *c)
 {
     c->at_rest = true; /* the start-up has ended with ReadyForQuery */
     for (;;) {
-        char   type;
-        slice  body;
+        char   type = 0;
+        slice  body = SLICE_EMPTY;
         status st = next_message(c, &type, &body);
 
-        if (status_code(st) == ST_OUT_OF_MEMORY)
-            st = on_dropped(c, type, st);
-        else if (st_ok(st))
-            st = on_message(c, type, body);
-        arena_free(c->texts);
-        c->texts = NULL;
+        st = c->shipper != NULL ? run_anywhere(c, type, body, st)
+                                : connection_run(c, type, body, st);
         if (status_code(st) == ST_NO_DATA)
             return STATUS_OK;
         if (!st_ok(st))

@@ -33,6 +33,8 @@ struct connection {
     bool                  idle;    /* at rest outside of a transaction */
     enum stopping         stopping;
     bool                  skip_to_sync; /* an extended message failed */
+    struct shipper       *shipper;      /* the node's; NULL: it is alone, or this is a twin */
+    struct shipping      *shipping;     /* ship.c; NULL before the first use */
 };
 
 /* The start-up phase: SSLRequest, GSSENCRequest, CancelRequest, StartupMessage. On success a
@@ -50,6 +52,18 @@ status connection_admit(struct connection *c) MUST_CHECK;
 
 /* Serve messages until the client ends or the connection cannot go on. */
 status connection_serve(struct connection *c) MUST_CHECK;
+
+/* Run a message here. `read` is what wire_read_message() has returned, and is taken over. */
+status MAY_YIELD connection_run(struct connection *c, char type, slice body, status read)
+    MUST_CHECK;
+/* Write `st`, which is taken over, as an ERROR, or return it if it must end the connection. */
+status           connection_report(struct connection *c, status st) MUST_CHECK;
+/* Send ReadyForQuery, and what is due before it. */
+status MAY_YIELD connection_ready(struct connection *c) MUST_CHECK;
+/* Send the notifications that wait. */
+status MAY_YIELD connection_notify(struct connection *c) MUST_CHECK;
+/* The error of a connection that the node or an administrator ends. */
+status           connection_stopped(void) MUST_CHECK;
 
 /* Send a FATAL error, as far as the client still takes it; frees the status. */
 void connection_fatal(struct connection *c, status st);

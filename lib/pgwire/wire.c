@@ -85,6 +85,14 @@ static status pay(struct wire *w)
     return STATUS_OK;
 }
 
+static status read_some(struct wire *w, size_t room, uint64_t deadline_us, size_t *count)
+{
+    char *to = buf_reserve(&w->in, room);
+
+    return w->port != NULL ? w->port->read(w->port, to, room, count)
+                           : conn_read(w->conn, to, room, deadline_us, count);
+}
+
 /* Read until `size` bytes are available. A large message grows the buffer as it arrives, not as it
  * is announced: a header alone costs nothing. */
 static status fill(struct wire *w, size_t size, uint64_t deadline_us)
@@ -99,7 +107,7 @@ static status fill(struct wire *w, size_t size, uint64_t deadline_us)
 
         if (!buf_try_reserve(&w->in, w->in.size > PROVEN_SIZE ? missing : room))
             return STATUS_OOM;
-        TRY_RETURN(conn_read(w->conn, buf_reserve(&w->in, room), room, deadline_us, &n));
+        TRY_RETURN(read_some(w, room, deadline_us, &n));
         if (n == 0)
             return available(w) == 0
                        ? STATUS_NO_DATA
@@ -121,7 +129,7 @@ static status skip(struct wire *w, size_t size, uint64_t deadline_us)
     for (size = size - here; size > 0;) {
         size_t n, room = MIN(size, (size_t)KEEP_SIZE);
 
-        TRY_RETURN(conn_read(w->conn, buf_reserve(&w->in, room), room, deadline_us, &n));
+        TRY_RETURN(read_some(w, room, deadline_us, &n));
         if (n == 0)
             return STATUS_NO_DATA;
         size -= n;
@@ -353,6 +361,8 @@ status wire_flush(struct wire *w)
     wire_digest_flush(w);
     if (w->conn != NULL)
         TRY_RETURN(conn_write(w->conn, &out, 1, 0));
+    else if (w->port != NULL)
+        TRY_RETURN(w->port->write(w->port, out));
     w->sent += out.size;
     buf_reset(&w->out);
     w->message_at = 0;

@@ -22,9 +22,16 @@ enum {
     WIRE_PARAMETERS_MAX = 65535,
 };
 
+/* Takes the place of a connection. The calls are those of conn_read() and conn_write(). */
+struct wire_port {
+    status (*MAY_YIELD read)(struct wire_port *p, char *to, size_t size, size_t *count);
+    status (*MAY_YIELD write)(struct wire_port *p, slice bytes);
+};
+
 struct wire {
     struct conn          *conn;
-    struct buf            in; /* in.data[in_at..in.size) has arrived and is not yet consumed */
+    struct wire_port     *port; /* NULL: there is none */
+    struct buf            in;   /* in.data[in_at..in.size) has arrived and is not yet consumed */
     size_t                in_at;
     struct buf            out;        /* written and not yet sent */
     size_t                message_at; /* where the message being built begins */
@@ -35,7 +42,7 @@ struct wire {
     const struct recoder *recoder;    /* the session's; NULL before it is open */
 };
 
-/* With `conn` NULL what is written is dropped: only its digest can be asked for. */
+/* Without `conn` and a port, what is written is dropped: only its digest can be asked for. */
 void wire_init(struct wire *w, struct conn *conn, struct heap *heap);
 void wire_deinit(struct wire *w);
 /* Who pays from now on; NULL: nobody. */

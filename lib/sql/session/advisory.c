@@ -135,6 +135,17 @@ void advisory_unlock_all(struct sql_session *s)
     release_unused(s);
 }
 
+bool advisory_has_session_locks(const struct sql_session *s)
+{
+    slice key;
+    void *l;
+
+    for (size_t at = 0; hmap_next(&s->advisory.by_key, &at, &key, &l);)
+        if (((const struct advisory_lock *)l)->count > 0)
+            return true;
+    return false;
+}
+
 void advisory_init(struct sql_session *s)
 {
     hmap_init(&s->advisory.by_key, s->heap);

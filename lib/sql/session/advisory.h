@@ -21,6 +21,9 @@ void advisory_init(struct sql_session *s);
 /* Release all locks, without waiting for their stores. */
 void advisory_deinit(struct sql_session *s);
 
+/* Whether one of them would outlive the transaction. */
+bool advisory_has_session_locks(const struct sql_session *s);
+
 /* Before a statement of a running transaction: let it see what the previous holders have committed,
  * as far as its isolation allows. */
 status MAY_YIELD advisory_catch_up(struct sql_session *s) MUST_CHECK;

@@ -18,7 +18,7 @@ FN(pg_postmaster_start_time)
     struct sql_session *s;
 
     TRY_RETURN(session_of_call(call, &s));
-    out->i = s->server->start_us;
+    out->i = s->node_start_us;
     return STATUS_OK;
 }
 

@@ -196,24 +196,26 @@ status session_explain_end(struct sql_session *s, status st)
 /* ---- idle sessions ---- */
 
 /* The limit of waiting for the client's next message, and the setting it comes from. */
-static uint64_t idle_limit_us(const struct sql_session *s)
+uint64_t session_idle_limit_us(const struct sql_session *s)
 {
     enum setting_id id = s->block == BLOCK_NONE ? SETTING_IDLE_SESSION_TIMEOUT
                                                 : SETTING_IDLE_IN_TRANSACTION_SESSION_TIMEOUT;
 
+    if (s->travel.away != 0)
+        return s->travel.idle_limit_us;
     return (uint64_t)settings_get_int(s->settings, id) * 1000;
 }
 
 uint64_t session_idle_deadline_us(const struct sql_session *s)
 {
-    uint64_t limit_us = idle_limit_us(s);
+    uint64_t limit_us = session_idle_limit_us(s);
 
     return limit_us > 0 ? env_deadline(s->server->env, limit_us) : 0;
 }
 
 status session_idle_error(const struct sql_session *s)
 {
-    if (s->block == BLOCK_NONE)
+    if (session_transaction_state(s) == 'I')
         return status_new(ST_IDLE_SESSION_TIMEOUT,
                           "terminating connection due to idle-session timeout");
     return status_new(ST_IDLE_IN_TRANSACTION_TIMEOUT,

@@ -39,8 +39,10 @@ struct portal *portal_find(struct sql_session *s, const char *name)
     return hmap_get(&s->portals, slice_cstr(name));
 }
 
-status portal_missing(const char *name)
+status portal_missing(const struct sql_session *s, const char *name)
 {
+    if (s->travel.is_lost)
+        return session_lost_error();
     return status_new(ST_INVALID_CURSOR_NAME, "portal \"%s\" does not exist", name);
 }
 
@@ -324,6 +326,8 @@ static status fill_portal(struct sql_session *s, struct portal *x, const struct 
 
     if (node != NULL && !statement_ends_transaction(node))
         TRY_RETURN(transaction_begin_statement(s));
+    if (UNLIKELY(prepared_lacks_plan(x->run.statement))) /* this node may not know its types yet */
+        TRY_RETURN(prepared_revalidate(&s->context, x->run.statement));
     TRY_RETURN(portal_decode_params(s, x, v));
     TRY_RETURN(find_columns(s, x));
     return decode_formats(x, v);
@@ -346,11 +350,12 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
 status session_bind(struct sql_session *s, const char *portal, const char *statement,
                     const struct bind_values *v)
 {
-    struct prepared *p = prepared_find(s, statement);
+    struct prepared *p;
     status           st;
 
+    TRY_RETURN(prepared_find(s, statement, &p));
     if (p == NULL)
-        return statement_missing(statement);
+        return statement_missing(s, statement);
     TRY_RETURN(check_counts(p, v));
     if (s->block == BLOCK_FAILED &&
         (v->count > 0 || p->node == NULL || !statement_ends_transaction(p->node)))
@@ -377,7 +382,7 @@ status session_describe_portal(struct sql_session *s, const char *name,
     struct portal *x = portal_find(s, name);
 
     if (x == NULL)
-        return portal_missing(name);
+        return portal_missing(s, name);
     if (s->block == BLOCK_FAILED && x->has_rows)
         return in_failed_transaction();
     *out = (struct statement_description){.has_rows = x->has_rows, .formats = x->formats};

@@ -30,6 +30,7 @@ struct replay {
     struct retry     retry;
     struct txn_trace trace; /* for adaptive locks, which learn from what no replay has saved */
     bool             off;   /* this transaction is not run again */
+    bool             has_opening;
     bool             running;
     bool             retrying; /* the statement that had failed runs again */
 };
@@ -71,13 +72,18 @@ void replay_reset(struct sql_session *s)
     ASSERT(!r->running);
     drop_steps(s);
     r->retry = (struct retry){0};
-    r->off = r->retrying = false;
+    r->off = r->retrying = r->has_opening = false;
 }
 
 void replay_new_transaction(struct sql_session *s)
 {
     if (!s->replay->retrying) /* else its first statement runs again: attempts go on counting */
         replay_reset(s);
+}
+
+void replay_note_opening(struct sql_session *s)
+{
+    s->replay->has_opening = true;
 }
 
 bool replay_is_running(const struct sql_session *s)
@@ -274,7 +280,9 @@ static status run_again(struct sql_session *s)
     s->sink = sink->silent(sink);
     r->running = true;
     start_over(s);
-    st = run_steps(s, sink);
+    st = r->has_opening ? travel_open_block(s) : STATUS_OK;
+    if (st_ok(st))
+        st = run_steps(s, sink);
     r->running = false;
     s->sink = sink;
     s->context.statement_start_us = now_us;

@@ -17,12 +17,17 @@ enum {
 
 /* ---- around each statement ---- */
 
-static void statement_started(struct sql_session *s, slice text)
+void session_show_text(struct sql_session *s, slice text)
 {
     size_t n = MIN(text.size, sizeof s->query_text - 1);
 
     memcpy(s->query_text, text.data, n);
     s->query_text[n] = '\0';
+}
+
+static void statement_started(struct sql_session *s, slice text)
+{
+    session_show_text(s, text);
     s->query_start_us = s->state_change_us = sql_now_us(s->server->env);
     s->statement_mono_us = env_mono_us(s->server->env);
     s->statement_rows = 0;
@@ -46,6 +51,12 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
            .plan_reused = p != NULL && p->plan_used && p->planned != NULL,
     };
 
+    if (p != NULL)
+        p->plan_used = true;
+    if (s->travel.host != NULL) { /* it counts on the client's node */
+        handover_note_run(s, p, text, &run);
+        return;
+    }
     if (e == NULL)
         e = statement_stats_get(stats, s->database, s->user,
                                 slice_make(text.data, MIN(text.size, (size_t)STATS_TEXT_MAX)));
@@ -56,7 +67,6 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
         return;
     }
     p->entry = e;
-    p->plan_used = true;
 }
 
 static inline void audit_statement(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -75,6 +85,8 @@ static status statement_ended(struct sql_session *s, status st)
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
     s->has_paid = false;
+    if (s->travel.host != NULL)
+        return st;
     s->server->statements_total++;
     if (!st_ok(st))
         s->server->errors_total++;
@@ -87,6 +99,17 @@ static status committed(struct sql_session *s, status st)
 {
     if (!st_ok(st))
         s->sink->retract_complete(s->sink);
+    return st;
+}
+
+/* Commit an implicit transaction whose statements have written all their output. */
+static status commit_answered(struct sql_session *s)
+{
+    status st;
+
+    s->travel.is_answered = true;
+    st = transaction_end_statement(s, false);
+    s->travel.is_answered = false;
     return st;
 }
 
@@ -240,7 +263,7 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
     if (*suspended)
         return STATUS_OK;
     x->row_count = execution_row_count(x->run.execution);
-    s->server->rows_total += x->row_count;
+    s->server->rows_total += s->travel.host == NULL ? x->row_count : 0;
     s->statement_rows = x->row_count;
     runner_stop(&x->run);
     x->done = true;
@@ -359,7 +382,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
     status           st;
 
     if (x == NULL)
-        return portal_missing(portal);
+        return portal_missing(s, portal);
     if (x->unbound)
         return s->sink->empty(s->sink);
     p = x->run.statement;
@@ -379,7 +402,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
     } else if (s->block == BLOCK_IMPLICIT) {
         s->pipelined = true;
         if (s->commit_now)
-            st = committed(s, transaction_end_statement(s, false));
+            st = committed(s, commit_answered(s));
     }
     if (p->node != NULL && (!x->is_audited || !st_ok(st) || s->audit.of_effects != 0)) {
         x->is_audited = true;
@@ -408,7 +431,7 @@ void session_note_error(struct sql_session *s)
 static status attempt_commit(struct sql_session *s, struct request *q)
 {
     (void)q;
-    return transaction_end_statement(s, false);
+    return commit_answered(s);
 }
 
 /* Commit; what the client has seen of the transaction must be what it is when it commits. */
@@ -526,7 +549,7 @@ static status commit_if_single(struct sql_session *s)
 {
     if (s->several || s->block != BLOCK_IMPLICIT)
         return STATUS_OK;
-    return committed(s, transaction_end_statement(s, false));
+    return committed(s, commit_answered(s));
 }
 
 static status attempt_parsed(struct sql_session *s, struct request *q)
@@ -558,7 +581,15 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
     return run_simple(s, &q);
 }
 
-static status run_several(struct sql_session *s, const struct parse_result *parsed)
+/* The text of the statements behind that one. */
+static slice text_behind(const struct parse_result *parsed, size_t position, slice text)
+{
+    if (position + 1 == parsed->count)
+        return SLICE_EMPTY;
+    return slice_from(text, (size_t)parsed->statements[position + 1].location);
+}
+
+static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
 {
     for (size_t i = 0; i < parsed->count; i++) {
         status st;
@@ -567,11 +598,15 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         st = sql_turn(&s->context);
         if (st_ok(st))
             st = statement_admit(s, parsed->statements[i].text);
+        s->travel.rest = text_behind(parsed, i, text);
         if (st_ok(st))
             st = run_parsed(s, &parsed->statements[i]);
+        s->travel.rest = SLICE_EMPTY;
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
         audit_statement(s, parsed->statements[i].node, parsed->statements[i].text, st);
         st = statement_ended(s, st);
+        if (st_ok(st) && s->travel.host != NULL && i + 1 < parsed->count)
+            st = s->travel.host->between_statements(s->travel.host);
         if (!st_ok(st)) {
             st_clear(transaction_end_statement(s, true));
             return st;
@@ -769,7 +804,7 @@ static status simple_query(struct sql_session *s, slice text)
         return s->sink->empty(s->sink);
     s->several = parsed.count > 1;
     if (s->several)
-        return run_several(s, &parsed);
+        return run_several(s, &parsed, text);
     statement_started(s, parsed.statements[0].text);
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);

@@ -189,7 +189,10 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
 
     LIST_FOR_EACH (it, &s->sessions) {
         const struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
+        char                      state = session_transaction_state(x);
 
+        if (x->travel.host != NULL)
+            continue;
         infos[n++] = (struct session_info){
             .process_id = x->process_id,
             .database_oid = x->context.database_oid,
@@ -198,13 +201,14 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .database = copy_text(a, x->database),
             .application_name = copy_text(a, settings_get(x->settings, SETTING_APPLICATION_NAME)),
             .client_address = copy_text(a, x->client_address),
-            .state = x->running                   ? "active"
-                     : x->block == BLOCK_EXPLICIT ? "idle in transaction"
-                     : x->block == BLOCK_FAILED   ? "idle in transaction (aborted)"
-                                                  : "idle",
+            .state = x->running     ? "active"
+                     : state == 'T' ? "idle in transaction"
+                     : state == 'E' ? "idle in transaction (aborted)"
+                                    : "idle",
             .query = copy_query(a, x->query_text),
             .backend_start_us = x->start_us,
-            .transaction_start_us = x->txn != NULL ? x->context.txn_start_us : 0,
+            .transaction_start_us =
+                x->txn != NULL || state == 'T' || x->running ? x->context.txn_start_us : 0,
             .query_start_us = x->query_start_us,
             .state_change_us = x->state_change_us,
             .tls = copy_tls(a, x->tls),
@@ -230,7 +234,10 @@ const struct background *sql_server_background(const struct sql_server *s)
 
 void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
 {
-    *out = (struct sql_counters){.sessions = s->session_count,
+    *out = (struct sql_counters){.sessions = s->session_count - s->twin_count,
+                                 .shipped = s->shipped,
+                                 .shipped_lost = s->shipped_lost,
+                                 .hosted = s->hosted,
                                  .statements = s->statements_total,
                                  .errors = s->errors_total,
                                  .rows = s->rows_total,
@@ -616,27 +623,45 @@ static void report(void *ctx, const char *name, const char *value)
     s->settings_changed = true; /* told before the next ReadyForQuery, if it still holds then */
 }
 
+/* `told` is what the client has for the setting. */
+static void tell(struct sql_session *s, const struct setting_def *d, char **told, const char *value)
+{
+    if (*told != NULL && strcmp(*told, value) == 0)
+        return;
+    heap_free(*told);
+    *told = heap_strdup(s->heap, value);
+    if (s->travel.host != NULL)
+        handover_note_setting(s, d->name, value);
+    else
+        st_clear(s->sink->parameter_status(s->sink, d->name, value));
+}
+
+void session_tell_setting(struct sql_session *s, int id, const char *value)
+{
+    size_t position = 0;
+
+    if (id < 0 || !(setting_def_at((size_t)id)->flags & SETTING_REPORT))
+        return;
+    for (size_t before = 0; before < (size_t)id; before++)
+        position += (setting_def_at(before)->flags & SETTING_REPORT) != 0;
+    ASSERT(position < ARRAY_LEN(s->reported));
+    tell(s, setting_def_at((size_t)id), &s->reported[position], value);
+}
+
 void session_get_ready(struct sql_session *s)
 {
     advisory_sweep(s);
-    if (!s->settings_changed)
+    s->travel.trips++;
+    if (!s->settings_changed || s->travel.away != 0)
         return;
     s->settings_changed = false;
     for (size_t id = 0, count = 0; id < SETTING_COUNT; id++) {
         const struct setting_def *d = setting_def_at(id);
-        const char               *value;
-        char                    **told;
 
         if (!(d->flags & SETTING_REPORT))
             continue;
         ASSERT(count < ARRAY_LEN(s->reported));
-        told = &s->reported[count++];
-        value = session_setting_text(s, (enum setting_id)id);
-        if (*told != NULL && strcmp(*told, value) == 0)
-            continue;
-        heap_free(*told);
-        *told = heap_strdup(s->heap, value);
-        st_clear(s->sink->parameter_status(s->sink, d->name, value));
+        tell(s, d, &s->reported[count++], session_setting_text(s, (enum setting_id)id));
     }
 }
 
@@ -740,6 +765,8 @@ static void preset_settings(struct sql_session *s)
         settings_preset(s->settings, SETTING_MAX_CONNECTIONS, text);
     snprintf(text, sizeof text, "%u", o->port);
     settings_preset(s->settings, SETTING_PORT, text);
+    snprintf(text, sizeof text, "%llu", (unsigned long long)kv_node_id(sql_server_kv(s->server)));
+    settings_preset(s->settings, SETTING_TRANSACTION_NODE, text);
     settings_preset(s->settings, SETTING_SSL, o->offers_tls ? "on" : "off");
 }
 
@@ -753,8 +780,9 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->sink = sink;
     s->tls = start->tls;
     s->fiber = fiber_self(server->env);
-    s->process_id = next_process_id(server);
-    umap_put(&server->by_process_id, s->process_id, s);
+    s->process_id = s->local_id = next_process_id(server);
+    s->node_start_us = server->start_us;
+    umap_put(&server->by_process_id, s->local_id, s);
     umap_init(&s->silent_nodes, s->heap);
     env_random(server->env, &s->secret, sizeof s->secret);
     s->user = heap_strdup(s->heap, start->user);
@@ -767,6 +795,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->usage = &server->no_usage;
     audited_init(s);
     advisory_init(s);
+    travel_init(s);
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->settings = settings_new(s->heap, &s->account, apply, report, s);
@@ -811,8 +840,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     return s;
 }
 
-status session_open(struct sql_server *server, const struct session_start *start,
-                    struct result_sink *sink, struct sql_session **out)
+status session_create(struct sql_server *server, const struct session_start *start,
+                      struct result_sink *sink, struct sql_session **out)
 {
     struct sql_session *s;
     const char         *zone;
@@ -823,7 +852,21 @@ status session_open(struct sql_server *server, const struct session_start *start
     if (server->session_count == server->process_ids.count)
         return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
     s = session_new(server, start, sink);
-    TRY(st, apply(s, SETTING_TIME_ZONE, settings_get(s->settings, SETTING_TIME_ZONE), &zone), fail);
+    st = apply(s, SETTING_TIME_ZONE, settings_get(s->settings, SETTING_TIME_ZONE), &zone);
+    if (st_ok(st))
+        *out = s;
+    else
+        session_close(s);
+    return st;
+}
+
+status session_open(struct sql_server *server, const struct session_start *start,
+                    struct result_sink *sink, struct sql_session **out)
+{
+    struct sql_session *s;
+    status              st;
+
+    TRY_RETURN(session_create(server, start, sink, &s));
     TRY(st, transaction_begin_statement(s), fail);
     TRY(st, identity_log_in(s), fail);
     limits_join(s);
@@ -872,7 +915,7 @@ void session_close(struct sql_session *s)
     limits_leave(s);
     mem_member_leave(&s->account);
     list_remove(&s->link);
-    umap_remove(&s->server->by_process_id, s->process_id);
+    umap_remove(&s->server->by_process_id, s->local_id);
     umap_deinit(&s->silent_nodes);
     s->server->session_count--;
     heap_free(s->user);
@@ -880,6 +923,7 @@ void session_close(struct sql_session *s)
     heap_free(s->client_address);
     heap_free(s->search_path_text);
     audited_deinit(s);
+    travel_deinit(s);
     heap_free(s);
 }
 
@@ -905,6 +949,8 @@ uint32_t session_secret(const struct sql_session *s)
 
 char session_transaction_state(const struct sql_session *s)
 {
+    if (s->travel.away != 0)
+        return s->travel.away;
     switch (s->block) {
     case BLOCK_EXPLICIT:
         return 'T';

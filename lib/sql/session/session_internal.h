@@ -17,6 +17,7 @@
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
 #include "sql/session/temp_sweeper.h"
+#include "sql/session/travel_internal.h"
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
@@ -81,7 +82,8 @@ struct sql_server {
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
     struct list               sessions;
-    size_t                    session_count;
+    size_t                    session_count, twin_count; /* twins are among the sessions */
+    uint64_t                  shipped, shipped_lost, hosted;
     uint32_t                  process_id_next; /* counts from process_ids.first */
     struct process_ids        process_ids;
     struct umap               by_process_id; /* -> struct sql_session * */
@@ -162,6 +164,8 @@ struct sql_session {
     struct mem_account    account;
     struct settings      *settings;
     uint32_t              process_id, secret;
+    uint32_t              local_id; /* in by_process_id; a twin has the process id of its home */
+    int64_t               node_start_us;
     char                 *user, *database, *client_address;
     struct session_socket socket;
     struct fiber         *fiber;     /* the one that serves the session */
@@ -218,7 +222,16 @@ struct sql_session {
     status                    end_reason; /* of session_end(); owned */
     bool                      is_final;   /* the running statement must not be attempted again */
     bool                      shares_snapshot; /* the transaction has exported or imported it */
+    struct travel             travel;
 };
+
+/* session.c: a session that has not logged in. Errors as session_open(). */
+status session_create(struct sql_server *server, const struct session_start *start,
+                      struct result_sink *sink, struct sql_session **out) MUST_CHECK;
+/* session.c: ParameterStatus, unless the client has that value, or `id` is no reported setting. */
+void   session_tell_setting(struct sql_session *s, int id, const char *value);
+/* run.c: for pg_stat_activity. */
+void   session_show_text(struct sql_session *s, slice text);
 
 /* session.c: by process id. */
 void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);
@@ -326,11 +339,7 @@ void   interruptible_begin(struct sql_session *s);
 status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
 /* sql_check_interrupts() of a session. */
 status session_check_interrupts(struct sql_context *c) MUST_CHECK;
-/* End the running statement, if there is one. */
-void   session_cancel(struct sql_session *s);
-/* End the session: a cancellation that stays, as at the server's end. */
-void   session_terminate(struct sql_session *s);
-/* The same, and tell its client why; `reason` is taken over. */
+/* As session_terminate(), and tell its client why; `reason` is taken over. */
 void   session_end(struct sql_session *s, status reason);
 
 /* ---- peers.c ---- */
@@ -404,11 +413,13 @@ status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt
 /* ---- statements.c ---- */
 
 /* COMMIT, ROLLBACK, ROLLBACK TO: what a failed block still hears. */
-bool                        statement_ends_transaction(const PgQuery__Node *node);
-status                      in_failed_transaction(void) MUST_CHECK;
-status                      portal_missing(const char *name) MUST_CHECK;
-status                      statement_missing(const char *name) MUST_CHECK;
-struct prepared            *prepared_find(struct sql_session *s, const char *name);
+bool             statement_ends_transaction(const PgQuery__Node *node);
+status           in_failed_transaction(void) MUST_CHECK;
+status           portal_missing(const struct sql_session *s, const char *name) MUST_CHECK;
+status           statement_missing(const struct sql_session *s, const char *name) MUST_CHECK;
+/* *out is NULL when there is none. A statement that came from another node is parsed now. */
+status MAY_YIELD prepared_find(struct sql_session *s, const char *name, struct prepared **out)
+    MUST_CHECK;
 /* Add under its name; the unnamed one replaces its predecessor. */
 status                      prepared_add(struct sql_session *s, struct prepared *p) MUST_CHECK;
 /* Parse analysis of p->node: plans what can be planned, so that types and columns are known. */
@@ -475,6 +486,8 @@ void           replay_reset(struct sql_session *s);
 /* A transaction begins. */
 void           replay_new_transaction(struct sql_session *s);
 bool           replay_is_running(const struct sql_session *s);
+/* The transaction has begun by travel_open_block(), and so does each further attempt. */
+void           replay_note_opening(struct sql_session *s);
 /* The running transaction will not be run again. */
 void           replay_off(struct sql_session *s);
 /* A statement begins, for the first time or again. */

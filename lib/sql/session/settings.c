@@ -49,6 +49,7 @@ struct settings {
     size_t              custom_count;
     struct undo        *undos;
     size_t              undo_count, undo_capacity;
+    uint64_t            version;
 };
 
 const struct setting_def *setting_def_at(size_t position)
@@ -558,6 +559,7 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
         text = heap_strdup(s->heap, canonical);
     }
     before = heap_strdup(s->heap, settings_get(s, id));
+    s->version += scope != SETTING_FOR_TRANSACTION;
     push_undo(s, (int)id, scope);
     store(s, v, value == NULL && scope == SETTING_FOR_SESSION ? NULL : keep(s, text), scope);
     if ((d->flags & SETTING_REPORT) && strcmp(before, text) != 0 && scope != SETTING_AT_START)
@@ -580,6 +582,7 @@ void settings_preset(struct settings *s, enum setting_id id, const char *value)
 {
     ASSERT(defs[id].flags & SETTING_FIXED);
     store(s, value_at(s, (int)id), keep(s, value), SETTING_AT_START);
+    s->version++;
 }
 
 static int custom_find(const struct settings *s, slice name)
@@ -610,12 +613,14 @@ status settings_set_custom(struct settings *s, slice name, const char *value,
         if (customs == NULL)
             return STATUS_OOM;
         s->customs = customs;
+        s->version++;
         i = (int)s->custom_count++;
         customs[i] = (struct custom){.name = heap_must_alloc(s->heap, 1, name.size + 1)};
         memcpy(customs[i].name, name.data, name.size);
         mem_account_charge(s->account, size_of(customs[i].name));
     }
     TRY_RETURN(check_room(s, cost_of(&s->customs[i].value, value, scope)));
+    s->version += scope != SETTING_FOR_TRANSACTION;
     push_undo(s, SETTING_COUNT + i, scope);
     store(s, &s->customs[i].value, keep(s, value), scope);
     return STATUS_OK;
@@ -692,4 +697,115 @@ void settings_reset_all(struct settings *s)
         push_undo(s, SETTING_COUNT + (int)i, SETTING_FOR_SESSION);
         store(s, &s->customs[i].value, NULL, SETTING_FOR_SESSION);
     }
+    s->version++;
+}
+
+/* ---- moving to another node ---------------------------------------------------------------------
+ * Four texts a setting: name, reset value, committed value, source. Each has its size in front and
+ * a zero behind; size 0 stands for NULL. */
+
+enum { SAVED_NAME, SAVED_RESET, SAVED_COMMITTED, SAVED_SOURCE, SAVED_COUNT };
+
+uint64_t settings_version(const struct settings *s)
+{
+    return s->version;
+}
+
+static bool moves(int id)
+{
+    return !(defs[id].flags & (SETTING_STAYS | SETTING_OF_ROLE));
+}
+
+static void save_value(const char *name, const struct value *v, struct buf *out)
+{
+    const char *const texts[SAVED_COUNT] = {name, v->reset, v->committed, v->source};
+
+    for (size_t i = 0; i < SAVED_COUNT; i++)
+        buf_put_sized(out, slice_make(texts[i], size_of(texts[i])));
+}
+
+/* Values that were reset are there, too: a setting that has had a value keeps its entry. */
+void settings_save(const struct settings *s, struct buf *out)
+{
+    for (int id = 0; id < SETTING_COUNT; id++)
+        if (s->values[id] != NULL && moves(id))
+            save_value(defs[id].name, s->values[id], out);
+    for (size_t i = 0; i < s->custom_count; i++)
+        save_value(s->customs[i].name, &s->customs[i].value, out);
+}
+
+static bool take_saved(slice *saved, const char *texts[SAVED_COUNT])
+{
+    for (size_t i = 0; i < SAVED_COUNT; i++) {
+        slice text;
+
+        if (!take_sized(saved, &text) || (text.size > 0 && text.data[text.size - 1] != '\0'))
+            return false;
+        texts[i] = text.size > 0 ? text.data : NULL;
+    }
+    return texts[SAVED_NAME] != NULL;
+}
+
+static const char *constant_source(const char *source)
+{
+    static const char *const sources[] = {"global", "database", "user", "database user"};
+
+    for (size_t i = 0; source != NULL && i < ARRAY_LEN(sources); i++)
+        if (strcmp(sources[i], source) == 0)
+            return sources[i];
+    return NULL;
+}
+
+/* Whether normalise() could have made it. */
+static bool is_normal(const struct settings *s, int id, const char *value)
+{
+    char *text = NULL;
+    bool  is_same;
+
+    if (value == NULL || (defs[id].flags & SETTING_FIXED))
+        return true;
+    st_clear(normalise(s->heap, &defs[id], value, &text));
+    is_same = text != NULL && strcmp(text, value) == 0;
+    heap_free(text);
+    return is_same;
+}
+
+/* The id of the setting, which is made if it is a custom one; -1: it cannot have these values. */
+static int place_of(struct settings *s, const char *const texts[SAVED_COUNT])
+{
+    slice name = slice_cstr(texts[SAVED_NAME]);
+    int   id = setting_find(name);
+
+    if (id >= 0)
+        return moves(id) && is_normal(s, id, texts[SAVED_RESET]) &&
+                       is_normal(s, id, texts[SAVED_COMMITTED])
+                   ? id
+                   : -1;
+    st_clear(settings_set_custom(s, name, NULL, SETTING_AT_START));
+    id = custom_find(s, name);
+    return id >= 0 ? SETTING_COUNT + id : -1;
+}
+
+bool settings_load(struct settings *s, slice saved)
+{
+    ASSERT(s->undo_count == 0);
+    s->version++;
+    while (saved.size > 0) {
+        const char   *texts[SAVED_COUNT];
+        int           id = take_saved(&saved, texts) ? place_of(s, texts) : -1;
+        struct value *v;
+        char         *before;
+
+        if (id < 0)
+            return false;
+        v = value_at(s, id);
+        before = heap_strdup(s->heap, effective(v, id < SETTING_COUNT ? defs[id].fallback : ""));
+        value_free(s, v);
+        *v = (struct value){.reset = keep(s, texts[SAVED_RESET]),
+                            .committed = keep(s, texts[SAVED_COMMITTED]),
+                            .source = constant_source(texts[SAVED_SOURCE])};
+        announce(s, id, before);
+        heap_free(before);
+    }
+    return true;
 }

@@ -9,6 +9,7 @@
 #include "base/status.h"
 
 struct arena;
+struct buf;
 struct settings;
 
 enum setting_kind { SETTING_BOOL, SETTING_INT, SETTING_REAL, SETTING_STRING, SETTING_ENUM };
@@ -25,6 +26,7 @@ enum setting_flags {
     SETTING_OF_START = 1 << 8,  /* fixed when the node starts */
     SETTING_OF_SERVER = 1 << 9, /* of the node, not of a session */
     SETTING_OF_LOGIN = 1 << 10, /* only the start of a session sets it */
+    SETTING_STAYS = 1 << 11,    /* settings_save() leaves it out, as those of a role */
     SETTING_FIXED = SETTING_READ_ONLY | SETTING_OF_START | SETTING_OF_SERVER,
 };
 
@@ -110,5 +112,12 @@ size_t settings_mark(const struct settings *s);
 void   settings_rollback_to(struct settings *s, size_t mark);
 void   settings_end_transaction(struct settings *s, bool committed);
 void   settings_reset_all(struct settings *s);
+
+/* For a session that continues on another node: the values that hold once the transaction has
+ * committed. The version grows whenever these may have changed. */
+uint64_t settings_version(const struct settings *s);
+void     settings_save(const struct settings *s, struct buf *out);
+/* Replace all by what was saved, outside of a transaction. False: the bytes are malformed. */
+bool     settings_load(struct settings *s, slice saved) MUST_CHECK;
 
 #endif

@@ -63,7 +63,7 @@ FN(pg_export_snapshot)
     if (!snapshot_is_exported(s, s->context.database_oid, ts))
         TRY_RETURN(keep(s, ts));
     s->shares_snapshot = s->context.touched_outside = true;
-    out->s = slice_cstr(arena_printf(call->arena, "%08" PRIX32 "-%016" PRIX64, s->process_id, ts));
+    out->s = slice_cstr(arena_printf(call->arena, "%08" PRIX32 "-%016" PRIX64, s->local_id, ts));
     return STATUS_OK;
 }
 

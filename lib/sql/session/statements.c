@@ -9,21 +9,45 @@
 
 /* ---- statements ---- */
 
-status statement_missing(const char *name)
+status statement_missing(const struct sql_session *s, const char *name)
 {
+    if (s->travel.is_lost) /* it may have been prepared on the lost node */
+        return session_lost_error();
     if (name[0] == '\0')
         return status_new(ST_INVALID_STATEMENT_NAME, "unnamed prepared statement does not exist");
     return status_new(ST_INVALID_STATEMENT_NAME, "prepared statement \"%s\" does not exist", name);
 }
 
-struct prepared *prepared_find(struct sql_session *s, const char *name)
+static status parse_late(struct sql_session *s, struct prepared *p)
 {
-    return hmap_get(&s->statements, slice_cstr(name));
+    TRY_RETURN(prepared_parse(&s->context, p, p->text));
+    p->is_unparsed = false;
+    if (p->node == NULL)
+        return STATUS_OK;
+    if (p->from_sql && p->node->node_case == PG_QUERY__NODE__NODE_PREPARE_STMT)
+        p->node = p->node->prepare_stmt->query;
+    if (statement_is_plannable(p->node))
+        return STATUS_OK;
+    TRY_RETURN(sql_check_stack(&s->context)); /* an EXECUTE may name another one */
+    return utility_columns(s, p->arena, p->node, &p->columns, &p->column_count, &p->has_rows);
+}
+
+status prepared_find(struct sql_session *s, const char *name, struct prepared **out)
+{
+    struct prepared *p = *out = hmap_get(&s->statements, slice_cstr(name));
+
+    return p != NULL && UNLIKELY(p->is_unparsed) ? parse_late(s, p) : STATUS_OK;
+}
+
+/* The statement of that name is new, or gone. */
+static uint64_t note_change(struct sql_session *s, const char *name)
+{
+    return name[0] == '\0' ? ++s->travel.unnamed_version : ++s->travel.statements_version;
 }
 
 status prepared_add(struct sql_session *s, struct prepared *p)
 {
-    struct prepared *old = prepared_find(s, p->name);
+    struct prepared *old = hmap_get(&s->statements, slice_cstr(p->name));
 
     if (old != NULL && p->name[0] != '\0')
         return status_new(ST_DUPLICATE_PSTATEMENT, "prepared statement \"%s\" already exists",
@@ -31,6 +55,7 @@ status prepared_add(struct sql_session *s, struct prepared *p)
     if (old != NULL)
         session_close_statement(s, p->name);
     hmap_put(&s->statements, slice_cstr(p->name), p);
+    p->version = note_change(s, p->name);
     return STATUS_OK;
 }
 
@@ -228,6 +253,8 @@ void session_close_statement(struct sql_session *s, const char *name)
 {
     struct prepared *p = hmap_remove(&s->statements, slice_cstr(name));
 
+    if (p != NULL)
+        (void)note_change(s, name);
     prepared_unref(p);
 }
 
@@ -243,6 +270,7 @@ void session_close_named_statements(struct sql_session *s)
         hmap_remove(&s->statements, name);
         prepared_unref(p);
     }
+    s->travel.statements_version++;
 }
 
 void session_close_all_statements(struct sql_session *s)
@@ -254,20 +282,24 @@ void session_close_all_statements(struct sql_session *s)
     while (hmap_next(&s->statements, &at, &name, &p))
         prepared_unref(p);
     hmap_reset(&s->statements);
+    s->travel.statements_version++;
+    s->travel.unnamed_version++;
 }
 
 status session_describe_statement(struct sql_session *s, const char *name,
                                   struct statement_description *out)
 {
-    struct prepared *p = prepared_find(s, name);
+    struct prepared *p;
 
+    TRY_RETURN(prepared_find(s, name, &p));
     if (p == NULL)
-        return statement_missing(name);
+        return statement_missing(s, name);
     if (s->block == BLOCK_FAILED && p->has_rows)
         return in_failed_transaction();
     *out = (struct statement_description){
         .param_types = p->param_types, .param_count = p->param_count, .has_rows = p->has_rows};
-    if (p->has_rows && p->planned != NULL) { /* its tables may have changed: 0A000 */
+    /* Its tables may have changed: 0A000. */
+    if (p->has_rows && (p->planned != NULL || prepared_lacks_plan(p))) {
         interruptible_begin(s);
         out->columns_status = transaction_begin_statement(s);
         if (st_ok(out->columns_status))

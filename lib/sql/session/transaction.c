@@ -140,6 +140,7 @@ static void forget(struct sql_session *s)
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
     s->shares_snapshot = s->advisory.has_acquired = false;
+    s->travel.is_lost = s->travel.is_untouched = false;
 }
 
 /* The attempt before this one gave way to a job. This one holds nothing yet, so it can wait. */
@@ -157,13 +158,16 @@ status transaction_begin_statement(struct sql_session *s)
 {
     bool replaying = replay_is_running(s); /* in the same time as before */
 
+    s->travel.is_untouched = false;
     if (!replaying)
-        s->context.statement_start_us = sql_now_us(s->server->env);
+        s->context.statement_start_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
     if (s->block == BLOCK_FAILED)
         return status_new(
             ST_IN_FAILED_TRANSACTION,
             "current transaction is aborted, commands ignored until end of transaction block");
     if (s->txn == NULL) {
+        if (s->travel.is_lost)
+            return session_lost_error();
         if (s->server->draining)
             return status_new(ST_ADMIN_SHUTDOWN,
                               "terminating connection due to administrator command");
@@ -216,6 +220,8 @@ static status commit(struct sql_session *s)
     TRY_RETURN(ddl_on_commit(&s->context));
     TRY_RETURN(notify_before_commit(s));
     TRY_RETURN(advisory_fence(s));
+    if (s->travel.is_possible)
+        TRY_RETURN(travel_before_commit(s));
     TRY_RETURN(txn_commit(s->txn));
     portals_mark_held(s);
     return STATUS_OK;
@@ -225,9 +231,9 @@ status transaction_commit(struct sql_session *s)
 {
     status st;
 
-    st = s->txn != NULL ? commit(s) : STATUS_OK;
+    st = s->txn != NULL ? commit(s) : s->travel.is_lost ? travel_commit_lost(s) : STATUS_OK;
     portals_close_all(s);
-    if (!st_ok(st))
+    if (!st_ok(st) && s->txn != NULL)
         txn_rollback(s->txn);
     notify_after_commit(s, st_ok(st));
     forget(s);
@@ -411,6 +417,7 @@ static status begin_block(struct sql_session *s, const PgQuery__TransactionStmt 
     TRY_RETURN(transaction_begin_statement(s)); /* an implicit one goes on as this block */
     TRY_RETURN(transaction_set_options(s, stmt->options, stmt->n_options, false));
     s->block = BLOCK_EXPLICIT;
+    s->travel.is_untouched = !s->several && !s->pipelined && !s->context.queried;
     return STATUS_OK;
 }
 
@@ -446,6 +453,7 @@ static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt
                            const char **tag)
 {
     struct own_settings own = own_settings(s);
+    status              st;
 
     if (s->block == BLOCK_FAILED) {
         transaction_rollback(s);
@@ -458,8 +466,10 @@ static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt
                               "COMMIT AND CHAIN can only be used in transaction blocks");
         notice(s, ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
     }
-    TRY_RETURN(transaction_commit(s));
-    return chain(s, stmt->chain, &own);
+    s->travel.commit = stmt;
+    st = transaction_commit(s);
+    s->travel.commit = NULL;
+    return st_ok(st) ? chain(s, stmt->chain, &own) : st;
 }
 
 static status rollback_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
@@ -546,6 +556,8 @@ static status savepoint_rollback(struct sql_session *s, const char *name)
     struct savepoint *p;
 
     TRY_RETURN(need_block(s, "ROLLBACK TO SAVEPOINT"));
+    if (s->travel.is_lost)
+        return session_lost_error();
     p = savepoint_find(s, name);
     if (p == NULL)
         return savepoint_missing(name);

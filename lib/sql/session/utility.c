@@ -256,15 +256,16 @@ static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *
 static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
                       bool describe, const char **tag)
 {
-    struct prepared            *p = prepared_find(s, stmt->name);
+    struct prepared            *p;
     struct portal              *x;
     const struct result_column *columns;
     size_t                      count;
     bool                        suspended;
     status                      st;
 
+    TRY_RETURN(prepared_find(s, stmt->name, &p));
     if (p == NULL)
-        return statement_missing(stmt->name);
+        return statement_missing(s, stmt->name);
     if (p->node == NULL || !statement_is_plannable(p->node)) /* a Parse message may prepare more */
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "EXECUTE supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
@@ -298,8 +299,8 @@ static status deallocate(struct sql_session *s, const PgQuery__DeallocateStmt *s
         session_close_named_statements(s);
         return STATUS_OK;
     }
-    if (prepared_find(s, stmt->name) == NULL)
-        return statement_missing(stmt->name);
+    if (hmap_get(&s->statements, slice_cstr(stmt->name)) == NULL)
+        return statement_missing(s, stmt->name);
     session_close_statement(s, stmt->name);
     return STATUS_OK;
 }
@@ -529,9 +530,9 @@ const struct result_column *result_columns_copy(struct arena *a, const struct re
 status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
                        const struct result_column **columns, size_t *count, bool *has_rows)
 {
-    const char            *name, *value;
-    const struct prepared *p;
-    const struct portal   *x;
+    const char          *name, *value;
+    struct prepared     *p;
+    const struct portal *x;
 
     *has_rows = false;
     *count = 0;
@@ -554,9 +555,13 @@ status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__No
         *columns = explain_columns(a, node->explain_stmt);
         return STATUS_OK;
     case PG_QUERY__NODE__NODE_EXECUTE_STMT:
-        p = prepared_find(s, node->execute_stmt->name);
+        TRY_RETURN(prepared_find(s, node->execute_stmt->name, &p));
         if (p == NULL)
             return STATUS_OK; /* it may be there when it is needed */
+        if (p->has_rows && prepared_lacks_plan(p)) {
+            TRY_RETURN(transaction_begin_statement(s));
+            TRY_RETURN(prepared_revalidate(&s->context, p));
+        }
         *has_rows = p->has_rows;
         *columns = prepared_columns(p, count);
         *columns = result_columns_copy(a, *columns, *count);

@@ -1,6 +1,7 @@
 #include "sql/statement/prepared.h"
 
 #include "base/assert.h"
+#include "base/hmap.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/types.h"
@@ -309,27 +310,50 @@ static bool same_columns(const struct planned *a, const struct planned *b)
     return same;
 }
 
+uint64_t prepared_promise(const struct prepared *p)
+{
+    const struct result_column *columns;
+    size_t                      count;
+    uint64_t                    digest = 0;
+
+    if (p->planned == NULL)
+        return p->promise;
+    columns = plan_result_columns(p->planned->plan, &count);
+    for (size_t i = 0; i < count; i++)
+        digest = hash_bytes(columns[i].name, strlen(columns[i].name),
+                            hash_u64(digest ^ columns[i].type) ^ (uint32_t)columns[i].typmod);
+    return digest | 1;
+}
+
+/* The client was told the old columns, so it must prepare anew. pgjdbc does so when it sees this
+ * routine. */
+static status columns_changed(struct prepared *p, struct planned *before)
+{
+    planned_unref(p->planned);
+    p->planned = before;
+    return status_routine(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "cached plan must not change result type"),
+        "RevalidateCachedQuery");
+}
+
 status prepared_revalidate(struct sql_context *c, struct prepared *p)
 {
     struct planned *before = p->planned;
     status          st;
 
-    if (before == NULL)
-        return revalidate(c, p);
+    if (before == NULL) {
+        TRY_RETURN(revalidate(c, p));
+        return p->promise == 0 || p->promise == prepared_promise(p) ? STATUS_OK
+                                                                    : columns_changed(p, NULL);
+    }
     before->references++;
     st = revalidate(c, p);
     if (!st_ok(st) && p->planned == NULL) {
         p->planned = before; /* out of date: only the promise of its columns still counts */
         return st;
     }
-    if (st_ok(st) && p->planned != before && !same_columns(before, p->planned)) {
-        planned_unref(p->planned); /* the client was told the old ones: it must prepare anew */
-        p->planned = before;
-        /* pgjdbc prepares anew when it sees this routine. */
-        return status_routine(
-            status_new(ST_FEATURE_NOT_SUPPORTED, "cached plan must not change result type"),
-            "RevalidateCachedQuery");
-    }
+    if (st_ok(st) && p->planned != before && !same_columns(before, p->planned))
+        return columns_changed(p, before);
     planned_unref(before);
     return st;
 }

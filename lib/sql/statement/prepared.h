@@ -53,6 +53,10 @@ struct prepared {
     bool                        from_sql;  /* PREPARE, not the protocol */
     int64_t                     prepared_us;
     struct statement_entry     *entry; /* of its text, once it has run; owned reference */
+    /* For a session that moves between nodes (session/travel.h). */
+    bool     is_unparsed; /* it came from another node: `node` is yet to be made */
+    uint64_t promise;     /* ... where it had this prepared_promise() */
+    uint64_t version, slot;
 };
 
 /* An empty statement with one reference, charged to the context's account. The caller sets `text`
@@ -68,6 +72,13 @@ status MAY_YIELD prepared_parse(struct sql_context *c, struct prepared *p, slice
 void             prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t count);
 /* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE, DELETE or MERGE. */
 bool             statement_is_plannable(const PgQuery__Node *node);
+
+static inline bool prepared_lacks_plan(const struct prepared *p)
+{
+    return p->planned == NULL && p->node != NULL && statement_is_plannable(p->node);
+}
+/* A digest of the result columns that its client may rely on; 0: it has never had a plan. */
+uint64_t prepared_promise(const struct prepared *p);
 
 /* The first half of prepared_plan(), for a caller that needs the parameter types or
  * p->bound->query before the statement is planned. */

@@ -1,0 +1,52 @@
+#include "kv/outside.h"
+
+#include "kv/kv_internal.h"
+
+struct kv_traffic kv_traffic(const struct kv_txn *t)
+{
+    struct kv_traffic traffic = {0};
+
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        traffic.requests += c->requests;
+        if (c->requests > traffic.busiest_requests) {
+            traffic.busiest_node = c->node;
+            traffic.busiest_requests = c->requests;
+        }
+    }
+    return traffic;
+}
+
+enum peer_health kv_health(const struct kv *kv, uint64_t node_id)
+{
+    return replicator_health(kv->replicator, node_id);
+}
+
+bool kv_is_planted(const struct kv *kv, uint32_t bug)
+{
+    return kv_has_bug(kv, (enum kv_bug)bug);
+}
+
+status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcome *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Outcome                 m = KV__OUTCOME__INIT;
+
+    m.key = pb_bytes(key);
+    ask_init(&q, key, a);
+    q.request.txn_id = txn_id;
+    q.request.of_case = KV__REQUEST__OF_OUTCOME;
+    q.request.outcome = &m;
+    while (q.answer == NULL) {
+        bool moved;
+
+        TRY_RETURN(local_outcome(kv, key, txn_id, out, &moved));
+        if (!moved)
+            return STATUS_OK;
+        TRY_RETURN(ask(kv, NULL, &q));
+    }
+    if (q.answer->of_case != KV__ANSWER__OF_COMMITTED)
+        return ask_malformed(&q);
+    *out = (struct commit_outcome){q.answer->committed->committed, q.answer->committed->memory_us};
+    return STATUS_OK;
+}

@@ -1,0 +1,213 @@
+/* Where a transaction should run. A session remembers, for each statement that has begun
+ * transactions, what these have cost in messages between nodes. A wrong choice costs only time. */
+#include "base/ascii.h"
+#include "rpc/version.h"
+#include "sql/session/session_internal.h"
+
+enum {
+    VERSION_SHIPPING = 2, /* GATE_SHIPPING */
+    HINTS_MAX = 256,
+    KEY_TEXT_MAX = 256,
+    STREAK_MIN = 2, /* transactions in a row that would have gained, before one is shipped */
+    STREAK_MAX = 256,
+    CREDIT_MAX = 8,
+    PENALTY = 3, /* for a shipped transaction that has cost more than at home */
+    SCALE = 16,
+};
+
+struct hint {
+    uint64_t node_id;
+    uint64_t home_cost; /* requests for SCALE round trips of the client */
+    int      streak, streak_wanted;
+    int      credit; /* above 0: ship */
+};
+
+void placement_free(struct sql_session *s)
+{
+    uint64_t key;
+    void    *h;
+
+    for (size_t at = 0; umap_next(&s->travel.hints, &at, &key, &h);)
+        heap_free(h);
+    umap_reset(&s->travel.hints);
+}
+
+/* ---- learning ---- */
+
+static struct hint *hint_at_hand(const struct sql_session *s)
+{
+    return umap_get(&s->travel.hints, s->travel.key);
+}
+
+static struct hint *hint_add(struct sql_session *s)
+{
+    struct hint *h = heap_must_alloc(s->heap, 1, sizeof *h);
+
+    if (umap_count(&s->travel.hints) == HINTS_MAX)
+        placement_free(s);
+    h->streak_wanted = STREAK_MIN;
+    umap_put(&s->travel.hints, s->travel.key, h);
+    return h;
+}
+
+/* Calls to the twin. A commit takes one of its own unless the client asks for it separately. */
+static uint64_t calls_of(uint64_t trips, bool has_writes)
+{
+    return trips + (trips == 1 && has_writes);
+}
+
+void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes)
+{
+    uint64_t     trips = s->travel.trips + 1;
+    struct hint *h = hint_at_hand(s);
+    /* A single statement must save a call: there is no other work that it could save. */
+    bool         gains = traffic.busiest_node != 0 && traffic.busiest_requests + has_writes >=
+                                                  calls_of(trips, has_writes) + (trips == 1);
+
+    if (h == NULL && gains)
+        h = hint_add(s);
+    s->travel.key = 0;
+    if (h == NULL)
+        return;
+    if (!gains || h->node_id != traffic.busiest_node)
+        h->streak = 0;
+    h->node_id = traffic.busiest_node;
+    h->home_cost = (traffic.requests + has_writes) * SCALE / trips;
+    h->streak += gains;
+    if (h->streak >= h->streak_wanted) {
+        h->credit = 1;
+        h->streak = 0;
+        h->streak_wanted = MIN(2 * h->streak_wanted, STREAK_MAX); /* in case that it is wrong */
+    }
+}
+
+void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
+{
+    uint64_t     trips = s->travel.trips + 1;
+    struct hint *h = hint_at_hand(s);
+
+    if (h == NULL)
+        return;
+    if (requests > 0 && (requests + calls_of(trips, has_writes)) * SCALE / trips > h->home_cost)
+        h->credit = MAX(h->credit - PENALTY, 0);
+    else if (h->credit < CREDIT_MAX)
+        h->credit++;
+    else
+        h->streak_wanted = STREAK_MIN;
+}
+
+void placement_forget(struct sql_session *s)
+{
+    struct hint *h = hint_at_hand(s);
+
+    if (h != NULL)
+        h->credit = 0;
+}
+
+/* ---- choosing ---- */
+
+/* The audit log and the allowances of a role belong to the client's node. */
+static bool is_watched(const struct sql_session *s)
+{
+    const unsigned of_statements = 1U << AUDIT_CLASS_READ | 1U << AUDIT_CLASS_WRITE;
+
+    return (session_audit_classes(s) & of_statements) != 0 ||
+           s->usage->statements_per_second != 0 || s->usage->account.limit != 0;
+}
+
+bool session_may_travel(const struct sql_session *s)
+{
+    return s->travel.is_possible &&
+           (s->block == BLOCK_NONE || (s->block == BLOCK_EXPLICIT && s->travel.is_untouched));
+}
+
+static bool is_free(struct sql_session *s)
+{
+    return rpc_active_version(kv_rpc(sql_server_kv(s->server))) >= VERSION_SHIPPING &&
+           !s->server->draining && !s->settings_changed && !is_watched(s) && !session_is_bound(s) &&
+           hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
+}
+
+static bool is_name_part(char c)
+{
+    return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
+}
+
+/* The beginning of the text, without numbers and strings. Never 0. */
+static uint64_t key_of(slice text, bool is_in_block)
+{
+    char   kept[KEY_TEXT_MAX];
+    size_t size = 0;
+    bool   is_in_string = false, is_in_name = false;
+
+    for (size_t i = 0; i < MIN(text.size, sizeof kept); i++) {
+        char c = text.data[i];
+
+        is_in_string ^= c == '\'';
+        is_in_name = is_name_part(c) && (is_in_name || !ascii_is_digit(c));
+        if (!is_in_string && is_in_name)
+            kept[size++] = c;
+    }
+    return hash_bytes(kept, text.size > sizeof kept ? MIN(size, sizeof kept / 8) : size,
+                      is_in_block) |
+           1;
+}
+
+/* Other statements may commit more than once, or are over before they need a key. */
+static bool may_come_first(slice text)
+{
+    static const char *const verbs[] = {"select", "insert", "update", "delete",
+                                        "merge",  "with",   "values", "table"};
+    slice                    word = slice_make(ascii_skip_space(text).data, 0);
+    const char              *end = text.data + text.size, *semicolon;
+
+    while (word.data + word.size < end && ascii_is_letter(word.data[word.size]))
+        word.size++;
+    for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
+        if (ascii_eq_any_case(word, verbs[i]))
+            return true;
+    if (!ascii_eq_any_case(word, "begin") && !ascii_eq_any_case(word, "start"))
+        return false;
+    semicolon = memchr(text.data, ';', text.size);
+    return semicolon != NULL &&
+           ascii_skip_space(slice_make(semicolon + 1, (size_t)(end - semicolon) - 1)).size > 0;
+}
+
+static uint64_t any_other_node(struct kv *kv)
+{
+    uint64_t nodes[8];
+    size_t   count = kv_nodes(kv, nodes, ARRAY_LEN(nodes));
+
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] != kv_node_id(kv) && kv_health(kv, nodes[i]) != PEER_SILENT &&
+            rpc_is_connected(kv_rpc(kv), nodes[i]))
+            return nodes[i];
+    return 0;
+}
+
+uint64_t session_choose_node(struct sql_session *s, slice text)
+{
+    struct kv         *kv = sql_server_kv(s->server);
+    const char        *mode = settings_get(s->settings, SETTING_SHIPPING);
+    bool               is_in_block = s->block != BLOCK_NONE;
+    const struct hint *h;
+    uint64_t           node_id = 0;
+
+    s->travel.key = s->travel.trips = 0;
+    if (text.size == 0 || strcmp(mode, "off") == 0 || (!is_in_block && !may_come_first(text)))
+        return 0;
+    s->travel.key = key_of(text, is_in_block);
+    h = hint_at_hand(s);
+    if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
+        node_id = h->node_id;
+    else if (strcmp(mode, "always") == 0)
+        node_id = any_other_node(kv);
+    return node_id != 0 && is_free(s) ? node_id : 0;
+}
+
+slice session_statement_text(struct sql_session *s, const char *name)
+{
+    const struct prepared *p = hmap_get(&s->statements, slice_cstr(name));
+
+    return p != NULL ? p->text : SLICE_EMPTY;
+}

@@ -1,0 +1,298 @@
+/* A session while its twin is in charge, and the twin itself. */
+#include "base/assert.h"
+#include "sql/catalog/catalog.h"
+#include "sql/session/session_internal.h"
+
+struct kv *sql_server_kv(const struct sql_server *s)
+{
+    return txn_system_kv(s->txns);
+}
+
+void travel_init(struct sql_session *s)
+{
+    s->travel.is_possible = !kv_is_alone(sql_server_kv(s->server));
+    umap_init(&s->travel.hints, s->heap);
+    buf_init(&s->travel.news, s->heap);
+    buf_init(&s->travel.ticket.bytes, s->heap);
+}
+
+void travel_deinit(struct sql_session *s)
+{
+    placement_free(s);
+    umap_deinit(&s->travel.hints);
+    buf_deinit(&s->travel.news);
+    buf_deinit(&s->travel.ticket.bytes);
+    partner_free(s->travel.home);
+    heap_free(s->travel.server_address);
+    s->server->twin_count -= s->travel.host != NULL;
+}
+
+static bool has_held_cursor(const struct sql_session *s)
+{
+    slice name;
+    void *x;
+
+    for (size_t at = 0; hmap_next(&s->portals, &at, &name, &x);)
+        if (((const struct portal *)x)->is_holdable)
+            return true;
+    return false;
+}
+
+bool session_is_bound(const struct sql_session *s)
+{
+    return s->temp.schema_oid != 0 || advisory_has_session_locks(s) || session_is_listening(s) ||
+           has_held_cursor(s);
+}
+
+/* ---- at home ---- */
+
+void session_introduce(const struct sql_session *s, struct buf *out)
+{
+    const char *const texts[] = {s->user, s->database, s->client_address,
+                                 s->socket.server_address != NULL ? s->socket.server_address : ""};
+    const uint64_t    numbers[] = {s->process_id,           s->identity.login_oid,
+                                   s->context.database_oid, s->socket.client_port,
+                                   s->socket.server_port,   (uint64_t)s->node_start_us};
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        buf_put_sized(out, slice_cstr(texts[i]));
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        buf_put_varint(out, numbers[i]);
+}
+
+void session_begin_waiting(struct sql_session *s, slice text)
+{
+    s->state_change_us = sql_now_us(s->server->env);
+    if (text.size > 0) {
+        session_show_text(s, text);
+        s->query_start_us = s->state_change_us;
+    }
+    if (session_transaction_state(s) == 'I')
+        s->context.txn_start_us = s->state_change_us;
+    s->running = true; /* the twin keeps the time limits */
+    session_watch_by(s->server, 0);
+}
+
+void session_end_waiting(struct sql_session *s)
+{
+    (void)session_take_cancel(s);
+    s->running = false;
+    s->interrupt = INTERRUPT_NONE;
+    s->state_change_us = sql_now_us(s->server->env);
+}
+
+bool session_take_cancel(struct sql_session *s)
+{
+    if (s->interrupt == INTERRUPT_NONE || s->interrupt == INTERRUPT_GONE)
+        return false;
+    s->interrupt = INTERRUPT_NONE;
+    env_cancel_clear(s->server->env);
+    return true;
+}
+
+void session_be_away(struct sql_session *s, char state, uint64_t idle_limit_us)
+{
+    if (s->travel.away == 0) {
+        s->server->shipped++;
+        if (s->block != BLOCK_NONE)
+            transaction_rollback(s);
+        replay_reset(s);
+    }
+    s->travel.away = state;
+    s->travel.idle_limit_us = idle_limit_us;
+}
+
+void session_be_back(struct sql_session *s)
+{
+    s->travel.away = 0;
+    s->travel.key = 0;
+}
+
+void session_lose_twin(struct sql_session *s, slice ticket, uint64_t since_us)
+{
+    char state = s->travel.away;
+
+    placement_forget(s);
+    session_be_back(s);
+    s->server->shipped_lost += state != 0;
+    if (state != 'T' && state != 'E')
+        return;
+    s->block = state == 'T' ? BLOCK_EXPLICIT : BLOCK_FAILED;
+    s->travel.is_lost = !kv_is_planted(sql_server_kv(s->server), TRAVEL_BUG_FORGETS);
+    s->travel.is_untouched = false;
+    s->travel.lost_since_us = since_us;
+    buf_set(&s->travel.ticket.bytes, ticket);
+    session_close_statement(s, ""); /* the twin may have had a newer one */
+    replay_off(s);
+}
+
+status session_lost_error(void)
+{
+    return status_new(ST_SERIALIZATION,
+                      "could not serialize access: the node that ran the transaction was lost");
+}
+
+status session_settle(struct sql_session *s, slice ticket, uint64_t since_us)
+{
+    return txn_ticket_settle(s->server->txns, ticket, since_us);
+}
+
+status travel_commit_lost(struct sql_session *s)
+{
+    if (s->travel.ticket.bytes.size == 0)
+        return session_lost_error();
+    return session_settle(s, buf_slice(&s->travel.ticket.bytes), s->travel.lost_since_us);
+}
+
+/* ---- the twin ---- */
+
+status travel_learn_roles(struct sql_session *s)
+{
+    status st = transaction_begin_statement(s);
+
+    if (st_ok(st))
+        st = catalog_view_prove(s->view);
+    if (st_ok(st)) {
+        identity_follow(s);
+        if (s->usage == &s->server->no_usage)
+            limits_join(s);
+    }
+    transaction_rollback(s);
+    return st;
+}
+
+status session_open_twin(struct sql_server *server, slice introduction, struct result_sink *sink,
+                         struct twin_host *host, struct sql_session **out, struct partner **home)
+{
+    SCOPED(arena) struct arena *a = arena_new(server->heap, NULL);
+    const char                 *texts[4];
+    uint64_t                    n[6];
+    struct sql_session         *s;
+    slice                       text = SLICE_EMPTY;
+    bool                        is_whole = true;
+    status                      st;
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        is_whole &= take_sized(&introduction, &text);
+        texts[i] = arena_cstr(a, text);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(n); i++)
+        is_whole &= take_varint(&introduction, &n[i]);
+    if (!is_whole || n[0] > INT32_MAX || (uint32_t)n[1] == 0 || (uint32_t)n[2] == 0)
+        return status_new(ST_PROTOCOL_VIOLATION, "the introduction of a session is malformed");
+    TRY_RETURN(session_create(
+        server,
+        &(struct session_start){.user = texts[0], .database = texts[1], .client_address = texts[2]},
+        sink, &s));
+    server->twin_count++;
+    s->travel.host = host;
+    s->travel.home = partner_new(s);
+    s->travel.server_address = heap_strdup(s->heap, texts[3]);
+    s->socket = (struct session_socket){s->travel.server_address, (uint16_t)n[3], (uint16_t)n[4]};
+    s->process_id = s->context.process_id = (uint32_t)n[0];
+    s->node_start_us = (int64_t)n[5];
+    s->identity.login_oid = (uint32_t)n[1];
+    identity_apply(s, SETTING_SESSION_AUTHORIZATION, "");
+    st = travel_learn_roles(s);
+    if (!st_ok(st)) {
+        session_close(s);
+        return st;
+    }
+    s->context.database_oid = (uint32_t)n[2];
+    s->open = s->settings_changed = true;
+    *out = s;
+    *home = s->travel.home;
+    return STATUS_OK;
+}
+
+void session_follow_clock(struct sql_session *s, int64_t now_us)
+{
+    enum { OFFSET_MAX_US = 1000 * 1000 }; /* a request that is older has waited somewhere */
+    int64_t own_us = sql_now_us(s->server->env);
+
+    if (now_us > own_us - OFFSET_MAX_US && now_us < own_us + OFFSET_MAX_US)
+        s->context.clock_offset_us = now_us - own_us;
+}
+
+static status choose(struct sql_session *s, enum setting_id id, const char *value)
+{
+    return session_assign(s, slice_cstr(setting_def_at(id)->name), value, SETTING_FOR_TRANSACTION);
+}
+
+static status choose_flag(struct sql_session *s, enum setting_id id, bool is_on)
+{
+    if ((settings_get_int(s->settings, id) != 0) == is_on)
+        return STATUS_OK;
+    return choose(s, id, is_on ? "on" : "off");
+}
+
+status travel_open_block(struct sql_session *s)
+{
+    const struct opening *o = &s->travel.opening;
+
+    TRY_RETURN(transaction_begin_statement(s));
+    if (o->is_named ||
+        strcmp(o->isolation, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) != 0)
+        TRY_RETURN(choose(s, SETTING_TRANSACTION_ISOLATION, o->isolation));
+    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_READ_ONLY, o->read_only));
+    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_DEFERRABLE, o->deferrable));
+    s->block = BLOCK_EXPLICIT;
+    return STATUS_OK;
+}
+
+slice session_announce(struct sql_session *s)
+{
+    status st;
+
+    s->travel.is_untouched = false;
+    if (s->block != BLOCK_EXPLICIT || s->txn == NULL || !txn_has_writes(s->txn))
+        return SLICE_EMPTY;
+    st = txn_ticket_renew(s->txn, &s->travel.ticket, NULL);
+    s->travel.is_untouched = st_ok(st);
+    st_clear(st); /* the commit will meet it again */
+    return s->travel.is_untouched ? buf_slice(&s->travel.ticket.bytes) : SLICE_EMPTY;
+}
+
+static status ask_host(struct sql_session *s)
+{
+    struct travel       *t = &s->travel;
+    const struct portal *x = s->utility;
+    struct twin_commit   m = {.is_answered = t->is_answered || t->commit != NULL,
+                              .is_statement = t->commit != NULL,
+                              .chains = t->commit != NULL && t->commit->chain,
+                              .rest = t->rest,
+                              .is_named = x != NULL && x->run.statement->name[0] != '\0'};
+    bool                 has_changed;
+
+    TRY_RETURN(txn_ticket_renew(s->txn, &t->ticket, &has_changed));
+    m.ticket = buf_slice(&t->ticket.bytes);
+    m.is_announced = t->is_untouched && !has_changed && m.is_statement && !m.chains &&
+                     !s->several && (x == NULL || x->name[0] == '\0') && !session_is_bound(s) &&
+                     !handover_has_other_settings(s, t->home);
+    return t->host->before_commit(t->host, &m);
+}
+
+status travel_before_commit(struct sql_session *s)
+{
+    if (s->travel.host == NULL) {
+        if (s->travel.key != 0)
+            placement_learn(s, txn_traffic(s->txn), txn_has_writes(s->txn));
+        return STATUS_OK;
+    }
+    TRY_RETURN(txn_finish_writes(s->txn));
+    handover_note_traffic(s, txn_traffic(s->txn).requests, txn_has_writes(s->txn));
+    return txn_has_writes(s->txn) ? ask_host(s) : STATUS_OK;
+}
+
+bool session_may_return(struct sql_session *s)
+{
+    if (s->block != BLOCK_NONE || session_is_bound(s))
+        return false;
+    advisory_sweep(s);
+    return hmap_count(&s->portals) == 0; /* a COMMIT that is bound begins no transaction */
+}
+
+bool session_has_locks(const struct sql_session *s)
+{
+    return s->block != BLOCK_NONE || advisory_has_session_locks(s);
+}

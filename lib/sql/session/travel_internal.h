@@ -1,0 +1,79 @@
+/* lib/sql/session/travel_internal.h: the part of travel.h that the rest of the session sees. */
+#ifndef LINERA_SQL_SESSION_TRAVEL_INTERNAL_H
+#define LINERA_SQL_SESSION_TRAVEL_INTERNAL_H
+
+#include "base/hmap.h"
+#include "sql/parse/parse.h"
+#include "sql/session/travel.h"
+#include "txn/ticket.h"
+
+struct prepared;
+
+/* What BEGIN has chosen at home. */
+struct opening {
+    char isolation[32];
+    bool is_named, read_only, deferrable;
+};
+
+struct travel {
+    bool     is_possible;  /* the node has peers */
+    bool     is_untouched; /* no statement has begun since BEGIN, or session_announce() */
+    uint64_t statements_version, unnamed_version; /* grow when prepared statements change */
+    struct txn_ticket               ticket;
+    /* What the commit that may follow is part of. */
+    bool                            is_answered;
+    const PgQuery__TransactionStmt *commit;
+    slice                           rest;
+
+    /* At home. */
+    struct umap hints; /* placement.c */
+    uint64_t    key;   /* of the running transaction's hint; 0: it has none */
+    uint64_t    trips; /* answers that its client has waited for */
+    char        away;  /* the twin's transaction state; 0: this session is in charge */
+    uint64_t    idle_limit_us;
+    bool        is_lost; /* the block has run on a node that is lost */
+    uint64_t    lost_since_us;
+
+    /* In a twin. */
+    struct twin_host *host;
+    struct partner   *home;
+    struct buf        news; /* records for home */
+    struct opening    opening;
+    char             *server_address;
+    uint64_t          slot_last; /* handover.c */
+};
+
+/* ---- travel.c ---- */
+
+void             travel_init(struct sql_session *s);
+void             travel_deinit(struct sql_session *s);
+/* The last thing before txn_commit(). */
+status MAY_YIELD travel_before_commit(struct sql_session *s) MUST_CHECK;
+/* The result of a COMMIT in a lost block. */
+status MAY_YIELD travel_commit_lost(struct sql_session *s) MUST_CHECK;
+/* Begin the twin's block as travel.opening says. */
+status MAY_YIELD travel_open_block(struct sql_session *s) MUST_CHECK;
+/* Catch up with the catalog, so that the session's roles are known. Outside of a transaction. */
+status MAY_YIELD travel_learn_roles(struct sql_session *s) MUST_CHECK;
+
+/* ---- handover.c: what a twin notes for home ---- */
+
+void handover_note_setting(struct sql_session *s, const char *name, const char *value);
+void handover_note_traffic(struct sql_session *s, uint64_t requests, bool has_writes);
+struct statement_run;
+/* `p` may be NULL. */
+void handover_note_run(struct sql_session *s, struct prepared *p, slice text,
+                       const struct statement_run *run);
+bool handover_has_other_settings(const struct sql_session *s, const struct partner *p);
+
+/* ---- placement.c ---- */
+
+void placement_free(struct sql_session *s);
+/* The running transaction is about to commit at home. */
+void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes);
+/* It has committed at the twin, which has sent so many requests to other nodes. */
+void placement_review(struct sql_session *s, uint64_t requests, bool has_writes);
+/* Its twin is lost. */
+void placement_forget(struct sql_session *s);
+
+#endif
