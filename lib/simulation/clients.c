@@ -120,6 +120,14 @@ static const struct client_driver driver = {.ask = ask,
                                             .tag = command_tag,
                                             .in_transaction = in_transaction};
 
+/* In two seeds of three, most connections ship whatever they can. The others choose by themselves. */
+static bool choose_shipping(struct fiber_client *c)
+{
+    if (c->s->o.seed % 3 == 0 || client_below(&c->client, 4) == 0)
+        return true;
+    return client_run(&c->client, "set linera.shipping = always");
+}
+
 static bool connect_to(struct fiber_client *c, size_t member)
 {
     status st = pg_connect(c->env, member_name(&c->s->members[member]), SIMULATION_SQL_PORT,
@@ -127,7 +135,7 @@ static bool connect_to(struct fiber_client *c, size_t member)
 
     c->client.target = (int)member;
     if (st_ok(st)) {
-        if (client_start(&c->client))
+        if (client_start(&c->client) && choose_shipping(c))
             return true;
         disconnect(c);
     }

@@ -5,6 +5,7 @@
 #include "simulation/eager.h"
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
+#include "sql/session/session.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS };
 
@@ -144,6 +145,7 @@ static void node_main(struct env *env, void *arg)
     status         st;
 
     m->s->result->starts++;
+    m->shipped = m->shipped_lost = 0;
     m->node = NULL;
     open_log(m, env);
     st = start(m, env);
@@ -176,6 +178,17 @@ static void restart(struct sim *sim, void *arg)
     sim_restart(m->machine);
 }
 
+static void count_shipped(struct member *m)
+{
+    struct sql_counters now;
+
+    sql_server_counters(node_sql(m->node), &now);
+    m->s->result->shipped += now.shipped - m->shipped;
+    m->s->result->shipped_lost += now.shipped_lost - m->shipped_lost;
+    m->shipped = now.shipped;
+    m->shipped_lost = now.shipped_lost;
+}
+
 static void watch(struct sim *sim, void *arg)
 {
     struct simulation *s = arg;
@@ -183,6 +196,8 @@ static void watch(struct sim *sim, void *arg)
     for (size_t i = 0; i < s->member_count; i++) {
         struct member *m = &s->members[i];
 
+        if (member_serves(m))
+            count_shipped(m);
         if (sim_node_is_up(m->machine) || m->is_restarting)
             continue;
         m->is_restarting = true;

@@ -234,10 +234,13 @@ static void sum_up(struct simulation *s)
     r->ok = s->work.ok;
     r->refused = s->work.failed;
     r->unknown = s->work.unknown;
-    buf_printf(s->report, "%zu nodes, %s: %llu ok, %llu failed, %llu unknown%s%s\n", s->o.nodes,
-               r->workload, (unsigned long long)r->ok, (unsigned long long)r->refused,
-               (unsigned long long)r->unknown,
-               s->work.first_error[0] != '\0' ? "; first error: " : "", s->work.first_error);
+    buf_printf(
+        s->report,
+        "%zu nodes, %s: %llu ok, %llu failed, %llu unknown, %llu shipped, %llu of them lost%s%s\n",
+        s->o.nodes, r->workload, (unsigned long long)r->ok, (unsigned long long)r->refused,
+        (unsigned long long)r->unknown, (unsigned long long)r->shipped,
+        (unsigned long long)r->shipped_lost,
+        s->work.first_error[0] != '\0' ? "; first error: " : "", s->work.first_error);
 }
 
 void simulation_run(const struct simulation_options *options, struct buf *report,

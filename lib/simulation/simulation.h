@@ -64,15 +64,16 @@ struct simulation_options {
 };
 
 struct simulation_result {
-    bool        failed;               /* something is wrong: `report` says what */
-    uint64_t    hash;                 /* of all events: the same for the same seed */
-    uint64_t    us;                   /* of virtual time */
-    const char *workload;             /* which it was */
-    uint64_t    ok, refused, unknown; /* operations of clients, by their end */
-    uint64_t    faults;               /* injected */
-    uint64_t    starts;               /* of nodes */
-    uint64_t    jobs;                 /* that have run */
-    uint64_t    old_copies;           /* that were refused ten times */
+    bool        failed;                /* something is wrong: `report` says what */
+    uint64_t    hash;                  /* of all events: the same for the same seed */
+    uint64_t    us;                    /* of virtual time */
+    const char *workload;              /* which it was */
+    uint64_t    ok, refused, unknown;  /* operations of clients, by their end */
+    uint64_t    faults;                /* injected */
+    uint64_t    starts;                /* of nodes */
+    uint64_t    jobs;                  /* that have run */
+    uint64_t    shipped, shipped_lost; /* transactions, as struct sql_counters has them */
+    uint64_t    old_copies;            /* that were refused ten times */
 };
 
 /* Run it from begin to end. `report` gets what is wrong, and a line that says what was run;

@@ -28,7 +28,8 @@ struct member {
     bool                   is_old;     /* an earlier copy of the store was put back */
     unsigned               old_starts; /* that were refused since */
     bool                   is_restarting;
-    struct sim_disk_faults disk; /* that last */
+    uint64_t               shipped, shipped_lost; /* by this life of its node, as far as counted */
+    struct sim_disk_faults disk;                  /* that last */
     char                   join[SIMULATION_NODES_MAX * 16];
 };
 

@@ -8,6 +8,7 @@
 Both keep their data in one temporary folder. They end when the `with` block ends, when the program is interrupted, and
 also when it is killed. The node comes from $LINERA_BIN (default: build/test/bin, else bin), PostgreSQL from $PGBIN
 (default: /usr/lib/postgresql/15/bin); as root it runs as the user postgres, because it refuses to run as root.
+With $LINERA_SHIP set, the node ships its transactions to a second one.
 
 As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGDATABASE set for one of the two:
 
@@ -100,7 +101,7 @@ class Node(Server):
 
     def __init__(self, folder, *flags):
         super().__init__(folder)
-        self.flags = flags
+        self.flags, self.addresses = flags, None
         places = [os.environ["LINERA_BIN"]] if "LINERA_BIN" in os.environ else ["build/test/bin", "bin"]
         found = [p for p in (os.path.join(ROOT, place, "linera-node") for place in places) if os.access(p, os.X_OK)]
         if not found:
@@ -116,7 +117,35 @@ class Node(Server):
         ready = self.process.stdout.readline()
         if not ready:
             self.give_up()
-        self.port = int(json.loads(ready)["sql"].rsplit(":", 1)[1])
+        self.addresses = json.loads(ready)
+        self.port = int(self.addresses["sql"].rsplit(":", 1)[1])
+
+
+class ShippingNode(Node):
+    """A node that has joined another one, and runs there every transaction that it can."""
+
+    def __init__(self, folder):
+        super().__init__(folder)
+        self.other = Node(folder + "-other")
+
+    def start(self):
+        if self.other.process is None or self.other.process.poll() is not None:
+            self.other.start()
+        self.flags = ("--join", self.other.addresses["rpc"])
+        super().start()
+        with self.connect() as c:
+            while c.query("select current_setting('linera.transaction_node')")[0].rows != [("1",)]:
+                time.sleep(0.02)
+
+    def connect(self, database="postgres", seconds=30.0, settings=None):
+        return super().connect(database, seconds, {"linera.shipping": "always", **(settings or {})})
+
+    def log(self):
+        return super().log() + self.other.log()
+
+    def stop(self):
+        super().stop()
+        self.other.stop()
 
 
 class Postgres(Server):
@@ -178,6 +207,8 @@ def servers(kinds=(Node, Postgres)):
         if any(issubclass(kind, Postgres) for kind in kinds) and os.getuid() == 0:
             shutil.chown(folder, "postgres", "postgres")
         for kind in kinds:
+            if kind is Node and "LINERA_SHIP" in os.environ:
+                kind = ShippingNode
             started.append(kind(f"{folder}/{kind.__name__.lower()}"))
             started[-1].start()
         yield started

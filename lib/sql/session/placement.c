@@ -173,16 +173,20 @@ static bool may_come_first(slice text)
            ascii_skip_space(slice_make(semicolon + 1, (size_t)(end - semicolon) - 1)).size > 0;
 }
 
+/* Preferably one that shares a range with this node. */
 static uint64_t any_other_node(struct kv *kv)
 {
-    uint64_t nodes[8];
+    uint64_t nodes[8], chosen = 0;
     size_t   count = kv_nodes(kv, nodes, ARRAY_LEN(nodes));
 
-    for (size_t i = 0; i < count; i++)
-        if (nodes[i] != kv_node_id(kv) && kv_health(kv, nodes[i]) != PEER_SILENT &&
-            rpc_is_connected(kv_rpc(kv), nodes[i]))
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] == kv_node_id(kv) || kv_health(kv, nodes[i]) == PEER_SILENT)
+            continue;
+        if (rpc_is_connected(kv_rpc(kv), nodes[i]))
             return nodes[i];
-    return 0;
+        chosen = nodes[i];
+    }
+    return chosen;
 }
 
 uint64_t session_choose_node(struct sql_session *s, slice text)
