@@ -1,0 +1,105 @@
+#!/usr/bin/env bats
+# Transactions that run at their leaseholder: what their clients see of it, also when a node fails.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() { export LINERA_CLUSTER; }
+
+teardown() {
+    [ -z "${PAUSED:-}" ] || kill -CONT "$PAUSED"
+    end_all
+}
+
+NODE="select current_setting('linera.transaction_node')"
+
+admin() { linera-admin "$@" --http "http://$(field_of 2 http)"; }
+lease_to() { for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to "$1"; done; }
+metric() { curl -s "http://$(field_of "$1" http)/metrics" | awk -v name="linera_$2" '$1 ~ "^" name { print $2 }'; }
+prints() { [ "$(on "$1" "$2")" = "$3" ]; }
+
+# begin_at NAME NODE: begin transactions until one runs on that node, and leave it open.
+begin_at() {
+    for _ in $(seq 20); do
+        say "$1" 'begin; update c set n = n where k = 0'
+        send "$1" "$NODE"
+        if expect "$1" "$2" 2>/dev/null; then return; fi
+        say "$1" 'update c set n = n where k = 0; update c set n = n where k = 0; commit'
+    done
+    false
+}
+
+start() {
+    three_nodes
+    on 1 'create table c (k int primary key, n int, id serial); insert into c select generate_series(0, 3), 0'
+    lease_to 1
+    connect a 2
+}
+
+@test "transactions follow the lease, and keep their session" {
+    start
+    say a "set timezone = 'Asia/Tokyo'; set app.who = 'ann'; prepare p as select n from c where k = \$1; select pg_backend_pid() as pid \\gset
+           select 1" 1
+    begin_at a 1
+    say a "select current_setting('timezone') || current_setting('app.who') || (pg_backend_pid() = :pid)" Asia/Tokyoanntrue
+    say a "execute p(1)" 0
+    say a "set app.who = 'bob'; set local timezone = 'UTC'; prepare q as select 7; deallocate p; insert into c values (4, 0) returning id" 5
+    prints 3 "select string_agg(state || ':' || left(query, 6), ',') from pg_stat_activity where pid / 1000000 < 3" 'idle in transaction:insert'
+    say a commit
+    say a "select current_setting('timezone') || current_setting('app.who') || lastval()" Asia/Tokyobob5
+    say a 'execute q' 7
+    say a 'execute p(1)' 26000
+    [ "$(metric 2 sql_shipped_total)" -ge 1 ] && [ "$(metric 1 sql_hosted_total)" -ge 1 ]
+    curl -s "http://$(field_of 2 http)/api/v1/statements" | grep -q 'insert into c values'
+    lease_to 3
+    begin_at a 3
+    say a 'commit; set linera.shipping = off'
+    begin_at a 2
+}
+
+@test "a shipped statement waits, times out and is cancelled under its client's process id" {
+    start
+    connect b 3
+    say b 'begin; select k from c where k = 1 for update' 1
+    begin_at a 1
+    say a "savepoint s; set local lock_timeout = '20ms'; update c set n = 1 where k = 1" 55P03
+    say a "rollback to s; set local statement_timeout = '20ms'; select pg_sleep(60)" 57014
+    send a 'rollback to s; update c set n = 1 where k = 1'
+    until_true 30 prints 1 "select pid / 1000000, (pg_blocking_pids(pid))[1] / 1000000 from pg_stat_activity where wait_event_type = 'Lock'" '2|3'
+    prints 1 "select pg_cancel_backend(pid) from pg_stat_activity where wait_event_type = 'Lock'" t
+    expect a 57014
+    say a 'rollback to s; update c set n = 2 where k = 2'
+    prints 1 'select pg_terminate_backend(pid) from pg_stat_activity where pid / 1000000 = 2' t
+    prints 3 'select n from c where k = 2 for update' 0
+}
+
+@test "a session stays with its twin while that has an advisory lock, a channel or a temporary table" {
+    start
+    begin_at a 1
+    say a "listen news; select pg_advisory_lock(1); commit; $NODE" 1
+    prints 3 'select pg_try_advisory_lock(1)' f
+    say a "unlisten news; select pg_advisory_unlock(1); $NODE" 2
+    begin_at a 1
+    say a "create temp table x as select 5 as k; commit; select k from x" 5
+}
+
+@test "a client outlives the node of its transaction, and a transaction ends with its client's node" {
+    start
+    connect b 3
+    begin_at b 1
+    say b commit
+    begin_at a 1
+    say a 'savepoint s; update c set n = 1 where k = 1'
+    PAUSED=$(field_of 1 pid) && kill -STOP "$PAUSED"
+    say a 'select 1' 40001
+    say a 'rollback to s' 40001
+    say a 'rollback; select n from c where k = 1 for update' 0
+    say b "begin; update c set n = n where k = 0; commit; $NODE" 3
+    kill -CONT "$PAUSED" && PAUSED=
+    lease_to 1
+    begin_at a 1
+    say a 'update c set n = 2 where k = 2'
+    linera-cluster kill 2
+    [ "$(on 3 'select n from c where k = 2 for update' 60s)" = 0 ]
+}
