@@ -17,8 +17,8 @@ enum {
 
 /* Planted bugs, among kv_options.bugs. */
 enum {
-    TWIN_BUG_NO_TICKET = 1 << 28, /* a twin commits before the client's node has the ticket */
-    TWIN_BUG_IMMORTAL = 1 << 30,  /* a twin outlives the node of its client */
+    TWIN_BUG_NO_TICKET = 1 << 14, /* a twin commits before the client's node has the ticket */
+    TWIN_BUG_IMMORTAL = 1 << 15,  /* a twin outlives the node of its client */
 };
 
 /* Serve RPC_SHIP and RPC_SHIP_END, for `count_max` twins. The node must have peers. */

@@ -12,7 +12,7 @@
 #include "txn/txn.h"
 
 /* Planted bugs, among kv_options.bugs. */
-enum { TICKET_BUG_NO_FENCE = 1 << 27 };
+enum { TICKET_BUG_NO_FENCE = 1 << 12 };
 
 /* Zeroed at first, except for the heap of `bytes`, which the owner frees. */
 struct txn_ticket {

@@ -12,7 +12,7 @@
 struct kv;
 
 /* A planted bug, among kv_options.bugs: a block continues as if its lost twin had done nothing. */
-enum { TRAVEL_BUG_FORGETS = 1 << 29 };
+enum { TRAVEL_BUG_FORGETS = 1 << 13 };
 
 struct kv *sql_server_kv(const struct sql_server *s);
 
