@@ -25,7 +25,7 @@ begin_at() {
         say "$1" 'begin; update c set n = n where k = 0'
         send "$1" "$NODE"
         if expect "$1" "$2" 2>/dev/null; then return; fi
-        say "$1" 'update c set n = n where k = 0; update c set n = n where k = 0; commit'
+        say "$1" 'select from t where k = 1 union all select from t where k = 2 union all select from t where k = 3; commit'
     done
     false
 }

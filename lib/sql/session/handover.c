@@ -102,6 +102,7 @@ static void put_opening(struct buf *out, const struct sql_session *s)
     buf_put_varint(out, (uint64_t)settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY));
     buf_put_varint(out, (uint64_t)settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE));
     buf_put_varint(out, (uint64_t)s->context.txn_start_us);
+    buf_put_varint(out, hmap_count(&s->portals)); /* that of BEGIN, or none */
 }
 
 /* Whether the partner lacks this version; it has it afterwards. */
@@ -312,7 +313,7 @@ static status take_begin(struct sql_session *s, slice body)
 {
     struct opening *o = &s->travel.opening;
     slice           isolation;
-    uint64_t        n[4];
+    uint64_t        n[5];
 
     if (s->travel.host == NULL || s->block != BLOCK_NONE)
         return malformed();
@@ -328,6 +329,8 @@ static status take_begin(struct sql_session *s, slice body)
     TRY_RETURN(travel_open_block(s));
     s->context.txn_start_us = (int64_t)n[3];
     replay_note_opening(s);
+    if (n[4] != 0)
+        portal_leave_spent(s, NULL, false);
     return STATUS_OK;
 }
 

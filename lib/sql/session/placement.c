@@ -60,9 +60,11 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
 {
     uint64_t     trips = s->travel.trips + 1;
     struct hint *h = hint_at_hand(s);
-    /* A single statement must save a call: there is no other work that it could save. */
-    bool         gains = traffic.busiest_node != 0 && traffic.busiest_requests + has_writes >=
-                                                  calls_of(trips, has_writes) + (trips == 1);
+    uint64_t     saved = traffic.busiest_requests + has_writes;
+    /* A single statement must save a call. A block may make a few more: they are cheaper than
+     * requests, and the twin holds locks for less time. */
+    bool         gains = traffic.busiest_node != 0 &&
+                 (trips == 1 ? saved > calls_of(trips, has_writes) : 4 * saved >= 3 * trips);
 
     if (h == NULL && gains)
         h = hint_add(s);

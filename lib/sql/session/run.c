@@ -460,9 +460,7 @@ status session_sync(struct sql_session *s, bool failed)
 
 /* ---- simple queries ---- */
 
-/* A query that fails within a block leaves its unnamed portal there, which nothing can run. */
-static status leave_portal(struct sql_session *s, const PgQuery__Node *node, status st,
-                           bool has_rows)
+void portal_leave_spent(struct sql_session *s, const PgQuery__Node *node, bool has_rows)
 {
     static PgQuery__TransactionStmt rollback = {
         .kind = PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK};
@@ -472,8 +470,6 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
     struct prepared           *p;
     struct portal             *x;
 
-    if (st_ok(st) || (s->block != BLOCK_EXPLICIT && s->block != BLOCK_FAILED))
-        return st;
     p = prepared_new(&s->context, "");
     p->node = node != NULL && statement_ends_transaction(node) ? &an_end : &another;
     p->has_rows = has_rows;
@@ -482,6 +478,14 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
     prepared_unref(p);
     session_close_portal(s, "");
     hmap_put(&s->portals, slice_cstr(x->name), x);
+}
+
+/* A query that fails within a block leaves its unnamed portal there, which nothing can run. */
+static status leave_portal(struct sql_session *s, const PgQuery__Node *node, status st,
+                           bool has_rows)
+{
+    if (!st_ok(st) && (s->block == BLOCK_EXPLICIT || s->block == BLOCK_FAILED))
+        portal_leave_spent(s, node, has_rows);
     return st;
 }
 

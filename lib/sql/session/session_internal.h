@@ -474,6 +474,9 @@ status session_send_rows(struct sql_session *s, const struct batch *b, const int
     MUST_CHECK;
 const char *command_tag(struct arena *a, const PgQuery__Node *node, uint64_t rows);
 
+/* Put an unnamed portal there that nothing can run, as one of `node` would be. Accepts NULL. */
+void portal_leave_spent(struct sql_session *s, const PgQuery__Node *node, bool has_rows);
+
 /* Run one statement as part of the running transaction, which it leaves open. */
 status statement_run_text(struct sql_session *s, slice text) MUST_CHECK;
 
