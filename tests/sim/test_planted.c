@@ -31,10 +31,10 @@ static void planted(void **state)
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 5},
         {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 32},
         {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 196},
-        {"a shipped commit without a ticket", TWIN_BUG_NO_TICKET, 1},
-        {"a shipped commit settled without its fence", TICKET_BUG_NO_FENCE, 1},
-        {"a shipped block that continues without its twin", TRAVEL_BUG_FORGETS, 1},
-        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 1},
+        {"a shipped commit without a ticket", TWIN_BUG_NO_TICKET, 0},
+        {"a shipped commit settled without its fence", TICKET_BUG_NO_FENCE, 0},
+        {"a shipped block that continues without its twin", TRAVEL_BUG_FORGETS, 0},
+        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 0},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 
