@@ -251,7 +251,7 @@ static bool is_finished(void *arg)
 struct outcome {
     uint64_t           hash, moves;
     bool               stuck, bank_wrong, held_twice;
-    size_t             anomalies, txns, committed, bank_checks, holders, holders_lost;
+    size_t             anomalies, txns, committed, bank_checks, holders, holders_lost, batched;
     struct stage_stats staged;
 };
 
@@ -278,8 +278,8 @@ static void report_locks(const struct world *w, struct buf *report)
     sim_report(w->sim, report);
 }
 
-static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage_bugs,
-                               struct buf *report)
+static struct outcome run_with(uint64_t seed, enum lease_bug bug, uint32_t stage_bugs,
+                               uint32_t batch_bugs, struct buf *report)
 {
     struct sim_options options = {.clock_skew_max_us = seed % 2 * 20 * MS};
     struct world       w = {.sim = sim_new(seed, &options), .checks_left = NODES};
@@ -295,6 +295,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage
                                                             : TXN_SERIALIZABLE};
     w.load.mixed = w.load.level == TXN_SERIALIZABLE && dice / 8 % 4 == 0;
     w.move_us = dice / 64 % 4 == 0 ? 0 : (5 << (dice / 256 % 5)) * MS;
+    w.load.batches = batch_bugs != 0 || (bug == LEASE_BUG_NONE && stage_bugs == 0 && seed % 3 == 0);
     w.locks.sim = w.sim;
     w.cuts = bug == LEASE_BUG_NONE ? dice / 16384 % 4 == 0 : bug == LEASE_BUG_LOSES_LOCKS;
     range_count = dice / (1 << 20) % 2 * (1 + dice / (1 << 21) % ARRAY_LEN(bounds));
@@ -306,6 +307,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage
     }
     lease_world_init(&w.leases, w.sim, bounds, range_count);
     w.leases.bug = bug;
+    w.leases.kv_bugs |= batch_bugs;
     w.leases.lost_answers = dice / 8192 % 2 == 0 ? 0 : 20;
     w.leases.eval = (struct eval_options){
         .gc_retention_us = 100 * MS, .gc_interval_us = 10 * MS, .bugs = stage_bugs};
@@ -332,6 +334,7 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage
     out.anomalies = found.forbidden;
     out.bank_wrong = w.load.bank_wrong;
     out.held_twice = !lock_workload_check(&w.locks, report);
+    out.batched = w.load.batched;
     out.holders = w.locks.txns;
     out.holders_lost = w.locks.lost;
     out.txns = elle_txn_count(w.load.history);
@@ -345,6 +348,12 @@ static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage
     lock_workload_deinit(&w.locks);
     elle_free(w.load.history);
     return out;
+}
+
+static struct outcome run_seed(uint64_t seed, enum lease_bug bug, uint32_t stage_bugs,
+                               struct buf *report)
+{
+    return run_with(seed, bug, stage_bugs, 0, report);
 }
 
 static void seeds(void **state)
@@ -369,6 +378,7 @@ static void seeds(void **state)
         sum.holders += out.holders;
         sum.holders_lost += out.holders_lost;
         sum.moves += out.moves;
+        sum.batched += out.batched;
         add_stats(&sum.staged, &out.staged);
         buf_deinit(&report);
     }
@@ -380,6 +390,7 @@ static void seeds(void **state)
            " entries for others; %" PRIu64 " probes, %" PRIu64 " refusals\n",
            sum.staged.parts, sum.staged.pushed, sum.staged.busy, sum.staged.passed,
            sum.staged.carried, sum.staged.entries, sum.staged.probes, sum.staged.refusals);
+    printf("%zu statements with batches\n", sum.batched);
     assert_true(sum.committed > sum.txns / 4);
 }
 
@@ -458,12 +469,40 @@ static void planted_in_parallel_commits(void **state)
     }
 }
 
+static bool fails_batched(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf report = {0};
+
+    return run_with(seed, LEASE_BUG_NONE, 0, bug, &report).anomalies > 0;
+}
+
+static void notices_from(uint64_t first, enum kv_bug bug, const char *name)
+{
+    uint64_t seed = first;
+
+    while (!test_fails_apart(fails_batched, seed, bug)) {
+        if (++seed > first + 500)
+            fail_msg("no seed notices: %s", name);
+    }
+    printf("%s: noticed at seed %" PRIu64 "\n", name, seed);
+}
+
+static void planted_in_batches(void **state)
+{
+    (void)state;
+    notices_from(3, KV_BUG_BATCH_UNCLAIMED, "locks of a batch without claims");
+    notices_from(97, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
+    notices_from(73, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
+    notices_from(3, KV_BUG_BATCH_UNSETTLED, "deferred locks that are not taken");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("every history keeps its level's promise, wherever the leases are", seeds),
         T("the same seed is the same run", same_seed),
         T("planted bugs are noticed", planted),
+        T("planted bugs of batches are noticed", planted_in_batches),
         T("each step of a parallel commit is missed when it is left out",
           planted_in_parallel_commits),
     };

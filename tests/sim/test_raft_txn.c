@@ -329,6 +329,7 @@ static bool run_seed(uint64_t seed, uint32_t bugs, struct world *w, struct buf *
                                              : dice % 8 == 1 ? TXN_READ_COMMITTED
                                                              : TXN_SERIALIZABLE};
     w->load.mixed = w->load.level == TXN_SERIALIZABLE && dice / 8 % 4 == 0;
+    w->load.batches = dice / (1 << 30) % 3 == 0;
     w->locks.sim = w->c.sim;
     stores_await_up(&w->c);
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
