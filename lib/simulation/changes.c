@@ -7,6 +7,7 @@
 
 enum { SPLITS_MAX = 16, FIRST_ID = 1000000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };
 enum { MERGE_AFTER_US = 20 * 1000 }; /* the new lease has begun by then */
+enum { UNDO_US = 1000 * 1000 };
 
 struct change {
     struct member *m; /* its store has the lease */
@@ -107,14 +108,19 @@ static status split(struct env *env, struct change *c)
     return store_split(store, c->range_id, buf_slice(&key), c->other);
 }
 
+static void merge_soon(struct sim *sim, void *arg);
+
+/* Every other split is taken back soon, while transactions still have the bounds in between. */
 static void split_main(struct env *env, void *arg)
 {
     struct change *c = arg;
+    status         st = split(env, c);
 
-    end(c, "split", split(env, c));
+    c->other = c->m->id;
+    if (st_ok(st) && env_rand_below(env, 2) == 0)
+        sim_after_us(c->m->s->sim, MERGE_AFTER_US + env_rand_below(env, UNDO_US), merge_soon, c);
+    end(c, "split", st);
 }
-
-static void merge_soon(struct sim *sim, void *arg);
 
 /* A merge needs both leases on one node, so the first attempt may only hand over the left one. */
 static void merge_main(struct env *env, void *arg)
