@@ -9,7 +9,7 @@
 enum { WORDS_MAX = 256, OPTIONS_MAX = 48, TIMEOUT_US = 600 * 1000 * 1000 };
 
 /* Promised, and not in the table yet (docs/limits.md). */
-static const char *const later[] = {"range merge", "zone", "backup", "restore", "debug", "trace"};
+static const char *const later[] = {"zone", "backup", "restore", "debug", "trace"};
 
 int report_error(status st)
 {

@@ -212,7 +212,7 @@ teardown() {
         [ "$status" -eq 2 ]
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    for later in 'zone list' 'backup list' 'range merge 3'; do
+    for later in 'zone list' 'backup list'; do
         # shellcheck disable=SC2086 # words
         run --separate-stderr linera-admin $later
         [ "$status" -eq 1 ]
