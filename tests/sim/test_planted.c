@@ -23,7 +23,7 @@ static void planted(void **state)
     static const struct {
         const char *name;
         uint32_t    bug;
-        uint64_t    seed; /* 0: hardly any; tests/raft notices it */
+        uint64_t    seed; /* 0: none is known; tests/raft notices those of Raft */
     } bugs[] = {
         {"a skipped sync", STORE_BUG_NO_SYNC, 5},
         {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
@@ -34,7 +34,7 @@ static void planted(void **state)
         {"a shipped commit without a ticket", TWIN_BUG_NO_TICKET, 0},
         {"a shipped commit settled without its fence", TICKET_BUG_NO_FENCE, 0},
         {"a shipped block that continues without its twin", TRAVEL_BUG_FORGETS, 0},
-        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 0},
+        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 5},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 
