@@ -114,7 +114,8 @@ static void final_check(struct lease_node *n)
         st_clear(st);
     }
     workload_audit(&c);
-    st_clear(env_sleep_us(n->env, 70 * SECOND_US));
+    if (w->leases.eval.bugs == 0)
+        st_clear(env_sleep_us(n->env, 70 * SECOND_US));
     txn_system_stats(n->txns, &stats);
     add_stats(&w->staged, stage_stats(kv_evaluator(n->kv)));
     if (w->leases.bug == LEASE_BUG_NONE && w->leases.eval.bugs == 0) {
@@ -453,7 +454,7 @@ static void planted_in_parallel_commits(void **state)
         {STAGE_BUG_NO_RESTORE, 1, "a new lease that does not latch staged parts"},
         {STAGE_BUG_NO_REFUSAL, 20, "a missing part that is staged later"},
         {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
-        {STAGE_BUG_EARLY_FORGET, 23, "markers that go too early"},
+        {STAGE_BUG_EARLY_FORGET, 44, "markers that go too early"},
         {STAGE_BUG_NO_FOLLOW, 3, "recovery that looks at one part"},
     };
 
