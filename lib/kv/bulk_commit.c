@@ -408,6 +408,29 @@ static status decide(struct large *l, struct kv_commit *c)
     return kv_commit(l->kv, l->txn, c);
 }
 
+/* After a lost answer kv_commit() knows only an upper bound of its timestamp. The staged writes need
+ * the exact one, which is that of the record. NO_DATA: another node has finished the transaction. */
+static status read_commit_ts(struct large *l, hlc_ts *ts)
+{
+    struct kv_read      read = {.untracked = true};
+    struct engine_value v;
+
+    TRY_RETURN(hlc_now(l->kv->options.clock, &read.ts));
+    read.limit = read.ts = MAX(read.ts, *ts);
+    TRY_RETURN(kv_get(l->kv, l->txn, &read, l->key, key_hash(l->key), l->arena, &v));
+    if (!v.found || v.ts < l->ts + 2)
+        return STATUS_NO_DATA;
+    *ts = v.ts;
+    return STATUS_OK;
+}
+
+static status finish(struct large *l, struct kv_commit *c)
+{
+    if (l->record.committed && l->staged_count > 0)
+        TRY_RETURN(read_commit_ts(l, &c->ts));
+    return bulk_finish(l->bulk, l->txn, l->txn->owner.id, &l->record, c->ts);
+}
+
 status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
                    const struct bulk_writes *w)
 {
@@ -434,7 +457,7 @@ status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
     b->stats.commits += l.ts != 0 && st_ok(st);
     /* What is left undone here is done by the leaseholder of the record. */
     if (l.ts != 0 && status_code(st) != ST_OUTCOME_UNKNOWN)
-        st_clear(bulk_finish(b, t, t->owner.id, &l.record, c->ts));
+        st_clear(finish(&l, c));
     engine_batch_deinit(&l.decision);
     engine_batch_deinit(&l.rest);
     engine_batch_deinit(&l.system);

@@ -185,6 +185,20 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
 
 /* ---- for gateways that are gone ---- */
 
+/* A decision that was given up on full disks has no latch any more, but may still be applied. It is
+ * applied before an entry that is proposed now. */
+static status drain_log(struct kv *kv, slice key)
+{
+    struct engine_batch nothing;
+    struct range_lease  lease;
+    uint64_t            leader;
+
+    if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
+        return status_new(ST_SERIALIZATION, "the lease has moved");
+    engine_batch_init(&nothing, env_heap(kv->env));
+    return replicator_propose(kv->replicator, &lease, 0, &nothing);
+}
+
 static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_id, struct arena *a)
 {
     struct kv_lock    l = {.key = bulk_record_key(a, txn_id),
@@ -198,6 +212,10 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
         return STATUS_OK;
     l.hash = key_hash(l.key);
     TRY_RETURN(kv_lock(b->kv, t, &l));
+    if (!l.granted)
+        return STATUS_OK;
+    TRY_RETURN(drain_log(b->kv, l.key));
+    TRY_RETURN(kv_lock(b->kv, t, &l)); /* to read again */
     if (!l.granted || !l.newest.found)
         return STATUS_OK;
     TRY_RETURN(message_from_row(&bulk__record__descriptor, l.newest.value,

@@ -86,6 +86,12 @@ static slice row_key(struct arena *a, uint64_t storage, uint64_t row)
     return arena_copy(a, buf_slice(&key));
 }
 
+/* Only raises write it. */
+static slice mark_key(struct arena *a)
+{
+    return row_key(a, LEDGER - 1, 1);
+}
+
 static status put(const struct work *k, slice key, int64_t number)
 {
     char value[ROW_SIZE] = {0};
@@ -136,6 +142,7 @@ static status raise_all(const struct work *k)
     for (uint64_t row = 1; row <= ROWS; row++)
         TRY_RETURN(add(k, row_key(k->a, LEDGER, row), 1));
     TRY_RETURN(linger(k, 300 * MS)); /* so that leases move under its locks */
+    TRY_RETURN(add(k, mark_key(k->a), 1));
     return add(k, COUNTER, 1);
 }
 
@@ -215,6 +222,18 @@ static status read_everything(const struct work *k)
 
 typedef status work_fn(const struct work *k);
 
+/* The mark of a raise is staged, and its counter is not. Both have the same timestamp. */
+static status compare_times(const struct work *k)
+{
+    struct txn_stored mark, counter;
+
+    TRY_RETURN(txn_lock_read(k->t, mark_key(k->a), LOCK_SHARE, LOCK_WAIT, k->a, &mark));
+    TRY_RETURN(txn_lock_read(k->t, COUNTER, LOCK_SHARE, LOCK_WAIT, k->a, &counter));
+    TRY_RETURN(txn_confirm_absence(k->t));
+    expect(k->w, mark.ts == counter.ts, "the writes of a raise have different timestamps");
+    return STATUS_OK;
+}
+
 /* Whether it has committed. READ COMMITTED relies on its locks alone. */
 static bool run(struct cluster_node *n, work_fn *fn)
 {
@@ -254,7 +273,8 @@ static bool run(struct cluster_node *n, work_fn *fn)
 
 static void client_main(struct env *env, void *arg)
 {
-    static work_fn *const kinds[] = {raise_all, transfer, audit, load_sheet, audit, read_sheet};
+    static work_fn *const kinds[] = {raise_all, transfer,   audit,        load_sheet,
+                                     audit,     read_sheet, compare_times};
     struct cluster_node  *n = arg;
     struct world         *w = CONTAINER_OF(n->c, struct world, c);
 
