@@ -455,7 +455,7 @@ static void planted_in_parallel_commits(void **state)
         {STAGE_BUG_NO_REFUSAL, 20, "a missing part that is staged later"},
         {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
         {STAGE_BUG_EARLY_FORGET, 44, "markers that go too early"},
-        {STAGE_BUG_NO_FOLLOW, 3, "recovery that looks at one part"},
+        {STAGE_BUG_NO_FOLLOW, 10, "recovery that looks at one part"},
     };
 
     (void)state;
