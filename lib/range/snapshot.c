@@ -24,6 +24,7 @@ enum {
     TURN_US = 5 * 1000 * 1000,     /* that an offer waits for its turn */
     PLACE_US = 1000 * 1000,        /* that it waits for a neighbour to leave its place */
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent for so long is given up */
+    DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
 };
 
 struct incoming {
@@ -404,8 +405,10 @@ static void give_up(struct snapshots *n)
 static bool is_abandoned(const struct snapshots *n)
 {
     const struct incoming *i = n->incoming;
+    uint64_t               silent_us = env_mono_us(n->s->env) - i->heard_us;
 
-    return !i->is_busy && env_mono_us(n->s->env) - i->heard_us >= SILENCE_US;
+    return !i->is_busy && (silent_us >= SILENCE_US ||
+                           MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US);
 }
 
 static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_id)
