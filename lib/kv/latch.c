@@ -4,17 +4,32 @@
 
 enum { BUCKETS = 4096 }; /* more points than this in flight are rare: large batches latch spans */
 
+/* For so long a waiter in the queue holds others back while one transaction is in its way. That
+ * transaction may be slow, or wait at another store for one of those others. */
+enum { PRECEDENCE_US = 500 * 1000 };
+
+struct waiter {
+    struct list          link; /* in the queue, if it waits for spans */
+    struct latch *const *wanted;
+    size_t               count;
+    uint64_t             arrival;
+    uint64_t             behind_txn_id, until_us; /* of its precedence */
+};
+
 void latches_init(struct latches *l, struct env *env)
 {
     *l = (struct latches){.env = env, .bucket_count = BUCKETS};
     list_init(&l->held);
     list_init(&l->with_spans);
+    list_init(&l->queue);
+    env_cond_init(&l->dequeued);
     l->buckets = heap_must_alloc(env_heap(env), BUCKETS, sizeof(struct latch_point *));
 }
 
 void latches_deinit(struct latches *l)
 {
     ASSERT(list_empty(&l->held));
+    env_cond_deinit(&l->dequeued);
     heap_free(l->buckets);
     l->buckets = NULL;
 }
@@ -108,7 +123,7 @@ static struct latch *find_over(const struct latches *l, slice start, slice end, 
     return NULL;
 }
 
-struct latch *latches_in_the_way(const struct latches *l, const struct latch *wanted)
+static struct latch *in_the_way_of(const struct latches *l, const struct latch *wanted)
 {
     struct latch *found = NULL;
 
@@ -126,13 +141,115 @@ status latches_await(struct latches *l, struct latch *latch)
                                            : l->hasten(l->hasten_ctx, latch);
 }
 
+/* ---- writers ---- */
+
+static bool wants_spans(const struct waiter *w)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (w->wanted[i]->span_count > 0)
+            return true;
+    }
+    return false;
+}
+
+static bool wants_key_in(const struct waiter *w, const struct latch *other)
+{
+    for (size_t i = 0; i < other->span_count; i++) {
+        for (size_t k = 0; k < w->count; k++) {
+            if (latch_covers(w->wanted[k], other->spans[i].start, other->spans[i].end))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool has_undecided_latch(const struct latches *l, uint64_t txn_id)
+{
+    LIST_FOR_EACH (it, &l->held) {
+        const struct latch *latch = CONTAINER_OF(it, struct latch, link);
+
+        if (txn_id != 0 && latch->txn_id == txn_id && latch->state == LATCH_UNDECIDED)
+            return true;
+    }
+    return false;
+}
+
+/* The earlier waiter that goes first; NULL: none. A transaction that has a latch here passes the
+ * queue, which may be waiting for that latch. */
+static const struct waiter *queued_before(const struct latches *l, const struct waiter *w)
+{
+    LIST_FOR_EACH (it, &l->queue) {
+        const struct waiter *other = CONTAINER_OF(it, struct waiter, link);
+
+        if (other->arrival >= w->arrival || other->until_us <= env_mono_us(l->env))
+            continue;
+        for (size_t i = 0; i < other->count; i++) {
+            if (wants_key_in(w, other->wanted[i]))
+                return has_undecided_latch(l, w->wanted[0]->txn_id) ? NULL : other;
+        }
+    }
+    return NULL;
+}
+
+static void stand_behind(struct latches *l, struct waiter *w, uint64_t txn_id)
+{
+    if (!wants_spans(w))
+        return;
+    if (list_empty(&w->link))
+        list_push_back(&l->queue, &w->link);
+    else if (txn_id == w->behind_txn_id)
+        return;
+    w->behind_txn_id = txn_id;
+    w->until_us = env_deadline(l->env, PRECEDENCE_US);
+}
+
+static status await_waiter(struct latches *l, const struct waiter *other)
+{
+    status st = env_wait(l->env, &l->dequeued, other->until_us);
+
+    if (status_code(st) != ST_TIMED_OUT)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status await_turn(struct latches *l, struct waiter *w, bool is_patient, bool *is_free)
+{
+    for (;;) {
+        const struct waiter *first = queued_before(l, w);
+        struct latch        *other = NULL;
+
+        for (size_t i = 0; i < w->count && first == NULL && other == NULL; i++)
+            other = in_the_way_of(l, w->wanted[i]);
+        *is_free = first == NULL && other == NULL;
+        if (*is_free || (!is_patient && (other == NULL || other->state == LATCH_UNDECIDED)))
+            return STATUS_OK;
+        stand_behind(l, w, other != NULL ? other->txn_id : first->wanted[0]->txn_id);
+        TRY_RETURN(other != NULL ? latches_await(l, other) : await_waiter(l, first));
+    }
+}
+
+status latches_await_free(struct latches *l, struct latch *const *wanted, size_t count,
+                          bool is_patient, bool *is_free)
+{
+    struct waiter w = {.wanted = wanted, .count = count, .arrival = ++l->arrivals};
+    status        st;
+
+    list_init(&w.link);
+    st = await_turn(l, &w, is_patient, is_free);
+    if (!list_empty(&w.link)) {
+        list_remove(&w.link);
+        env_broadcast(l->env, &l->dequeued);
+    }
+    return st;
+}
+
 status latches_acquire(struct latches *l, struct latch *latch)
 {
-    struct latch *other;
+    bool is_free;
 
     latch->ts = 0;
-    while ((other = latches_in_the_way(l, latch)) != NULL)
-        TRY_RETURN(latches_await(l, other));
+    TRY_RETURN(latches_await_free(l, &latch, 1, true, &is_free));
     latches_force(l, latch);
     return STATUS_OK;
 }

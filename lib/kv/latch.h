@@ -10,6 +10,9 @@
  * versions are in the engine. Meanwhile it may be *open*: readers take the values from the latch,
  * and writers that ask for it may pass.
  *
+ * A span is seldom free of all latches by chance. So whoever waits for spans stands in a *queue*, and
+ * later writers of these keys wait behind him.
+ *
  * Invariant: once `ts` is set, no reader at or above it passes without the values. It rises only
  * to the commit timestamp. */
 #ifndef LINERA_KV_LATCH_H
@@ -62,6 +65,9 @@ struct latch {
 struct latches {
     struct env          *env;
     struct list          held, with_spans;
+    struct list          queue; /* of those who wait for spans, in order of arrival */
+    struct env_cond      dequeued;
+    uint64_t             arrivals;
     size_t               open_count;
     size_t               point_count; /* all held points */
     struct latch_point **buckets;
@@ -84,8 +90,11 @@ status MAY_YIELD latches_acquire(struct latches *l, struct latch *latch) MUST_CH
 void             latches_force(struct latches *l, struct latch *latch);
 void             latches_release(struct latches *l, struct latch *latch);
 
-/* A held latch that is in the way of `wanted`; NULL: there is none. */
-struct latch    *latches_in_the_way(const struct latches *l, const struct latch *wanted);
+/* Wait until all these latches of one transaction can be taken with latches_force(). Without
+ * `is_patient` wait only for committed writes, which wait for nobody; *is_free is false if anything
+ * else is in the way. */
+status MAY_YIELD latches_await_free(struct latches *l, struct latch *const *wanted, size_t count,
+                                    bool is_patient, bool *is_free) MUST_CHECK;
 /* Wait until the latch may be gone or open. */
 status MAY_YIELD latches_await(struct latches *l, struct latch *latch) MUST_CHECK;
 

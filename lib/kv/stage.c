@@ -115,28 +115,15 @@ static status make_parts(struct staging *g)
 
 /* ---- latches ---- */
 
-static struct latch *in_the_way(const struct staging *g)
-{
-    struct latch *other = NULL;
-
-    for (size_t i = 0; i < g->part_count && other == NULL; i++)
-        other = latches_in_the_way(&g->e->latches, &g->parts[i]->latch);
-    return other;
-}
-
-/* Wait until all latches are free. Parts on other stores may be latched already, so with such parts
- * wait only for committed writes, which wait for nobody. *is_free is false otherwise. */
+/* Parts on other stores may be latched already, so a share with such parts is not patient. */
 static status await_latches(struct staging *g, bool *is_free)
 {
-    struct latch *other;
+    struct latch **wanted = ARENA_ARRAY(g->share->arena, struct latch *, g->part_count);
 
-    while ((other = in_the_way(g)) != NULL) {
-        if (g->share->other_count > 0 && other->state == LATCH_UNDECIDED)
-            return STATUS_OK;
-        TRY_RETURN(latches_await(&g->e->latches, other));
-    }
-    *is_free = true;
-    return STATUS_OK;
+    for (size_t i = 0; i < g->part_count; i++)
+        wanted[i] = &g->parts[i]->latch;
+    return latches_await_free(&g->e->latches, wanted, g->part_count, g->share->other_count == 0,
+                              is_free);
 }
 
 static bool leases_hold(const struct staging *g)
