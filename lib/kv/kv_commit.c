@@ -170,11 +170,11 @@ static bool has_visit(const struct kv_txn *t, uint64_t node)
     return c != NULL && c->locks && c->visit != 0;
 }
 
-/* A commit request that arrives late, after the outcome was asked for, finds no lock and does
- * nothing. */
+/* A commit request that arrives late, after the outcome was asked for, finds no visitor and does
+ * nothing. The request for a lock makes the visitor, whether the lock is granted or not. */
 status commit_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, bool *was_there)
 {
-    struct kv_lock l = {.key = key, .strength = LOCK_UPDATE};
+    struct kv_lock l = {.key = key, .strength = LOCK_UPDATE, .wait = LOCK_SKIP};
 
     *was_there = has_visit(t, node);
     if (*was_there)
