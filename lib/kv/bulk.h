@@ -62,7 +62,7 @@ bool MAY_YIELD bulk_delays_reads(struct kv *kv, uint64_t node);
 /* The locks of the transaction that take memory on this node. */
 size_t           bulk_lock_count(const struct kv_txn *t);
 /* Replace many row locks of the transaction, here and at other stores, by few locks on spans: see
- * lock_table_condense(). No request of the transaction may be under way. Errors as
+ * lock_table_condense_some(). No request of the transaction may be under way. Errors as
  * kv_confirm_locks(). */
 status MAY_YIELD bulk_condense_locks(struct bulk *b, struct kv_txn *t) MUST_CHECK;
 

@@ -235,11 +235,9 @@ status MAY_YIELD kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 
 /* For a transaction whose writes do not fit in memory. FEATURE_NOT_SUPPORTED: this store keeps
  * everything in memory, or other nodes have replicas of what is here. */
-status         kv_open_runs(struct kv *kv, struct engine_runs **out) MUST_CHECK;
-/* Replace many row locks of the transaction by a few: see lock_table_condense(). */
-void MAY_YIELD kv_condense_locks(struct kv *kv, struct kv_txn *t);
+status kv_open_runs(struct kv *kv, struct engine_runs **out) MUST_CHECK;
 /* See lock_table_take_span(). False also when the node is no longer alone. */
-bool           kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
+bool   kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
 
 /* As eval_increment(); when an answer is lost, the counter may have been moved once more. */
 status MAY_YIELD kv_increment(struct kv *kv, struct kv_increment *i) MUST_CHECK;

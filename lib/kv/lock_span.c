@@ -410,13 +410,6 @@ bool lock_table_condense_some(struct lock_table *t, struct lock_owner *o, slice 
     return more;
 }
 
-void lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start, slice end,
-                         slice (*group)(slice key))
-{
-    while (lock_table_condense_some(t, o, start, end, group))
-        env_yield(t->env);
-}
-
 /* ---- a span at once ---- */
 
 /* Whether others have locks or spans in [first, last], or too many to look at. */

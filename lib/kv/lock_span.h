@@ -11,7 +11,9 @@ struct span_lock {
     uint32_t           stage; /* of its oldest lock */
 };
 
-/* One round of lock_table_condense(), without a yield. True: another round is worth it. */
+/* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
+ * keys between the first and the last of a group, but for those on which others hold locks or
+ * spans. This is one round of that work, without a yield. True: another round is worth it. */
 bool lock_table_condense_some(struct lock_table *t, struct lock_owner *o, slice start, slice end,
                               slice (*group)(slice key));
 

@@ -68,14 +68,9 @@ status MAY_YIELD lock_acquire(struct lock_table *t, struct lock_owner *o, slice 
 bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
                   enum lock_strength strength, uint32_t stage);
 
-/* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
- * keys between the first and the last of a group, but for those on which others hold locks
- * or spans. */
-void MAY_YIELD lock_table_condense(struct lock_table *t, struct lock_owner *o, slice start,
-                                   slice end, slice (*group)(slice key));
-
 /* Give `o` LOCK_UPDATE on all keys of [first, last], which are of one group. The span joins those
- * that lock_table_condense() has made. False: others may hold locks there; nothing has changed. */
+ * that lock_table_condense_some() has made. False: others may hold locks there; nothing has
+ * changed. */
 bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice first, slice last,
                           slice (*group)(slice key));
 

@@ -3,6 +3,7 @@
 #include "tests/common/test.h"
 
 #include "kv/hash.h"
+#include "kv/lock_span.h"
 #include "kv/lock_table.h"
 
 enum { OWNERS = 3, KEYS = 24, SAVEPOINTS = 4, STEPS = 300, SEEDS = 2000 };
@@ -84,7 +85,9 @@ static void step(struct world *w, struct client *c)
     } else if (what < 5 && c->depth > 0) {
         roll_back(w, c, below(w, c->depth));
     } else if (what < 7 && w->has_spans) {
-        lock_table_condense(w->table, &c->owner, slice_cstr("k"), slice_cstr("l"), first_byte);
+        while (lock_table_condense_some(w->table, &c->owner, slice_cstr("k"), slice_cstr("l"),
+                                        first_byte))
+            ;
     } else {
         acquire(w, c);
     }
