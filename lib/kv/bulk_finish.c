@@ -185,18 +185,15 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
 
 /* ---- for gateways that are gone ---- */
 
-/* A decision that was given up on full disks has no latch any more, but may still be applied. It is
- * applied before an entry that is proposed now. */
+/* A decision that was given up on full disks has no latch any more, but may still be applied. */
 static status drain_log(struct kv *kv, slice key)
 {
-    struct engine_batch nothing;
-    struct range_lease  lease;
-    uint64_t            leader;
+    struct range_lease lease;
+    uint64_t           leader;
 
     if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
         return status_new(ST_SERIALIZATION, "the lease has moved");
-    engine_batch_init(&nothing, env_heap(kv->env));
-    return replicator_propose(kv->replicator, &lease, 0, &nothing);
+    return eval_drain_log(kv->evaluator, &lease);
 }
 
 static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_id, struct arena *a)

@@ -195,6 +195,9 @@ enum { EVAL_DECISION_US = 60 * 1000 * 1000 };
  * commit. */
 status MAY_YIELD eval_decide(struct evaluator *e, const struct range_lease *lease, slice anchor,
                              uint64_t txn_id, bool *committed, hlc_ts *ts) MUST_CHECK;
+/* Wait until all that was proposed under the lease is applied, also what its proposer has given up
+ * on full disks. Errors as replicator_propose(). */
+status MAY_YIELD eval_drain_log(struct evaluator *e, const struct range_lease *lease) MUST_CHECK;
 /* All parts are resolved and the coordinator knows the outcome: the decision is no longer
  * needed. */
 void             eval_forget_decision(struct evaluator *e, slice anchor, uint64_t txn_id);

@@ -453,6 +453,27 @@ static status decide_against(struct evaluator *e, const struct range_lease *leas
     return st;
 }
 
+status eval_drain_log(struct evaluator *e, const struct range_lease *lease)
+{
+    struct engine_batch nothing;
+
+    engine_batch_init(&nothing, env_heap(e->env));
+    return replicator_propose(e->replicator, lease, 0, &nothing);
+}
+
+/* Also finds a decision that its proposer has given up. */
+static status decision_await(struct evaluator *e, const struct range_lease *lease, slice anchor,
+                             uint64_t txn_id, const struct decision **out)
+{
+    TRY_RETURN(decision_read(e, anchor, txn_id, out));
+    if (*out != NULL)
+        return STATUS_OK;
+    TRY_RETURN(eval_drain_log(e, lease));
+    if (!replicator_holds(e->replicator, lease))
+        return status_new(ST_SERIALIZATION, "the lease has moved");
+    return decision_read(e, anchor, txn_id, out);
+}
+
 status eval_decide(struct evaluator *e, const struct range_lease *lease, slice anchor,
                    uint64_t txn_id, bool *committed, hlc_ts *ts)
 {
@@ -462,7 +483,7 @@ status eval_decide(struct evaluator *e, const struct range_lease *lease, slice a
 
     TRY_RETURN(eval_await_key(e, anchor));
     TRY_RETURN(deciding_begin(e, &deciding));
-    st = decision_read(e, anchor, txn_id, &d);
+    st = decision_await(e, lease, anchor, txn_id, &d);
     *ts = st_ok(st) && d != NULL ? d->ts : 0;
     *committed = *ts != 0;
     if (st_ok(st) && d == NULL)
@@ -697,7 +718,8 @@ status eval_await_latch(struct evaluator *e, const struct latch *latch)
     return STATUS_OK;
 }
 
-static status restore_part(struct evaluator *e, uint64_t txn_id, slice value)
+static status restore_part(struct evaluator *e, const struct restoring *r, uint64_t txn_id,
+                           slice value)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(e->env), NULL);
     const Kv__PreparedRecord   *m;
@@ -707,7 +729,8 @@ static status restore_part(struct evaluator *e, uint64_t txn_id, slice value)
     TRY_RETURN(unpack(a, &kv__prepared_record__descriptor, value, &unpacked));
     m = (const Kv__PreparedRecord *)unpacked;
     TRY_RETURN(part_new(e, txn_id, pb_slice(m->anchor), pb_slice(m->batch), &p));
-    if (part_find(e, p->key, txn_id) != NULL) { /* from an earlier attempt that failed later */
+    /* The lease may have ended during a yield. An attempt that failed later leaves its parts. */
+    if (r->ended || part_find(e, p->key, txn_id) != NULL) {
         arena_free(p->arena);
         return STATUS_OK;
     }
@@ -717,7 +740,8 @@ static status restore_part(struct evaluator *e, uint64_t txn_id, slice value)
     return STATUS_OK;
 }
 
-static status restore_record(struct evaluator *e, const struct engine_iter *it)
+static status restore_record(struct evaluator *e, const struct restoring *r,
+                             const struct engine_iter *it)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(e->env), NULL);
     enum record_kind            kind;
@@ -727,12 +751,12 @@ static status restore_record(struct evaluator *e, const struct engine_iter *it)
     if (!take_record_key(it->key, &kind, &txn_id))
         return fence_restore(e, it->key, it->value);
     if (kind == RECORD_PREPARED)
-        return restore_part(e, txn_id, it->value);
+        return restore_part(e, r, txn_id, it->value);
     if (kind != RECORD_DECISION && (int)kind != RECORD_STAGED)
         return STATUS_OK;
     TRY_RETURN(local_key(it->key, a, &anchor));
     if (kind != RECORD_DECISION)
-        return stage_restore(e, txn_id, anchor, it->value);
+        return stage_restore(e, txn_id, anchor, it->value, &r->ended);
     return restore_decision(e, anchor, txn_id, it->value);
 }
 
@@ -752,7 +776,7 @@ static status restore_span(struct evaluator *e, const struct restoring *r)
     TRY(st, engine_iter_open(e->engine, &options, &it), done);
     st = engine_iter_first(it);
     while (st_ok(st) && it->valid && !r->ended) {
-        st = restore_record(e, it);
+        st = restore_record(e, r, it);
         if (st_ok(st))
             st = engine_iter_next(it);
     }

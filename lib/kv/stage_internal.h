@@ -77,10 +77,11 @@ void           staged_free(struct evaluator *e, struct staged *p);
 status         staged_encode(struct evaluator *e, const struct staged *p, struct engine_batch *out)
     MUST_CHECK;
 
-status MAY_YIELD stage_restore(struct evaluator *e, uint64_t txn_id, slice key, slice value)
-    MUST_CHECK;
-void stage_drop(struct evaluator *e, slice start, slice end);
-bool stage_may_split(struct evaluator *e, slice key);
+/* Nothing is kept if *has_ended, which tells of the lease, becomes true meanwhile. */
+status MAY_YIELD stage_restore(struct evaluator *e, uint64_t txn_id, slice key, slice value,
+                               const bool *has_ended) MUST_CHECK;
+void             stage_drop(struct evaluator *e, slice start, slice end);
+bool             stage_may_split(struct evaluator *e, slice key);
 
 /* ---- stage_write.c ---- */
 

@@ -241,7 +241,8 @@ status staged_encode(struct evaluator *e, const struct staged *p, struct engine_
     return put_record(e, p, out);
 }
 
-static status restore(struct evaluator *e, uint64_t txn_id, slice key, const Kv__StagedRecord *m)
+static status restore(struct evaluator *e, uint64_t txn_id, slice key, const Kv__StagedRecord *m,
+                      const bool *has_ended)
 {
     struct staged *p;
 
@@ -249,6 +250,10 @@ static status restore(struct evaluator *e, uint64_t txn_id, slice key, const Kv_
         TRY_RETURN(staged_new(e, txn_id, pb_slice(m->batch), &p));
     else
         p = allocate_at(e, txn_id, key);
+    if (*has_ended) {
+        staged_free(e, p);
+        return STATUS_OK;
+    }
     p->state = m->batch.len > 0 ? PART_STAGED : m->ts != 0 ? PART_COMMITTED : PART_REFUSED;
     p->ts = p->latch.ts = m->ts;
     p->made = m->made;
@@ -266,7 +271,8 @@ static status restore(struct evaluator *e, uint64_t txn_id, slice key, const Kv_
     return STATUS_OK;
 }
 
-status stage_restore(struct evaluator *e, uint64_t txn_id, slice key, slice value)
+status stage_restore(struct evaluator *e, uint64_t txn_id, slice key, slice value,
+                     const bool *has_ended)
 {
     Kv__StagedRecord *m = NULL;
     status            st;
@@ -277,7 +283,7 @@ status stage_restore(struct evaluator *e, uint64_t txn_id, slice key, slice valu
         m = kv__staged_record__unpack(NULL, value.size - 1, (const uint8_t *)value.data + 1);
     if (m == NULL)
         return status_new(ST_CORRUPT, "the record of a transaction is damaged");
-    st = restore(e, txn_id, key, m);
+    st = restore(e, txn_id, key, m, has_ended);
     kv__staged_record__free_unpacked(m, NULL);
     return st;
 }

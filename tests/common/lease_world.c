@@ -201,6 +201,9 @@ static void commit_entry(struct lease_world *w, const struct lease_entry *last)
 
 static status conclude(struct lease_node *n, const struct lease_entry *e)
 {
+    if (n->w->abandons != 0 && n->w->abandons <= n->w->proposed_count &&
+        n->w->proposed[n->w->abandons - 1] == e)
+        return status_new(ST_OUTCOME_UNKNOWN, "the disks are full");
     commit_entry(n->w, e);
     while (e->in_log && n->applied <= e->position)
         st_clear(env_wait(n->env, &n->changed, 0));

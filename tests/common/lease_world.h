@@ -74,13 +74,14 @@ struct lease_world {
     enum lease_bug      bug;
     uint32_t            kv_bugs; /* enum kv_bug */
     struct eval_options eval;
-    uint32_t           lost_answers; /* one proposal in so many tells nothing of its end; 0: none */
-    uint64_t           memory_us;    /* for how long stores remember commits; UINT64_MAX */
-    uint64_t           promise_us;   /* of struct kv_options */
-    uint64_t           quorum_us;    /* what a proposal waits for others, beyond a moment */
-    size_t             node_count, range_count;
-    struct lease_node  nodes[LEASE_NODES_MAX + 1]; /* from 1, by id */
-    struct lease_range ranges[LEASE_RANGES_MAX];
+    uint32_t lost_answers; /* one proposal in so many tells nothing of its end; 0: none */
+    uint64_t memory_us;    /* for how long stores remember commits; UINT64_MAX */
+    uint64_t promise_us;   /* of struct kv_options */
+    uint64_t quorum_us;    /* what a proposal waits for others, beyond a moment */
+    size_t   abandons; /* the number, from 1, of a proposal that its proposer leaves in the log */
+    size_t   node_count, range_count;
+    struct lease_node    nodes[LEASE_NODES_MAX + 1]; /* from 1, by id */
+    struct lease_range   ranges[LEASE_RANGES_MAX];
     struct lease_entry **log, **proposed;
     size_t               log_size, proposed_count, log_capacity, proposed_capacity;
     uint64_t             moves;

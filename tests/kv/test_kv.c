@@ -716,6 +716,150 @@ static void crashes_during_a_commit(void **state)
     assert_true(outcomes[0] > 0 && outcomes[1] > 0);
 }
 
+/* The keys "<o->key>0000" and so on, o->number of them. */
+static void put_many_without_lock(struct order *o)
+{
+    for (int i = 0; i < o->number; i++) {
+        snprintf(o->text, sizeof o->text, "%s%04d", o->key, i);
+        assert_st_ok(txn_write_covered(o->txn, slice_cstr(o->text), SLICE_LIT("1")));
+    }
+}
+
+/* Commit one key among those of put_many_without_lock() and the key "<o->key>...", many times. */
+static void write_again_and_again(struct order *o)
+{
+    for (int i = 0; i < 40; i++) {
+        begin(o);
+        snprintf(o->text, sizeof o->text, "b0700-%d", (int)o->number);
+        assert_st_ok(txn_put(o->txn, slice_cstr(o->text), SLICE_LIT("1")));
+        o->text[0] = o->key[0];
+        assert_st_ok(txn_put(o->txn, slice_cstr(o->text), SLICE_LIT("1")));
+        commit(o);
+        assert_int_equal(o->code, ST_SUCCESS);
+    }
+}
+
+/* The other keys of the small and of the large commits are in ranges of the same store, or not. */
+static void span_among_small_writers(const char *small_key, const char *large_key)
+{
+    enum { ROUND_US = 5 * MS };
+    struct scene s;
+    struct order small[8], large = {.n = &s.w.nodes[3], .number = 1500};
+
+    open_two_stores(&s, 0);
+    s.w.quorum_us = ROUND_US;
+    assert_int_equal(run(&s, &large, begin, NULL, NULL), ST_SUCCESS);
+    assert_int_equal(run(&s, &large, put_many_without_lock, "b", NULL), ST_SUCCESS);
+    assert_int_equal(run(&s, &large, put, large_key, "1"), ST_SUCCESS);
+    for (size_t i = 0; i < ARRAY_LEN(small); i++) {
+        small[i] = (struct order){&s.w.nodes[1 + i % NODES], write_again_and_again, small_key,
+                                  .number = (int64_t)i};
+        start(&small[i]);
+        sim_run_us(s.sim, 2 * MS);
+    }
+    large.fn = commit;
+    start(&large);
+    finish(&s, &large, 12 * ROUND_US);
+    assert_int_equal(large.code, ST_SUCCESS);
+    for (size_t i = 0; i < ARRAY_LEN(small); i++)
+        finish(&s, &small[i], 80 * ROUND_US);
+    scene_close(&s);
+}
+
+static void spans_do_not_starve(void **state)
+{
+    (void)state;
+    for (const char *small = "kx"; *small != '\0'; small++) {
+        span_among_small_writers(small, "c");
+        span_among_small_writers(small, "k");
+        span_among_small_writers(small, "x");
+    }
+}
+
+/* A transaction without locks at a store introduces itself there with its first key. */
+static void commit_beside_a_lock(void **state)
+{
+    (void)state;
+    for (int ranges = 1; ranges <= 2; ranges++) {
+        struct scene s;
+        struct order holder, o = {.n = &s.w.nodes[3]};
+
+        open_two_stores(&s, 0);
+        hold(&s, &holder, 2, "b");
+        assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put_without_lock, "b", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put_without_lock, ranges == 1 ? "c" : "k", "1"), ST_SUCCESS);
+        o.fn = commit;
+        start(&o);
+        finish(&s, &o, 50 * MS);
+        assert_int_equal(o.code, ST_SUCCESS);
+        scene_close(&s);
+    }
+}
+
+/* Leases of the last range that end after ever more turns of the fiber that reads the records. */
+static void have_short_leases(struct order *o)
+{
+    const struct replicator_events *events = o->n->events;
+    struct lease_event              e = {.start = SLICE_LIT("p"), .range_id = 3, .term = 1};
+    struct evaluator               *evaluator = kv_evaluator(o->n->kv);
+
+    assert_true(eval_has_records(evaluator));
+    events->lease_ends(events->ctx, &e);
+    for (int turns = 0; turns < 8; turns++) {
+        events->lease_begins(events->ctx, &e);
+        for (int i = 0; i < turns; i++)
+            env_yield(o->n->env);
+        events->lease_ends(events->ctx, &e);
+        assert_st_ok(env_sleep_us(o->n->env, MS));
+        assert_false(eval_has_records(evaluator));
+    }
+}
+
+static void lease_ends_while_restoring(void **state)
+{
+    (void)state;
+    for (uint32_t version = 1; version <= 2; version++) {
+        struct scene s;
+        struct order o = {.n = &s.w.nodes[3], .number = 10000}, store = {.n = &s.w.nodes[1]};
+        size_t       before;
+
+        open_two_stores(&s, 0);
+        rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
+        assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "k", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "x", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put_many_without_lock, "x", NULL), ST_SUCCESS);
+        s.w.quorum_us = 50 * MS;
+        before = s.w.proposed_count;
+        o.fn = commit;
+        start(&o);
+        while (s.w.proposed_count < before + version) /* the last part, or both */
+            sim_run_us(s.sim, 100);
+        lease_world_crash(&s.w, 3);
+        lease_world_crash(&s.w, 2);
+        sim_run_us(s.sim, 100 * MS);
+        assert_int_equal(run(&s, &store, have_short_leases, NULL, NULL), ST_SUCCESS);
+        scene_close(&s);
+    }
+}
+
+/* As on full disks: the decision is still in the log when the coordinator asks what became of it. */
+static void abandoned_decision(void **state)
+{
+    struct scene s;
+    struct order o = {.n = &s.w.nodes[3]};
+
+    (void)state;
+    open_two_stores(&s, 0);
+    rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
+    s.w.abandons = s.w.proposed_count + 2;
+    (void)run(&s, &o, write_keys, "bk", "1");
+    assert_rows(&s, 3, "b=1 k=1 ", "k=1 b=1 ");
+    assert_int_equal(o.code, ST_SUCCESS);
+    scene_close(&s);
+}
+
 static void counters(void **state)
 {
     struct scene s;
@@ -827,6 +971,12 @@ int main(void)
         T("a parallel commit confirms its locks when it has its latches", locks_under_latches),
         T("a crash at any moment of a parallel commit leaves all parts or none",
           crashes_during_a_commit),
+        T("a commit that latches a span goes before later writers", spans_do_not_starve),
+        T("a commit waits for no lock of a key that it writes without one", commit_beside_a_lock),
+        T("a lease that ends while a large part is read leaves nothing behind",
+          lease_ends_while_restoring),
+        T("a decision that was given up but is applied later counts for all parts",
+          abandoned_decision),
         T("of two that wait for each other on two stores one is told", distributed_deadlock),
         T("counters count on wherever the lease is", counters),
         T("without a leaseholder there is an error in the end, and none before", nobody_leads),
