@@ -4,17 +4,21 @@
 #include "base/assert.h"
 #include "cluster/store_keys.pb-c.h"
 #include "env/sim.h"
+#include "kv/blanket.pb-c.h"
+#include "kv/bulk.pb-c.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "range/meta_index.pb-c.h"
 #include "range/raft.pb-c.h"
 #include "node/node.h"
+#include "pgwire/ship.pb-c.h"
+#include "range/pb.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"
 #include "sql/catalog/sequence.pb-c.h"
 #include "sql/session/sessions.pb-c.h"
 #include "tests/common/any_message.h"
-#include "txn/txn.h"
+#include "txn/ticket.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -23,20 +27,30 @@ enum { CALLS_MAX = 200, PATIENCE_US = 60 * 1000 * 1000 };
 static const struct service {
     enum rpc_method                   method;
     const ProtobufCMessageDescriptor *request;
+    bool                              is_one_way;
 } services[] = {
-    {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor},
-    {RPC_CLOCK, &linera__clocks__poll__descriptor},
-    {RPC_RANGE_DIGEST, &kv__digest_request__descriptor},
-    {RPC_RANGE_INDEX, &linera__meta__request__descriptor},
-    {RPC_CATALOG, &linera__catalog__revoke__descriptor},
-    {RPC_SEQUENCE, &sequence__request__descriptor},
-    {RPC_SESSIONS, &sessions__request__descriptor},
-    {RPC_STORE_KEYS, &cluster__keys_request__descriptor},
+    {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor, false},
+    {RPC_CLOCK, &linera__clocks__poll__descriptor, false},
+    {RPC_RANGE_DIGEST, &kv__digest_request__descriptor, false},
+    {RPC_RANGE_INDEX, &linera__meta__request__descriptor, false},
+    {RPC_CATALOG, &linera__catalog__revoke__descriptor, false},
+    {RPC_SEQUENCE, &sequence__request__descriptor, false},
+    {RPC_SESSIONS, &sessions__request__descriptor, false},
+    {RPC_STORE_KEYS, &cluster__keys_request__descriptor, false},
+    {RPC_BLANKET, &linera__blanket__request__descriptor, false},
+    {RPC_KV_BULK, &bulk__request__descriptor, false},
+    {RPC_SHIP, &ship__request__descriptor, false},
+    {RPC_SHIP_END, &ship__notice__descriptor, true},
+    {RPC_HOT_INDEX, &linera__catalog__hot_index__descriptor, true},
 };
 
 struct world {
     struct any_source source;
     bool              is_over;
+    /* The twin at hand, and what twins have answered. */
+    uint64_t          twin_id, number;
+    struct arena     *arena;
+    slice             state, ticket;
 };
 
 static void must(status st)
@@ -44,27 +58,134 @@ static void must(status st)
     ASSERT(st_ok(st));
 }
 
-static void call(struct env *env, struct node *n, struct any_source *source)
+static void call(struct env *env, struct node *n, struct any_source *source,
+                 const struct service *s)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
-    const struct service       *s = &services[any_u8(source) % ARRAY_LEN(services)];
-    status st = rpc_call(node_rpc(n), node_id(n), s->method, any_message(source, a, s->request),
-                         env_deadline(env, PATIENCE_US), NULL, NULL, NULL);
+    const ProtobufCMessage     *m = any_message(source, a, s->request);
+    status                      st;
 
+    if (s->is_one_way) {
+        (void)rpc_send(node_rpc(n), node_id(n), s->method, m);
+        return;
+    }
+    st = rpc_call(node_rpc(n), node_id(n), s->method, m, env_deadline(env, PATIENCE_US), NULL, NULL,
+                  NULL);
     ASSERT(status_code(st) != ST_OUTCOME_UNKNOWN);
     st_clear(st);
+}
+
+/* ---- twins: good bytes, of which a few are then changed ---- */
+
+static void spoil(struct any_source *source, struct buf *b)
+{
+    while (b->size > 0 && any_u8(source) >= 176) {
+        size_t at = (size_t)any_u8(source) << 8;
+
+        at = (at | any_u8(source)) % b->size;
+        b->data[at] = (char)any_u8(source);
+    }
+}
+
+static void put_introduction(struct buf *out)
+{
+    static const char *const texts[] = {"postgres", "postgres", "127.0.0.1", "127.0.0.1"};
+    static const uint64_t    numbers[] = {2000001, 10, 5, 1, 1, 1}; /* process, role, database */
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        buf_put_sized(out, slice_cstr(texts[i]));
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        buf_put_varint(out, numbers[i]);
+}
+
+static void put_query(struct any_source *source, struct buf *out)
+{
+    static const char *const queries[] = {
+        "BEGIN",
+        "COMMIT",
+        "CREATE TABLE t (k serial PRIMARY KEY, v text)",
+        "INSERT INTO t (v) VALUES (random())",
+        "BEGIN; INSERT INTO t DEFAULT VALUES",
+        "SET timezone = 'Asia/Tokyo'; SET a.b = 'c'; SET ROLE postgres",
+        "PREPARE p (int) AS SELECT $1, lastval()",
+        "EXECUTE p (1)",
+        "SELECT * FROM pg_prepared_statements, pg_settings",
+        "LISTEN c",
+    };
+    const char *sql = queries[any_u8(source) % ARRAY_LEN(queries)];
+
+    buf_put_u8(out, 'Q');
+    buf_put_u32be(out, (uint32_t)strlen(sql) + 5);
+    buf_append(out, sql, strlen(sql) + 1);
+}
+
+/* The next request for the twin, or the first for a new one. Its state is what a twin has sent. */
+static void converse(struct env *env, struct node *n, struct world *w)
+{
+    SCOPED(buf) struct buf introduction = {0}, state = {0}, input = {0};
+    Ship__Request          q = SHIP__REQUEST__INIT;
+    ProtobufCMessage      *m;
+    const Ship__Answer    *a;
+
+    put_introduction(&introduction);
+    spoil(&w->source, &introduction);
+    buf_append_slice(&state, w->state);
+    if (any_u8(&w->source) % 2 == 0) /* the twin takes charge of a block */
+        buf_append_slice(&state, SLICE_LIT("\6\22\14serializable\1\0\0\1\0"));
+    spoil(&w->source, &state);
+    put_query(&w->source, &input);
+    spoil(&w->source, &input);
+    q.twin = w->twin_id;
+    q.number = ++w->number;
+    q.introduction = pb_bytes(buf_slice(&introduction));
+    q.state = pb_bytes(buf_slice(&state));
+    q.input = pb_bytes(buf_slice(&input));
+    q.cancel = any_u8(&w->source) >= 248;
+    must(rpc_call(node_rpc(n), node_id(n), RPC_SHIP, &q.base, env_deadline(env, PATIENCE_US),
+                  w->arena, &ship__answer__descriptor, &m));
+    a = (const Ship__Answer *)m;
+    if (a->kind == SHIP__ANSWER__KIND__DONE)
+        w->state = pb_slice(a->state);
+    if (a->ticket.len > 0)
+        w->ticket = pb_slice(a->ticket);
+    if (a->kind == SHIP__ANSWER__KIND__ENDED) {
+        w->twin_id++;
+        w->number = 0;
+    }
+}
+
+static void settle(struct env *env, struct node *n, struct world *w)
+{
+    SCOPED(buf) struct buf ticket = {0};
+
+    buf_append_slice(&ticket, w->ticket);
+    spoil(&w->source, &ticket);
+    st_clear(txn_ticket_settle(node_txns(n), buf_slice(&ticket), env_mono_us(env)));
+}
+
+static void act(struct env *env, struct node *n, struct world *w)
+{
+    uint8_t what = any_u8(&w->source);
+
+    if (what < 128)
+        call(env, n, &w->source, &services[what % ARRAY_LEN(services)]);
+    else if (what < 248)
+        converse(env, n, w);
+    else
+        settle(env, n, w);
 }
 
 static void node_main(struct env *env, void *arg)
 {
     struct world       *w = arg;
-    struct node_options o = {.store = "/store", .user = "postgres", .sql = {.host = "127.0.0.1"}};
-    struct node        *n;
-    int64_t             count;
+    struct node_options o = {
+        .store = "/store", .user = "postgres", .sql = {.host = "127.0.0.1"}, .connections_max = 10};
+    struct node *n;
+    int64_t      count;
 
     must(node_start(env, &o, &n));
     for (int i = 0; i < CALLS_MAX && w->source.in.size > 0; i++)
-        call(env, n, &w->source);
+        act(env, n, w);
     must(txn_system_increment(node_txns(n), SLICE_LIT("\x05sum"), 1, &count));
     node_stop(n, 0);
     w->is_over = true;
@@ -77,8 +198,9 @@ static bool is_over(void *arg)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct world w = {.source = {.in = slice_make(data, size)}};
-    struct sim  *sim = sim_new(1, &(struct sim_options){.ordered = true});
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct world                w = {.source = {.in = slice_make(data, size)}, .arena = a};
+    struct sim                 *sim = sim_new(1, &(struct sim_options){.ordered = true});
 
     (void)sim_add_node(sim, "127.0.0.1", node_main, &w);
     (void)sim_run_until(sim, is_over, &w, (uint64_t)CALLS_MAX * PATIENCE_US);
