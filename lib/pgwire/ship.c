@@ -352,6 +352,8 @@ static status take_answer(struct exchange *x, const Ship__Answer *a)
     session_be_away(c->session, (char)a->transaction_state, a->idle_limit_us);
     h->is_at_rest = a->is_ready || (h->is_at_rest && x->batch.size == 0);
     h->is_bound = a->is_bound;
+    if (a->is_bound)
+        session_note_binding(c->session);
     h->listens = a->listens;
     h->message_type = (char)a->message_type;
     buf_set(&h->ticket, a->kind == SHIP__ANSWER__KIND__WAITS ? pb_slice(a->ticket) : SLICE_EMPTY);

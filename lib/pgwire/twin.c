@@ -25,7 +25,7 @@ struct twins {
     struct umap        by_id;
     size_t             count, count_max;
     struct fiber      *reaper;
-    struct env_cond    changed; /* a twin has ended, or its transaction */
+    struct env_cond    changed; /* a twin has ended, or answered */
     bool               is_stopping;
 };
 
@@ -39,6 +39,7 @@ struct twin {
     int               references; /* of its fiber, and of requests */
     int               silences;
     bool              is_ended, is_in_charge;
+    bool              may_decline; /* no answer and no cancel since it took charge */
 
     uint64_t        asked, answered; /* numbers of requests */
     struct env_cond request_came, answer_came;
@@ -120,9 +121,24 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     return a;
 }
 
+/* A twin that ends before its first answer leaves the messages to the client's node. There the
+ * session can keep what would tie it to this one. */
+static status before_binding(struct twin_host *host)
+{
+    struct twin *t = CONTAINER_OF(host, struct twin, host);
+
+    if (!t->may_decline)
+        return STATUS_OK;
+    twin_end(t);
+    return ended();
+}
+
 /* Give the answer, and wait for the next request. */
 static status hand_over(struct twin *t)
 {
+    if (t->answer.is_bound)
+        TRY_RETURN(before_binding(&t->host));
+    t->may_decline = false;
     t->c.at_rest = false;
     t->is_announced = t->answer.kind == SHIP__ANSWER__KIND__WAITS && t->answer.ticket.len > 0;
     t->has_committed = false;
@@ -268,7 +284,10 @@ static status run_transaction(struct twin *t)
 {
     struct wire *w = &t->c.wire;
 
+    if (t->all->is_stopping)
+        return ended();
     t->is_in_charge = true;
+    t->may_decline = true;
     TRY_RETURN(session_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
     give_back(&t->state_in);
     for (;;) {
@@ -283,8 +302,6 @@ static status run_transaction(struct twin *t)
     t->input_at = t->input.size;
     w->in_at = w->in.size;
     t->c.skip_to_sync = t->is_in_charge = false;
-    if (t->all->is_stopping)
-        env_broadcast(t->c.env, &t->all->changed);
     return hand_over(t);
 }
 
@@ -356,7 +373,7 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
     }
     *t = (struct twin){.c = {.env = all->env, .sql = all->sql, .scratch = arena_new(heap, NULL)},
                        .port = {port_read, port_write},
-                       .host = {before_commit, report_commit},
+                       .host = {before_commit, report_commit, before_binding},
                        .all = all,
                        .id = q->twin,
                        .node_id = node_id,
@@ -403,6 +420,7 @@ static void interrupt(struct twin *t, const Ship__Request *q)
     env_yield(t->c.env); /* let the statement begin */
     if (t->is_ended || t->c.session == NULL || t->asked != q->number)
         return;
+    t->may_decline = false; /* the statement would run again */
     if (q->terminate)
         session_terminate(t->c.session);
     else
@@ -457,6 +475,8 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     if (q->number == t->asked)
         await_answer(t, q, a, m);
     twin_unref(t);
+    if (all->is_stopping)
+        env_broadcast(all->env, &all->changed);
     return STATUS_OK;
 }
 
@@ -522,7 +542,9 @@ static bool has_transactions(const struct twins *all)
     for (size_t at = 0; umap_next(&all->by_id, &at, &id, &value);) {
         const struct twin *t = value;
 
-        if (t->is_in_charge && (t->asked != t->answered || session_has_locks(t->c.session)))
+        if (t->references > 1 || /* a request has not taken its answer yet */
+            (t->is_in_charge && (t->asked != t->answered || session_has_locks(t->c.session) ||
+                                 t->answer.kind != SHIP__ANSWER__KIND__WAITS)))
             return true;
     }
     return false;

@@ -69,6 +69,7 @@ struct control_node *control_world_add(struct control_world *w, const char *stor
                               .sql_memory = 64 << 20,
                               .max_clock_offset_us = 250 * 1000,
                               .connections_max = 10,
+                              .bugs = w->bugs,
                               .on_store_stopped = stay_up,
                               .on_expelled = stay_up};
     n->machine = sim_add_node(w->sim, n->name, node_main, n);

@@ -22,6 +22,7 @@ struct control_world {
     struct sim         *sim;
     struct control_node nodes[CONTROL_NODES_MAX + 1]; /* by node id */
     int                 count;
+    uint32_t            bugs; /* planted in the nodes that are added */
 };
 
 /* Without nodes. */

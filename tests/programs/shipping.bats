@@ -80,8 +80,9 @@ start() {
     say a "listen news; select pg_advisory_lock(1); commit; $NODE" 1
     prints 3 'select pg_try_advisory_lock(1)' f
     say a "unlisten news; select pg_advisory_unlock(1); $NODE" 2
-    begin_at a 1
-    say a "create temp table x as select 5 as k; commit; select k from x" 5
+    connect b 2 # the first session no longer ships
+    begin_at b 1
+    say b "create temp table x as select 5 as k; commit; select k from x" 5
 }
 
 @test "a client outlives the node of its transaction, and a transaction ends with its client's node" {

@@ -1,10 +1,9 @@
-/* Simulated clusters must notice the bugs that are planted in them. */
+/* Simulated clusters must notice the bugs that are planted in them. Those that need a rare moment
+ * have directed tests: test_shipping.c, and tests/raft for a second vote in a term. */
 #include "tests/sim/cluster_seeds.h"
 
 #include "pgwire/twin.h"
 #include "range/store.h"
-#include "sql/session/travel.h"
-#include "txn/ticket.h"
 
 enum { PLANTED_SEEDS = 500 };
 
@@ -23,17 +22,13 @@ static void planted(void **state)
     static const struct {
         const char *name;
         uint32_t    bug;
-        uint64_t    seed; /* 0: none is known; tests/raft notices those of Raft */
+        uint64_t    seed;
     } bugs[] = {
         {"a skipped sync", STORE_BUG_NO_SYNC, 5},
-        {"a second vote in a term", RAFT_BUG_VOTE_TWICE, 0},
         {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 3},
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 5},
         {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 32},
         {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 196},
-        {"a shipped commit without a ticket", TWIN_BUG_NO_TICKET, 0},
-        {"a shipped commit settled without its fence", TICKET_BUG_NO_FENCE, 0},
-        {"a shipped block that continues without its twin", TRAVEL_BUG_FORGETS, 0},
         {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 5},
     };
     const char *wanted = getenv("LINERA_PLANTED");
@@ -42,7 +37,7 @@ static void planted(void **state)
     for (size_t i = 0; i < ARRAY_LEN(bugs); i++) {
         uint64_t first = wanted != NULL ? 1 : bugs[i].seed, seed = first;
 
-        if (first == 0 || (wanted != NULL && strstr(bugs[i].name, wanted) == NULL))
+        if (wanted != NULL && strstr(bugs[i].name, wanted) == NULL)
             continue;
         /* A seed that fails anyway notices nothing. */
         while (seed < first + PLANTED_SEEDS &&

@@ -170,6 +170,7 @@ status notify_send(struct sql_session *s, slice channel, slice payload)
 status notify_listen(struct sql_session *s, slice channel)
 {
     TRY_RETURN(gate_require(s->server->txns, GATE_SIGNALS));
+    TRY_RETURN(travel_before_binding(s));
     return add_command(s, LISTEN, channel, SLICE_EMPTY);
 }
 

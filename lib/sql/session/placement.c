@@ -200,10 +200,13 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
     uint64_t           node_id = 0;
 
     s->travel.key = s->travel.trips = 0;
+    s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
     if (text.size == 0 || strcmp(mode, "off") == 0 || (!is_in_block && !may_come_first(text)))
         return 0;
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);
+    if (s->travel.was_bound && strcmp(mode, "always") != 0) /* it might bind itself to a twin */
+        return 0;
     if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
         node_id = h->node_id;
     else if (strcmp(mode, "always") == 0)

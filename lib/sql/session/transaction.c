@@ -168,7 +168,7 @@ status transaction_begin_statement(struct sql_session *s)
     if (s->txn == NULL) {
         if (s->travel.is_lost)
             return session_lost_error();
-        if (s->server->draining)
+        if (s->server->draining && s->travel.host == NULL) /* a twin finishes what it was sent */
             return status_new(ST_ADMIN_SHUTDOWN,
                               "terminating connection due to administrator command");
         if (s->block == BLOCK_NONE) {

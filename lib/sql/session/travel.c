@@ -44,6 +44,17 @@ bool session_is_bound(const struct sql_session *s)
            has_held_cursor(s);
 }
 
+void session_note_binding(struct sql_session *s)
+{
+    s->travel.was_bound = true;
+}
+
+status travel_before_binding(struct sql_session *s)
+{
+    session_note_binding(s);
+    return s->travel.host != NULL ? s->travel.host->before_binding(s->travel.host) : STATUS_OK;
+}
+
 /* ---- at home ---- */
 
 void session_introduce(const struct sql_session *s, struct buf *out)

@@ -54,6 +54,8 @@ bool session_take_cancel(struct sql_session *s);
 /* The twin is in charge, and reports these results of session_transaction_state() and
  * session_idle_limit_us(). */
 void             session_be_away(struct sql_session *s, char state, uint64_t idle_limit_us);
+/* The twin is bound. From now on the session ships only if it is told to. */
+void             session_note_binding(struct sql_session *s);
 /* The twin's transaction has ended. */
 void             session_be_back(struct sql_session *s);
 /* The twin is lost, with the transaction that it has last reported. Each statement of that block
@@ -84,6 +86,8 @@ struct twin_host {
     status (*MAY_YIELD before_commit)(struct twin_host *h, const struct twin_commit *m);
     /* Between two statements of a simple query. */
     status (*MAY_YIELD between_statements)(struct twin_host *h);
+    /* The session is about to become bound. An error ends it. */
+    status (*before_binding)(struct twin_host *h);
 };
 
 /* `home` is the twin's partner and belongs to the session. The session is closed as any other. */

@@ -31,7 +31,8 @@ struct travel {
     uint64_t    trips; /* answers that its client has waited for */
     char        away;  /* the twin's transaction state; 0: this session is in charge */
     uint64_t    idle_limit_us;
-    bool        is_lost; /* the block has run on a node that is lost */
+    bool        was_bound; /* at some time, here or in a twin */
+    bool        is_lost;   /* the block has run on a node that is lost */
     uint64_t    lost_since_us;
 
     /* In a twin. */
@@ -47,6 +48,8 @@ struct travel {
 
 void             travel_init(struct sql_session *s);
 void             travel_deinit(struct sql_session *s);
+/* Before the session gets an advisory lock or a channel, which other sessions would notice. */
+status           travel_before_binding(struct sql_session *s) MUST_CHECK;
 /* The last thing before txn_commit(). */
 status MAY_YIELD travel_before_commit(struct sql_session *s) MUST_CHECK;
 /* The result of a COMMIT in a lost block. */

@@ -1,0 +1,471 @@
+/* Whole nodes in the simulator: the twin of a client's session is cut off, frozen, killed or stopped
+ * at some moment around a commit. What the client is told must be what the tables have. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "pgwire/twin.h"
+#include "simulation/pg_client.h"
+#include "sql/session/travel.h"
+#include "tests/common/control_world.h"
+#include "tests/common/test.h"
+#include "tests/env/sim_crashes.h"
+#include "txn/ticket.h"
+
+enum {
+    MS = 1000,
+    SECOND_US = 1000 * MS,
+    PATIENCE_US = 60 * SECOND_US,
+    GATEWAY = 3, /* the twin is on one of the nodes 1 and 2 */
+    CASES = 8,   /* of one seed */
+    SEEDS = 20,
+    STEPS_MAX = 4,
+};
+
+enum fault {
+    CUT_ANSWERS,
+    CUT_REQUESTS,
+    CUT_BOTH,
+    CUT_AND_DELAY, /* what the twin sends to the leaseholder comes late, too */
+    FREEZE,
+    KILL,
+    POWER_LOSS,
+    STOP, /* in good order, which must cost no error */
+    FAULT_COUNT
+};
+
+/* Each transaction of case k adds 1 to row k of `a`, and a row k to `b`. */
+#define ADD_A "UPDATE a SET n = n + 1 WHERE k = current_setting('test.k')::int"
+#define ADD_B "INSERT INTO b VALUES (current_setting('test.k')::int)"
+#define NODE  "SELECT current_setting('linera.transaction_node')"
+
+static const struct form {
+    const char *steps[STEPS_MAX + 1];
+    bool        is_extended;
+} forms[] = {
+    {{"BEGIN", ADD_A, ADD_B, "COMMIT"}, false},
+    {{"BEGIN", ADD_B, ADD_A, "COMMIT"}, true},
+    {{"BEGIN", ADD_A, ADD_B "; COMMIT"}, false},
+    {{"BEGIN; " ADD_A "; " ADD_B "; COMMIT"}, false},
+    {{ADD_A "; " ADD_B}, false},
+    {{"WITH x AS (" ADD_A ") " ADD_B}, false},
+    {{"WITH x AS (" ADD_A ") " ADD_B}, true},
+};
+
+struct scene {
+    struct control_world *w;
+    struct sim           *sim;
+    struct sim_node      *machine; /* of the client */
+    struct pg_client     *pg;
+    const char           *sql; /* that the client waits for; NULL: none */
+    bool                  is_extended, is_cut_off;
+    struct control_node  *twin;
+    bool                  has_committed[CASES]; /* as the client was told */
+};
+
+static struct {
+    unsigned committed, refused, lost;
+} totals;
+
+/* ---- the client. Seeds with a bug run in a process of their own, so these use ASSERT. ---- */
+
+static void must(status st)
+{
+    ASSERT(st_ok(st));
+}
+
+static void await(struct scene *s, bool (*predicate)(void *arg))
+{
+    enum sim_result result = sim_run_until(s->sim, predicate, s, PATIENCE_US);
+
+    ASSERT(result == SIM_DONE);
+}
+
+static void client_main(struct env *env, void *arg)
+{
+    struct scene *s = arg;
+    status        st;
+
+    if (s->pg == NULL)
+        must(pg_connect(env, s->w->nodes[GATEWAY].name, 5432, PATIENCE_US, &s->pg));
+    st = s->is_extended ? pg_execute(s->pg, s->sql, NULL, 0) : pg_query(s->pg, s->sql);
+    s->is_cut_off = !st_ok(st);
+    st_clear(st);
+    s->sql = NULL;
+}
+
+static void begin_query(struct scene *s, const char *sql, bool is_extended)
+{
+    s->sql = sql;
+    s->is_extended = is_extended;
+    must(env_spawn(sim_node_env(s->machine), "client", client_main, s, NULL));
+}
+
+static bool is_answered(void *arg)
+{
+    return ((struct scene *)arg)->sql == NULL;
+}
+
+/* The SQLSTATE; NULL: no error. */
+static const char *end_query(struct scene *s)
+{
+    await(s, is_answered);
+    ASSERT(!s->is_cut_off);
+    return pg_sqlstate(s->pg);
+}
+
+/* It must succeed. Its first value, or 0. */
+static int PRINTF(2, 3) run(struct scene *s, const char *format, ...)
+{
+    char    sql[400];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(sql, sizeof sql, format, arguments);
+    va_end(arguments);
+    begin_query(s, sql, false);
+    if (end_query(s) != NULL)
+        fprintf(stderr, "%s: %s\n", sql, pg_message(s->pg));
+    ASSERT(pg_sqlstate(s->pg) == NULL);
+    return pg_value(s->pg, 0, 0) != NULL ? (int)strtol(pg_value(s->pg, 0, 0), NULL, 10) : 0;
+}
+
+static void hang_up_main(struct env *env, void *arg)
+{
+    struct scene *s = arg;
+
+    (void)env;
+    pg_close(s->pg);
+    s->pg = NULL;
+}
+
+static bool has_hung_up(void *arg)
+{
+    return ((struct scene *)arg)->pg == NULL;
+}
+
+static void hang_up(struct scene *s)
+{
+    must(env_spawn(sim_node_env(s->machine), "client", hang_up_main, s, NULL));
+    await(s, has_hung_up);
+}
+
+/* ---- the cluster ---- */
+
+/* Repeat the request until it succeeds. */
+static void insist(struct scene *s, const char *request)
+{
+    for (int i = 0;
+         strncmp(control_node_ask(&s->w->nodes[GATEWAY], slice_cstr(request), NULL), "200", 3) != 0;
+         i++) {
+        ASSERT(i < 300);
+        sim_run_us(s->sim, 100 * MS);
+    }
+}
+
+static void move_lease(struct scene *s, int range, int node)
+{
+    char request[80];
+
+    snprintf(request, sizeof request, "POST /api/v1/ranges/%d/lease\n{\"to\":%d}", range, node);
+    insist(s, request);
+}
+
+static void stop_main(struct env *env, void *arg)
+{
+    struct control_node *n = arg;
+
+    node_stop(n->node, 10 * SECOND_US);
+    env_stop(env);
+}
+
+static bool is_twin_down(void *arg)
+{
+    return !sim_node_is_up(((struct scene *)arg)->twin->machine);
+}
+
+static void stop_twin(struct scene *s)
+{
+    must(env_spawn(sim_node_env(s->twin->machine), "stop", stop_main, s->twin, NULL));
+}
+
+static void restart_twin(struct scene *s)
+{
+    await(s, is_twin_down);
+    control_node_restart(s->twin);
+}
+
+static void idle(struct env *env, void *arg)
+{
+    (void)env, (void)arg;
+}
+
+static void scene_open(struct scene *s, uint64_t seed, uint32_t bugs)
+{
+    *s = (struct scene){.w = control_world_new(seed)};
+    s->sim = s->w->sim;
+    s->w->bugs = bugs;
+    for (int i = 0; i < 3; i++)
+        control_world_add(s->w, "/store");
+    s->machine = sim_add_node(s->sim, "client", idle, NULL);
+    insist(s, "GET /ready");
+    run(s,
+        "CREATE TABLE a (k int PRIMARY KEY, n int); CREATE TABLE b (k int);"
+        "INSERT INTO a SELECT generate_series(0, %d), 0",
+        CASES - 1);
+}
+
+/* Let the session ship all that it can, to s->twin. */
+static void find_twin(struct scene *s)
+{
+    int node;
+
+    run(s, "SET linera.shipping = always");
+    for (int i = 0; (node = run(s, NODE)) == GATEWAY; i++) {
+        ASSERT(i < 100);
+        sim_run_us(s->sim, 100 * MS);
+    }
+    s->twin = &s->w->nodes[node];
+}
+
+/* ---- commits ---- */
+
+static struct control_node *third_node(struct scene *s)
+{
+    return &s->w->nodes[s->twin == &s->w->nodes[1] ? 2 : 1];
+}
+
+static void heal(struct sim *sim, void *arg)
+{
+    (void)arg;
+    sim_heal(sim);
+}
+
+/* The gateway takes the twin for silent already, so it gives up before the twin's locks lapse. */
+static void hold_back(struct scene *s)
+{
+    sim_link_cut(s->twin->machine, s->w->nodes[GATEWAY].machine, true);
+    sim_run_us(s->sim, 300 * MS);
+    sim_link_cut(s->twin->machine, third_node(s)->machine, true);
+}
+
+/* Returns for how long it lasts. */
+static uint64_t strike(struct scene *s, enum fault f)
+{
+    struct sim_node *twin = s->twin->machine, *gateway = s->w->nodes[GATEWAY].machine;
+    uint64_t us = 260 * MS + sim_rand_below(s->sim, f == CUT_AND_DELAY ? 200 * MS : 3500 * MS);
+
+    sim_link_cut(twin, gateway, f == CUT_ANSWERS || f == CUT_BOTH || f == CUT_AND_DELAY);
+    sim_link_cut(gateway, twin, f == CUT_REQUESTS || f == CUT_BOTH || f == CUT_AND_DELAY);
+    if (f == KILL || f == POWER_LOSS)
+        sim_crash(twin, f == KILL ? SIM_KILL : SIM_POWER_LOSS);
+    if (f == STOP)
+        stop_twin(s);
+    if (f == FREEZE)
+        sim_pause(twin, us);
+    sim_after_us(s->sim, us, heal, NULL);
+    return us;
+}
+
+/* Whether the client is told nothing but the truth. */
+static bool run_case(struct scene *s, int k, enum fault f, int second_range)
+{
+    const struct form *form = &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
+    const char        *sqlstate = NULL;
+    size_t             count = 0, struck;
+    uint64_t           over_us = 0;
+    bool               is_true;
+
+    run(s, "SET test.k = %d", k);
+    find_twin(s);
+    for (int range = 1; range <= second_range; range++)
+        move_lease(s, range,
+                   f == CUT_AND_DELAY ? (int)(third_node(s) - s->w->nodes)
+                                      : 1 + (int)sim_rand_below(s->sim, 2));
+    run(s, "SELECT FROM a, b"); /* the twin learns where they are */
+    while (form->steps[count] != NULL)
+        count++;
+    struck = count - 1 - (count > 1 && sim_rand_below(s->sim, 5) == 0);
+    for (size_t i = 0; i < count && sqlstate == NULL; i++) {
+        if (i == struck && f == CUT_AND_DELAY)
+            hold_back(s);
+        begin_query(s, form->steps[i], form->is_extended);
+        if (i == struck) {
+            /* About as long as the step takes. */
+            uint64_t within_us = count == STEPS_MAX ? 2500 : 6000;
+
+            (void)sim_run_until(s->sim, is_answered, s, 1 + sim_rand_below(s->sim, within_us));
+            over_us = strike(s, f) + sim_now_us(s->sim);
+        }
+        sqlstate = end_query(s);
+    }
+    s->has_committed[k] = sqlstate == NULL;
+    totals.committed += sqlstate == NULL;
+    totals.refused += sqlstate != NULL;
+    is_true = sqlstate == NULL || (f != STOP && strcmp(sqlstate, "40001") == 0);
+    if (!is_true)
+        fprintf(stderr, "case %d, fault %d, form %d: %s %s\n", k, f, (int)(form - forms), sqlstate,
+                pg_message(s->pg));
+    if (pg_state(s->pg) != 'I')
+        run(s, "ROLLBACK");
+    sim_run_us(s->sim, MAX(over_us, sim_now_us(s->sim)) - sim_now_us(s->sim) + 20 * MS);
+    if (f == KILL || f == POWER_LOSS || f == STOP)
+        restart_twin(s);
+    sim_run_us(s->sim, 300 * MS);
+    return is_true;
+}
+
+static bool tables_agree(struct scene *s)
+{
+    bool agree = true;
+
+    run(s, "SET linera.shipping = off");
+    for (int k = 0; k < CASES; k++) {
+        int in_a = run(s, "SELECT n FROM a WHERE k = %d FOR UPDATE", k);
+        int in_b = run(s, "SELECT count(*) FROM b WHERE k = %d", k);
+
+        if (in_a == s->has_committed[k] && in_b == in_a)
+            continue;
+        fprintf(stderr, "case %d: told %d, but the tables have %d and %d\n", k, s->has_committed[k],
+                in_a, in_b);
+        agree = false;
+    }
+    return agree;
+}
+
+/* With even seeds the two tables lie in two ranges. */
+static bool fails(uint64_t seed, uint32_t bug)
+{
+    struct scene        s;
+    struct sql_counters counters;
+    bool                is_true = true;
+
+    scene_open(&s, seed, bug);
+    if (seed % 2 == 0)
+        insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
+    for (int k = 0; k < CASES; k++)
+        is_true &= run_case(&s, k, (enum fault)((seed + (uint64_t)k) % FAULT_COUNT),
+                            seed % 2 == 0 ? 2 : 1);
+    is_true &= tables_agree(&s);
+    sql_server_counters(node_sql(s.w->nodes[GATEWAY].node), &counters);
+    totals.lost += (unsigned)counters.shipped_lost;
+    control_world_free(s.w);
+    return !is_true;
+}
+
+static void commits(void **state)
+{
+    unsigned long long from, to;
+
+    (void)state;
+    (void)test_seed_range(&from, &to, SEEDS);
+    for (unsigned long long seed = from; seed <= to; seed++)
+        if (fails(seed, 0))
+            fail_seed(seed, "%s", "a client was not told the truth");
+    printf("%u committed, %u refused; %u twins were lost after an answer\n", totals.committed,
+           totals.refused, totals.lost);
+    assert_true(totals.committed > 0 && totals.lost > 0);
+}
+
+static void planted(void **state)
+{
+    (void)state;
+    test_notices(fails, TWIN_BUG_NO_TICKET, "a shipped commit without a ticket", SEEDS);
+    test_notices(fails, TRAVEL_BUG_FORGETS, "a block that continues without its twin", SEEDS);
+    test_notices(fails, TICKET_BUG_NO_FENCE, "a commit settled without its fence", SEEDS);
+}
+
+/* ---- what cannot move ---- */
+
+static void stays_at_home(void **state)
+{
+    static const char *const bindings[] = {
+        "CREATE TEMP TABLE x AS SELECT 1",
+        "LISTEN news",
+        "SELECT 1 / pg_try_advisory_lock(1)::int",
+        "DECLARE c CURSOR WITH HOLD FOR SELECT 1",
+    };
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    for (size_t i = 0; i < 2 * ARRAY_LEN(bindings); i++) {
+        run(&s, "SET test.k = 0");
+        find_twin(&s);
+        if (i % 2 == 0) {
+            run(&s, ADD_A "; %s", bindings[i / 2]);
+        } else {
+            run(&s, "BEGIN");
+            begin_query(&s, bindings[i / 2], true);
+            assert_null(end_query(&s));
+            run(&s, ADD_A "; COMMIT");
+        }
+        assert_int_equal(run(&s, NODE), GATEWAY);
+        assert_int_equal(run(&s, "SELECT n FROM a WHERE k = 0"), i + 1);
+        run(&s, "SELECT pg_advisory_unlock_all()");
+        hang_up(&s);
+    }
+    control_world_free(s.w);
+}
+
+/* Whether one of several equal transactions is shipped. The last one stays open. */
+static bool comes_to_ship(struct scene *s)
+{
+    for (int i = 0; i < 10; i++) {
+        if (run(s, "BEGIN; UPDATE a SET n = n + 1 WHERE k = 0; " NODE) != GATEWAY)
+            return true;
+        run(s, "UPDATE a SET n = n + 1 WHERE k = 1; INSERT INTO b VALUES (1); COMMIT");
+    }
+    return false;
+}
+
+static void once_bound(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    move_lease(&s, 1, 1);
+    assert_true(comes_to_ship(&s));
+    run(&s, "SELECT pg_advisory_lock(1); COMMIT");
+    run(&s, "SELECT pg_advisory_unlock(1)");
+    assert_false(comes_to_ship(&s));
+    hang_up(&s);
+    run(&s, "LISTEN news; UNLISTEN news");
+    assert_false(comes_to_ship(&s));
+    control_world_free(s.w);
+}
+
+static void orderly_stop(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    run(&s, "SET test.k = 0");
+    find_twin(&s);
+    move_lease(&s, 1, (int)(s.twin - s.w->nodes));
+    run(&s, "BEGIN; " ADD_A);
+    stop_twin(&s);
+    sim_run_us(s.sim, 3 * SECOND_US);
+    run(&s, "COMMIT; " ADD_A "; COMMIT; BEGIN; " ADD_A);
+    run(&s, "COMMIT");
+    await(&s, is_twin_down);
+    assert_int_equal(run(&s, "SELECT n FROM a WHERE k = 0"), 3);
+    control_world_free(s.w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("what would bind a twin that has not answered runs at home", stays_at_home),
+        T("a session that was bound does not ship by itself", once_bound),
+        T("a node that stops lets its twins finish what they were sent", orderly_stop),
+        T("a commit whose twin is lost is reported truly, and runs once", commits),
+        T("planted bugs are noticed", planted),
+    };
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    return cmocka_run_group_tests_name("shipped transactions", tests, NULL, NULL);
+}
