@@ -29,7 +29,7 @@ static void planted(void **state)
         {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 5},
         {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 32},
         {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 196},
-        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 5},
+        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 2},
     };
     const char *wanted = getenv("LINERA_PLANTED");
 

@@ -456,12 +456,42 @@ static void orderly_stop(void **state)
     control_world_free(s.w);
 }
 
+/* The lease leaves the twin's node while a block is open there. */
+static void drain(void **state)
+{
+    struct scene s;
+    char         request[80];
+    int          node;
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    run(&s, "SET test.k = 0");
+    find_twin(&s);
+    node = (int)(s.twin - s.w->nodes);
+    move_lease(&s, 1, node);
+    run(&s, "BEGIN; " ADD_A);
+    snprintf(request, sizeof request, "POST /api/v1/nodes/%d/drain", node);
+    insist(&s, request);
+    for (int i = 0; i < 100; i++) {
+        sim_run_us(s.sim, 100 * MS);
+        run(&s, ADD_A);
+    }
+    snprintf(request, sizeof request, "\"leaseholder\":%d", node);
+    assert_non_null(strstr(control_node_ask(s.twin, SLICE_LIT("GET /api/v1/ranges"), NULL),
+                           "\"leaseholder\":"));
+    assert_null(strstr(buf_cstr(&s.twin->answer), request));
+    run(&s, "COMMIT");
+    assert_int_equal(run(&s, "SELECT n FROM a WHERE k = 0"), 101);
+    control_world_free(s.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("what would bind a twin that has not answered runs at home", stays_at_home),
         T("a session that was bound does not ship by itself", once_bound),
         T("a node that stops lets its twins finish what they were sent", orderly_stop),
+        T("draining the node of a twin costs no error", drain),
         T("a commit whose twin is lost is reported truly, and runs once", commits),
         T("planted bugs are noticed", planted),
     };
