@@ -24,11 +24,11 @@ static void planted(void **state)
         uint32_t    bug;
         uint64_t    seed;
     } bugs[] = {
-        {"a skipped sync", STORE_BUG_NO_SYNC, 5},
+        {"a skipped sync", STORE_BUG_NO_SYNC, 9},
         {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 3},
-        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 5},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 32},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 196},
+        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 6},
+        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 35},
+        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 205},
         {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 2},
     };
     const char *wanted = getenv("LINERA_PLANTED");
