@@ -49,6 +49,13 @@ static void on_lease_ends(void *ctx, const struct lease_event *l)
     eval_drop_prepared(e, l->start, l->end);
 }
 
+static bool is_announcing(void *ctx, slice start, slice end)
+{
+    const struct evaluator *e = ctx;
+
+    return e->options.is_announcing(e->options.ctx, start, end);
+}
+
 static void on_applied(void *ctx, slice encoded_batch)
 {
     struct evaluator *e = ctx;
@@ -74,7 +81,7 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
         .engine = engine,
         .replicator = replicator,
         .events = {e, on_lease_begins, on_lease_continues, on_lease_ends, on_applied,
-                   eval_may_split},
+                   eval_may_split, is_announcing},
         .options = *options,
     };
     if (e->options.gc_retention_us == 0)

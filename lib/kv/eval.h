@@ -39,8 +39,9 @@ struct eval_options {
     struct tscache_options tscache;
     eval_applied_fn       *applied; /* may be NULL */
     eval_lease_fn         *lease_begins, *lease_continues, *lease_ends;
-    void                  *ctx;
-    uint32_t               bugs; /* enum stage_bug of stage.h */
+    bool (*is_announcing)(void *ctx, slice start, slice end);
+    void    *ctx;
+    uint32_t bugs; /* enum stage_bug of stage.h */
 };
 
 /* Everything but the options is borrowed. May yield: reads the GC threshold. */

@@ -111,10 +111,12 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     kv->options.eval.lease_begins = on_lease_begins;
     kv->options.eval.lease_continues = on_lease_continues;
     kv->options.eval.lease_ends = on_lease_ends;
+    kv->options.eval.is_announcing = announce_is_under_way;
     kv->options.eval.ctx = kv;
     kv->replicator = options->replicator;
     list_init(&kv->travellers);
     list_init(&kv->claimants);
+    list_init(&kv->open_rounds);
     umap_init(&kv->grantors, env_heap(env));
     env_cond_init(&kv->grants_changed);
     env_cond_init(&kv->tenures_changed);

@@ -29,6 +29,7 @@ struct news {
 };
 
 struct round {
+    struct list     link;
     struct kv      *kv;
     struct arena   *arena; /* has the round itself */
     struct news    *news;
@@ -172,6 +173,7 @@ static void round_main(struct env *env, void *arg)
     calls = start_calls(r, &count);
     st_clear(announcement_take(kv, kv->options.node_id, &r->message));
     await_calls(r, calls, count);
+    list_remove(&r->link);
     for (const struct news *n = r->news; n < r->news + r->count; n++) {
         if (n->era != 0)
             tenure_open(kv, pb_slice(n->lease.start), pb_slice(n->lease.end), n->era);
@@ -202,6 +204,7 @@ void announce_lease(struct kv *kv, const struct lease_event *e, uint64_t era)
         r = kv->next_round = ARENA_NEW(a, struct round);
         *r = (struct round){.kv = kv, .arena = a};
         env_cond_init(&r->answered);
+        list_push_back(&kv->open_rounds, &r->link);
     }
     n.lease.start = pb_bytes(arena_copy(r->arena, e->start));
     n.lease.end = pb_bytes(arena_copy(r->arena, e->end));
@@ -211,6 +214,20 @@ void announce_lease(struct kv *kv, const struct lease_event *e, uint64_t era)
     r->news[r->count++] = n;
     r->last_us = env_mono_us(kv->env);
     announce_upkeep(kv);
+}
+
+bool announce_is_under_way(void *kv, slice start, slice end)
+{
+    LIST_FOR_EACH (it, &((struct kv *)kv)->open_rounds) {
+        const struct round *r = CONTAINER_OF(it, struct round, link);
+
+        for (const struct news *n = r->news; n < r->news + r->count; n++) {
+            if ((end.size == 0 || slice_cmp(pb_slice(n->lease.start), end) < 0) &&
+                (n->lease.end.len == 0 || slice_cmp(start, pb_slice(n->lease.end)) < 0))
+                return true;
+        }
+    }
+    return false;
 }
 
 void announce_free(struct kv *kv)

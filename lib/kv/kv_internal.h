@@ -98,9 +98,10 @@ struct kv {
     size_t           tenure_count, tenure_capacity;
     size_t           collecting; /* leases that grant no locks yet */
     struct env_cond  tenures_changed;
-    struct round    *next_round; /* leases that are not announced yet */
-    size_t           rounds;     /* under way */
-    size_t           recalls;    /* of blankets, under way */
+    struct round    *next_round;  /* leases that are not announced yet */
+    struct list      open_rounds; /* that one, and those that still wait for gateways */
+    size_t           rounds;      /* under way */
+    size_t           recalls;     /* of blankets, under way */
     /* ... and as a gateway. */
     struct blankets *blankets;  /* NULL: this node is alone */
     struct list      claimants; /* struct claims.link */

@@ -82,6 +82,8 @@ void             announce_lease(struct kv *kv, const struct lease_event *e, uint
 /* Start an announcement for which there was no fiber. */
 void             announce_upkeep(struct kv *kv);
 void             announce_free(struct kv *kv);
+/* The `is_announcing` of struct replicator_events. */
+bool             announce_is_under_way(void *kv, slice start, slice end);
 /* Reclaim this node's locks in the leases of `node`. CONNECTION_REFUSED: announce them again. */
 status MAY_YIELD announcement_take(struct kv *kv, uint64_t node, const Kv__Announce *m) MUST_CHECK;
 /* The lease of `m` that has the key; NULL: none. */

@@ -8,8 +8,10 @@
 #include "range/store_internal.h"
 
 enum {
-    ORPHAN_US = 1000 * 1000, /* that a proposal waits for another leader's verdict */
-    ENTRY_OVERHEAD = 256,    /* of an entry in the log, with a record and a hard state of its own */
+    ORPHAN_US = 1000 * 1000,   /* that a proposal waits for another leader's verdict */
+    ANNOUNCE_US = 1000 * 1000, /* that a planned end of a lease waits for its announcements */
+    ANNOUNCE_LOOK_US = 1000,
+    ENTRY_OVERHEAD = 256, /* of an entry in the log, with a record and a hard state of its own */
 };
 
 static struct store *store_of(struct replicator *base)
@@ -192,6 +194,24 @@ void lease_change_bounds(struct replica *r)
 {
     r->version = ++r->s->versions;
     r->lease_until_us = 0;
+}
+
+static bool is_announcing(struct store *s, uint64_t range_id)
+{
+    const struct replica *r = store_replica(s, range_id);
+
+    return r != NULL && r->lease != LEASE_NONE && s->events != NULL &&
+           s->events->is_announcing != NULL &&
+           s->events->is_announcing(s->events->ctx, r->desc->start, r->desc->end);
+}
+
+status lease_await_known(struct store *s, uint64_t range_id)
+{
+    uint64_t deadline_us = env_deadline(s->env, ANNOUNCE_US);
+
+    while (is_announcing(s, range_id) && env_mono_us(s->env) < deadline_us)
+        TRY_RETURN(env_sleep_us(s->env, ANNOUNCE_LOOK_US));
+    return STATUS_OK;
 }
 
 /* ---- proposals ---- */

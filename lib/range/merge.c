@@ -192,8 +192,11 @@ static status propose_merge(const struct merge *m)
 static status run_steps(struct merge *m)
 {
     TRY_RETURN(await_ready(m));
-    if (needs_new_term(m))
+    if (needs_new_term(m)) {
+        TRY_RETURN(lease_await_known(m->s, m->left.range_id));
+        TRY_RETURN(await_ready(m));
         TRY_RETURN(renew_left(m));
+    }
     TRY_RETURN(seal_right(m));
     TRY_RETURN(await_sides(m, is_sealed_everywhere, SEALED_US, SEALED_LOOK_US));
     return propose_merge(m);

@@ -75,6 +75,9 @@ struct replicator_events {
     /* Whether a range whose lease is here may be split at `key`: no record says something of keys
      * on both sides. Asked right before what lies behind the key is not served any more. */
     bool (*may_split)(void *ctx, slice key);
+    /* Whether gateways are still learning of a lease of these keys. The next lease takes only locks
+     * that have the name of this one, so a planned end waits. */
+    bool (*is_announcing)(void *ctx, slice start, slice end);
 };
 
 /* A write set that is too large for the log: it lies in tables beside the engine's. */

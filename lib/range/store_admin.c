@@ -419,15 +419,16 @@ static status change_desc(struct store *s, uint64_t range_id, change_fn *fn,
 static status change_replicas(struct store *s, uint64_t range_id,
                               const struct replica_change *change)
 {
-    bool   told;
+    bool   leaves = is_among(change->remove, change->remove_count, s->o.node_id), told;
     status st;
 
     if (change->add_count > 0) {
         TRY_RETURN(change_desc(s, range_id, add_learners, change));
         TRY_RETURN(await_learners(s, range_id, change));
     }
-    told = is_among(change->remove, change->remove_count, s->o.node_id) &&
-           store_begin_hand_over(s, range_id);
+    if (leaves)
+        TRY_RETURN(lease_await_known(s, range_id));
+    told = leaves && store_begin_hand_over(s, range_id);
     st = change_desc(s, range_id, enter_joint, change);
     if (st_ok(st))
         st = await_left(s, range_id);
@@ -616,9 +617,13 @@ static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
 
 status store_transfer_lease(struct store *s, uint64_t range_id, uint64_t node_id)
 {
-    bool   told = node_id != s->o.node_id && store_begin_hand_over(s, range_id);
-    status st = transfer(s, range_id, node_id);
+    bool   leaves = node_id != s->o.node_id, told;
+    status st;
 
+    if (leaves)
+        TRY_RETURN(lease_await_known(s, range_id));
+    told = leaves && store_begin_hand_over(s, range_id);
+    st = transfer(s, range_id, node_id);
     if (told)
         store_end_hand_over(s, range_id);
     return st;

@@ -355,6 +355,8 @@ uint64_t                           lease_give_up(struct replica *right, const st
 void                               lease_extend(struct replica *r, slice start, uint64_t held_from);
 /* The served bounds have changed. */
 void                               lease_change_bounds(struct replica *r);
+/* Before a planned end of the range's lease: wait, for a limited time, until the locks would follow. */
+status MAY_YIELD                   lease_await_known(struct store *s, uint64_t range_id) MUST_CHECK;
 /* The entry is applied: wake its proposer. Returns whether there was one on this store. */
 bool             proposals_applied(struct replica *r, uint64_t index, uint64_t term);
 /* This replica no longer leads: from now on its proposers wait for another leader's verdict, for a

@@ -93,13 +93,24 @@ static status transfer(struct step *s)
     return store_transfer_lease(s->n->store, s->range_id, s->other);
 }
 
+/* As soon as the node has the lease of KEY, and its followers are ready. */
+static void change_at_once(struct world *w, uint64_t node, status (*fn)(struct step *s),
+                           uint64_t range_id, uint64_t other)
+{
+    struct step s = {.n = &w->c.nodes[node], .range_id = range_id, .other = other};
+
+    for (int i = 0; stores_leaseholder(&w->c, KEY) != s.n || run(&s, fn) == ST_WRONG_STATE; i++) {
+        assert_true(i < 20000);
+        sim_run_us(w->c.sim, 50);
+    }
+    assert_int_equal(s.code, ST_SUCCESS);
+}
+
 /* The gateways have followed the change when it returns, unless they are cut off. */
 static void change(struct world *w, uint64_t node, status (*fn)(struct step *s), uint64_t range_id,
                    uint64_t other)
 {
-    struct step s = {.n = &w->c.nodes[node], .range_id = range_id, .other = other};
-
-    assert_int_equal(run(&s, fn), ST_SUCCESS);
+    change_at_once(w, node, fn, range_id, other);
     sim_run_us(w->c.sim, 30 * MS);
 }
 
@@ -107,6 +118,18 @@ static status lock(struct step *s)
 {
     TRY_RETURN(txn_begin(world_of(s->n)->txns[s->n->id], NULL, &s->txn));
     return txn_lock(s->txn, KEY, LOCK_UPDATE, LOCK_NOWAIT, NULL);
+}
+
+/* Keys behind KEY, whose claims need several messages. */
+static status lock_many(struct step *s)
+{
+    for (int i = 0; i < 2000; i++) {
+        char key[16];
+
+        snprintf(key, sizeof key, "\005k%d", i);
+        TRY_RETURN(txn_lock(s->txn, slice_cstr(key), LOCK_UPDATE, LOCK_NOWAIT, NULL));
+    }
+    return STATUS_OK;
 }
 
 /* Another key, so that only the lock can make the commit fail. */
@@ -168,6 +191,38 @@ static void locks_stay(void **state)
     }
 }
 
+static status leave(struct step *s)
+{
+    return store_change_replicas(s->n->store, s->range_id,
+                                 &(struct replica_change){.remove = &s->n->id, .remove_count = 1});
+}
+
+/* Each change begins while the holder still presents its claims for the one before. */
+static void changes_in_a_row(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < 4 * 2; i++) {
+        struct world w;
+        struct step  holder = {.n = &w.c.nodes[2 + i % 2]};
+
+        world_open(&w, test_seed(1) + i, 0);
+        assert_int_equal(run(&holder, lock), ST_SUCCESS);
+        assert_int_equal(run(&holder, lock_many), ST_SUCCESS);
+        change_at_once(&w, 1, split, RANGE_FIRST, RIGHT);
+        if (i / 2 < 2) {
+            change_at_once(&w, 1, transfer, RIGHT, 2);
+            change_at_once(&w, 2, i / 2 == 0 ? transfer : leave, RIGHT, 3);
+        } else {
+            sim_run_us(w.c.sim, 30 * MS);
+            change_at_once(&w, 1, merge, RANGE_FIRST, RIGHT);
+            change_at_once(&w, 1, i / 2 == 2 ? transfer : leave, RANGE_FIRST, 2);
+        }
+        sim_run_us(w.c.sim, 100 * MS);
+        assert_int_equal(run(&holder, write_and_commit), ST_SUCCESS);
+        sim_free(w.c.sim);
+    }
+}
+
 /* The gateway hears nothing while its key leaves the range, is locked by another transaction, and
  * comes back. Then it presents its old claim to the next leaseholder. */
 static bool commits_without_lock(uint64_t seed, uint32_t bugs)
@@ -213,6 +268,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a lock holds through a split, a merge and the next lease", locks_stay),
+        T("locks hold through changes that follow each other at once", changes_in_a_row),
         T("a lock that was lost in another range does not return with a merge", lost_lock),
         T("a planted bug is noticed", planted),
     };
