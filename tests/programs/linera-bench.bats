@@ -538,6 +538,7 @@ of() { jq -r ".operations[] | select(.workload == \"$1\" and .operation == \"$2\
 }
 
 @test "engine: an interruption prints what was measured, exit 130" {
+    touch "$BATS_TEST_TMPDIR/err" # tail may be quicker than the redirection
     linera-bench engine --rows 100 --workload readrandom --duration 60s --progress --format json \
         >"$BATS_TEST_TMPDIR/out" 2>"$BATS_TEST_TMPDIR/err" 3>&- &
     local pid=$! code=0
