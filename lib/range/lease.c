@@ -511,7 +511,7 @@ static status begin_proposal(struct store *s, struct replicator_proposal *q, str
 static void op_propose_all(struct replicator *base, struct replicator_proposal *all, size_t count)
 {
     struct store    *s = store_of(base);
-    struct proposal  only;
+    struct proposal  only = {0};
     struct proposal *waits = count > 1 ? heap_must_alloc(s->heap, count, sizeof *waits) : &only;
 
     for (size_t i = 0; i < count; i++)

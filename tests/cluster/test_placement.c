@@ -221,7 +221,7 @@ static void mix(struct env *env, char *sql)
 /* Of the mean. */
 static uint64_t measure_busiest_percent(struct scene *s, unsigned seconds)
 {
-    uint64_t before[CONTROL_NODES_MAX + 1], most = 0, all = 1;
+    uint64_t before[CONTROL_NODES_MAX + 1] = {0}, most = 0, all = 1;
 
     for (int i = 1; i <= s->w->count; i++)
         before[i] = metric(s, i, "node_work");

@@ -584,7 +584,7 @@ static void one_round(void **state)
 
     (void)state;
     for (size_t node = 1; node <= NODES; node++) {
-        struct scene s;
+        struct scene s = {0};
         struct order o = {.n = &s.w.nodes[node]};
         uint64_t     from_us;
         size_t       before;
@@ -607,7 +607,7 @@ static void one_round(void **state)
 
 static void scans_of_open_latches(void **state)
 {
-    struct scene s;
+    struct scene s = {0};
     struct order o = {.n = &s.w.nodes[1]};
     size_t       before;
 
@@ -628,7 +628,7 @@ static void scans_of_open_latches(void **state)
 /* Each takes the latches of its own store first. */
 static void crossed_latches(void **state)
 {
-    struct scene s;
+    struct scene s = {0};
     struct order o[2] = {{.n = &s.w.nodes[1]}, {.n = &s.w.nodes[2]}};
 
     (void)state;
@@ -654,7 +654,7 @@ static void crossed_latches(void **state)
 /* The commit waits for a latch, and loses its lock at the other store meanwhile. */
 static enum status_code commit_behind_a_latch(uint32_t bugs)
 {
-    struct scene s;
+    struct scene s = {0};
     struct order slow = {.n = &s.w.nodes[1], .fn = write_keys, .key = "b", .value = "1"}, o;
 
     open_two_stores(&s, bugs);
@@ -693,7 +693,7 @@ static void crashes_during_a_commit(void **state)
 
     (void)state;
     for (uint64_t after_us = 0; after_us < 3 * MS; after_us += 150) {
-        struct scene s;
+        struct scene s = {0};
         struct order o = {.n = &s.w.nodes[2]}, r = {.n = &s.w.nodes[3]};
 
         open_two_stores(&s, 0);
@@ -743,7 +743,7 @@ static void write_again_and_again(struct order *o)
 static void span_among_small_writers(const char *small_key, const char *large_key)
 {
     enum { ROUND_US = 5 * MS };
-    struct scene s;
+    struct scene s = {0};
     struct order small[8], large = {.n = &s.w.nodes[3], .number = 1500};
 
     open_two_stores(&s, 0);
@@ -781,7 +781,7 @@ static void commit_beside_a_lock(void **state)
 {
     (void)state;
     for (int ranges = 1; ranges <= 2; ranges++) {
-        struct scene s;
+        struct scene s = {0};
         struct order holder, o = {.n = &s.w.nodes[3]};
 
         open_two_stores(&s, 0);
@@ -820,7 +820,7 @@ static void lease_ends_while_restoring(void **state)
 {
     (void)state;
     for (uint32_t version = 1; version <= 2; version++) {
-        struct scene s;
+        struct scene s = {0};
         struct order o = {.n = &s.w.nodes[3], .number = 10000}, store = {.n = &s.w.nodes[1]};
         size_t       before;
 
@@ -847,7 +847,7 @@ static void lease_ends_while_restoring(void **state)
 /* As on full disks: the decision is still in the log when the coordinator asks what became of it. */
 static void abandoned_decision(void **state)
 {
-    struct scene s;
+    struct scene s = {0};
     struct order o = {.n = &s.w.nodes[3]};
 
     (void)state;

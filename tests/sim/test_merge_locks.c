@@ -172,7 +172,7 @@ static void locks_stay(void **state)
 {
     (void)state;
     for (uint64_t i = 0; i < 2 * NODES; i++) {
-        struct world w;
+        struct world w = {0};
         struct step  holder = {.n = &w.c.nodes[1 + i % NODES]};
 
         world_open(&w, test_seed(1) + i, 0);
@@ -202,7 +202,7 @@ static void changes_in_a_row(void **state)
 {
     (void)state;
     for (uint64_t i = 0; i < 4 * 2; i++) {
-        struct world w;
+        struct world w = {0};
         struct step  holder = {.n = &w.c.nodes[2 + i % 2]};
 
         world_open(&w, test_seed(1) + i, 0);
@@ -227,7 +227,7 @@ static void changes_in_a_row(void **state)
  * comes back. Then it presents its old claim to the next leaseholder. */
 static bool commits_without_lock(uint64_t seed, uint32_t bugs)
 {
-    struct world w;
+    struct world w = {0};
     struct step  holder = {.n = &w.c.nodes[GATEWAY]};
 
     world_open(&w, seed, bugs);
