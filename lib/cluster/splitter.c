@@ -45,7 +45,7 @@ static uint64_t mean_age_us(const struct load_sample *samples, size_t count)
     return count > 0 ? sum_us / count : 0;
 }
 
-unsigned splitter_straddle_percent(const struct load_sample *samples, size_t count, slice key)
+static unsigned straddling_percent(const struct load_sample *samples, size_t count, slice key)
 {
     uint64_t all_us[2] = {0}, both_us[2] = {0};
 
@@ -58,6 +58,21 @@ unsigned splitter_straddle_percent(const struct load_sample *samples, size_t cou
             both_us[is_left] += s->weight_us;
     }
     return MAX(percent(both_us[0], all_us[0]), percent(both_us[1], all_us[1]));
+}
+
+/* The table at the cut counts by itself too: other tables on its side would hide what the cut costs
+ * its transactions. */
+unsigned splitter_straddle_percent(const struct load_sample *samples, size_t count, slice key)
+{
+    slice  table = splitter_table_of(key);
+    size_t from = 0, to;
+
+    while (from < count && slice_cmp(key_of(&samples[from]), table) < 0)
+        from++;
+    for (to = from; to < count && slice_eq(splitter_table_of(key_of(&samples[to])), table);)
+        to++;
+    return MAX(straddling_percent(samples, count, key),
+               straddling_percent(samples + from, to - from, key));
 }
 
 /* The share of the smaller side when `at` is the first sample on the right. The older and the newer

@@ -78,6 +78,13 @@ static uint64_t next_shape(uint64_t shape, uint32_t table, uint64_t access)
     return key_hash(slice_make(chain, sizeof chain)) | UINT64_C(1) << 63;
 }
 
+struct txn_guarding txn_note_locked_row(struct txn *t, uint32_t table)
+{
+    bool has_queue = lessons_table_level(&t->system->lessons, t->system->env, table) != GUARD_NONE;
+
+    return (struct txn_guarding){.level = has_queue ? GUARD_KEYS : GUARD_NONE};
+}
+
 struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access)
 {
     struct txn_system  *s = t->system;
@@ -89,9 +96,8 @@ struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access
         g.shape = trace->shape = next_shape(trace->shape, table, access);
         g.level = lessons_count_run(&s->lessons, s->env, g.shape);
         trace->reads[trace->read_count++] = (struct traced_read){g.shape, table, g.level};
-    } else if (t->target == table &&
-               lessons_table_level(&s->lessons, s->env, table) != GUARD_NONE) {
-        g.level = GUARD_KEYS;
+    } else if (t->target == table) {
+        g = txn_note_locked_row(t, table);
     }
     return g;
 }

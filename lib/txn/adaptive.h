@@ -49,6 +49,9 @@ struct txn_guarding {
 
 /* The running statement will read `table`. `access` tells reads of one table apart. */
 struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access);
+/* The same for a read that locks the one row that it names. That lock is its queue, so it learns
+ * nothing, and only gives way to the readers of the table. */
+struct txn_guarding txn_note_locked_row(struct txn *t, uint32_t table);
 /* Before that read, unless its level is GUARD_NONE: queue for the keys that begin with `prefix`.
  * `table_prefix` is the same for all reads of the table. After a long wait the read goes on without
  * its guard. SERIALIZATION: the transaction can no longer win. */

@@ -181,7 +181,8 @@ static struct lease_entry *submit(struct lease_node *n, const struct replicator_
                               .txn_id = q->txn_id,
                               .node = n->id,
                               .size = bytes.size};
-    memcpy(e->bytes, bytes.data, bytes.size);
+    if (bytes.size > 0)
+        memcpy(e->bytes, bytes.data, bytes.size);
     append(&w->proposed, &w->proposed_count, &w->proposed_capacity, e);
     e->dropped = w->ranges[e->range].term != e->term || w->ranges[e->range].leader != n->id;
     return e;

@@ -56,3 +56,35 @@ start_with_counter() {
     [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
     [ "$(metric sql_adaptive_lock_waits_total)" = 0 ]
 }
+
+@test "a row that is read FOR UPDATE gets no adaptive lock when another read loses" {
+    start_with_counter
+    q 'create table rate (id int primary key, n int); insert into rate values (1, 0); insert into counter values (2, 0)'
+    /usr/bin/python3 - <<'PYTHON'
+import psycopg2
+
+first, second = psycopg2.connect(""), psycopg2.connect("")
+
+
+def begin(connection, row):
+    connection.cursor().execute("select n from rate where id = 1")
+    connection.cursor().execute(f"select n from counter where id = {row} for update")
+
+
+losses = 0
+for _ in range(15):  # enough for the level of the whole table
+    try:
+        begin(first, 1)
+        second.cursor().execute("update rate set n = n + 1; select n from counter")
+        second.commit()
+        first.cursor().execute("update counter set n = n + 1 where id = 1")
+        first.commit()
+    except psycopg2.errors.SerializationFailure:
+        losses += 1
+        first.rollback()
+assert losses == 15, losses
+begin(first, 1)
+begin(second, 2)
+PYTHON
+    [ "$(metric sql_adaptive_lock_timeouts_total)" = 0 ]
+}

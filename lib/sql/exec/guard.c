@@ -14,7 +14,9 @@ bool scan_is_guarded(const struct op *scan, struct scan_guard *g)
 {
     const struct plan_scan *s = &scan->node->scan;
 
-    if (!g->is_known)
+    if (!g->is_known && s->is_for_update && s->unique_point)
+        g->guarding = txn_note_locked_row(scan->x->c->txn, s->layout->desc->oid);
+    else if (!g->is_known)
         g->guarding = txn_note_read(scan->x->c->txn, s->layout->desc->oid, access_of(s));
     g->is_known = true;
     return g->guarding.level != GUARD_NONE;

@@ -84,9 +84,10 @@ struct plan_scan {
     bool               keys_only;     /* only the rows' keys are wanted: nothing is read */
     size_t             column_count;  /* raw columns: attnums; ROW_KEY_COLUMN for the key */
     int16_t           *columns;
-    bool              *wanted;       /* by attnum - 1 */
-    bool               locked_above; /* the rows are locked and read by the node above */
-    bool               reads_row;    /* !covering: wanted columns beyond the index's */
+    bool              *wanted;        /* by attnum - 1 */
+    bool               locked_above;  /* the rows are locked and read by the node above */
+    bool               is_for_update; /* directly below an exclusive lock on its rows */
+    bool               reads_row;     /* !covering: wanted columns beyond the index's */
 };
 
 /* For a sharded index: whether the bounds give all parts, from which the shards follow. */

@@ -555,6 +555,8 @@ static status plan_locks(struct level *lv, struct plan_node **n)
         l->key =
             expr_column(lv->p->a, q->tables[q->locks[i].table], q->locks[i].table, ROW_KEY_COLUMN);
         l->table = q->locks[i].table;
+        if ((*n)->kind == PLAN_SCAN && l->strength >= ROW_LOCK_NO_KEY_UPDATE)
+            (*n)->scan.is_for_update = true;
     }
     node->lock.single = lv->rel_count == 1;
     if (node->lock.single)
