@@ -114,6 +114,7 @@ struct kv_txn {
     struct kv_batch    *batch;  /* the one that is under way (batch.h) */
     uint64_t            trips;  /* reads, locks and batches that other stores have answered */
     struct cover       *covers; /* blanket.h: the newest of the locks that this node holds for it */
+    uint64_t            client; /* load_client() when it began */
     /* The leases of the locks of `owner`. */
     struct lease_id     leases[KV_TXN_LEASES], *more_leases;
     size_t              lease_count, more_capacity;

@@ -106,6 +106,7 @@ void ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node
     q->request.txn_id = t->owner.id;
     q->request.process_id = t->owner.process_id;
     q->request.visit = c->visit;
+    q->request.client = t->client;
     if (q->at != NULL)
         q->at->observed = c->snapshot == t->snapshot ? c->observed : 0;
 }

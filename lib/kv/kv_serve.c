@@ -785,7 +785,7 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
                        .answer = ARENA_NEW(arena, Kv__Answer)};
 
     kv__answer__init(s.answer);
-    load_set_client(s.kv->env, from->node_id);
+    load_set_client(s.kv->env, s.q->client != 0 ? s.q->client : from->node_id);
     TRY_RETURN(serve(&s));
     if (s.answer->visit != 0)
         s.answer->clock_us = MAX(env_mono_us(s.kv->env), (uint64_t)1);

@@ -100,6 +100,13 @@ void load_set_client(struct env *env, uint64_t node_id)
     fiber_set_local(fiber_self(env), (void *)(uintptr_t)node_id);
 }
 
+uint64_t load_client(const struct env *env)
+{
+    const struct fiber *self = fiber_self(env);
+
+    return self != NULL ? (uintptr_t)fiber_local(self) : 0;
+}
+
 static size_t watch_of(uint64_t txn_id)
 {
     return (size_t)(txn_id * UINT64_C(0x9e3779b97f4a7c15) >> 32) % WATCHES;
@@ -166,8 +173,7 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
 {
     struct entry       *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
     struct load_sample *s = &e->sample;
-    const struct fiber *self = fiber_self(l->env);
-    uint64_t            client = self != NULL ? (uintptr_t)fiber_local(self) : 0;
+    uint64_t            client = load_client(l->env);
 
     load_key_set(&s->key, key);
     s->low = s->high = s->key;

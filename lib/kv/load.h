@@ -50,7 +50,9 @@ void         kv_set_load(struct kv *kv, struct load *l);
 /* ---- requests; these accept NULL ---- */
 
 /* The running fiber works for a client of that node from now on; 0: of this node. */
-void load_set_client(struct env *env, uint64_t node_id);
+void     load_set_client(struct env *env, uint64_t node_id);
+/* What was set; 0 outside fibers. */
+uint64_t load_client(const struct env *env);
 
 void load_note_read(struct load *l, uint64_t txn_id, slice key);
 void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan);
