@@ -335,6 +335,48 @@ static status check_replicas(const struct range_desc *d, const struct replica_ch
     return STATUS_OK;
 }
 
+/* A voter that answers is not removed without a substitute if the rest then have no majority that
+ * answers. The range would be lost with its leader, before that can take the change back. */
+static bool may_remove(struct store *s, const struct range_desc *d,
+                       const struct replica_change *change)
+{
+    size_t staying = 0, answering = 0;
+    bool   loses_one = false;
+
+    for (const struct replica_desc *r = d->replicas; r < d->replicas + d->replica_count; r++) {
+        bool answers = store_supports(s, r->node_id);
+
+        if (r->type != REPLICA_VOTER)
+            continue;
+        if (is_among(change->remove, change->remove_count, r->node_id)) {
+            loses_one |= answers;
+        } else {
+            staying++;
+            answering += answers;
+        }
+    }
+    return !loses_one || 2 * answering > staying;
+}
+
+/* A new leader may not have heard the other stores yet. */
+static status await_rest(struct store *s, uint64_t range_id, const struct replica_change *change)
+{
+    uint64_t deadline_us = env_deadline(s->env, SILENT_US);
+
+    for (;;) {
+        const struct replica *r = store_replica(s, range_id);
+
+        if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing)
+            return store_not_here(s, range_id);
+        if (may_remove(s, r->desc, change))
+            return STATUS_OK;
+        if (env_mono_us(s->env) >= deadline_us)
+            return status_new(ST_TIMED_OUT, "too few of the other replicas of range %llu answer",
+                              (unsigned long long)range_id);
+        TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
+    }
+}
+
 static bool has_caught_up(struct replica *r, const struct replica_change *change)
 {
     struct raft_peer   peers[RAFT_MEMBERS_MAX];
@@ -425,6 +467,8 @@ static status change_replicas(struct store *s, uint64_t range_id,
     if (change->add_count > 0) {
         TRY_RETURN(change_desc(s, range_id, add_learners, change));
         TRY_RETURN(await_learners(s, range_id, change));
+    } else {
+        TRY_RETURN(await_rest(s, range_id, change));
     }
     if (leaves)
         TRY_RETURN(lease_await_known(s, range_id));

@@ -398,6 +398,11 @@ void describe_replicas(struct simulation *s)
                 (unsigned long long)r.raft.commit, (unsigned long long)r.raft.applied,
                 r.raft.conf_pending ? ", changes members" : "");
             describe_peers(s, m, r.desc->id);
+            for (size_t k = 0; k < r.desc->replica_count && r.raft.leader == 0; k++)
+                buf_printf(s->report, "    replica %llu of type %d is on node %llu\n",
+                           (unsigned long long)r.desc->replicas[k].replica_id,
+                           (int)r.desc->replicas[k].type,
+                           (unsigned long long)r.desc->replicas[k].node_id);
         }
     }
 }

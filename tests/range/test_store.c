@@ -777,6 +777,28 @@ static void short_pauses(void **state)
     assert_true(transfer_us < 4 * commit_us);
 }
 
+static void needed_voter_stays(void **state)
+{
+    struct cluster c = {0};
+    uint64_t       id = 2;
+    struct change  change = {.range_id = 1, .change = {.remove = &id, .remove_count = 1}};
+
+    (void)state;
+    stores_open(&c, 3, test_seed(1), NULL);
+    stores_await_up(&c);
+    change.n = stores_await_lease(&c, KEY, SECOND_US);
+    assert_int_equal(add_replicas(change.n, 1, (const uint64_t[]){2, 3}, 2), ST_SUCCESS);
+    sim_run_us(c.sim, SECOND_US);
+    stores_crash(&c.nodes[3], SIM_KILL);
+    sim_run_us(c.sim, SECOND_US);
+    sim_do(c.sim, change.n->machine, change_main, &change);
+    assert_int_equal(change.code, ST_TIMED_OUT);
+    id = 3;
+    sim_do(c.sim, change.n->machine, change_main, &change);
+    assert_int_equal(change.code, ST_SUCCESS);
+    stores_close(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -785,6 +807,8 @@ int main(void)
         T("a replica that comes late by a split gets what its leader's log has not",
           late_for_a_split),
         T("a write whose quorum is lost comes to an end", quorum_lost),
+        T("a voter is not removed while the others have no majority that answers",
+          needed_voter_stays),
         T("who led and was cut off until its whole group had left goes, too",
           leader_of_former_times),
         T("a store alone keeps what it has acknowledged, and serves at once after a crash",
