@@ -41,13 +41,13 @@ uint64_t prng_next(struct prng *p)
 
 uint64_t prng_below(struct prng *p, uint64_t bound)
 {
-    uint64_t reject, v;
+    uint64_t v = prng_next(p);
 
     ASSERT(bound != 0);
-    reject = (UINT64_MAX - bound + 1) % bound; /* 2^64 mod bound: the uneven rest */
-    do
+    if ((bound & (bound - 1)) == 0)
+        return v & (bound - 1);
+    while (v < bound && v < (UINT64_MAX - bound + 1) % bound) /* 2^64 mod bound: the uneven rest */
         v = prng_next(p);
-    while (v < reject);
     return v % bound;
 }
 

@@ -108,11 +108,24 @@ void sim_after_us(struct sim *s, uint64_t us, void (*fn)(struct sim *s, void *ar
 
 __extension__ typedef __int128 wide;
 
+/* a * b / c. A division of 128 bits is slow, and seldom needed. */
+static ALWAYS_INLINE uint64_t scale(uint64_t a, uint64_t b, uint64_t c)
+{
+    uint64_t product;
+
+    if (b == c)
+        return a;
+    return __builtin_mul_overflow(a, b, &product) ? (uint64_t)((wide)a * b / c) : product / c;
+}
+
+static uint64_t rate_ppm(const struct sim_node *n)
+{
+    return (uint64_t)(1000000 + n->drift_ppm);
+}
+
 static uint64_t local_us(const struct sim_node *n)
 {
-    wide passed = (wide)(n->sim->now_us - n->clock_base_us) * (1000000 + n->drift_ppm) / 1000000;
-
-    return n->local_base_us + (uint64_t)passed;
+    return n->local_base_us + scale(n->sim->now_us - n->clock_base_us, rate_ppm(n), 1000000);
 }
 
 static uint64_t mono_now_us(const struct sim_node *n)
@@ -124,13 +137,12 @@ static uint64_t mono_now_us(const struct sim_node *n)
 static uint64_t world_us_at(const struct sim_node *n, uint64_t mono_us)
 {
     wide ahead = (wide)mono_us + (wide)n->boot_local_us - (wide)n->local_base_us;
-    wide rate = 1000000 + n->drift_ppm;
 
     if (ahead <= 0)
         return n->sim->now_us;
-    if (rate <= 0)
+    if (rate_ppm(n) == 0)
         return NEVER; /* the clock stands still */
-    return n->clock_base_us + (uint64_t)(ahead * 1000000 / rate) + 1;
+    return n->clock_base_us + scale((uint64_t)ahead, 1000000, rate_ppm(n)) + 1;
 }
 
 /* Reading a clock takes a moment, and now and then the fiber is held up at just that point. */
@@ -436,12 +448,10 @@ static struct sim_node *pick_node(struct sim *s)
     if (ready == 0)
         return NULL;
     skip = s->options.ordered ? 0 : prng_below(&s->rng, ready);
-    for (size_t i = s->last_run + 1;; i++) {
-        if (node_is_ready(s->nodes[i % s->node_count]) && skip-- == 0) {
-            s->last_run = i % s->node_count;
-            return s->nodes[s->last_run];
-        }
-    }
+    do
+        s->last_run = s->last_run + 1 < s->node_count ? s->last_run + 1 : 0;
+    while (!node_is_ready(s->nodes[s->last_run]) || skip-- > 0);
+    return s->nodes[s->last_run];
 }
 
 static struct fiber *pick_fiber(struct sim *s, struct env *env)
