@@ -191,6 +191,21 @@ static uint64_t widen(uint32_t low, uint64_t near)
     return near + (uint64_t)(int64_t)(int32_t)(low - (uint32_t)near);
 }
 
+slice log_record_seek(slice bytes, const struct log_generation *g)
+{
+    while (bytes.size >= RECORD_HEADER_SIZE) {
+        const char *tag = memchr(bytes.data + 19, tag_of(g), bytes.size - 19);
+        size_t      at = tag != NULL ? (size_t)(tag - bytes.data) - 19 : 0;
+
+        if (tag == NULL)
+            break;
+        if (at % RECORD_ALIGN == 0)
+            return slice_from(bytes, at);
+        bytes = slice_from(bytes, at - at % RECORD_ALIGN + RECORD_ALIGN);
+    }
+    return SLICE_EMPTY;
+}
+
 bool log_record_take(slice *bytes, const struct log_generation *g, uint64_t near,
                      struct log_record *out)
 {

@@ -106,6 +106,9 @@ void     log_record_put(struct buf *b, struct log_record *r, const struct log_ge
  * sequence it has the low half: the rest is that of `near`, a sequence within 2^31 of it. */
 bool     log_record_take(slice *bytes, const struct log_generation *g, uint64_t near,
                          struct log_record *out);
+/* The bytes from the first multiple of RECORD_ALIGN on at which such a record may begin; empty if
+ * there is none. */
+slice    log_record_seek(slice bytes, const struct log_generation *g);
 /* Decrypt the payload of a record that was taken from a sealed segment; it is then in *plain.
  * False: it was changed by somebody who made the checksum fit. */
 bool log_record_open(const struct cipher *c, struct log_record *r, struct buf *plain) MUST_CHECK;

@@ -258,7 +258,7 @@ static uint64_t search_proofs(struct log_scan *s, uint64_t segment, uint64_t nea
     struct log_record     rec;
     uint64_t              lowest = UINT64_MAX;
 
-    while (bytes.size >= RECORD_HEADER_SIZE) {
+    while ((bytes = log_record_seek(bytes, &g)).size > 0) {
         slice at = bytes;
 
         if (log_record_take(&at, &g, near, &rec)) {
