@@ -70,6 +70,7 @@ struct cluster {
     size_t           member_count;
     struct setting **settings; /* by name */
     size_t           setting_count;
+    uint64_t         settings_serial;
     bool             recalling; /* what is merged is no news, but what was known before */
     bool             unsaved;
     bool             has_met;      /* a life that is not written down yet */

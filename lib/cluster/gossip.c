@@ -92,10 +92,16 @@ static struct setting *setting_get_or_add(struct cluster *c, const char *name)
 
 static const struct setting *setting_of_node(const struct cluster *c, uint64_t id, const char *what)
 {
-    char name[40];
+    char  text[64];
+    char *name = text + 32; /* built from here in both directions: snprintf() is slow */
 
-    snprintf(name, sizeof name, "node.%llu.%s", (unsigned long long)id, what);
-    return setting_get(c, name);
+    ASSERT(strlen(what) < 32);
+    memcpy(name, what, strlen(what) + 1);
+    *--name = '.';
+    do
+        *--name = (char)('0' + id % 10);
+    while ((id /= 10) > 0);
+    return setting_get(c, memcpy(name - 5, "node.", 5));
 }
 
 bool cluster_has_left(const struct cluster *c, uint64_t id)
@@ -317,6 +323,7 @@ void cluster_put_setting(struct cluster *c, const char *name, const char *value,
     heap_free(s->value);
     s->value = heap_strdup(env_heap(c->env), value);
     s->version = version;
+    c->settings_serial++;
     if (c->recalling)
         return;
     s->is_news = true;
@@ -692,6 +699,11 @@ bool cluster_next_node(const struct cluster *c, uint64_t after, struct cluster_n
 size_t cluster_node_count(const struct cluster *c)
 {
     return c->member_count;
+}
+
+uint64_t cluster_settings_serial(const struct cluster *c)
+{
+    return c->settings_serial + 1;
 }
 
 const char *cluster_setting(const struct cluster *c, const char *name, uint64_t *version)

@@ -37,6 +37,7 @@ static uint64_t setting(const struct placement *p, const char *name, uint64_t le
 
 static void read_settings(struct placement *p)
 {
+    p->settings_serial = cluster_settings_serial(p->o.cluster);
     p->settings = (struct placement_settings){
         .window_us = 1000 * setting(p, "range.load_window_ms", WINDOW_MS_MIN, UINT32_MAX),
         .dead_after_us = 1000 * setting(p, "node.dead_after_ms", 0, UINT32_MAX),
@@ -234,7 +235,8 @@ void placement_look(struct placement *p)
     uint64_t                     now_us = env_mono_us(p->env);
     const struct allocator_node *self;
 
-    read_settings(p);
+    if (p->settings_serial != cluster_settings_serial(p->o.cluster))
+        read_settings(p);
     read_nodes(p);
     p->is_active = p->node_count > 1 && rpc_active_version(p->o.rpc) >= 2;
     if (now_us - p->advanced_us >= placement_tick_us(p)) {
@@ -274,7 +276,7 @@ void placement_size(struct placement *p, struct note *n)
 struct load_sample *placement_samples(const struct placement *p, struct arena *a,
                                       const struct range_desc *d, size_t *count)
 {
-    struct load_sample *samples = ARENA_ARRAY(a, struct load_sample, SPLITTER_SAMPLES);
+    struct load_sample *samples = arena_alloc(a, SPLITTER_SAMPLES * sizeof *samples);
 
     *count = load_pick(p->load, d->start, d->end, true, samples, SPLITTER_SAMPLES);
     return samples;

@@ -71,6 +71,7 @@ struct placement {
     struct gauge              gauge;
     struct umap               notes; /* by range */
     struct placement_settings settings;
+    uint64_t                  settings_serial; /* when they were read */
     struct allocator_policy   policy;
     struct placement_metrics  metrics;
 

@@ -62,6 +62,8 @@ extern const struct cluster_setting_info cluster_settings[];
 const char *cluster_setting_text(const struct cluster *c, const char *name);
 /* The number that the setting says on this node now. */
 uint64_t    cluster_setting_number(const struct cluster *c, const char *name);
+/* Changes whenever a setting does. Never 0. */
+uint64_t    cluster_settings_serial(const struct cluster *c);
 
 /* Only superusers may see the value of such a setting. */
 bool cluster_setting_is_about_logins(const char *name);
