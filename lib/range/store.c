@@ -572,6 +572,16 @@ bool store_next_range(struct store *s, struct buf *position, struct range_info *
     return true;
 }
 
+void store_each_leader(struct store *s, store_leader_fn *fn, void *ctx)
+{
+    for (size_t i = 0; i < s->replica_count; i++) {
+        struct replica *r = s->by_start[i];
+
+        if (r->role == RAFT_LEADER || r->lease == LEASE_OWN)
+            fn(ctx, r->desc, r->term, lease_holds(r));
+    }
+}
+
 size_t store_range_count(const struct store *s)
 {
     return s->replica_count;

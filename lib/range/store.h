@@ -74,13 +74,16 @@ struct range_info {
 };
 
 /* The range of that id, or with that key; false: there is no replica here. */
-bool               store_range(struct store *s, uint64_t range_id, struct range_info *out);
-bool               store_range_of(struct store *s, slice key, struct range_info *out);
+bool         store_range(struct store *s, uint64_t range_id, struct range_info *out);
+bool         store_range_of(struct store *s, slice key, struct range_info *out);
 /* The next range in order of key; start with an empty buf. False at the end. */
-bool               store_next_range(struct store *s, struct buf *position, struct range_info *out);
-size_t             store_range_count(const struct store *s);
+bool         store_next_range(struct store *s, struct buf *position, struct range_info *out);
+/* Call `fn`, which must not yield, for each replica that leads. Much cheaper than the above. */
+typedef void store_leader_fn(void *ctx, const struct range_desc *d, uint64_t term, bool has_lease);
+void         store_each_leader(struct store *s, store_leader_fn *fn, void *ctx);
+size_t       store_range_count(const struct store *s);
 /* The number of ranges whose lease this store holds. */
-size_t             store_lease_count(const struct store *s);
+size_t       store_lease_count(const struct store *s);
 /* About how many bytes the keys of [start, end) take here; 0 if the store cannot say. */
 uint64_t MAY_YIELD store_span_size(struct store *s, slice start, slice end);
 /* What the leaseholder knows of the others; see raft_peers(). */

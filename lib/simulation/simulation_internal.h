@@ -30,6 +30,7 @@ struct member {
     bool                   is_restarting;
     uint64_t               shipped, shipped_lost; /* by this life of its node, as far as counted */
     struct sim_disk_faults disk;                  /* that last */
+    uint64_t               led[32];               /* some of its keys in simulation.leaders */
     char                   join[SIMULATION_NODES_MAX * 16];
 };
 

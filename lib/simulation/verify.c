@@ -19,6 +19,7 @@ enum {
 
 /* Who holds which lease at this moment. */
 struct holders {
+    struct member *asked;
     uint64_t       ranges[RANGES_MAX];
     struct member *members[RANGES_MAX];
     size_t         count;
@@ -26,60 +27,57 @@ struct holders {
 
 /* Leases of one range never overlap. Each node is asked by its own clock, also while it
  * stands still. */
-static void verify_lease(struct simulation *s, struct holders *h, struct member *m,
-                         const struct range_info *r)
+static void verify_lease(struct holders *h, struct member *m, uint64_t range_id)
 {
     for (size_t i = 0; i < h->count; i++) {
-        if (h->ranges[i] == r->desc->id)
-            simulation_fail(s, "%s and %s both hold the lease of range %llu",
+        if (h->ranges[i] == range_id)
+            simulation_fail(m->s, "%s and %s both hold the lease of range %llu",
                             member_name(h->members[i]), member_name(m),
-                            (unsigned long long)r->desc->id);
+                            (unsigned long long)range_id);
     }
     if (h->count < RANGES_MAX) {
-        h->ranges[h->count] = r->desc->id;
+        h->ranges[h->count] = range_id;
         h->members[h->count++] = m;
     }
 }
 
 /* Raft §5.2: one leader a term. */
-static void verify_leader(struct simulation *s, struct member *m, const struct range_info *r)
+static void verify_term(struct member *m, uint64_t range_id, uint64_t term)
 {
-    uint64_t       key = r->desc->id << 32 | r->raft.term;
-    struct member *other = umap_get(&s->leaders, key);
+    uint64_t       key = range_id << 32 | term;
+    uint64_t      *seen = &m->led[range_id % ARRAY_LEN(m->led)];
+    struct member *other;
 
-    if (other == NULL)
-        umap_put(&s->leaders, key, m);
-    else if (other != m)
-        simulation_fail(s, "%s and %s both led term %llu of range %llu", member_name(other),
-                        member_name(m), (unsigned long long)r->raft.term,
-                        (unsigned long long)r->desc->id);
+    if (*seen == key)
+        return;
+    *seen = key;
+    other = umap_put(&m->s->leaders, key, m);
+    if (other != NULL && other != m)
+        simulation_fail(m->s, "%s and %s both led term %llu of range %llu", member_name(other),
+                        member_name(m), (unsigned long long)term, (unsigned long long)range_id);
 }
 
-static void verify_member(struct simulation *s, struct holders *h, struct member *m)
+static void verify_leader(void *holders, const struct range_desc *d, uint64_t term, bool has_lease)
 {
-    SCOPED(buf) struct buf position = {0};
-    struct range_info      r;
+    struct holders *h = holders;
 
-    while (store_next_range(node_store(m->node), &position, &r)) {
-        if (r.leaseholder)
-            verify_lease(s, h, m, &r);
-        if (r.raft.role == RAFT_LEADER) {
-            verify_leader(s, m, &r);
-            nemesis_see(s, m, r.desc);
-        }
-    }
+    if (has_lease)
+        verify_lease(h, h->asked, d->id);
+    verify_term(h->asked, d->id, term);
+    nemesis_see(h->asked->s, h->asked, d);
 }
 
 void verify_moment(struct simulation *s)
 {
-    struct holders h = {.count = 0};
+    struct holders h; /* too large to be cleared so often */
 
     if (sim_now_us(s->sim) < s->verified_us + LOOK_US)
         return;
     s->verified_us = sim_now_us(s->sim);
-    for (size_t i = 0; i < s->member_count; i++) {
-        if (member_serves(&s->members[i]))
-            verify_member(s, &h, &s->members[i]);
+    h.count = 0;
+    for (h.asked = s->members; h.asked < s->members + s->member_count; h.asked++) {
+        if (member_serves(h.asked))
+            store_each_leader(node_store(h.asked->node), verify_leader, &h);
     }
 }
 
