@@ -31,7 +31,7 @@ struct shipper {
 };
 
 struct twin_link {
-    uint64_t        node_id, twin_id, number; /* node_id 0: unused */
+    uint64_t        node_id, twin_id, life, number; /* node_id 0: unused */
     struct partner *partner;
 };
 
@@ -138,7 +138,7 @@ static void send_notices(struct env *env, const struct shipper *s)
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct needed {
         Ship__Notice m;
-        size_t       capacity;
+        size_t       capacity, life_capacity;
     } * n;
     struct umap by_node;
     uint64_t    node_id;
@@ -158,6 +158,8 @@ static void send_notices(struct env *env, const struct shipper *s)
             }
             ARENA_GROW(a, n->m.needed, n->m.n_needed, n->capacity);
             n->m.needed[n->m.n_needed++] = l->twin_id;
+            ARENA_GROW(a, n->m.lives, n->m.n_lives, n->life_capacity);
+            n->m.lives[n->m.n_lives++] = l->life;
         }
     }
     for (size_t at = 0; umap_next(&by_node, &at, &node_id, &value);)
@@ -291,6 +293,7 @@ static const Ship__Answer *call(struct exchange *x)
     uint64_t               heard_us = x->sent_us = env_mono_us(c->env);
 
     x->request.number = ++c->shipping->in_charge->number;
+    x->request.life = c->shipping->in_charge->life;
     for (;;) {
         ProtobufCMessage *m;
         enum status_code  code;
@@ -493,6 +496,7 @@ static status converse(struct exchange *x, bool *is_ready, bool *is_lost)
         *is_lost = a == NULL || !is_well_formed(x, a);
         if (*is_lost)
             return STATUS_OK;
+        c->shipping->in_charge->life = a->life;
         x->request.introduction.len = x->request.state.len = x->request.input.len = 0;
         if (a->kind == SHIP__ANSWER__KIND__COMMITS) {
             x->commit = a;

@@ -35,7 +35,7 @@ struct twin {
     struct twin_host  host;
     struct twins     *all;
     struct partner   *home;
-    uint64_t          id, node_id;
+    uint64_t          id, node_id, life;
     int               references; /* of its fiber, and of requests */
     int               silences;
     bool              is_ended, is_in_charge;
@@ -108,6 +108,7 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     session_pack(s, t->home, how, &t->state_out);
     ship__answer__init(a);
     a->kind = kind;
+    a->life = t->life;
     a->output = pb_bytes(buf_slice(&t->output));
     a->state = pb_bytes(buf_slice(&t->state_out));
     a->unread = (uint32_t)(t->input.size - t->input_at + w->in.size - w->in_at);
@@ -377,6 +378,7 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
                        .all = all,
                        .id = q->twin,
                        .node_id = node_id,
+                       .life = env_rand64(all->env) | 1,
                        .references = 1,
                        .input = {.heap = heap},
                        .state_in = {.heap = heap},
@@ -394,11 +396,19 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
     return t;
 }
 
-static struct twin *twin_find(const struct twins *all, const struct rpc_peer *from, uint64_t id)
+/* A late copy of the first request begins an ended twin again. The client has not seen the results
+ * of that life, so it ends as soon as home names another one. `life` 0: any. */
+static struct twin *twin_find(const struct twins *all, const struct rpc_peer *from, uint64_t id,
+                              uint64_t life)
 {
     struct twin *t = umap_get(&all->by_id, id);
 
-    return t != NULL && t->node_id == from->node_id ? t : NULL;
+    if (t == NULL || t->node_id != from->node_id)
+        return NULL;
+    if (life == 0 || life == t->life)
+        return t;
+    twin_end(t);
+    return NULL;
 }
 
 static void take_request(struct twin *t, const Ship__Request *q)
@@ -460,7 +470,7 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     struct twins        *all = ctx;
     const Ship__Request *q = (const Ship__Request *)request;
     Ship__Answer        *m = ARENA_NEW(a, Ship__Answer);
-    struct twin         *t = twin_find(all, from, q->twin);
+    struct twin         *t = twin_find(all, from, q->twin, q->life);
 
     ship__answer__init(m);
     *answer = &m->base;
@@ -486,10 +496,10 @@ static void on_notice(void *all, const struct rpc_peer *from, const ProtobufCMes
     struct twin        *t;
 
     for (size_t i = 0; i < m->n_needed; i++)
-        if ((t = twin_find(all, from, m->needed[i])) != NULL)
+        if ((t = twin_find(all, from, m->needed[i], i < m->n_lives ? m->lives[i] : 0)) != NULL)
             t->silences = 0;
     for (size_t i = 0; i < m->n_ended; i++)
-        if ((t = twin_find(all, from, m->ended[i])) != NULL)
+        if ((t = twin_find(all, from, m->ended[i], 0)) != NULL)
             twin_end(t);
 }
 

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "pgwire/ship.pb-c.h"
 #include "pgwire/twin.h"
+#include "rpc/rpc.h"
 #include "simulation/pg_client.h"
 #include "sql/session/travel.h"
 #include "tests/common/control_world.h"
@@ -376,6 +378,76 @@ static void planted(void **state)
     test_notices(fails, TICKET_BUG_NO_FENCE, "a commit settled without its fence", SEEDS);
 }
 
+/* ---- requests that come twice ---- */
+
+/* Takes the place of a node's twins, and passes the requests on to those of another node. */
+struct relay {
+    struct rpc    *rpc;
+    uint64_t       to;
+    Ship__Request *first; /* a copy */
+};
+
+static status pass_on(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                      struct arena *a, ProtobufCMessage **answer)
+{
+    struct relay *r = ctx;
+
+    (void)from;
+    if (r->first == NULL) {
+        uint8_t *bytes = arena_alloc(a, protobuf_c_message_get_packed_size(request));
+
+        r->first = ship__request__unpack(NULL, protobuf_c_message_pack(request, bytes), bytes);
+    }
+    return rpc_call(r->rpc, r->to, RPC_SHIP, request, 0, a, &ship__answer__descriptor, answer);
+}
+
+static void relay_main(struct env *env, void *arg)
+{
+    struct relay *r = arg;
+
+    (void)env;
+    rpc_off(r->rpc, RPC_SHIP);
+    rpc_on_call(r->rpc, RPC_SHIP, &ship__request__descriptor, pass_on, r);
+}
+
+static void repeat_main(struct env *env, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct relay               *r = arg;
+    ProtobufCMessage           *answer;
+
+    must(pass_on(r, NULL, &r->first->base, a, &answer));
+}
+
+/* A copy of the first request arrives when its twin has ended. It runs again, and the client has not
+ * seen those results. */
+static void late_first_request(void **state)
+{
+    struct scene s;
+    struct relay r = {0};
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    move_lease(&s, 1, 1);
+    find_twin(&s);
+    hang_up(&s);
+    r.rpc = node_rpc(s.twin->node);
+    r.to = (uint64_t)(third_node(&s) - s.w->nodes);
+    must(env_spawn(sim_node_env(s.twin->machine), "relay", relay_main, &r, NULL));
+    run(&s, "SET linera.shipping = always");
+    assert_int_equal(run(&s, "BEGIN; UPDATE a SET n = n + 1 WHERE k = 0; " NODE), r.to);
+    sim_run_us(s.sim, 4 * SECOND_US); /* the relay passes no notices on */
+    must(env_spawn(sim_node_env(s.twin->machine), "repeat", repeat_main, &r, NULL));
+    sim_run_us(s.sim, 100 * MS);
+    begin_query(&s, "COMMIT", false);
+    assert_non_null(end_query(&s));
+    assert_string_equal(pg_sqlstate(s.pg), "40001");
+    run(&s, "SET linera.shipping = off");
+    assert_int_equal(run(&s, "SELECT n FROM a WHERE k = 0 FOR UPDATE"), 0);
+    ship__request__free_unpacked(r.first, NULL);
+    control_world_free(s.w);
+}
+
 /* ---- what cannot move ---- */
 
 static void stays_at_home(void **state)
@@ -493,6 +565,7 @@ int main(void)
         T("a node that stops lets its twins finish what they were sent", orderly_stop),
         T("draining the node of a twin costs no error", drain),
         T("a commit whose twin is lost is reported truly, and runs once", commits),
+        T("a transaction that a late request has run again does not commit", late_first_request),
         T("planted bugs are noticed", planted),
     };
 
