@@ -169,7 +169,7 @@ static struct prepared *part_find(const struct evaluator *e, slice key, uint64_t
 
 static bool overlaps(slice key, slice start, slice end)
 {
-    return slice_cmp(key, start) >= 0 && (end.size == 0 || slice_cmp(key, end) < 0);
+    return slice_cmp(key, start) >= 0 && key_is_below(key, end);
 }
 
 static status encode_record(void *arg, hlc_ts ts, struct engine_batch *out)

@@ -13,7 +13,6 @@ enum {
     ATTEMPT_US = 400 * MS, /* a read takes less; after a loss there is a new leader by then */
     ATTEMPT_MAX_US = 5000 * MS,
     PAUSE_MAX_US = 10 * MS, /* short, so that requests resume soon after an election */
-    HOPS_MAX = 4,
 };
 
 void ask_init(struct ask *q, slice key, struct arena *arena)

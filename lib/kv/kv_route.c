@@ -6,8 +6,7 @@ enum {
     CALL_US = 400 * 1000,
     CACHED_MAX = 1 << 16, /* routes */
     POLLED_MAX = 8,       /* nodes in one search without the index */
-    HOPS_MAX = 4,
-    HAS_FAILED = 1, /* a route's mark */
+    HAS_FAILED = 1,       /* a route's mark */
 };
 
 static struct route *cached_at(const struct kv *kv, slice key)
@@ -38,7 +37,7 @@ void routes_free(struct kv *kv)
 
 static void remember(struct kv *kv, uint64_t node, slice start, slice end)
 {
-    if (end.size > 0 && slice_cmp(start, end) >= 0)
+    if (!key_is_below(start, end))
         return;
     if (kv->route_cache == NULL)
         kv->route_cache = route_map_new(env_heap(kv->env));
@@ -100,7 +99,7 @@ static bool is_news(const struct kv *kv, const struct route *r)
     const struct route *known =
         kv->route_cache != NULL ? route_map_from(kv->route_cache, r->start) : NULL;
 
-    return known == NULL || (r->end.size > 0 && slice_cmp(known->start, r->end) >= 0);
+    return known == NULL || !key_is_below(known->start, r->end);
 }
 
 uint64_t route_look_up(struct kv *kv, slice key)

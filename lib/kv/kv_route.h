@@ -6,6 +6,8 @@
 #include "kv/kv_internal.h"
 #include "range/meta_index.h"
 
+enum { HOPS_MAX = 4 }; /* hints to other nodes that are followed without a pause */
+
 /* The route of the key, borrowed until the caller yields. NULL: none is known, or it has failed. */
 const struct route *route_at(const struct kv *kv, slice key);
 

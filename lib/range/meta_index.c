@@ -6,6 +6,7 @@
 #include "range/descriptor.h"
 #include "range/meta_index.pb-c.h"
 #include "range/pb.h"
+#include "range/span.h"
 #include "rpc/version.h"
 
 enum {
@@ -60,7 +61,7 @@ static bool route_unpack(const Linera__Meta__Route *m, struct route *r)
     *r = (struct route){
         .start = pb_slice(m->start), .end = pb_slice(m->end), .node = m->node, .since = m->since};
     return r->node != 0 && MAX(r->start.size, r->end.size) <= RANGE_BOUND_SIZE_MAX &&
-           (r->end.size == 0 || slice_cmp(r->start, r->end) < 0);
+           key_is_below(r->start, r->end);
 }
 
 /* ---- the keeper ---- */
@@ -257,8 +258,7 @@ static size_t take_routes(const Linera__Meta__Answer *answer, slice key, struct 
     while (count < MIN(answer->n_routes, (size_t)META_INDEX_ANSWER_MAX) &&
            route_unpack(answer->routes[count], &out[count]))
         count++;
-    if (count == 0 || slice_cmp(key, out->start) < 0 ||
-        (out->end.size > 0 && slice_cmp(key, out->end) >= 0))
+    if (count == 0 || slice_cmp(key, out->start) < 0 || !key_is_below(key, out->end))
         return 0;
     return count;
 }

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "range/span.h"
 
 enum { PAGE_ROUTES = 256 };
 
@@ -75,11 +76,6 @@ static struct place place_behind(const struct route_map *m, slice key)
                                                       &key, compare_route, NULL)};
 }
 
-static bool is_below(slice key, slice end)
-{
-    return end.size == 0 || slice_cmp(key, end) < 0;
-}
-
 static struct route *first_above(const struct route_map *m, slice key)
 {
     struct place at = place_behind(m, key);
@@ -94,7 +90,7 @@ struct route *route_map_at(const struct route_map *m, slice key)
     struct place  at = place_behind(m, key);
     struct route *r = at.index > 0 ? m->pages[at.page]->routes[at.index - 1] : NULL;
 
-    return r != NULL && is_below(key, r->end) ? r : NULL;
+    return r != NULL && key_is_below(key, r->end) ? r : NULL;
 }
 
 struct route *route_map_from(const struct route_map *m, slice key)
@@ -173,7 +169,7 @@ void route_map_clear(struct route_map *m, slice start, slice end)
 {
     struct route *r;
 
-    while ((r = route_map_from(m, start)) != NULL && is_below(r->start, end)) {
+    while ((r = route_map_from(m, start)) != NULL && key_is_below(r->start, end)) {
         struct route *left = NULL;
 
         if (slice_cmp(r->start, start) < 0) {
@@ -190,9 +186,9 @@ bool route_map_put(struct route_map *m, const struct route *r)
 {
     struct route *copy;
 
-    ASSERT(is_below(r->start, r->end));
+    ASSERT(key_is_below(r->start, r->end));
     for (const struct route *old = route_map_from(m, r->start);
-         old != NULL && is_below(old->start, r->end); old = route_map_next(m, old)) {
+         old != NULL && key_is_below(old->start, r->end); old = route_map_next(m, old)) {
         if (old->since > r->since)
             return false;
     }

@@ -17,4 +17,10 @@ static inline bool kv_span_is_point(const struct kv_span *s)
     return s->end.data == s->start.data && s->end.size == s->start.size + 1;
 }
 
+/* `end` empty: no upper end. */
+static inline bool key_is_below(slice key, slice end)
+{
+    return end.size == 0 || slice_cmp(key, end) < 0;
+}
+
 #endif
