@@ -382,6 +382,8 @@ static void take_refusal(struct raft *r, struct progress *p, const struct raft_m
 {
     uint64_t at;
 
+    if (p->match == 1 && m->hint == 0) /* a first entry is reported before it is durable */
+        p->match = 0;
     if (!progress_refused(p, m->index))
         return;
     at = raft_meeting_point(r, MIN(m->hint, m->index - 1), m->hint_term);
@@ -513,12 +515,14 @@ bool raft_lead_needs_tick(const struct raft *r)
 
 bool raft_transfer(struct raft *r, uint64_t to)
 {
-    const struct progress *p;
+    struct progress *p;
 
     raft_enter(r);
     if (r->role != RAFT_LEADER || to == r->id || !raft_is_staying(r, to))
         return false;
     p = raft_peer_of(r, to);
+    if (p->state == PROGRESS_PROBE) /* the last probe may have come before the replica existed */
+        p->ping = true;
     if (p->state != PROGRESS_REPLICATE || !is_reachable(r, p))
         return false;
     if (r->lead->transfer_to != RAFT_NONE)

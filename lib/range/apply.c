@@ -329,7 +329,7 @@ static status make_right(struct replica *r, uint64_t index, const struct divisio
     status                     st;
 
     do
-        st = store_begin_log(s, d->right.id, false);
+        st = store_begin_right_log(r, index, d->right.id);
     while (store_awaits_room(s, &st));
     TRY_RETURN(st);
     TRY_RETURN(apply_descs(r, index, &d->left, &d->right));

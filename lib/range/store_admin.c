@@ -7,6 +7,7 @@ enum {
     SILENT_US = 5 * 1000 * 1000,    /* its node is not waited for any longer */
     LEAVE_US = 10 * 1000 * 1000,    /* a joint configuration */
     TRANSFER_US = 2 * 1000 * 1000,
+    TRANSFER_TRIES = 20,      /* with pauses, while the leader does not know the target's log */
     RECORDS_US = 1000 * 1000, /* that a split waits for records on both sides of its key */
     RECORDS_LOOK_US = 2 * 1000,
     PAUSE_US = 5 * 1000,
@@ -75,24 +76,56 @@ void store_end_hand_over(struct store *s, uint64_t range_id)
 
 /* ---- first of all ---- */
 
-status store_begin_log(struct store *s, uint64_t range_id, bool sync)
+static status begin_log(struct store *s, uint64_t range_id, struct raft_batch *b, bool sync)
 {
     struct raft_entry      e = {.index = LOG_START_INDEX, .term = LOG_START_TERM};
+    struct raft_hard_state hard;
+
+    if (raft_log_last(s->log, range_id) < LOG_START_INDEX) { /* else it has gone on since */
+        raft_log_hard_state(s->log, range_id, &hard);        /* it may have voted before */
+        hard.term = MAX(hard.term, (uint64_t)LOG_START_TERM);
+        hard.commit = LOG_START_INDEX;
+        TRY_RETURN(raft_batch_append(b, range_id, &e));
+        raft_batch_set_hard_state(b, range_id, &hard);
+    }
+    b->may_use_rest = true; /* a split that is committed takes of what is left */
+    return raft_log_write(s->log, b, sync);
+}
+
+static status begin_first_log(struct store *s)
+{
+    struct raft_batch b;
+    status            st;
+
+    raft_batch_init(&b, s->heap);
+    st = begin_log(s, RANGE_FIRST, &b, true);
+    raft_batch_deinit(&b);
+    return st;
+}
+
+/* With the commit index of `left`, so that a restart which finds the new log applies the split.
+ * Otherwise a snapshot or a removal of `left` could leave a log without state, to which no leader
+ * sends a snapshot. A write of `left` that is under way may have a newer term or vote. */
+status store_begin_right_log(const struct replica *left, uint64_t index, uint64_t range_id)
+{
+    struct store          *s = left->s;
     struct raft_hard_state hard;
     struct raft_batch      b;
     status                 st;
 
-    if (raft_log_last(s->log, range_id) >= LOG_START_INDEX)
-        return STATUS_OK;                         /* it has gone on since */
-    raft_log_hard_state(s->log, range_id, &hard); /* it may have voted before */
-    hard.term = MAX(hard.term, (uint64_t)LOG_START_TERM);
-    hard.commit = LOG_START_INDEX;
+    for (;;) {
+        raft_log_hard_state(s->log, left->range_id, &hard);
+        if (hard.commit >= index || left->writes_pending == 0)
+            break;
+        TRY_RETURN(store_check_running(s));
+        env_wait_uncancelled(s->env, &s->idle);
+    }
     raft_batch_init(&b, s->heap);
-    b.may_use_rest = true; /* a split that is committed takes of what is left */
-    st = raft_batch_append(&b, range_id, &e);
-    raft_batch_set_hard_state(&b, range_id, &hard);
-    if (st_ok(st))
-        st = raft_log_write(s->log, &b, sync);
+    if (hard.commit < index) {
+        hard.commit = index;
+        raft_batch_set_hard_state(&b, left->range_id, &hard);
+    }
+    st = begin_log(s, range_id, &b, false);
     raft_batch_deinit(&b);
     return st;
 }
@@ -109,7 +142,7 @@ status store_make_first(struct store *s)
 
     if (store_spent_ids(s, RANGE_FIRST) > 0)
         return STATUS_OK; /* it was here, and has moved */
-    TRY_RETURN(store_begin_log(s, RANGE_FIRST, true));
+    TRY_RETURN(begin_first_log(s));
     engine_batch_init(&b, s->heap);
     st = range_desc_put(&b, &d);
     if (st_ok(st))
@@ -358,25 +391,6 @@ static bool may_remove(struct store *s, const struct range_desc *d,
     return !loses_one || 2 * answering > staying;
 }
 
-/* A new leader may not have heard the other stores yet. */
-static status await_rest(struct store *s, uint64_t range_id, const struct replica_change *change)
-{
-    uint64_t deadline_us = env_deadline(s->env, SILENT_US);
-
-    for (;;) {
-        const struct replica *r = store_replica(s, range_id);
-
-        if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing)
-            return store_not_here(s, range_id);
-        if (may_remove(s, r->desc, change))
-            return STATUS_OK;
-        if (env_mono_us(s->env) >= deadline_us)
-            return status_new(ST_TIMED_OUT, "too few of the other replicas of range %llu answer",
-                              (unsigned long long)range_id);
-        TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
-    }
-}
-
 static bool has_caught_up(struct replica *r, const struct replica_change *change)
 {
     struct raft_peer   peers[RAFT_MEMBERS_MAX];
@@ -394,34 +408,38 @@ static bool has_caught_up(struct replica *r, const struct replica_change *change
 
 /* A node that is down, or none any more, would hold up its range's repair, and that of all ranges
  * that wait behind it. */
-static status check_answers(struct store *s, const struct replica_change *change, uint64_t begun_us)
+static status check_patience(struct store *s, uint64_t range_id,
+                             const struct replica_change *change, uint64_t waited_us)
 {
-    uint64_t waited_us = env_mono_us(s->env) - begun_us;
-
+    if (change->add_count == 0 && waited_us >= SILENT_US)
+        return status_new(ST_TIMED_OUT, "too few of the other replicas of range %llu answer",
+                          (unsigned long long)range_id);
     for (size_t i = 0; i < change->add_count; i++) {
         if (MIN(store_silence_us(s, change->add[i]), waited_us) > SILENT_US)
             return status_new(ST_TIMED_OUT, "node %llu does not answer",
                               (unsigned long long)change->add[i]);
     }
+    if (waited_us >= CATCH_UP_US)
+        return status_new(ST_TIMED_OUT, "the new replicas of range %llu do not catch up",
+                          (unsigned long long)range_id);
     return STATUS_OK;
 }
 
-static status await_learners(struct store *s, uint64_t range_id,
-                             const struct replica_change *change)
+/* Wait until the new replicas have caught up or, without any, until enough of the remaining ones
+ * answer: a new leader may not have heard them yet. */
+static status await_future_voters(struct store *s, uint64_t range_id,
+                                  const struct replica_change *change)
 {
-    uint64_t begun_us = env_mono_us(s->env), deadline_us = env_deadline(s->env, CATCH_UP_US);
+    uint64_t begun_us = env_mono_us(s->env);
 
     for (;;) {
         struct replica *r = store_replica(s, range_id);
 
         if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing)
             return store_not_here(s, range_id);
-        if (has_caught_up(r, change))
+        if (change->add_count > 0 ? has_caught_up(r, change) : may_remove(s, r->desc, change))
             return STATUS_OK;
-        TRY_RETURN(check_answers(s, change, begun_us));
-        if (env_mono_us(s->env) >= deadline_us)
-            return status_new(ST_TIMED_OUT, "the new replicas of range %llu do not catch up",
-                              (unsigned long long)range_id);
+        TRY_RETURN(check_patience(s, range_id, change, env_mono_us(s->env) - begun_us));
         TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
     }
 }
@@ -464,12 +482,9 @@ static status change_replicas(struct store *s, uint64_t range_id,
     bool   leaves = is_among(change->remove, change->remove_count, s->o.node_id), told;
     status st;
 
-    if (change->add_count > 0) {
+    if (change->add_count > 0)
         TRY_RETURN(change_desc(s, range_id, add_learners, change));
-        TRY_RETURN(await_learners(s, range_id, change));
-    } else {
-        TRY_RETURN(await_rest(s, range_id, change));
-    }
+    TRY_RETURN(await_future_voters(s, range_id, change));
     if (leaves)
         TRY_RETURN(lease_await_known(s, range_id));
     told = leaves && store_begin_hand_over(s, range_id);
@@ -633,11 +648,13 @@ status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_i
 
 /* ---- transfers ---- */
 
-static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
+/* *has_begun false: the target's log is not known yet, and the target was asked for it. */
+static status begin_transfer(struct store *s, uint64_t range_id, uint64_t node_id, bool may_wait,
+                             bool *has_begun)
 {
-    uint64_t                   deadline_us = env_deadline(s->env, TRANSFER_US);
     struct replica            *r = store_replica(s, range_id);
     const struct replica_desc *to;
+    bool                       is_possible;
 
     if (r == NULL || !lease_holds(r))
         return store_not_here(s, range_id);
@@ -646,14 +663,31 @@ static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "range %llu has no voting replica on node %llu",
                           (unsigned long long)range_id, (unsigned long long)node_id);
-    if (to->replica_id == r->id)
+    *has_begun = to->replica_id == r->id;
+    if (*has_begun)
         return STATUS_OK;
-    if (r->change == CHANGE_MERGE || !liveness_is_reachable(s->live, node_id) ||
-        !raft_transfer(r->raft, to->replica_id))
-        return status_new(ST_WRONG_STATE, "node %llu cannot take the lease of range %llu now",
-                          (unsigned long long)node_id, (unsigned long long)range_id);
+    is_possible = r->change != CHANGE_MERGE && liveness_is_reachable(s->live, node_id);
+    *has_begun = is_possible && raft_transfer(r->raft, to->replica_id);
     replica_mark(r);
     store_want_turn(s);
+    if (*has_begun || (is_possible && may_wait))
+        return STATUS_OK;
+    return status_new(ST_WRONG_STATE, "node %llu cannot take the lease of range %llu now",
+                      (unsigned long long)node_id, (unsigned long long)range_id);
+}
+
+static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
+{
+    uint64_t        deadline_us = env_deadline(s->env, TRANSFER_US);
+    struct replica *r;
+    bool            has_begun = false;
+
+    for (int tries = 1;; tries++) {
+        TRY_RETURN(begin_transfer(s, range_id, node_id, tries < TRANSFER_TRIES, &has_begun));
+        if (has_begun)
+            break;
+        TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
+    }
     while ((r = store_replica(s, range_id)) != NULL && replica_node_of(r, r->leader) != node_id)
         TRY_RETURN(env_wait(s->env, &s->changed, deadline_us));
     return STATUS_OK;

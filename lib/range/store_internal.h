@@ -396,8 +396,10 @@ status MAY_YIELD store_ingest(struct replicator *base, const struct kv_span *spa
 
 /* ---- store_admin.c: changes */
 
-/* Write the first entry of a range's log, unless the log has one. */
-status MAY_YIELD store_begin_log(struct store *s, uint64_t range_id, bool sync) MUST_CHECK;
+/* Write the first entry of the range that the split at `index` makes, unless its log has one. Does
+ * not sync. */
+status MAY_YIELD store_begin_right_log(const struct replica *left, uint64_t index,
+                                       uint64_t range_id) MUST_CHECK;
 /* Make range 1, with a single replica on this node. */
 status MAY_YIELD store_make_first(struct store *s) MUST_CHECK;
 void             replica_leave_joint(struct replica *r);

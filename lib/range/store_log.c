@@ -63,7 +63,7 @@ static void note_written(struct store *s, struct log_write *w)
 
         ASSERT(r != NULL && r->id == w->items[i].replica_id); /* a removal waits for the write */
         r->writes_pending--;
-        if (replica_is_halted(r))
+        if (replica_is_halted(r) || s->applying_now == r)
             env_broadcast(s->env, &s->idle);
         raft_written(r->raft, w->items[i].write_id);
         replica_mark(r);

@@ -728,6 +728,64 @@ static void missed_merges(void **state)
     miss_a_merge(test_seed(4), SLICE_LIT("\005z"));
 }
 
+static bool has_right_replica(void *node)
+{
+    struct range_info info;
+
+    return store_range(((struct cluster_node *)node)->store, RIGHT, &info);
+}
+
+/* Node 3 crashes when it has just applied a split, and gets a snapshot of the left half. */
+static void crashes_after_a_split(void **state)
+{
+    (void)state;
+    for (uint64_t round = 1; round <= 24; round++) {
+        struct cluster       c = {.options = {.log_size_max = 100}};
+        struct cluster_node *n = &c.nodes[1];
+        struct order         cut = {.n = n, .range_id = RANGE_FIRST, .other = RIGHT, .key = KEY};
+
+        open_three(&c, test_seed(round));
+        sim_run_us(c.sim, 200 * MS);
+        assert_st_ok(env_spawn(n->env, "split", cut_main, &cut, NULL));
+        assert_int_equal(sim_run_until(c.sim, has_right_replica, &c.nodes[3], SECOND_US), SIM_DONE);
+        sim_run_us(c.sim, round / 2 * round);
+        stores_crash(&c.nodes[3], round % 2 == 0 ? SIM_KILL : SIM_POWER_LOSS);
+        sim_run_us(c.sim, 100 * MS);
+        for (int i = 0; i < 40; i++)
+            assert_int_equal(put(n, SLICE_LIT("\005"), "fills the log"), ST_SUCCESS);
+        sim_do(c.sim, n->machine, flush_main, n->engine);
+        sim_run_us(c.sim, SECOND_US);
+        stores_restart(&c.nodes[3]);
+        stores_await_up(&c);
+        check_equal(&c, RANGE_FIRST, 3);
+        check_equal(&c, RIGHT, 3);
+        stores_close(&c);
+    }
+}
+
+static void transfers_after_a_split(void **state)
+{
+    (void)state;
+    for (uint64_t round = 1; round <= 20; round++) {
+        struct cluster       c = {0};
+        struct cluster_node *n = &c.nodes[1];
+        uint64_t             from_us;
+
+        open_three(&c, test_seed(round));
+        sim_run_us(c.sim, 200 * MS);
+        if (round % 2 == 0)
+            sim_link_latency(n->machine, c.nodes[3].machine, 0, round * 200);
+        from_us = sim_now_us(c.sim);
+        assert_int_equal(split(n, RANGE_FIRST, KEY, RIGHT), ST_SUCCESS);
+        for (uint64_t to = 2; to <= 3; to++) {
+            n = stores_await_lease(&c, KEY, SECOND_US);
+            assert_int_equal(order(n, transfer_main, RIGHT, to), ST_SUCCESS);
+        }
+        assert_in_range(sim_now_us(c.sim) - from_us, 0, 40 * MS);
+        stores_close(&c);
+    }
+}
+
 /* How long KEY has no leaseholder that serves it, from the order on. */
 static uint64_t pause_of(struct cluster_node *n, env_fn *fn, uint64_t range_id, uint64_t other)
 {
@@ -824,6 +882,8 @@ int main(void)
           merge_of_keys_that_were_away),
         T("a store that has missed a merge gets snapshots, and drops the right replica",
           missed_merges),
+        T("a store that crashes after a split gets both halves back", crashes_after_a_split),
+        T("the lease of a new range can move twice at once", transfers_after_a_split),
         T("splits, merges and transfers pause a key for a few commits", short_pauses),
     };
 
