@@ -94,6 +94,7 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
     list_init(&e->prepared);
     list_init(&e->decisions);
     list_init(&e->deciding);
+    list_init(&e->doubts);
     list_init(&e->restoring);
     env_cond_init(&e->restore);
     env_cond_init(&e->restored);
@@ -120,6 +121,7 @@ void eval_close(struct evaluator *e)
     eval_gc_stop(e);
     replicator_set_events(e->replicator, NULL);
     eval_prepare_stop(e);
+    eval_end_doubts(e);
     eval_free(e);
 }
 

@@ -156,6 +156,8 @@ status eval_commit(struct evaluator *e, struct eval_commit *c)
     if (st_ok(st)) {
         eval_note_garbage(e, c);
         e->stats.commits++;
+    } else if (status_code(st) == ST_OUTCOME_UNKNOWN) {
+        eval_keep_latch(e, &c->latch);
     }
     latches_release(&e->latches, &c->latch);
     return st;

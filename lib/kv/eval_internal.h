@@ -91,7 +91,7 @@ struct evaluator {
     /* Timestamps that this clock gives from here on are at or above every write that was
      * acknowledged before: see uncertainty_limit(). */
     hlc_ts                   certain_from;
-    struct list              prepared, decisions, deciding;
+    struct list              prepared, decisions, deciding, doubts;
     struct list              restoring;
     struct fence            *fences; /* fence.h */
     struct env_cond          restore, restored, resolved;
@@ -111,6 +111,12 @@ void             eval_note_garbage(struct evaluator *e, const struct eval_commit
 status MAY_YIELD eval_above_reads(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
     MUST_CHECK;
 status eval_reads_changed(void) MUST_CHECK;
+
+/* ---- eval_doubt.c ---- */
+/* The latch's proposal has an unknown outcome: hold a copy until it can no longer apply unseen. */
+void MAY_YIELD eval_keep_latch(struct evaluator *e, const struct latch *latch);
+/* When `closing` is set. */
+void MAY_YIELD eval_end_doubts(struct evaluator *e);
 
 /* ---- eval_prepare.c ---- */
 enum { EVAL_DECIDE_WITHIN_US = 30 * 1000 * 1000 }; /* from the first part to the commit */

@@ -143,6 +143,7 @@ void kv_close(struct kv *kv)
 {
     if (kv == NULL)
         return;
+    announce_await_all(kv); /* the next leases take only locks that have followed these */
     blankets_stop(kv);
     ASSERT(list_empty(&kv->travellers));
     if (kv->options.rpc != NULL)

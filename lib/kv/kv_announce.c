@@ -222,12 +222,18 @@ bool announce_is_under_way(void *kv, slice start, slice end)
         const struct round *r = CONTAINER_OF(it, struct round, link);
 
         for (const struct news *n = r->news; n < r->news + r->count; n++) {
-            if ((end.size == 0 || slice_cmp(pb_slice(n->lease.start), end) < 0) &&
-                (n->lease.end.len == 0 || slice_cmp(start, pb_slice(n->lease.end)) < 0))
+            if (key_is_below(pb_slice(n->lease.start), end) &&
+                key_is_below(start, pb_slice(n->lease.end)))
                 return true;
         }
     }
     return false;
+}
+
+void announce_await_all(struct kv *kv)
+{
+    for (int waited_us = 0; !list_empty(&kv->open_rounds) && waited_us < ALIVE_US; waited_us += MS)
+        st_clear(env_sleep_us(kv->env, MS));
 }
 
 void announce_free(struct kv *kv)
@@ -252,7 +258,7 @@ const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
         sort_lower_bound(m->leases, m->n_leases, sizeof(Kv__NewLease *), &key, compare_start, NULL);
     const Kv__NewLease *l = upto > 0 ? m->leases[upto - 1] : NULL;
 
-    return l != NULL && (l->end.len == 0 || slice_cmp(key, pb_slice(l->end)) < 0) ? l : NULL;
+    return l != NULL && key_is_below(key, pb_slice(l->end)) ? l : NULL;
 }
 
 /* The announcement may overtake the Raft message that ends this store's own lease. Only that end

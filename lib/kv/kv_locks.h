@@ -81,6 +81,8 @@ Kv__Verdicts *tenure_judge(struct kv *kv, struct lock_owner *owner, uint64_t kep
 void             announce_lease(struct kv *kv, const struct lease_event *e, uint64_t era);
 /* Start an announcement for which there was no fiber. */
 void             announce_upkeep(struct kv *kv);
+/* Wait, for a limited time, until no announcement is under way. */
+void MAY_YIELD   announce_await_all(struct kv *kv);
 void             announce_free(struct kv *kv);
 /* The `is_announcing` of struct replicator_events. */
 bool             announce_is_under_way(void *kv, slice start, slice end);

@@ -301,6 +301,8 @@ static void abandon(struct proposal *p, struct replica *r, uint64_t range_id)
 {
     list_remove(&p->link);
     p->is_done = true;
+    if (r != NULL && r->role == RAFT_LEADER)
+        r->abandoned = MAX(r->abandoned, p->index);
     if (r == NULL || !r->is_stuck) {
         p->st = status_new(ST_OUTCOME_UNKNOWN,
                            "range %llu has no leader that could tell whether the transaction "
@@ -308,7 +310,6 @@ static void abandon(struct proposal *p, struct replica *r, uint64_t range_id)
                            (unsigned long long)range_id);
         return;
     }
-    r->abandoned = MAX(r->abandoned, p->index);
     p->st = status_new(ST_OUTCOME_UNKNOWN,
                        "the disks of most replicas of range %llu are full: the transaction commits "
                        "when they have room, if its leader stays",

@@ -450,7 +450,6 @@ static void forgotten_commit(void **state)
 
     (void)state;
     scene_open(&s, NULL, 0);
-    s.w.lost_answers = 1;
     s.w.bug = LEASE_BUG_DENIES;
     for (size_t node = 1; node <= NODES; node++) {
         for (int remembers = 0; remembers < 2; remembers++) {
@@ -460,8 +459,10 @@ static void forgotten_commit(void **state)
             assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
             assert_int_equal(run(&s, &o, put, "k", "1"), ST_SUCCESS);
             o.fn = commit;
+            s.w.lost_answers = 1;
             start(&o);
             finish(&s, &o, 50 * MS);
+            s.w.lost_answers = 0;
             assert_int_equal(o.code, remembers ? ST_SERIALIZATION : ST_OUTCOME_UNKNOWN);
         }
     }
@@ -860,6 +861,52 @@ static void abandoned_decision(void **state)
     scene_close(&s);
 }
 
+/* The same for a commit in one range. A reader must not miss it at a timestamp that gets it later. */
+static void abandoned_commit(void **state)
+{
+    struct scene s;
+    struct order o = {.n = &s.w.nodes[1]};
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    s.w.memory_us = 0;
+    s.w.abandons = s.w.proposed_count + 1;
+    assert_int_equal(run(&s, &o, write_keys, "bk", "1"), ST_OUTCOME_UNKNOWN);
+    assert_rows(&s, 3, "b=1 k=1 ", "k=1 b=1 ");
+    scene_close(&s);
+}
+
+static void close_node(struct order *o)
+{
+    txn_system_free(o->n->txns);
+    kv_close(o->n->kv);
+}
+
+static bool has_first_lease(void *node)
+{
+    return ((struct lease_node *)node)->begun[0] != 0;
+}
+
+/* Node 2 stops when it has just got the lease. Its successor takes only locks of that lease. */
+static void stop_with_a_new_lease(void **state)
+{
+    struct scene s;
+    struct order o, stop = {.n = &s.w.nodes[2]};
+
+    (void)state;
+    scene_open(&s, NULL, 0);
+    hold(&s, &o, 3, "k");
+    lease_world_move(&s.w, 0, 2);
+    assert_int_equal(sim_run_until(s.sim, has_first_lease, stop.n, SECOND_US), SIM_DONE);
+    (void)run(&s, &stop, close_node, NULL, NULL);
+    lease_world_crash(&s.w, 2);
+    lease_world_move(&s.w, 0, 1);
+    sim_run_us(s.sim, 500 * MS);
+    assert_false(is_free(&s, 1, "k"));
+    assert_int_equal(run(&s, &o, commit, NULL, NULL), ST_SUCCESS);
+    scene_close(&s);
+}
+
 static void counters(void **state)
 {
     struct scene s;
@@ -977,6 +1024,9 @@ int main(void)
           lease_ends_while_restoring),
         T("a decision that was given up but is applied later counts for all parts",
           abandoned_decision),
+        T("a commit that was given up keeps its keys until it is applied", abandoned_commit),
+        T("a node that stops right after it got a lease passes the locks on",
+          stop_with_a_new_lease),
         T("of two that wait for each other on two stores one is told", distributed_deadlock),
         T("counters count on wherever the lease is", counters),
         T("without a leaseholder there is an error in the end, and none before", nobody_leads),
