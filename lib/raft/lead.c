@@ -521,9 +521,10 @@ bool raft_transfer(struct raft *r, uint64_t to)
     if (r->role != RAFT_LEADER || to == r->id || !raft_is_staying(r, to))
         return false;
     p = raft_peer_of(r, to);
-    if (p->state == PROGRESS_PROBE) /* the last probe may have come before the replica existed */
-        p->ping = true;
-    if (p->state != PROGRESS_REPLICATE || !is_reachable(r, p))
+    if (!is_reachable(r, p))
+        return false;
+    p->ping |= p->state == PROGRESS_PROBE; /* the last probe may have come before the replica */
+    if (p->state != PROGRESS_REPLICATE)
         return false;
     if (r->lead->transfer_to != RAFT_NONE)
         return r->lead->transfer_to == to;
