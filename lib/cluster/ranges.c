@@ -577,18 +577,23 @@ static bool has_arrived(const struct range_state *s, const struct range_desc *go
            node_apart(goal, &s->desc, 0) == 0;
 }
 
-/* One step. A replica goes to the future leaseholder first, and the lease follows: then no
- * leaseholder has to remove itself. */
+/* One step. A replica goes to the future leaseholder first, and the lease follows: then a
+ * leaseholder seldom has to remove itself. No step adds a replica too many or only removes one:
+ * the allocator would remove another one at the same time. */
 static status approach(struct ranges *r, const struct range_state *s, const struct range_desc *goal,
                        uint64_t leaseholder)
 {
-    uint64_t from = node_apart(&s->desc, goal, s->leaseholder);
+    uint64_t from = node_apart(&s->desc, goal, s->leaseholder), to = node_apart(goal, &s->desc, 0);
 
     if (range_desc_on_node(&s->desc, leaseholder) == NULL)
-        return ranges_move(r, s->desc.id, from, leaseholder);
+        return ranges_move(r, s->desc.id, from != 0 ? from : node_apart(&s->desc, goal, 0),
+                           leaseholder);
     if (s->leaseholder != leaseholder)
         return ranges_transfer_lease(r, s->desc.id, leaseholder);
-    return ranges_move(r, s->desc.id, from, node_apart(goal, &s->desc, 0));
+    if (to == 0)
+        return status_new(ST_OBJECT_IN_USE, "range %llu has more replicas than its left neighbour",
+                          (unsigned long long)s->desc.id);
+    return ranges_move(r, s->desc.id, from, to);
 }
 
 static status keeps_moving(uint64_t range_id)
