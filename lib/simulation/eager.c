@@ -3,14 +3,15 @@
 #include "base/assert.h"
 #include "cluster/membership.h"
 
-/* Ranges are split by load at the first sign of it, and merge after two quiet seconds. */
+/* Ranges are split by load at the first sign of it, and merge after two quiet seconds. The window stays
+ * short: a range rests for up to 64 windows after a move, and that must end before verify_rest() looks. */
 static const struct {
     const char *name, *eager, *calm;
 } settings[] = {
-    {"range.load_window_ms", "100", "10000"}, {"range.busy_cpu_us", "1500", "1000000"},
-    {"range.straddle_percent", "100", "30"},  {"range.hold_ms", "500", "600000"},
-    {"range.split_kib", "96", "0"},           {"range.split_table_kib", "64", "0"},
-    {"range.merge_kib", "32", "0"},           {"range.follow_clients", "1", "0"},
+    {"range.load_window_ms", "100", "150"},  {"range.busy_cpu_us", "1500", "1000000"},
+    {"range.straddle_percent", "100", "30"}, {"range.hold_ms", "500", "600000"},
+    {"range.split_kib", "96", "0"},          {"range.split_table_kib", "64", "0"},
+    {"range.merge_kib", "32", "0"},          {"range.follow_clients", "1", "0"},
 };
 
 /* These are copies that no range has. The higher version spreads to nodes that start later. */
