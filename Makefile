@@ -186,9 +186,10 @@ sim:            ## run the simulations with SEEDS=FROM..TO (1..100)
 run-sim: $(filter $(OUT)/tests/sim/%,$(TEST_BIN))
 	@for t in $^; do LINERA_SEEDS=$(SEEDS) $$t || exit 1; done
 
-planted:        ## which seeds notice the bugs that are planted in simulated clusters, those with BUG in their names; minutes
-	@$(MAKE) -s -j2 BUILD=test build/test/tests/sim/test_planted
-	@LINERA_PLANTED="$(BUG)" build/test/tests/sim/test_planted
+PLANTED_BIN = $(patsubst %.c,build/test/%,$(shell grep -l test_notices tests/*/test_*.c))
+planted:        ## a table of the planted bugs with BUG in their names, and the first seed that notices each; minutes
+	@$(MAKE) -s -j2 BUILD=test $(PLANTED_BIN)
+	@tests/sim/planted "$(BUG)" $(PLANTED_BIN)
 .PHONY: planted
 
 conformance:    ## random work on every kind of engine with SEEDS=FROM..TO (1..100), against a model

@@ -32,6 +32,7 @@ enum stage_bug {
     STAGE_BUG_EARLY_FORGET = 1 << 7, /* markers go before all parts are resolved */
     STAGE_BUG_NO_FOLLOW = 1 << 8,    /* recovery looks at one part only */
     STAGE_BUG_NO_PROBE = 1 << 9,     /* a lost answer counts as "not committed" */
+    STAGE_BUG_NO_ORDER = 1 << 10,    /* a write that has passed a latch goes before its versions */
 };
 
 /* ---- staging ---- */

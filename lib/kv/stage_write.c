@@ -19,8 +19,7 @@ static status lease_has_moved(void)
 
 static bool is_in(const struct staged *p, const struct range_lease *bounds)
 {
-    return slice_cmp(p->key, bounds->start) >= 0 &&
-           (bounds->end.size == 0 || slice_cmp(p->key, bounds->end) < 0);
+    return slice_cmp(p->key, bounds->start) >= 0 && key_is_below(p->key, bounds->end);
 }
 
 /* Find the bounds of a lease again, which were only borrowed. False: it is not held. */
@@ -76,7 +75,8 @@ static status take_along(struct evaluator *e, struct replicator_proposal *q,
     size_t own = entry->batch->ops.size;
     bool   is_purpose = q->purpose.data == entry->batch->ops.data;
 
-    if (list_empty(&e->stage.pending))
+    if (list_empty(&e->stage.pending) ||
+        (entry->latch != NULL && stage_has_bug(e, STAGE_BUG_NO_ORDER)))
         return STATUS_OK;
     if (!find_bounds(e, entry->key, &q->lease))
         return entry->latch != NULL && entry->latch->has_passed ? lease_has_moved() : STATUS_OK;

@@ -1,5 +1,7 @@
 #include "tests/common/lease_world.h"
 
+#include "base/hmap.h"
+#include "kv/hash.h"
 #include "range/commit_mark.h"
 
 enum { PORT = 7432, MS = 1000 };
@@ -119,6 +121,36 @@ void lease_world_restart(struct lease_world *w, uint64_t node)
     sim_restart(w->nodes[node].machine);
 }
 
+/* Whether no version of the entry is older than one in `newest`, which gets them if `adds`. */
+static bool follows(struct umap *newest, const struct lease_entry *e, bool adds)
+{
+    struct batch_op op;
+    bool            is_in_order = true;
+
+    for (slice ops = slice_make(e->bytes, e->size); batch_take_op(&ops, &op);) {
+        if (op.kind != BATCH_PUT && op.kind != BATCH_DELETE)
+            continue;
+        if ((uintptr_t)umap_get(newest, key_hash(op.key)) > op.ts)
+            is_in_order = false;
+        else if (adds)
+            umap_put(newest, key_hash(op.key), (void *)(uintptr_t)op.ts);
+    }
+    return is_in_order;
+}
+
+/* An entry applies at once, so the order within it does not matter. */
+bool lease_world_is_in_order(const struct lease_world *w)
+{
+    struct umap newest; /* hash of a key -> timestamp */
+    size_t      i;
+
+    umap_init(&newest, NULL);
+    for (i = 0; i < w->log_size && follows(&newest, w->log[i], false); i++)
+        (void)follows(&newest, w->log[i], true);
+    umap_deinit(&newest);
+    return i == w->log_size;
+}
+
 /* ---- the replicator of a node ---- */
 
 static struct lease_node *node_of(struct replicator *r)
@@ -210,6 +242,10 @@ static status conclude(struct lease_node *n, const struct lease_entry *e)
         st_clear(env_wait(n->env, &n->changed, 0));
     if (n->w->lost_answers != 0 && below(n, n->w->lost_answers) == 0)
         return status_new(ST_OUTCOME_UNKNOWN, "the answer was lost");
+    if (n->w->lost_answers != 0 && n->w->ranges[e->range].term != e->term && below(n, 2) == 0) {
+        st_clear(env_sleep_us(n->env, below(n, 50 * MS))); /* its successor serves meanwhile */
+        return status_new(ST_OUTCOME_UNKNOWN, "the leader was lost");
+    }
     return e->in_log ? STATUS_OK : moved();
 }
 

@@ -99,4 +99,8 @@ void lease_world_move(struct lease_world *w, size_t range, uint64_t to_node);
 void lease_world_crash(struct lease_world *w, uint64_t node);
 void lease_world_restart(struct lease_world *w, uint64_t node);
 
+/* Whether the log has the versions of each key in the order of their timestamps. Otherwise garbage
+ * collection may drop a tombstone before an older version arrives. */
+bool lease_world_is_in_order(const struct lease_world *w);
+
 #endif

@@ -81,7 +81,7 @@ static status hold_and_commit(struct holder *h)
     char     buf[16];
     uint64_t kept_us;
 
-    if (env_rand_below(h->env, 4) == 0)
+    for (int writes = 0; writes < 3 && env_rand_below(h->env, 2) == 0; writes++)
         TRY_RETURN(txn_delete(h->txn, key_of(buf, env_rand_below(h->env, WORKLOAD_KEYS), 'w')));
     for (uint64_t n = 1 + env_rand_below(h->env, STEPS_MAX); n > 0; n--)
         TRY_RETURN(step(h));

@@ -81,14 +81,32 @@ bool test_fails_apart(bool (*fails)(uint64_t seed, uint32_t bug), uint64_t seed,
     return !WIFEXITED(how) || WEXITSTATUS(how) != 0;
 }
 
+void test_notices_from(uint64_t known, bool (*fails)(uint64_t seed, uint32_t bug), uint32_t bug,
+                       const char *name, uint64_t seeds)
+{
+    const char *wanted = getenv("LINERA_PLANTED");
+    uint64_t    first = wanted != NULL ? 1 : known, seed = first;
+
+    if (wanted != NULL && strstr(name, wanted) == NULL)
+        return;
+    while (seed < first + seeds && !test_fails_apart(fails, seed, bug))
+        seed++;
+    if (seed < first + seeds)
+        printf("%s: noticed at seed %llu\n", name, (unsigned long long)seed);
+    else if (wanted != NULL)
+        printf("%s: noticed at seed NONE\n", name);
+    else
+        fail_msg("no seed notices: %s", name);
+}
+
 void test_notices(bool (*fails)(uint64_t seed, uint32_t bug), uint32_t bug, const char *name,
                   uint64_t seeds)
 {
-    uint64_t seed = 1;
+    test_notices_from(1, fails, bug, name, seeds);
+}
 
-    while (seed <= seeds && !test_fails_apart(fails, seed, bug))
-        seed++;
-    if (seed > seeds)
-        fail_msg("no seed notices: %s", name);
-    printf("%s: noticed at seed %llu\n", name, (unsigned long long)seed);
+__attribute__((constructor)) static void choose_planted(void)
+{
+    if (getenv("LINERA_PLANTED") != NULL)
+        cmocka_set_test_filter("*planted*");
 }

@@ -56,5 +56,9 @@ bool test_fails_apart(bool (*fails)(uint64_t seed, uint32_t bug), uint64_t seed,
 /* The test fails unless one of the seeds from 1 to `seeds` notices the planted bug in this way. */
 void test_notices(bool (*fails)(uint64_t seed, uint32_t bug), uint32_t bug, const char *name,
                   uint64_t seeds);
+/* The same from a seed that is known to notice it. With LINERA_PLANTED=TEXT (`make planted`) only
+ * tests with "planted" in their title run, for the bugs with that text in their name, from seed 1. */
+void test_notices_from(uint64_t known, bool (*fails)(uint64_t seed, uint32_t bug), uint32_t bug,
+                       const char *name, uint64_t seeds);
 
 #endif

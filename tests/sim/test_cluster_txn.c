@@ -26,6 +26,7 @@ struct client {
     struct txn_client c;
     struct world     *w;
     int               done;
+    bool              was_committing;
 };
 
 struct world {
@@ -242,16 +243,33 @@ static void move_lease(struct sim *s, void *arg)
     sim_after_us(s, 1 + sim_rand_below(s, 2 * w->move_us), move_lease, w);
 }
 
+/* A gateway stands still right after it has checked its locks for a commit, and loses them. */
+static void freeze_committers(struct world *w)
+{
+    for (int n = 1; n <= NODES; n++) {
+        for (struct client *c = w->clients[n]; c < w->clients[n] + CLIENTS; c++) {
+            if (c->c.committing && !c->was_committing && sim_rand_below(w->sim, 32) == 0)
+                sim_pause(w->leases.nodes[n].machine, sim_rand_below(w->sim, SECOND_US));
+            c->was_committing = c->c.committing;
+        }
+    }
+}
+
+/* Called after every turn of a fiber. */
 static bool is_finished(void *arg)
 {
-    return ((struct world *)arg)->finished;
+    struct world *w = arg;
+
+    if (w->cuts)
+        freeze_committers(w);
+    return w->finished;
 }
 
 /* ---- a run ---- */
 
 struct outcome {
     uint64_t           hash, moves;
-    bool               stuck, bank_wrong, held_twice;
+    bool               stuck, bank_wrong, held_twice, out_of_order;
     size_t             anomalies, txns, committed, bank_checks, holders, holders_lost, batched;
     struct stage_stats staged;
 };
@@ -335,6 +353,7 @@ static struct outcome run_with(uint64_t seed, enum lease_bug bug, uint32_t stage
     out.anomalies = found.forbidden;
     out.bank_wrong = w.load.bank_wrong;
     out.held_twice = !lock_workload_check(&w.locks, report);
+    out.out_of_order = !lease_world_is_in_order(&w.leases);
     out.batched = w.load.batched;
     out.holders = w.locks.txns;
     out.holders_lost = w.locks.lost;
@@ -370,8 +389,9 @@ static void seeds(void **state)
         buf_init(&report, NULL);
         out = run_seed(from, LEASE_BUG_NONE, 0, &report);
         printf("seed %llu hash %016llx\n", from, (unsigned long long)out.hash);
-        if (out.stuck || out.anomalies > 0 || out.bank_wrong || out.held_twice)
-            fail_seed(from, "%s%s%s", out.stuck ? "stuck " : "",
+        if (out.stuck || out.anomalies > 0 || out.bank_wrong || out.held_twice || out.out_of_order)
+            fail_seed(from, "%s%s%s%s", out.stuck ? "stuck " : "",
+                      out.out_of_order ? "versions are out of order " : "",
                       out.bank_wrong ? "the bank's sum is wrong " : "", buf_cstr(&report));
         sum.txns += out.txns;
         sum.committed += out.committed;
@@ -437,7 +457,16 @@ static bool fails_staged(uint64_t seed, uint32_t bug)
     buf_init(&report, NULL);
     out = run_seed(seed, LEASE_BUG_NONE, bug, &report);
     buf_deinit(&report);
-    return out.anomalies > 0 || out.bank_wrong;
+    return out.anomalies > 0 || out.bank_wrong || out.held_twice || out.out_of_order;
+}
+
+/* The same run without the bug must pass. */
+static bool notices_staged(uint64_t seed, uint32_t bug)
+{
+    enum { NO_BUG = 1 << 30 };
+
+    return test_fails_apart(fails_staged, seed, bug) &&
+           !test_fails_apart(fails_staged, seed, NO_BUG);
 }
 
 /* The search begins at the first seed that is known to notice the bug. */
@@ -448,26 +477,23 @@ static void planted_in_parallel_commits(void **state)
         uint64_t       seed;
         const char    *name;
     } bugs[] = {
-        {STAGE_BUG_NO_PROOF, 2, "a pushed part that does not prove the reads"},
+        {STAGE_BUG_NO_PROOF, 1, "a pushed part that does not prove the reads"},
         {STAGE_BUG_OWN_TS, 1, "parts that commit at their own timestamps"},
         {STAGE_BUG_NO_VALUES, 1, "reads that miss the values of open latches"},
         {STAGE_BUG_NO_RESTORE, 1, "a new lease that does not latch staged parts"},
-        {STAGE_BUG_NO_REFUSAL, 20, "a missing part that is staged later"},
+        {STAGE_BUG_NO_REFUSAL, 1, "a missing part that is staged later"},
         {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
         {STAGE_BUG_EARLY_FORGET, 44, "markers that go too early"},
-        {STAGE_BUG_NO_FOLLOW, 10, "recovery that looks at one part"},
+        {STAGE_BUG_NO_FOLLOW, 1, "recovery that looks at one part"},
+        {STAGE_BUG_NO_CONFIRM, 194, "parts that do not confirm the locks"},
+        {STAGE_BUG_NO_PROBE, 4, "a lost answer that counts as not committed"},
+        {STAGE_BUG_NO_ORDER, 1,
+         "a write that goes before the versions of a latch that it has passed"},
     };
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(bugs); i++) {
-        uint64_t seed = bugs[i].seed;
-
-        while (!test_fails_apart(fails_staged, seed, bugs[i].bug)) {
-            if (++seed > bugs[i].seed + 500)
-                fail_msg("no seed notices: %s", bugs[i].name);
-        }
-        printf("%s: noticed at seed %" PRIu64 "\n", bugs[i].name, seed);
-    }
+    for (size_t i = 0; i < ARRAY_LEN(bugs); i++)
+        test_notices_from(bugs[i].seed, notices_staged, bugs[i].bug, bugs[i].name, 500);
 }
 
 static bool fails_batched(uint64_t seed, uint32_t bug)
@@ -479,21 +505,15 @@ static bool fails_batched(uint64_t seed, uint32_t bug)
 
 static void notices_from(uint64_t first, enum kv_bug bug, const char *name)
 {
-    uint64_t seed = first;
-
-    while (!test_fails_apart(fails_batched, seed, bug)) {
-        if (++seed > first + 500)
-            fail_msg("no seed notices: %s", name);
-    }
-    printf("%s: noticed at seed %" PRIu64 "\n", name, seed);
+    test_notices_from(first, fails_batched, bug, name, 500);
 }
 
 static void planted_in_batches(void **state)
 {
     (void)state;
     notices_from(3, KV_BUG_BATCH_UNCLAIMED, "locks of a batch without claims");
-    notices_from(97, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
-    notices_from(73, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
+    notices_from(11, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
+    notices_from(66, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
     notices_from(3, KV_BUG_BATCH_UNSETTLED, "deferred locks that are not taken");
 }
 
@@ -504,8 +524,7 @@ int main(void)
         T("the same seed is the same run", same_seed),
         T("planted bugs are noticed", planted),
         T("planted bugs of batches are noticed", planted_in_batches),
-        T("each step of a parallel commit is missed when it is left out",
-          planted_in_parallel_commits),
+        T("planted bugs of parallel commits are noticed", planted_in_parallel_commits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,46 +7,47 @@
 
 enum { PLANTED_SEEDS = 500 };
 
+#define FAULT(name) (1u << SIMULATION_##name)
+
+/* Runs with fewer kinds of faults get more of each, and notice a bug within a few seeds. */
+static const struct planted {
+    const char *name;
+    uint32_t    bug, faults;
+    size_t      nodes;
+} bugs[] = {
+    {"a skipped sync", STORE_BUG_NO_SYNC, FAULT(BLACKOUT) | FAULT(POWER), 3},
+    {"a read under a lease that is over", STORE_BUG_STALE_LEASE, ALL_FAULTS, 0},
+    {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, ALL_FAULTS, 0},
+    {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE,
+     FAULT(PARTITION) | FAULT(SPLIT), 3},
+    {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, FAULT(PARTITION) | FAULT(MOVE), 5},
+    {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, ALL_FAULTS, 0},
+};
+
+static const struct planted *planted_now;
+
 static bool fails(uint64_t seed, uint32_t bug)
 {
-    SCOPED(buf) struct buf report = {0};
+    SCOPED(buf) struct buf          report = {0};
+    const struct simulation_options o = {
+        .seed = seed, .faults = planted_now->faults, .nodes = planted_now->nodes, .bugs = bug};
+    struct simulation_result result;
 
-    return run_seed(seed, bug, &report).failed;
+    simulation_run(&o, &report, NULL, &result);
+    return result.failed;
 }
 
-/* Each begins with the seed that is known to notice it, and goes on from there when the code has
- * changed so much that it does not any more. LINERA_PLANTED=TEXT looks from seed 1 on for those
- * with the text in their names, which may take minutes: `make planted`. */
+/* A seed that fails anyway notices nothing. */
+static bool notices(uint64_t seed, uint32_t bug)
+{
+    return test_fails_apart(fails, seed, bug) && !test_fails_apart(fails, seed, 0);
+}
+
 static void planted(void **state)
 {
-    static const struct {
-        const char *name;
-        uint32_t    bug;
-        uint64_t    seed;
-    } bugs[] = {
-        {"a skipped sync", STORE_BUG_NO_SYNC, 9},
-        {"a read under a lease that is over", STORE_BUG_STALE_LEASE, 3},
-        {"an entry applied before it is committed", RAFT_BUG_APPLY_UNCOMMITTED, 6},
-        {"a vote against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, 35},
-        {"a joint configuration ignored", RAFT_BUG_IGNORE_JOINT, 205},
-        {"a shipped transaction that outlives its client's node", TWIN_BUG_IMMORTAL, 2},
-    };
-    const char *wanted = getenv("LINERA_PLANTED");
-
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(bugs); i++) {
-        uint64_t first = wanted != NULL ? 1 : bugs[i].seed, seed = first;
-
-        if (wanted != NULL && strstr(bugs[i].name, wanted) == NULL)
-            continue;
-        /* A seed that fails anyway notices nothing. */
-        while (seed < first + PLANTED_SEEDS &&
-               !(test_fails_apart(fails, seed, bugs[i].bug) && !test_fails_apart(fails, seed, 0)))
-            seed++;
-        if (seed == first + PLANTED_SEEDS)
-            fail_msg("%s: not noticed by %d seeds", bugs[i].name, PLANTED_SEEDS);
-        printf("%s: noticed at seed %llu\n", bugs[i].name, (unsigned long long)seed);
-    }
+    for (planted_now = bugs; planted_now < bugs + ARRAY_LEN(bugs); planted_now++)
+        test_notices(notices, planted_now->bug, planted_now->name, PLANTED_SEEDS);
 }
 
 int main(void)

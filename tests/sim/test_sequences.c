@@ -332,7 +332,7 @@ int main(void)
         T("transfers of the lease, splits and moves skip no value", planned),
         T("under faults values come once and in order, and setval() holds", faults),
         T("beside older leaseholders values come once, and setval() holds", mixed),
-        T("a lease that lasts too long is noticed", planted),
+        T("a planted lease that lasts too long is noticed", planted),
         T("sessions that arrive during a request share the next one", batches),
         T("a malformed setval() is refused, and a repeated one does nothing", repeated_set),
     };
