@@ -2,6 +2,7 @@
  * it moves anything it asks the nodes that would gain and lose. Each checks the move against its own
  * figures, which include what it has promised to others. */
 #include "cluster/placement_internal.h"
+#include "kv/outside.h"
 #include "range/pb.h"
 
 enum {
@@ -195,7 +196,8 @@ Cluster__OfferAnswer *placement_consider(struct placement *p, struct arena *a, u
         take_past(p, a, range_id, offer->past);
     if (offer->withdraws || offer->move != NULL)
         gauge_withdraw(&p->gauge, range_id);
-    out->agrees = offer->move == NULL || agrees(p, range_id, offer);
+    out->agrees = offer->move == NULL || agrees(p, range_id, offer) ||
+                  kv_is_planted(p->o.kv, PLACEMENT_BUG_AGREES);
     if ((self = placement_node(p, p->self)) != NULL)
         out->figures = figures_pack(a, self);
     return out;

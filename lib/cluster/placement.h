@@ -16,6 +16,9 @@ struct kv;
 struct placement;
 
 /* Pointers are borrowed. */
+/* A planted bug, among kv_options.bugs: a node agrees to every offer. */
+enum { PLACEMENT_BUG_AGREES = 1 << 11 };
+
 struct placement_options {
     struct store   *store;
     struct cluster *cluster;
