@@ -487,65 +487,51 @@ static void same_seed(void **state)
 
 enum { BUG_SEEDS = 500 };
 
-/* Live with the bug until something is wrong. Most show in any life; for some the lives are made
- * such that they can. */
-static void live_with(enum raft_bug bug, const struct life *least)
-{
-    for (uint64_t seed = 1; seed <= BUG_SEEDS; seed++) {
-        struct life        l = life_of(seed);
-        struct raft_world *w;
+/* Most show in any life; for some the lives are made such that they can. */
+static const struct planted {
+    const char   *name;
+    enum raft_bug bug;
+    struct life   least;
+} bugs[] = {
+    {"a voter that votes twice in a term", RAFT_BUG_VOTE_TWICE, {.changes = 0}},
+    {"a replica that applies what is not committed", RAFT_BUG_APPLY_UNCOMMITTED, {.changes = 0}},
+    {"votes against a supported leader", RAFT_BUG_NO_PRE_VOTE_RULE, {.pause_max = 300}},
+    {"a joint configuration whose older half is ignored", RAFT_BUG_IGNORE_JOINT, {.changes = 2}},
+    {"entries of earlier terms committed by counting", RAFT_BUG_COUNT_OLD_TERMS, {.changes = 0}},
+    {"promises that are not durable", RAFT_BUG_ACK_BEFORE_WRITE, {.changes = 0}},
+    {"campaigns before a configuration is applied",
+     RAFT_BUG_OLD_CONF,
+     {.changes = 15, .lag = 3000}},
+    {"a leader's removal told before its lease is over", RAFT_BUG_EARLY_REMOVAL, {.changes = 15}},
+};
 
-        l.options.bugs = bug;
-        l.options.stores = MAX(l.options.stores, 3u);
-        l.changes = MAX(l.changes, least->changes);
-        l.lag = MAX(l.lag, least->lag);
-        l.pause_max = MAX(l.pause_max, least->pause_max);
-        w = raft_world_new(&l.options);
-        live(w, &l);
-        if (w->wrong.size > 0) {
-            print_message("seed %d: %s\n", (int)seed, buf_cstr(&w->wrong));
-            fflush(stdout);
-            _exit(1);
-        }
-        raft_world_free(w);
-    }
-    _exit(0);
+static bool fails(uint64_t seed, uint32_t which)
+{
+    const struct life *least = &bugs[which].least;
+    struct life        l = life_of(seed);
+    struct raft_world *w;
+    bool               is_wrong;
+
+    l.options.bugs = bugs[which].bug;
+    l.options.stores = MAX(l.options.stores, 3u);
+    l.changes = MAX(l.changes, least->changes);
+    l.lag = MAX(l.lag, least->lag);
+    l.pause_max = MAX(l.pause_max, least->pause_max);
+    w = raft_world_new(&l.options);
+    live(w, &l);
+    is_wrong = w->wrong.size > 0;
+    raft_world_free(w);
+    return is_wrong;
 }
 
-/* In a process of its own, since an assertion may be what notices it. */
-static void find_bug(enum raft_bug bug, const struct life *least)
+static void planted(void **state)
 {
-    pid_t child;
-    int   how;
-
+    (void)state;
     if (getenv("LINERA_SEEDS") != NULL)
         skip();
-    child = fork();
-    if (child == 0)
-        live_with(bug, least);
-    assert_true(child > 0);
-    assert_int_equal(waitpid(child, &how, 0), child);
-    if (how == 0)
-        fail_msg("nobody noticed in %d seeds", BUG_SEEDS);
+    for (uint32_t i = 0; i < ARRAY_LEN(bugs); i++)
+        test_notices(fails, i, bugs[i].name, BUG_SEEDS);
 }
-
-#define BUG(name, bug, ...)                                                                        \
-    static void name(void **state)                                                                 \
-    {                                                                                              \
-        static const struct life least = {__VA_ARGS__};                                            \
-                                                                                                   \
-        (void)state;                                                                               \
-        find_bug(bug, &least);                                                                     \
-    }
-
-BUG(double_vote, RAFT_BUG_VOTE_TWICE, .changes = 0)
-BUG(early_apply, RAFT_BUG_APPLY_UNCOMMITTED, .changes = 0)
-BUG(unfaithful_votes, RAFT_BUG_NO_PRE_VOTE_RULE, .pause_max = 300)
-BUG(one_half, RAFT_BUG_IGNORE_JOINT, .changes = 2)
-BUG(old_terms, RAFT_BUG_COUNT_OLD_TERMS, .changes = 0)
-BUG(early_promise, RAFT_BUG_ACK_BEFORE_WRITE, .changes = 0)
-BUG(old_conf, RAFT_BUG_OLD_CONF, .changes = 15, .lag = 3000)
-BUG(early_removal, RAFT_BUG_EARLY_REMOVAL, .changes = 15)
 
 int main(void)
 {
@@ -554,14 +540,7 @@ int main(void)
         T("when stores are lost for good and given up, what is left agrees and goes on",
           rest_goes_on),
         T("a seed is the same life each time", same_seed),
-        T("a voter that votes twice in a term is noticed", double_vote),
-        T("a replica that applies what is not committed is noticed", early_apply),
-        T("votes against a supported leader are noticed", unfaithful_votes),
-        T("a joint configuration whose older half is ignored is noticed", one_half),
-        T("committing entries of earlier terms by counting is noticed", old_terms),
-        T("promises that are not durable are noticed", early_promise),
-        T("campaigns before a configuration is applied are noticed", old_conf),
-        T("telling of a leader's removal before its lease is over is noticed", early_removal),
+        T("planted bugs are noticed", planted),
     };
 
     return cmocka_run_group_tests_name("raft_random", tests, NULL, NULL);
