@@ -45,6 +45,7 @@ struct world {
     size_t             buffer_size;
     bool               has_started;
     bool               is_calm; /* ranges change as planned, and nothing breaks */
+    bool               has_frozen_commit;
     int                faults_left;
     uint64_t           range_last, storage_last;
     int64_t            raises_acknowledged, raises_possible;
@@ -234,6 +235,8 @@ static status compare_times(const struct work *k)
     return STATUS_OK;
 }
 
+static void freeze_for_good(struct sim *s, void *node);
+
 /* Whether it has committed. READ COMMITTED relies on its locks alone. */
 static bool run(struct cluster_node *n, work_fn *fn)
 {
@@ -251,6 +254,10 @@ static bool run(struct cluster_node *n, work_fn *fn)
     st = fn(&k);
     if (st_ok(st)) {
         w->raises_possible += fn == raise_all;
+        if (fn == load_sheet && !w->is_calm && !w->has_frozen_commit && below(&k, 4) == 0) {
+            w->has_frozen_commit = true;
+            sim_after_us(w->c.sim, below(&k, 10 * MS), freeze_for_good, n);
+        }
         st = txn_commit(k.t);
         w->raises_acknowledged += fn == raise_all && st_ok(st);
         w->raises_possible -=
@@ -404,6 +411,15 @@ static void freeze(struct sim *s, struct cluster_node *n)
         sim_after_us(s, us + sim_rand_below(s, 40 * MS), crash, n);
 }
 
+/* In the middle of a commit, until others have cleaned up. It then sends one more piece at most. */
+static void freeze_for_good(struct sim *s, void *node)
+{
+    enum { FROZEN_US = 8000 * MS };
+
+    sim_pause(((struct cluster_node *)node)->machine, FROZEN_US);
+    sim_after_us(s, FROZEN_US + sim_rand_below(s, 20 * MS), crash, node);
+}
+
 static void trouble(struct sim *s, void *arg)
 {
     struct world        *w = arg;
@@ -534,8 +550,6 @@ static bool is_noticed(uint64_t seed, uint32_t bug)
     return w.wrong != NULL;
 }
 
-/* The last bug needs a gateway that freezes in its commit, and crashes as soon as it runs again.
- * That takes more seeds than every run has time for; LINERA_PLANTED=1 looks for it too. */
 static void planted(void **state)
 {
     (void)state;
@@ -544,8 +558,8 @@ static void planted(void **state)
     test_notices(is_noticed, BULK_BUG_NO_SWEEP, "nobody finishes for a lost gateway", 500);
     test_notices(is_noticed, BULK_BUG_EARLY_LIFT, "a fence that is lifted too early", 500);
     test_notices(is_noticed, BULK_BUG_NO_SPAN_CLAIMS, "locks on spans that stay behind", 500);
-    if (getenv("LINERA_PLANTED") != NULL)
-        test_notices(is_noticed, BULK_BUG_NO_TICKETS, "a piece that comes after the cleaning", 500);
+    test_notices_from(51, is_noticed, BULK_BUG_NO_TICKETS, "a piece that comes after the cleaning",
+                      500);
 }
 
 int main(void)
