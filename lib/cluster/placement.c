@@ -320,6 +320,18 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
         out->partner = there;
 }
 
+/* It takes long for clients to draw a lease, but not to keep one. An overloaded node does not wait:
+ * it would send the lease, or parts of the range, to nodes that lose them again to these clients. */
+static uint64_t find_client(const struct placement *p, const struct load_sum *s)
+{
+    bool is_lasting = s->lasting_percent >= CLIENT_PERCENT &&
+                      s->client_us >= CLIENT_WINDOWS * p->settings.window_us;
+
+    if (s->client_percent < CLIENT_PERCENT)
+        return 0;
+    return s->client == p->self || is_lasting || p->is_strained ? s->client : 0;
+}
+
 static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
 {
     return (uint64_t)((double)estimate_us * p->scale);
@@ -341,12 +353,10 @@ void placement_weigh(struct placement *p, struct note *n, const struct range_des
         .replica_cpu_us = scaled(p, s->writes * GAUGE_APPLY_US + s->bytes / BYTES_PER_US),
         .writes = s->writes,
         .bytes = n->load.bytes};
-    /* It takes longer for clients to draw a lease than to keep one. */
-    if (s->client_percent >= CLIENT_PERCENT && s->cpu_us > quiet_us / 2 &&
-        (s->client == p->self || s->client_us >= CLIENT_WINDOWS * p->settings.window_us))
-        n->load.client = s->client;
-    if (s->cpu_us > quiet_us / 2)
-        find_ties(p, d, &n->load);
+    if (s->cpu_us <= quiet_us / 2)
+        return;
+    n->load.client = find_client(p, s);
+    find_ties(p, d, &n->load);
 }
 
 /* ---- for people ---- */

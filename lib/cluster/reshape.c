@@ -52,8 +52,8 @@ static const char *spare_halving(struct placement *p, const struct note *n)
         return "it is not too large, and was placed by hand";
     if (self == NULL || !self->strained || !allocator_is_above(policy, self))
         return "it is not too large, and its node is not overloaded";
-    if (policy->follow_clients && n->load.client == p->self)
-        return "it is not too large, and its parts would stay here with their clients";
+    if (policy->follow_clients && n->load.client != 0)
+        return "it is not too large, and its parts would all be at the node of their clients";
     if (n->load.lease_cpu_us <= MAX(policy->mean_cpu_us, policy->busy_cpu_us) / MEAN_PARTS)
         return "it is not too large, and its load is small enough to be moved whole";
     return NULL;

@@ -380,7 +380,8 @@ void load_sum(const struct load *l, slice start, slice end, struct load_sum *out
     if (lasting_us == 0)
         return;
     for (size_t i = 1; i < CLIENTS_MAX; i++) {
-        if (clients[i].lasting_us > first->lasting_us)
+        if (recent_us > 0 ? clients[i].recent_us > first->recent_us
+                          : clients[i].lasting_us > first->lasting_us)
             first = &clients[i];
     }
     out->cpu_us = per_second((double)recent_us, l->window_us);
@@ -389,10 +390,9 @@ void load_sum(const struct load *l, slice start, slice end, struct load_sum *out
     out->bytes = per_second(bytes, l->window_us);
     out->lasting_cpu_us = per_second((double)lasting_us, LOAD_WINDOWS * l->window_us);
     out->client = first->node_id;
-    out->client_percent = (unsigned)(100 * first->lasting_us / lasting_us);
-    if (recent_us > 0)
-        out->client_percent =
-            MIN(out->client_percent, (unsigned)(100 * first->recent_us / recent_us));
+    out->lasting_percent = (unsigned)(100 * first->lasting_us / lasting_us);
+    out->client_percent =
+        recent_us > 0 ? (unsigned)(100 * first->recent_us / recent_us) : out->lasting_percent;
     out->client_us = first->age_us;
 }
 

@@ -70,9 +70,11 @@ uint64_t load_advance(struct load *l, uint64_t window_us);
 struct load_sum {
     uint64_t cpu_us, reads, writes, bytes; /* recent */
     uint64_t lasting_cpu_us;
-    uint64_t client; /* the node that has asked for most of the lasting work; 0: there is no work */
-    unsigned client_percent; /* its share of the recent or the lasting work, whichever is less */
-    uint64_t client_us;      /* since when it has asked */
+    /* The node that has asked for most of the recent work, or else of the lasting work; 0: there is
+     * no work. Its shares of both, and since when it has asked. */
+    uint64_t client;
+    unsigned client_percent, lasting_percent;
+    uint64_t client_us;
 };
 void load_sum(const struct load *l, slice start, slice end, struct load_sum *out);
 

@@ -320,6 +320,21 @@ static void leases_follow(void **state)
     control_world_free(s.w);
 }
 
+static void overload_goes_to_clients(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    start_clients(&s, 3, 6, read_any);
+    await(&s, 4, "GET /api/v1/ranges/1", "\"leaseholder\":3");
+    pass(&s, 6);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    assert_int_equal(metric(&s, 0, "placement_lease_moves"), 1);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static void splits_by_size(void **state)
 {
     struct scene s;
@@ -351,6 +366,8 @@ int main(void)
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed by hand or is pinned",
           leases_follow),
+        T("an overloaded node gives a range whole to the node of its clients",
+          overload_goes_to_clients),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
     };
 
