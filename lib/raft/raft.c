@@ -384,6 +384,13 @@ bool raft_lead_first_term(struct raft *r)
     return true;
 }
 
+void raft_expect_first_leader(struct raft *r)
+{
+    raft_enter(r);
+    if (r->role == RAFT_FOLLOWER && r->leader == RAFT_NONE)
+        set_timeout(r, r->retry_ticks);
+}
+
 void raft_renew(struct raft *r)
 {
     raft_enter(r);

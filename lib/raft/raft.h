@@ -189,6 +189,8 @@ void     raft_campaign(struct raft *r);
  * this, and only once. The others may not exist yet: they get entries when they have acknowledged
  * the first one, or after two ticks. False: this replica is in a later term. */
 bool     raft_lead_first_term(struct raft *r) MUST_CHECK;
+/* Another replica does that: wait longer for its first message before a campaign. */
+void     raft_expect_first_leader(struct raft *r);
 /* Write the commit index now, and as a leader tell it, instead of with the next entries or a later
  * tick. */
 void     raft_spread_commit(struct raft *r);

@@ -296,8 +296,10 @@ static void find_first_leader(struct replica *right, const struct replica *left)
     if (replica_is_halted(left))
         return;
     if (left->role != RAFT_LEADER) {
-        if (leader != NULL && all_report)
-            store_report(right, leader);
+        if (leader == NULL || !all_report)
+            return;
+        store_report(right, leader);
+        raft_expect_first_leader(right->raft);
     } else if (!all_report || left->lease != LEASE_OWN || !raft_lead_first_term(right->raft)) {
         if (liveness_may_vote(s->live))
             raft_campaign(right->raft);

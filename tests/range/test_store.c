@@ -835,6 +835,31 @@ static void short_pauses(void **state)
     assert_true(transfer_us < 4 * commit_us);
 }
 
+/* On a busy machine the first message of the new leader comes late. Another range keeps the other
+ * stores awake. */
+static void slow_split_keeps_lease(void **state)
+{
+    struct cluster  c = {0};
+    struct handover x = {.n = &c.nodes[1], .range_id = 2, .to = 2};
+    slice           other = slice_cstr("\x05\xff");
+
+    (void)state;
+    open_three(&c, test_seed(1));
+    assert_int_equal(split(x.n, RANGE_FIRST, other, 2), ST_SUCCESS);
+    stores_await_lease(&c, other, SECOND_US);
+    sim_do(c.sim, x.n->machine, hand_over_main, &x);
+    for (size_t i = 2; i <= 3; i++)
+        sim_link_latency(c.nodes[i].machine, x.n->machine, 5 * MS, 5 * MS);
+    sim_run_us(c.sim, SECOND_US);
+    assert_int_equal(split(x.n, RANGE_FIRST, KEY, 3), ST_SUCCESS);
+    sim_run_us(c.sim, 3 * MS);
+    sim_pause(x.n->machine, 70 * MS);
+    assert_int_equal(put(&c.nodes[2], other, "one"), ST_SUCCESS);
+    sim_run_us(c.sim, SECOND_US);
+    assert_ptr_equal(stores_await_lease(&c, KEY, SECOND_US), x.n);
+    stores_close(&c);
+}
+
 static void needed_voter_stays(void **state)
 {
     struct cluster c = {0};
@@ -884,6 +909,8 @@ int main(void)
           missed_merges),
         T("a store that crashes after a split gets both halves back", crashes_after_a_split),
         T("the lease of a new range can move twice at once", transfers_after_a_split),
+        T("a split leaves the lease where it is, also when its node stalls for a moment",
+          slow_split_keeps_lease),
         T("splits, merges and transfers pause a key for a few commits", short_pauses),
     };
 
