@@ -1,8 +1,10 @@
 #include "sql/catalog/statistics.h"
 
+#include "kv/kv.h"
 #include "sql/catalog/internal.h"
 
 enum { CHANGES_MIN = 500, PAUSE_US = 60 * 1000 * 1000 };
+enum { TURNS = 8, TURN_US = 7 * 1000 * 1000 };
 
 /* ---- reading and writing ---- */
 
@@ -66,6 +68,18 @@ void changes_free(struct catalog *c)
     umap_deinit(&c->changes);
 }
 
+/* The pause ends on all nodes at once, and each would read the whole table. So they take turns: the
+ * statistics of the first one make the others begin again. */
+static uint64_t pause_us(const struct catalog *c, uint32_t table_oid)
+{
+    const struct kv *kv = txn_system_kv(c->txns);
+    uint64_t         nodes[2];
+
+    if (kv_nodes(kv, nodes, ARRAY_LEN(nodes)) < ARRAY_LEN(nodes))
+        return PAUSE_US;
+    return PAUSE_US + (hash_u64(table_oid) + kv_node_id(kv)) % TURNS * TURN_US;
+}
+
 void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows)
 {
     struct catalog      *c = v->catalog;
@@ -81,7 +95,7 @@ void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t r
     }
     n->rows += rows;
     if (!n->is_due && (double)n->rows >= CHANGES_MIN + known / 10 &&
-        (n->taken_us == 0 || env_mono_us(c->env) >= n->taken_us + PAUSE_US)) {
+        (n->taken_us == 0 || env_mono_us(c->env) >= n->taken_us + pause_us(c, table_oid))) {
         n->is_due = true;
         c->due_count++;
     }
