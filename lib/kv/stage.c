@@ -211,6 +211,8 @@ static status propose(struct staging *g)
         if (p->other_count > 0)
             load_note_partner(s->load, s->txn_id, p->others[0]);
     }
+    for (size_t i = 0; i < s->other_count; i++)
+        load_note_partner(s->load, s->txn_id, s->others[i]);
     if (st_ok(st))
         stage_propose(g->e, g->proposals, entries, g->part_count);
     for (size_t i = 0; i < g->part_count; i++)
