@@ -45,6 +45,7 @@ struct allocator_policy {
     bool     balance;        /* rules 6, 9 and 10 */
     bool     balance_load;   /* rule 8, and the second part of rule 7 */
     bool     follow_clients; /* the first part of rule 7 */
+    bool     keeps_ties;     /* also a saturated node: it may yet give away whole tenants */
     uint64_t pinned;         /* rule 5: a node; 0: none */
     uint64_t busy_cpu_us;    /* below this no node is overloaded */
     /* Of the nodes that take leases; see allocator_survey(). */
@@ -55,6 +56,10 @@ struct allocator_policy {
 void allocator_survey(struct allocator_policy *p, const struct allocator_node *nodes, size_t count);
 /* Whether the node is busy, and clearly busier than the mean. */
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
+/* Whether it has also been so for long enough. */
+bool allocator_is_overloaded(const struct allocator_policy *p, const struct allocator_node *n);
+/* Whether its worker has next to no time left. */
+bool allocator_is_saturated(const struct allocator_node *n);
 
 /* What a range costs the nodes that have it, and what ties it to a node. */
 struct allocator_load {
@@ -113,6 +118,11 @@ struct allocator_decision {
 };
 
 struct allocator_decision allocator_decide(const struct allocator_input *in);
+
+/* For leases that move together. Where rule 8 sends this one, whatever ties it; and how it gets to
+ * the node `to`, whatever that is worth. ALLOCATOR_NOTHING: nowhere, or it cannot. */
+struct allocator_decision allocator_shed_lease(const struct allocator_input *in);
+struct allocator_decision allocator_send_lease(const struct allocator_input *in, uint64_t to);
 
 /* Whether the move is an improvement. The allocator asks this of what it has heard of the two
  * nodes; each of them asks again with its own figures, which include the moves under way. */

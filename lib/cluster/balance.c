@@ -2,7 +2,8 @@
 #include "cluster/allocator_internal.h"
 
 enum {
-    ABOVE_PERCENT = 110,   /* of the mean CPU: the node is overloaded */
+    ABOVE_PERCENT = 115,   /* of the mean CPU: the node is overloaded */
+    FAIR_PERCENT = 120,    /* ... but a move may bring it up to here */
     SATURATED_US = 850000, /* a node so busy also parts ranges that are used together ... */
     GATHER_US = 650000,    /* ... and gathers them up to here */
     SMALL_PARTS = 50,      /* this part of the mean is not worth a move */
@@ -10,8 +11,9 @@ enum {
     WRITES_MIN = 1000,
     FILL_POINTS = 10, /* of percent by which disks may differ */
     BYTES_MIN = 1 << 20,
-    SPREAD_MIN = 2,     /* nodes may differ by so many ranges or leases ... */
-    SPREAD_PERCENT = 5, /* ... or by so much of their number */
+    BYTES_CHEAP = 32 << 20, /* to copy */
+    SPREAD_MIN = 2,         /* nodes may differ by so many ranges or leases ... */
+    SPREAD_PERCENT = 5,     /* ... or by so much of their number */
 };
 
 /* ---- figures ---- */
@@ -41,6 +43,16 @@ bool allocator_is_above(const struct allocator_policy *p, const struct allocator
     return n->cpu_us >= p->busy_cpu_us && n->cpu_us > p->mean_cpu_us * ABOVE_PERCENT / 100;
 }
 
+bool allocator_is_overloaded(const struct allocator_policy *p, const struct allocator_node *n)
+{
+    return n->strained && allocator_is_above(p, n);
+}
+
+bool allocator_is_saturated(const struct allocator_node *n)
+{
+    return n->cpu_us >= SATURATED_US;
+}
+
 static void shift(uint64_t *figure, uint64_t by, bool gains)
 {
     *figure = gains ? *figure + by : *figure - MIN(*figure, by);
@@ -61,11 +73,6 @@ void allocator_count(struct allocator_node *n, const struct allocator_move *m, b
 
 /* ---- what is worth a move ---- */
 
-static bool is_overloaded(const struct allocator_policy *p, const struct allocator_node *n)
-{
-    return n->strained && allocator_is_above(p, n);
-}
-
 /* A node with a thousand equal ranges has only small ones to give. */
 static bool matters(const struct allocator_policy *p, const struct allocator_move *m,
                     const struct allocator_node *from)
@@ -74,11 +81,16 @@ static bool matters(const struct allocator_policy *p, const struct allocator_mov
 }
 
 /* The target stays below the source by a quarter of the move: estimates err, and a move that only
- * swaps the roles of the two would be followed by its reverse. */
+ * swaps the roles of the two would be followed by its reverse. Nor does a move hand on most of an
+ * overload: the range would wander from node to node, and never be split. */
 static bool relieves(const struct allocator_policy *p, const struct allocator_move *m,
                      const struct allocator_node *from, const struct allocator_node *to)
 {
-    return to->cpu_us < p->mean_cpu_us && to->cpu_us + m->cpu_us + m->cpu_us / 4 <= from->cpu_us;
+    uint64_t after_us = to->cpu_us + m->cpu_us;
+
+    return to->cpu_us < p->mean_cpu_us && after_us + m->cpu_us / 4 <= from->cpu_us &&
+           (after_us + m->cpu_us <= from->cpu_us ||
+            after_us <= p->mean_cpu_us * FAIR_PERCENT / 100);
 }
 
 static bool has_cpu_for(const struct allocator_policy *p, const struct allocator_move *m,
@@ -118,7 +130,7 @@ static bool would_give(const struct allocator_policy *p, const struct allocator_
 {
     switch (m->motive) {
     case MOTIVE_LOAD:
-        return is_overloaded(p, from) && matters(p, m, from);
+        return allocator_is_overloaded(p, from) && matters(p, m, from);
     case MOTIVE_SPACE:
         return m->bytes >= BYTES_MIN && allocator_fill_percent(from, 0) > FILL_POINTS;
     case MOTIVE_WRITES:
@@ -284,10 +296,10 @@ static bool send_lease(const struct allocator_input *in, enum allocator_motive m
 }
 
 static bool spread_lease(const struct allocator_input *in, enum allocator_motive motive,
-                         bool with_replica, const char *reason, struct allocator_decision *out)
+                         const char *reason, struct allocator_decision *out)
 {
     const struct allocator_node *holder = find_node(in, in->leaseholder);
-    struct allocator_move        m = move_of(in, motive, with_replica, true);
+    struct allocator_move        m = move_of(in, motive, false, true);
 
     return decide(in, &m, holder, best_target(in, &m, holder), reason, out);
 }
@@ -336,8 +348,8 @@ static const char *name_bond(const struct allocator_input *in)
                    : "range.pin_leases names a node that cannot take the lease";
     if (in->policy.follow_clients && in->load.client == in->leaseholder)
         return "its clients are at this node";
-    if (in->load.is_tied && holder->cpu_us < SATURATED_US)
-        return "its transactions also use other ranges of this node, which is not saturated";
+    if (in->load.is_tied && (in->policy.keeps_ties || !allocator_is_saturated(holder)))
+        return "its transactions also use other ranges of this node";
     return NULL;
 }
 
@@ -368,23 +380,76 @@ static const char *name_calm(const struct allocator_input *in)
     return "the node is overloaded, but another would be as overloaded with this range";
 }
 
+static const char too_busy[] = "the node is busier than others";
+
+/* A follower is preferred, unless the range is small and another node has clearly less to do. */
+static bool shed_lease(const struct allocator_input *in, struct allocator_decision *out)
+{
+    const struct allocator_node *holder = find_node(in, in->leaseholder);
+    struct allocator_move        lease = move_of(in, MOTIVE_LOAD, false, true);
+    struct allocator_move        both = move_of(in, MOTIVE_LOAD, true, true);
+    const struct allocator_node *near = best_target(in, &lease, holder);
+    const struct allocator_node *far = best_target(in, &both, holder);
+
+    if (near == NULL ||
+        (far != NULL && both.bytes <= BYTES_CHEAP && far->cpu_us + both.cpu_us / 8 < near->cpu_us))
+        return decide(in, &both, holder, far, too_busy, out);
+    return decide(in, &lease, holder, near, too_busy, out);
+}
+
+/* It is more than any node should have, so it is split as soon as its load allows. A copy would
+ * hold that up. */
+static bool awaits_split(const struct allocator_input *in)
+{
+    return allocator_is_above(&in->policy, find_node(in, in->leaseholder)) &&
+           in->load.lease_cpu_us > in->policy.mean_cpu_us;
+}
+
+/* A follower saves little by losing one of several ranges that commit together. */
 static bool shed_load(const struct allocator_input *in, bool is_free,
                       struct allocator_decision *out)
 {
-    const char *reason = "the node is busier than others";
-
-    return (is_free && (spread_lease(in, MOTIVE_LOAD, false, reason, out) ||
-                        spread_lease(in, MOTIVE_LOAD, true, reason, out))) ||
-           spread_replica(in, MOTIVE_LOAD, reason, out);
+    if (is_free && shed_lease(in, out))
+        return true;
+    return !awaits_split(in) && (!in->load.is_tied || in->load.bytes <= BYTES_CHEAP) &&
+           spread_replica(in, MOTIVE_LOAD, too_busy, out);
 }
 
+struct allocator_decision allocator_shed_lease(const struct allocator_input *in)
+{
+    struct allocator_decision out = {0};
+
+    if (find_node(in, in->leaseholder) != NULL)
+        (void)shed_lease(in, &out);
+    return out;
+}
+
+struct allocator_decision allocator_send_lease(const struct allocator_input *in, uint64_t to)
+{
+    struct allocator_decision out = {0};
+
+    if (find_node(in, in->leaseholder) != NULL)
+        (void)send_lease(in, MOTIVE_NEED, to, too_busy, &out);
+    return out;
+}
+
+/* On a busy node, counts say little about ranges that have load. And ranges that commit together
+ * keep their followers, which write all parts of a commit at once. */
 static bool even_out(const struct allocator_input *in, bool is_free, struct allocator_decision *out)
 {
-    return spread_replica(in, MOTIVE_SPACE, "the node's disk is fuller than others", out) ||
-           spread_replica(in, MOTIVE_WRITES, "the node writes more than others", out) ||
-           spread_replica(in, MOTIVE_COUNT, "the node has more ranges than others", out) ||
-           (is_free &&
-            spread_lease(in, MOTIVE_COUNT, false, "the node has more leases than others", out));
+    bool is_busy =
+        in->policy.balance_load && find_node(in, in->leaseholder)->cpu_us >= in->policy.busy_cpu_us;
+
+    if (spread_replica(in, MOTIVE_SPACE, "the node's disk is fuller than others", out))
+        return true;
+    if (is_busy && (in->load.is_tied || awaits_split(in)))
+        return false;
+    if (spread_replica(in, MOTIVE_WRITES, "the node writes more than others", out))
+        return true;
+    if (is_busy && in->load.lease_cpu_us > in->policy.mean_cpu_us / SMALL_PARTS)
+        return false;
+    return spread_replica(in, MOTIVE_COUNT, "the node has more ranges than others", out) ||
+           (is_free && spread_lease(in, MOTIVE_COUNT, "the node has more leases than others", out));
 }
 
 void balance_decide(const struct allocator_input *in, struct allocator_decision *out)

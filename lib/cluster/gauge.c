@@ -5,6 +5,37 @@
 #include "kv/load.h"
 
 enum { LEASE_US = 3 * 1000 * 1000, REPLICA_US = 70 * 1000 * 1000 }; /* until a promise lapses */
+enum {
+    SCALE_MAX = 8,
+    DOUBT_PARTS = 16
+}; /* the second: of the mean's square, a variance that is noise */
+
+/* The slope of CPU over estimated work from node to node. Their ratio would be too high: it includes
+ * what nodes do as gateways, which stays when a range moves. Nodes that are all alike show no
+ * slope; then the ratio serves, and errs towards fewer moves. */
+double gauge_fit_scale(const struct gauge_fit *f)
+{
+    double ratio, mean, doubt, slope;
+
+    if (f->work < 1)
+        return 1;
+    ratio = f->cpu / f->work;
+    mean = f->work / f->count;
+    doubt = f->work * mean / DOUBT_PARTS;
+    slope = (f->products - f->cpu * mean + doubt * ratio) / (f->squares - f->work * mean + doubt);
+    return MIN(MAX(MIN(slope, ratio), MAX(ratio / 4, 0.5)), (double)SCALE_MAX);
+}
+
+void gauge_fit_add(struct gauge_fit *f, uint64_t work_us, uint64_t cpu_us)
+{
+    double work = (double)work_us, cpu = (double)cpu_us;
+
+    f->count++;
+    f->work += work;
+    f->cpu += cpu;
+    f->squares += work * work;
+    f->products += work * cpu;
+}
 
 static uint64_t count_applied(const struct gauge *g)
 {
@@ -100,7 +131,8 @@ bool gauge_promise(struct gauge *g, uint64_t range_id, const struct allocator_mo
     gauge_withdraw(g, range_id);
     if (g->promise_count == GAUGE_PROMISES_MAX)
         return false;
+    /* A lease that this node loses may have to wait for a copy. */
     g->promises[g->promise_count++] = (struct promise){
-        range_id, env_deadline(g->env, m->replica ? REPLICA_US : LEASE_US), *m, gains};
+        range_id, env_deadline(g->env, m->replica || !gains ? REPLICA_US : LEASE_US), *m, gains};
     return true;
 }

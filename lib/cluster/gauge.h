@@ -40,4 +40,13 @@ bool gauge_promise(struct gauge *g, uint64_t range_id, const struct allocator_mo
 /* The range's move does not take place. */
 void gauge_withdraw(struct gauge *g, uint64_t range_id);
 
+/* Sums over nodes; all 0 at first. */
+struct gauge_fit {
+    double count, work, cpu, squares, products;
+};
+
+void   gauge_fit_add(struct gauge_fit *f, uint64_t work_us, uint64_t cpu_us);
+/* The CPU that moves with one microsecond of estimated work. */
+double gauge_fit_scale(const struct gauge_fit *f);
+
 #endif

@@ -157,6 +157,7 @@ static void take_past(struct placement *p, struct arena *a, uint64_t range_id,
         return;
     n = placement_note(p, range_id);
     n->is_led = false;
+    n->has_come = true;
     n->told_until_us = now_us + EXPECT_US;
     n->known_us = time_of(now_us, MAX(m->known_us, (uint64_t)1));
     n->held_us = time_of(now_us, m->held_us);
@@ -180,9 +181,12 @@ static bool agrees(struct placement *p, uint64_t range_id, const Cluster__Offer 
     if (self == NULL || offer->other == NULL)
         return false;
     figures_unpack(offer->other, &other);
-    return allocator_is_worth(&p->policy, &move, offer->gains ? &other : self,
-                              offer->gains ? self : &other) &&
-           gauge_promise(&p->gauge, range_id, &move, offer->gains);
+    if (!allocator_is_worth(&p->policy, &move, offer->gains ? &other : self,
+                            offer->gains ? self : &other))
+        return false;
+    if (offer->gains && move.motive == MOTIVE_LOAD)
+        p->gained_us = env_mono_us(p->env);
+    return gauge_promise(&p->gauge, range_id, &move, offer->gains);
 }
 
 Cluster__OfferAnswer *placement_consider(struct placement *p, struct arena *a, uint64_t range_id,
@@ -272,7 +276,8 @@ static bool offer_replica(struct placement *p, uint64_t range_id,
 }
 
 /* A lease is this node's to lose, also when a follower makes way for it. */
-bool offer_move(struct placement *p, uint64_t range_id, const struct allocator_decision *d)
+bool offer_move(struct placement *p, uint64_t range_id, const struct allocator_decision *d,
+                uint64_t lease_cpu_us)
 {
     struct allocator_move loss = d->move;
 
@@ -281,7 +286,7 @@ bool offer_move(struct placement *p, uint64_t range_id, const struct allocator_d
     if (!ask_about(p, range_id, &d->move, d->to, placement_node(p, p->self), true))
         return false;
     loss.replica = false;
-    loss.cpu_us = placement_note(p, range_id)->load.lease_cpu_us;
+    loss.cpu_us = lease_cpu_us;
     loss.writes = loss.bytes = 0;
     (void)gauge_promise(&p->gauge, range_id, &loss, false);
     return true;

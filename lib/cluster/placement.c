@@ -1,5 +1,7 @@
 #include "cluster/placement.h"
 
+#include <string.h>
+
 #include "cluster/placement_internal.h"
 #include "cluster/settings.h"
 #include "rpc/version.h"
@@ -9,15 +11,17 @@ enum {
     WINDOW_MS_MIN = 100,
     LIVE_SILENCE_US = 3 * 1000 * 1000, /* gossip comes once a second */
     KEEP_US = 2 * 1000 * 1000,         /* until gossip tells what a move has made of a node */
-    SCALE_MAX = 8,
-    PATIENT_WINDOWS = 3, /* of overload that the lasting load does not confirm */
+    PATIENT_WINDOWS = 3,               /* of overload that the lasting load does not confirm */
     IDLE_SIZE_WINDOWS = 6,
     DOUBLINGS_MAX = 6,
     QUIET_PARTS = 50, /* of range.busy_cpu_us */
     CLIENT_PERCENT = 75,
+    TIED_CLIENT_PERCENT = 90, /* so clear that the ranges which it is tied to go as well */
     CLIENT_WINDOWS = 3,
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might leave again */
+    TIE_SAMPLES = 8,
+    TIE_WINDOWS = 2, /* that a tie outlasts its evidence */
     BYTES_PER_US = 128,
 };
 
@@ -92,7 +96,8 @@ static void read_nodes(struct placement *p)
 {
     struct cluster_node n;
     size_t              room = MIN(cluster_node_count(p->o.cluster), (size_t)ALLOCATOR_NODES_MAX);
-    double              cpu_us = 0, work_us = 1;
+    struct gauge_fit    fit = {0};
+    const char         *host = "";
 
     if (room > p->node_room) {
         heap_free(p->nodes);
@@ -103,15 +108,19 @@ static void read_nodes(struct placement *p)
     }
     arena_reset(p->texts);
     p->node_count = 0;
+    p->is_one_host = true;
     for (uint64_t id = 0; p->node_count < room && cluster_next_node(p->o.cluster, id, &n);
          id = n.id) {
         if (n.state == NODE_DECOMMISSIONED)
             continue;
         read_node(p, &n, p->node_count++);
-        cpu_us += n.live ? (double)n.load.cpu_us : 0;
-        work_us += n.live ? (double)n.load.work_us : 0;
+        if (n.live)
+            gauge_fit_add(&fit, n.load.work_us, n.load.cpu_us);
+        if (p->node_count == 1)
+            host = n.host;
+        p->is_one_host &= strcmp(host, n.host) == 0;
     }
-    p->scale = MIN(MAX(cpu_us / work_us, 0.5), (double)SCALE_MAX);
+    p->scale = gauge_fit_scale(&fit);
 }
 
 struct allocator_node *placement_node(struct placement *p, uint64_t id)
@@ -132,11 +141,13 @@ void placement_keep(struct placement *p, const struct allocator_node *n)
 }
 
 /* A burst is no reason to move anything, however long the smoothed figure shows it. A dip,
- * such as a move causes, does not end an overload. */
+ * such as a move causes, does not end an overload. What another node has given is no burst. */
 static void judge_strain(struct placement *p, const struct allocator_node *self)
 {
     uint64_t now_us = env_mono_us(p->env), window_us = p->settings.window_us;
-    uint64_t windows = self->lasting_cpu_us > p->policy.mean_lasting_cpu_us ? 1 : PATIENT_WINDOWS;
+    bool     is_given = p->gained_us != 0 && now_us - p->gained_us < PATIENT_WINDOWS * window_us;
+    uint64_t windows =
+        is_given || self->lasting_cpu_us > p->policy.mean_lasting_cpu_us ? 1 : PATIENT_WINDOWS;
 
     if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2) {
         p->above_from_us = p->above_from_us != 0 ? p->above_from_us : now_us;
@@ -145,6 +156,7 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     } else if (now_us - p->above_last_us > window_us / 2) {
         p->above_from_us = 0;
         p->is_strained = false;
+        p->policy.keeps_ties = true;
     }
 }
 
@@ -294,47 +306,111 @@ static uint64_t other_leader(const struct placement *p, const struct range_desc 
     return info.leaseholder ? p->self : info.leader_node;
 }
 
+static bool is_tied_here(const struct placement *p, const struct range_desc *d,
+                         const struct load_sample *s)
+{
+    return other_leader(p, d, &s->low) == p->self || other_leader(p, d, &s->high) == p->self ||
+           (s->next.size > 0 && other_leader(p, d, &s->next) == p->self);
+}
+
+/* Only the first key of a commit draws: so two ranges never swap their nodes, and a table that all
+ * transactions read does not drag all others along. */
+static uint64_t drawing_node(const struct placement *p, const struct range_desc *d,
+                             const struct load_sample *s)
+{
+    return (s->company & LOAD_WRITES_LOW) != 0 ? other_leader(p, d, &s->low) : 0;
+}
+
+/* The other node that draws most samples, if there is such a node. */
+static uint64_t elect_partner(const struct placement *p, const struct range_desc *d,
+                              const struct load_sample *samples, size_t count)
+{
+    uint64_t elected = 0, lead_us = 0;
+
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        uint64_t node_id = drawing_node(p, d, s);
+
+        if (node_id == elected) {
+            lead_us += s->weight_us;
+        } else if (lead_us >= s->weight_us) {
+            lead_us -= s->weight_us;
+        } else {
+            elected = node_id;
+            lead_us = s->weight_us - lead_us;
+        }
+    }
+    return elected != p->self ? elected : 0;
+}
+
+/* A range with little work may still be a part of many transactions. Its older samples can tie it;
+ * they may be from before it came here, so they do not send it away. */
 static void find_ties(const struct placement *p, const struct range_desc *d,
                       struct allocator_load *out)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
     size_t                      count;
-    const struct load_sample   *samples = placement_samples(p, a, d, &count);
+    struct load_sample         *samples = placement_samples(p, a, d, &count);
     uint64_t                    all_us = 0, here_us = 0, there_us = 0, there = 0;
     uint64_t                    percent = p->settings.straddle_percent;
+    bool                        is_written = false;
 
-    /* Only the first key of a transaction draws, so two ranges never swap their nodes. */
+    if (count >= TIE_SAMPLES)
+        there = elect_partner(p, d, samples, count);
+    else
+        count += load_pick(p->load, d->start, d->end, false, samples + count, TIE_SAMPLES);
     for (const struct load_sample *s = samples; s < samples + count; s++) {
-        uint64_t first = other_leader(p, d, &s->low);
-
         all_us += s->weight_us;
-        if (first == p->self || other_leader(p, d, &s->high) == p->self)
-            here_us += s->weight_us;
-        if (first != p->self && first != 0 && (there == 0 || there == first)) {
-            there = first;
-            there_us += s->weight_us;
-        }
+        is_written |= s->bytes > 0 && splitter_table_of(load_key_slice(&s->key)).size > 0;
+        here_us += is_tied_here(p, d, s) ? s->weight_us : 0;
+        there_us += drawing_node(p, d, s) == there ? s->weight_us : 0;
     }
-    out->is_tied = 100 * here_us > percent * all_us;
+    /* A table that is only read ties less: parting it adds nothing to commits. */
+    out->is_tied = 100 * here_us > (is_written ? 1 : 2) * percent * all_us;
     if (100 * there_us > MAX(percent + PARTNER_POINTS, (uint64_t)PARTNER_PERCENT) * all_us)
         out->partner = there;
 }
 
 /* It takes long for clients to draw a lease, but not to keep one. An overloaded node does not wait:
  * it would send the lease, or parts of the range, to nodes that lose them again to these clients. */
-static uint64_t find_client(const struct placement *p, const struct load_sum *s)
+static uint64_t find_client(const struct placement *p, const struct load_sum *s, bool is_tied)
 {
-    bool is_lasting = s->lasting_percent >= CLIENT_PERCENT &&
-                      s->client_us >= CLIENT_WINDOWS * p->settings.window_us;
+    unsigned percent = is_tied ? TIED_CLIENT_PERCENT : CLIENT_PERCENT;
+    bool     is_lasting =
+        s->lasting_percent >= percent && s->client_us >= CLIENT_WINDOWS * p->settings.window_us;
 
-    if (s->client_percent < CLIENT_PERCENT)
+    if (s->client_percent < percent)
         return 0;
-    return s->client == p->self || is_lasting || p->is_strained ? s->client : 0;
+    return s->client == p->self || is_lasting || (p->is_strained && !is_tied) ? s->client : 0;
 }
 
 static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
 {
     return (uint64_t)((double)estimate_us * p->scale);
+}
+
+void placement_add_load(const struct placement *p, const struct load_sum *s,
+                        struct allocator_load *out)
+{
+    out->lease_cpu_us += scaled(p, s->cpu_us);
+    out->lasting_cpu_us += scaled(p, s->lasting_cpu_us);
+    out->replica_cpu_us += scaled(p, s->writes * GAUGE_APPLY_US + s->bytes / BYTES_PER_US);
+    out->writes += s->writes;
+}
+
+struct allocator_input placement_input(struct placement *p, const struct note *n,
+                                       const struct range_info *info)
+{
+    (void)placement_node(p, p->self);
+    return (struct allocator_input){.range = info->desc,
+                                    .leaseholder = p->self,
+                                    .is_changing = info->is_changing,
+                                    .is_held = placement_is_held(p, n),
+                                    .is_resting = placement_is_resting(p, n),
+                                    .nodes = p->nodes,
+                                    .node_count = p->node_count,
+                                    .replicas_wanted = p->settings.replicas,
+                                    .policy = p->policy,
+                                    .load = n->load};
 }
 
 void placement_weigh(struct placement *p, struct note *n, const struct range_desc *d)
@@ -347,16 +423,16 @@ void placement_weigh(struct placement *p, struct note *n, const struct range_des
     n->is_led = true;
     n->weighed_us = p->advanced_us;
     load_sum(p->load, d->start, d->end, &n->sum);
-    n->load = (struct allocator_load){
-        .lease_cpu_us = scaled(p, s->cpu_us),
-        .lasting_cpu_us = scaled(p, s->lasting_cpu_us),
-        .replica_cpu_us = scaled(p, s->writes * GAUGE_APPLY_US + s->bytes / BYTES_PER_US),
-        .writes = s->writes,
-        .bytes = n->load.bytes};
-    if (s->cpu_us <= quiet_us / 2)
-        return;
-    n->load.client = find_client(p, s);
-    find_ties(p, d, &n->load);
+    n->load = (struct allocator_load){.bytes = n->load.bytes};
+    placement_add_load(p, s, &n->load);
+    if (s->lasting_cpu_us > 0)
+        find_ties(p, d, &n->load);
+    /* One large scan can outweigh a window of transactions. */
+    if (n->load.is_tied)
+        n->tied_until_us = p->advanced_us + TIE_WINDOWS * p->settings.window_us;
+    n->load.is_tied = p->advanced_us < n->tied_until_us;
+    if (s->cpu_us > quiet_us / 2)
+        n->load.client = find_client(p, s, n->load.is_tied);
 }
 
 /* ---- for people ---- */

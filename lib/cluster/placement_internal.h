@@ -1,4 +1,4 @@
-/* lib/cluster/placement_internal.h: what placement.c, offer.c, reshape.c and repair.c share. */
+/* lib/cluster/placement_internal.h: what the files that place ranges share. */
 #ifndef LINERA_CLUSTER_PLACEMENT_INTERNAL_H
 #define LINERA_CLUSTER_PLACEMENT_INTERNAL_H
 
@@ -24,10 +24,11 @@ struct note {
     uint64_t moves;         /* that followed each other closely; each doubles the rest after it */
     char    *last;          /* the last change; NULL: none is known */
     uint64_t told_until_us; /* another store has told them: the lease is expected until then */
+    bool     has_come; /* its last move brought the lease here, and was not one of a follower */
 
     struct load_sum       sum;
     struct allocator_load load;
-    uint64_t              sized_us, weighed_us;
+    uint64_t              sized_us, weighed_us, tied_until_us;
 
     /* No attempt before these times. */
     uint64_t move_us, cut_us, halve_us, merge_us, warn_us;
@@ -77,12 +78,15 @@ struct placement {
 
     /* There are other nodes, and all understand offers. Until then no load is measured, and ranges
      * neither split nor merge by themselves. */
-    bool     is_active;
-    uint64_t advanced_us;
-    uint64_t above_from_us, above_last_us; /* allocator_is_above() of this node; 0: it is not */
-    bool     is_strained;
-    double   scale;    /* measured CPU for each estimated microsecond, in the whole cluster */
-    uint64_t spare_id; /* of a split that did not take place; 0: none */
+    bool        is_active;
+    uint64_t    advanced_us;
+    uint64_t    above_from_us, above_last_us; /* allocator_is_above() of this node; 0: it is not */
+    uint64_t    gained_us; /* when it last agreed to take load from another node; 0: never */
+    bool        is_strained;
+    bool        is_one_host; /* all nodes have the same address, so they share cores and disks */
+    double      scale;       /* measured CPU for each estimated microsecond, in the whole cluster */
+    uint64_t    spare_id;    /* of a split that did not take place; 0: none */
+    const char *why_tenants; /* static: why none have left at the last attempt */
 
     struct arena          *texts;         /* localities of `nodes` */
     struct allocator_node *nodes;         /* in order of id */
@@ -111,26 +115,46 @@ struct note   *placement_note(struct placement *p, uint64_t range_id);
 void MAY_YIELD placement_size(struct placement *p, struct note *n);
 /* Bring its load up to date. */
 void           placement_weigh(struct placement *p, struct note *n, const struct range_desc *d);
-bool           placement_is_held(const struct placement *p, const struct note *n);
-bool           placement_is_resting(const struct placement *p, const struct note *n);
+/* Add what the sum costs. */
+void           placement_add_load(const struct placement *p, const struct load_sum *s,
+                                  struct allocator_load *out);
+/* What the allocator decides by. Valid until the caller yields. */
+struct allocator_input placement_input(struct placement *p, const struct note *n,
+                                       const struct range_info *info);
+bool                   placement_is_held(const struct placement *p, const struct note *n);
+bool                   placement_is_resting(const struct placement *p, const struct note *n);
 /* Whether the range has been quiet for minutes, and may be moved for a merge. */
-bool           placement_is_quiet(const struct placement *p, const struct note *n);
+bool                   placement_is_quiet(const struct placement *p, const struct note *n);
 /* Replace an owned text of a note; `text` may be NULL. */
-void           placement_set_text(const struct placement *p, char **field, const char *text);
+void                placement_set_text(const struct placement *p, char **field, const char *text);
 /* SPLITTER_SAMPLES at most of the range's recent samples, in `a`. */
 struct load_sample *placement_samples(const struct placement *p, struct arena *a,
                                       const struct range_desc *d, size_t *count);
 
 /* ---- offer.c ---- */
 
-/* Ask the nodes that gain and lose. False: one refuses, or does not answer; nothing is promised. */
+/* Ask the nodes that gain and lose. False: one refuses, or does not answer; nothing is promised.
+ * This node loses `lease_cpu_us` if the lease moves. */
 bool MAY_YIELD offer_move(struct placement *p, uint64_t range_id,
-                          const struct allocator_decision *d);
+                          const struct allocator_decision *d, uint64_t lease_cpu_us);
 /* The move has failed. */
 void MAY_YIELD offer_withdraw(struct placement *p, uint64_t range_id,
                               const struct allocator_decision *d);
 /* Tell the node the range's load and past: it may get the lease. */
 void MAY_YIELD offer_past(struct placement *p, uint64_t range_id, uint64_t node_id);
+
+/* ---- move.c ---- */
+
+/* Carry out the decision, and record it in the note, which must be busy. */
+status MAY_YIELD move_range(struct placement *p, struct note *n, const struct allocator_decision *d)
+    MUST_CHECK;
+
+/* ---- tenants.c ---- */
+
+/* Whether this node may give away tenants (splitter.h) now, if it has any. */
+bool           tenants_may_leave(struct placement *p);
+/* Split off some tenants in all their tables, and give them to one node. False: none have left. */
+bool MAY_YIELD tenants_shed(struct placement *p, struct txn_system *txns);
 
 /* ---- reshape.c ---- */
 
@@ -138,9 +162,15 @@ enum reshaping { RESHAPE_NOTHING, RESHAPE_CUT, RESHAPE_HALVE, RESHAPE_WARN, RESH
 
 /* What is worth a closer look: a split by size, one by load, ascending keys, a merge. Sets the
  * note's reasons. */
-enum reshaping reshape_decide(struct placement *p, struct note *n, const struct range_desc *d);
+enum reshaping   reshape_decide(struct placement *p, struct note *n, const struct range_desc *d);
+/* Begin a range at `key`, unless one begins there. The lease of `key` must be here. */
+status MAY_YIELD reshape_split_at(struct placement *p, struct txn_system *txns, slice key,
+                                  const char *reason) MUST_CHECK;
+/* The first key of a row or an index entry in [from, end), in `a`; empty: there is none. */
+status MAY_YIELD reshape_find_row(const struct placement *p, struct arena *a, slice from, slice end,
+                                  slice *out) MUST_CHECK;
 /* Take that look, and act. */
-void MAY_YIELD reshape(struct placement *p, struct ranges *ranges, struct txn_system *txns,
-                       struct note *n, enum reshaping what);
+void MAY_YIELD   reshape(struct placement *p, struct ranges *ranges, struct txn_system *txns,
+                         struct note *n, enum reshaping what);
 
 #endif

@@ -8,8 +8,8 @@ enum {
     RETRY_US = 100 * 1000,
     RELEASE_US = 1000 * 1000,
     REPAIRS_AT_ONCE = 4,
-    CALM_WINDOWS = 4 * LOAD_WINDOWS, /* after which a range's earlier moves are forgotten */
     RANGES_AT_ONCE = 1000,
+    SMALL_BYTES = 1 << 20, /* a smaller range is no cheaper to copy */
 };
 
 /* Each lane does one thing at a time, so a slow copy holds up neither leases nor splits. */
@@ -34,6 +34,15 @@ struct repair {
     bool                  stopping, woken;
     uint64_t              start_us, release_us;
     struct task           lanes[LANE_COUNT];
+
+    /* Of the leases that this overloaded node could give up, the one with most load for its size. */
+    uint64_t hottest_id; /* 0: none */
+    double   hottest_load;
+
+    /* While tenants leave, nothing else begins but repairs. */
+    struct fiber *tenants; /* NULL, or one that may have ended */
+    bool          sheds_tenants;
+    uint64_t      tenants_us; /* no attempt before */
 };
 
 static void wake(struct repair *r)
@@ -49,23 +58,6 @@ static bool is_urgent(const struct allocator_decision *d)
     return d->action != ALLOCATOR_NOTHING && d->move.motive <= MOTIVE_PIN;
 }
 
-/* The lease of a range's only replica comes with the new replica. */
-static status carry_out(struct placement *p, uint64_t range_id, const struct allocator_decision *d)
-{
-    struct replica_change change = {
-        .add = &d->to, .remove = &d->from, .add_count = d->to != 0, .remove_count = d->from != 0};
-    bool is_replaced = d->move.replica && d->from == p->self;
-
-    if (is_replaced)
-        offer_past(p, range_id, d->to);
-    if (d->move.replica)
-        TRY_RETURN(store_change_replicas(p->o.store, range_id, &change));
-    if (!d->move.lease || is_replaced)
-        return STATUS_OK;
-    offer_past(p, range_id, d->to);
-    return store_transfer_lease(p->o.store, range_id, d->to);
-}
-
 /* Nodes tell their counts once a second; until they do, a move that nobody was asked about is added
  * here, or all ranges would go to the same node. */
 static void count_move(struct placement *p, uint64_t node_id, const struct allocator_move *m,
@@ -77,44 +69,6 @@ static void count_move(struct placement *p, uint64_t node_id, const struct alloc
         allocator_count(n, m, gains);
         placement_keep(p, n);
     }
-}
-
-static void tell(struct placement *p, uint64_t range_id, const struct allocator_decision *d,
-                 const char *text)
-{
-    events_add(cluster_events(p->o.cluster),
-               d->move.replica ? EVENT_RANGE_MOVED : EVENT_LEASE_MOVED,
-               d->to != 0 ? d->to : d->from, range_id, "%s", text);
-    metric_add(&p->metrics.replica_moves, d->move.replica);
-    metric_add(&p->metrics.lease_moves, d->move.lease);
-}
-
-/* The note changes first, because it travels ahead of the lease. */
-static status move(struct placement *p, struct note *n, const struct allocator_decision *d)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
-    uint64_t    now_us = env_mono_us(p->env), moves = n->moves, moved_us = n->moved_us;
-    const char *last = n->last != NULL ? arena_strdup(a, n->last) : NULL;
-    const char *text = arena_printf(
-        a, "%s from node %llu to node %llu%s: %s", d->move.replica ? "replica" : "lease",
-        (unsigned long long)d->from, (unsigned long long)d->to,
-        d->move.replica && d->move.lease ? ", and the lease" : "", d->reason);
-    status st;
-
-    if (d->move.motive >= MOTIVE_CLIENTS && d->move.motive != MOTIVE_COUNT) {
-        n->moves = now_us - moved_us > CALM_WINDOWS * p->settings.window_us ? 1 : moves + 1;
-        n->moved_us = now_us;
-    }
-    placement_set_text(p, &n->last, text);
-    st = carry_out(p, n->id, d);
-    if (st_ok(st)) {
-        tell(p, n->id, d, text);
-        return st;
-    }
-    n->moves = moves;
-    n->moved_us = moved_us;
-    placement_set_text(p, &n->last, last);
-    return st;
 }
 
 static bool is_offered(const struct placement *p, const struct allocator_decision *d)
@@ -130,14 +84,14 @@ static void try_move(struct task *t)
     bool                             offers = is_offered(p, d);
     status                           st;
 
-    if (offers && !offer_move(p, n->id, d)) {
+    if (offers && !offer_move(p, n->id, d, n->load.lease_cpu_us)) {
         metric_add(&p->metrics.refusals, 1);
         n->move_us = env_deadline(p->env, placement_tick_us(p));
         return;
     }
     log_debug(env_log(p->env), "moving a replica or lease", kv_u64("range", n->id),
               kv_u64("from", d->from), kv_u64("to", d->to), kv_str("because", d->reason));
-    st = move(p, n, d);
+    st = move_range(p, n, d);
     if (d->move.cpu_us > p->policy.busy_cpu_us / 100)
         t->calm_until_us = env_deadline(p->env, placement_tick_us(p) / 2);
     if (st_ok(st))
@@ -240,52 +194,83 @@ static struct allocator_decision decide(struct placement *p, struct note *n,
     struct allocator_input    in;
     struct allocator_decision d;
 
-    (void)placement_node(p, p->self);
     placement_weigh(p, n, info->desc);
-    in = (struct allocator_input){.range = info->desc,
-                                  .leaseholder = p->self,
-                                  .is_changing = info->is_changing,
-                                  .is_held = placement_is_held(p, n),
-                                  .is_resting = placement_is_resting(p, n),
-                                  .nodes = p->nodes,
-                                  .node_count = p->node_count,
-                                  .replicas_wanted = p->settings.replicas,
-                                  .policy = p->policy,
-                                  .load = n->load};
+    in = placement_input(p, n, info);
     d = allocator_decide(&in);
     n->why_replicas = d.why_replicas;
     n->why_lease = d.why_lease;
     return d;
 }
 
+static struct task *lane_of(struct repair *r, const struct allocator_decision *d)
+{
+    return &r->lanes[d->move.replica ? LANE_REPLICAS : LANE_LEASES];
+}
+
+static bool is_free(const struct task *t)
+{
+    return t->note == NULL && env_mono_us(t->r->env) >= t->calm_until_us;
+}
+
+static bool sheds_lease(const struct allocator_decision *d)
+{
+    return d->move.lease && d->move.motive == MOTIVE_LOAD;
+}
+
+static void consider_hottest(struct repair *r, const struct note *n)
+{
+    double load = (double)n->load.lease_cpu_us / (double)(n->load.bytes + SMALL_BYTES);
+
+    if (r->hottest_id == 0 || load > r->hottest_load) {
+        r->hottest_id = n->id;
+        r->hottest_load = load;
+    }
+}
+
+/* This node is above the mean, and has yet to try splitting its ranges. A copy would hold that up,
+ * and might be of rows that are about to go elsewhere. */
+static bool delays_copies(struct placement *p)
+{
+    const struct allocator_node *self = placement_node(p, p->self);
+
+    return p->policy.keeps_ties && self != NULL && allocator_is_above(&p->policy, self);
+}
+
+/* A range whose lease can move whole is not split by load. */
+static void improve_range(struct repair *r, struct note *n, const struct allocator_decision *d,
+                          enum reshaping what)
+{
+    bool moves = d->action != ALLOCATOR_NOTHING && env_mono_us(r->env) >= n->move_us &&
+                 what != RESHAPE_CUT &&
+                 (d->move.lease || (what != RESHAPE_HALVE && !delays_copies(r->p)));
+    struct task *t =
+        moves ? lane_of(r, d) : &r->lanes[what == RESHAPE_MERGE ? LANE_MERGES : LANE_SPLITS];
+
+    if (!is_free(t) || r->sheds_tenants)
+        return;
+    if (moves && sheds_lease(d))
+        consider_hottest(r, n);
+    else if (moves || what != RESHAPE_NOTHING)
+        start_task(t, n, d, moves ? RESHAPE_NOTHING : what);
+}
+
 /* A range that is too large is split before it gets its first copy, which might never catch up.
- * Otherwise repairs come first, and a range that can move whole is not split by load. False: it
- * needs a repair, and no lane is free. */
+ * Otherwise repairs come first. False: it needs a repair, and no lane is free. */
 static bool tend_range(struct repair *r, struct note *n, const struct range_info *info)
 {
-    uint64_t                  now_us = env_mono_us(r->env);
     struct allocator_decision d = decide(r->p, n, info);
     enum reshaping            what = reshape_decide(r->p, n, info->desc);
-    bool                      moves = d.action != ALLOCATOR_NOTHING && now_us >= n->move_us;
     struct task              *t;
 
-    if (info->is_changing || range_desc_is_joint(info->desc))
+    if (n->is_busy || info->is_changing || range_desc_is_joint(info->desc))
         return true;
-    if (is_urgent(&d) && (what != RESHAPE_CUT || info->desc->replica_count > 1)) {
-        if ((t = free_repair_lane(r)) != NULL)
-            start_task(t, n, &d, RESHAPE_NOTHING);
-        return t != NULL;
+    if (!is_urgent(&d) || (what == RESHAPE_CUT && info->desc->replica_count == 1)) {
+        improve_range(r, n, &d, what);
+        return true;
     }
-    if (moves && what != RESHAPE_CUT) {
-        t = &r->lanes[d.move.replica ? LANE_REPLICAS : LANE_LEASES];
-        if (t->note == NULL && now_us >= t->calm_until_us)
-            start_task(t, n, &d, RESHAPE_NOTHING);
-    } else if (what != RESHAPE_NOTHING) {
-        t = &r->lanes[what == RESHAPE_MERGE ? LANE_MERGES : LANE_SPLITS];
-        if (t->note == NULL)
-            start_task(t, n, &d, what);
-    }
-    return true;
+    if ((t = free_repair_lane(r)) != NULL)
+        start_task(t, n, &d, RESHAPE_NOTHING);
+    return t != NULL;
 }
 
 /* ---- all of them ---- */
@@ -319,6 +304,54 @@ static void tend_all(struct repair *r)
         if (env_yield_due(r->env))
             env_yield(r->env);
     }
+}
+
+/* ---- an overloaded node gives up one thing at a time ---- */
+
+static void shed_hottest(struct repair *r)
+{
+    struct range_info         info;
+    struct allocator_decision d;
+    struct note              *n;
+
+    if (!store_range(r->p->o.store, r->hottest_id, &info) || !info.leaseholder)
+        return;
+    n = placement_note(r->p, r->hottest_id);
+    d = decide(r->p, n, &info);
+    if (!n->is_busy && sheds_lease(&d) && is_free(lane_of(r, &d)))
+        start_task(lane_of(r, &d), n, &d, RESHAPE_NOTHING);
+}
+
+/* Whether a split or the move of a lease may be about to end the overload. */
+static bool expects_relief(const struct repair *r)
+{
+    for (const struct task *t = r->lanes; t < r->lanes + LANE_MERGES; t++) {
+        if (!is_free(t) && (t->reshaping != RESHAPE_NOTHING || t->decision.move.lease))
+            return true;
+    }
+    return false;
+}
+
+static void tenants_main(struct env *env, void *arg)
+{
+    struct repair *r = arg;
+
+    r->p->policy.keeps_ties = tenants_shed(r->p, r->options.txns);
+    r->tenants_us = env_deadline(env, r->p->settings.window_us / 4);
+    r->sheds_tenants = false;
+    wake(r);
+}
+
+static void shed_tenants(struct repair *r)
+{
+    if (r->sheds_tenants || env_mono_us(r->env) < r->tenants_us || expects_relief(r) ||
+        !tenants_may_leave(r->p))
+        return;
+    if (r->tenants != NULL)
+        fiber_join(r->tenants);
+    r->tenants = NULL;
+    st_clear(env_spawn(r->env, "tenants", tenants_main, r, &r->tenants));
+    r->sheds_tenants = r->tenants != NULL;
 }
 
 /* ---- nodes that are to leave ---- */
@@ -402,7 +435,12 @@ static void repair_main(struct env *env, void *arg)
     while (!r->stopping) {
         r->woken = false;
         placement_look(r->p);
+        r->hottest_id = 0;
         tend_all(r);
+        if (r->hottest_id != 0)
+            shed_hottest(r);
+        else
+            shed_tenants(r);
         if (env_mono_us(env) >= r->release_us && !r->stopping) {
             release_nodes(r);
             r->release_us = env_deadline(env, RELEASE_US);
@@ -455,6 +493,10 @@ void repair_stop(struct repair *r)
     wake(r);
     fiber_cancel(r->fiber);
     fiber_join(r->fiber);
+    if (r->tenants != NULL) {
+        fiber_cancel(r->tenants);
+        fiber_join(r->tenants);
+    }
     for (size_t i = 0; i < LANE_COUNT; i++) {
         if (r->lanes[i].fiber != NULL)
             fiber_cancel(r->lanes[i].fiber);

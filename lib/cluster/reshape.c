@@ -50,7 +50,7 @@ static const char *spare_halving(struct placement *p, const struct note *n)
         return "it is not too large, and leases are pinned";
     if (placement_is_held(p, n))
         return "it is not too large, and was placed by hand";
-    if (self == NULL || !self->strained || !allocator_is_above(policy, self))
+    if (self == NULL || !allocator_is_overloaded(policy, self))
         return "it is not too large, and its node is not overloaded";
     if (policy->follow_clients && n->load.client != 0)
         return "it is not too large, and its parts would all be at the node of their clients";
@@ -107,25 +107,25 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
 
 /* ---- splits ---- */
 
-/* The first key of a row or an index entry at or above `from`; empty: the range has none. */
-static status find_row(const struct look *l, slice from, slice *out)
+status reshape_find_row(const struct placement *p, struct arena *a, slice from, slice end,
+                        slice *out)
 {
     static const char          tables[] = {KEY_SPACE_TABLE};
     struct engine_iter_options o = {
-        .mode = ENGINE_ITER_TOMBSTONES, .start = from, .end = l->d.end, .ts = HLC_TS_MAX};
+        .mode = ENGINE_ITER_TOMBSTONES, .start = from, .end = end, .ts = HLC_TS_MAX};
     struct engine_iter *it;
     status              st;
 
     *out = SLICE_EMPTY;
     if (slice_cmp(from, slice_make(tables, sizeof tables)) < 0)
         o.start = slice_make(tables, sizeof tables);
-    if (!range_desc_has(&l->d, o.start))
+    if (end.size > 0 && slice_cmp(o.start, end) >= 0)
         return STATUS_OK;
-    TRY_RETURN(engine_iter_open(l->p->o.engine, &o, &it));
+    TRY_RETURN(engine_iter_open(p->o.engine, &o, &it));
     st = engine_iter_first(it);
     if (st_ok(st) && it->valid && splitter_table_of(it->key).size > 0)
         *out = arena_copy(
-            l->a, slice_make(it->key.data, MIN(it->key.size, (size_t)RANGE_BOUND_SIZE_MAX)));
+            a, slice_make(it->key.data, MIN(it->key.size, (size_t)RANGE_BOUND_SIZE_MAX)));
     engine_iter_close(it);
     return st;
 }
@@ -164,6 +164,34 @@ static status split(const struct look *l, slice key, const char *reason)
     return STATUS_OK;
 }
 
+static void set_range(struct look *l, const struct range_desc *d)
+{
+    l->d = *d;
+    l->d.start = arena_copy(l->a, d->start);
+    l->d.end = arena_copy(l->a, d->end);
+}
+
+status reshape_split_at(struct placement *p, struct txn_system *txns, slice key, const char *reason)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    struct look                 l = {.p = p, .txns = txns, .a = a};
+    struct range_info           info;
+    status                      st;
+
+    if (!store_range_of(p->o.store, key, &info) || !info.leaseholder)
+        return status_new(ST_WRONG_STATE, "the lease has left this node");
+    set_range(&l, info.desc);
+    if (!may_be_bound(&l, key))
+        return STATUS_OK;
+    l.n = placement_note(p, l.d.id);
+    if (l.n->is_busy)
+        return status_new(ST_OBJECT_IN_USE, "the range is being changed already");
+    l.n->is_busy = true;
+    st = split(&l, key, reason);
+    l.n->is_busy = false;
+    return st;
+}
+
 static uint64_t size_of(const struct look *l, slice start, slice end)
 {
     return store_span_size(l->p->o.store, slice_cmp(start, l->d.start) > 0 ? start : l->d.start,
@@ -188,7 +216,7 @@ static status find_table_bound(const struct look *l, slice table, slice *out)
     *out = table;
     if (may_be_bound(l, table))
         return STATUS_OK;
-    TRY_RETURN(find_row(l, key_prefix_end(l->a, table), &row));
+    TRY_RETURN(reshape_find_row(l->p, l->a, key_prefix_end(l->a, table), l->d.end, &row));
     *out = splitter_table_of(row);
     return STATUS_OK;
 }
@@ -204,7 +232,7 @@ static status cut(const struct look *l)
     l->n->why_split = "it is large, but has no second row to begin a range with";
     TRY_RETURN(engine_span_middle(l->p->o.engine, l->d.start, l->d.end, &middle));
     if (middle.size > 0)
-        TRY_RETURN(find_row(l, buf_slice(&middle), &row));
+        TRY_RETURN(reshape_find_row(l->p, l->a, buf_slice(&middle), l->d.end, &row));
     if (!may_be_bound(l, row))
         return STATUS_OK;
     table = splitter_table_of(row);
@@ -220,6 +248,16 @@ static status cut(const struct look *l)
                  "it has outgrown range.split_kib");
 }
 
+/* One leader puts many commits into one write of its log. Several would each wait for the same disk,
+ * and write less at a time; that is worth it only when one worker is not enough. */
+static bool would_share_disk(const struct look *l, slice key)
+{
+    const struct allocator_node *self = placement_node(l->p, l->p->self);
+
+    return l->p->is_one_host && self != NULL && !allocator_is_saturated(self) &&
+           splitter_parts_commits(l->samples, l->count, key);
+}
+
 static status halve(const struct look *l)
 {
     slice key = SLICE_EMPTY;
@@ -227,6 +265,11 @@ static status halve(const struct look *l)
     switch (
         splitter_choose(l->samples, l->count, l->d.start, l->p->settings.straddle_percent, &key)) {
     case SPLIT_FOUND:
+        if (would_share_disk(l, key)) {
+            l->n->why_split = "it is busy with commits, which are faster together while all nodes "
+                              "share one host";
+            break;
+        }
         return may_be_bound(l, key) ? split(l, key, "it is busy, and its node is overloaded")
                                     : STATUS_OK;
     case SPLIT_FEW_SAMPLES:
@@ -283,6 +326,8 @@ static const char *spare_neighbour(const struct look *l, const struct range_stat
         return "its left neighbour does not answer";
     if (left->size + l->n->load.bytes >= merge_limit(&l->p->settings))
         return "together with its left neighbour it would not be small";
+    if (l->n->load.is_tied && left->leaseholder != l->p->self)
+        return "it is used with other ranges of this node, and its left neighbour is elsewhere";
     return left->load->is_quiet ? NULL : "its left neighbour is not quiet, or was placed by hand";
 }
 
@@ -346,9 +391,7 @@ void reshape(struct placement *p, struct ranges *ranges, struct txn_system *txns
     if (!store_range(p->o.store, n->id, &info) || !info.leaseholder ||
         info.desc->generation != n->generation)
         return;
-    l.d = *info.desc;
-    l.d.start = arena_copy(a, l.d.start);
-    l.d.end = arena_copy(a, l.d.end);
+    set_range(&l, info.desc);
     l.samples = placement_samples(p, a, &l.d, &l.count);
     st = look_closer(&l, what);
     if (!st_ok(st))

@@ -1,15 +1,17 @@
 #include "cluster/splitter.h"
 
 #include "base/assert.h"
+#include "base/sort.h"
 #include "range/keys.h"
 #include "range/shard.h"
 
 enum {
     SAMPLES_MIN = 32,
     CANDIDATES = 32,
-    SIDE_PERCENT_MIN = 10,  /* of the work, on the smaller side */
-    BOUND_POINTS = 15,      /* in favour of the beginning of a table, an index or a shard */
+    SIDE_PERCENT_MIN = 10, /* of the work, on the smaller side */
+    BOUND_POINTS = 15, /* in favour of the beginning of an index or a shard; twice for a table */
     INDEX_PERCENT_MIN = 25, /* of the work, for an index to be called ascending */
+    BULK_READ_US = 100,     /* a read that costs more is no part of one tenant's transaction */
     DISORDER_PARTS = 10,    /* one in so many of its writes may be out of order */
 };
 
@@ -35,6 +37,16 @@ static unsigned percent(uint64_t part, uint64_t all)
     return all > 0 ? (unsigned)(100 * part / all) : 0;
 }
 
+static size_t end_of_index(const struct load_sample *samples, size_t count, size_t from)
+{
+    slice  index = key_group(key_of(&samples[from]));
+    size_t to = from + 1;
+
+    while (to < count && slice_eq(key_group(key_of(&samples[to])), index))
+        to++;
+    return to;
+}
+
 /* Samples below this age are the newer ones. */
 static uint64_t mean_age_us(const struct load_sample *samples, size_t count)
 {
@@ -45,34 +57,42 @@ static uint64_t mean_age_us(const struct load_sample *samples, size_t count)
     return count > 0 ? sum_us / count : 0;
 }
 
-static unsigned straddling_percent(const struct load_sample *samples, size_t count, slice key)
+/* The older and the newer samples count apart, or a bulk load that has ended would hide the
+ * transactions that have begun. */
+static unsigned straddling_percent(const struct load_sample *samples, size_t count, slice key,
+                                   uint64_t middle_us)
 {
-    uint64_t all_us[2] = {0}, both_us[2] = {0};
+    uint64_t all_us[4] = {0}, both_us[4] = {0};
+    unsigned most = 0;
 
     for (const struct load_sample *s = samples; s < samples + count; s++) {
-        bool is_left = slice_cmp(key_of(s), key) < 0;
+        bool   is_left = slice_cmp(key_of(s), key) < 0;
+        size_t part = 2 * (size_t)(s->age_us < middle_us) + is_left;
 
-        all_us[is_left] += s->weight_us;
+        all_us[part] += s->weight_us;
         if (is_left ? slice_cmp(load_key_slice(&s->high), key) >= 0
                     : slice_cmp(load_key_slice(&s->low), key) < 0)
-            both_us[is_left] += s->weight_us;
+            both_us[part] += s->weight_us;
     }
-    return MAX(percent(both_us[0], all_us[0]), percent(both_us[1], all_us[1]));
+    for (size_t i = 0; i < ARRAY_LEN(all_us); i++)
+        most = MAX(most, percent(both_us[i], all_us[i]));
+    return most;
 }
 
 /* The table at the cut counts by itself too: other tables on its side would hide what the cut costs
  * its transactions. */
 unsigned splitter_straddle_percent(const struct load_sample *samples, size_t count, slice key)
 {
-    slice  table = splitter_table_of(key);
-    size_t from = 0, to;
+    slice    table = splitter_table_of(key);
+    uint64_t middle_us = mean_age_us(samples, count);
+    size_t   from = 0, to;
 
     while (from < count && slice_cmp(key_of(&samples[from]), table) < 0)
         from++;
     for (to = from; to < count && slice_eq(splitter_table_of(key_of(&samples[to])), table);)
         to++;
-    return MAX(straddling_percent(samples, count, key),
-               straddling_percent(samples + from, to - from, key));
+    return MAX(straddling_percent(samples, count, key, middle_us),
+               straddling_percent(samples + from, to - from, key, middle_us));
 }
 
 /* The share of the smaller side when `at` is the first sample on the right. The older and the newer
@@ -153,7 +173,8 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
         both = shard_start(bound).size == bound.size
                    ? 0
                    : splitter_straddle_percent(samples, count, bound);
-        score = (int)side - (int)both / 2 + (is_bound ? BOUND_POINTS : 0);
+        score = (int)side - (int)both / 2 +
+                BOUND_POINTS * (is_bound + slice_eq(bound, splitter_table_of(at)));
         if (both > straddle_percent) {
             if (verdict != SPLIT_FOUND)
                 verdict = SPLIT_STRADDLED;
@@ -165,6 +186,144 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
     }
     return verdict;
 }
+
+bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key)
+{
+    uint64_t all_us[2] = {0}, commits_us[2] = {0};
+
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        bool is_left = slice_cmp(key_of(s), key) < 0;
+
+        if (splitter_table_of(key_of(s)).size == 0)
+            continue;
+        all_us[is_left] += s->weight_us;
+        commits_us[is_left] += s->bytes > 0 ? s->weight_us : 0;
+    }
+    return shard_start(key).size != key.size && 2 * commits_us[0] > all_us[0] &&
+           2 * commits_us[1] > all_us[1];
+}
+
+/* ---- tenants ---- */
+
+/* The work of one index whose transactions use other tables too. */
+struct company {
+    uint64_t all_us, same_us, stray_us;
+};
+
+static struct company sum_company(const struct load_sample *samples, size_t count)
+{
+    struct company c = {0};
+
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        if ((s->company & LOAD_OTHER_TABLE) == 0 || (s->bytes == 0 && s->cost_us > BULK_READ_US))
+            continue;
+        c.all_us += s->weight_us;
+        c.same_us += (s->company & LOAD_SAME_TENANT) != 0 ? s->weight_us : 0;
+        c.stray_us += (s->company & LOAD_OTHER_TENANT) != 0 ? s->weight_us : 0;
+    }
+    return c;
+}
+
+struct tenants {
+    struct load_sample *samples; /* their keys are the tenants alone */
+    slice              *heads;   /* what stands before the tenant in the keys of each index */
+    size_t              count, head_count;
+    uint64_t            own_us, foreign_us; /* company.all_us of these indexes, and of the others */
+};
+
+static void add_index(struct tenants *t, const struct load_sample *samples, size_t count)
+{
+    slice head = SLICE_EMPTY;
+
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        slice tenant = load_tenant_of(key_of(s));
+
+        if (tenant.size == 0)
+            continue;
+        head = slice_make(s->key.data, (size_t)(tenant.data - s->key.data));
+        t->samples[t->count] = *s;
+        load_key_set(&t->samples[t->count++].key, tenant);
+    }
+    if (head.size > 0)
+        t->heads[t->head_count++] = head;
+}
+
+static struct tenants find_tenants(struct arena *a, const struct load_sample *samples, size_t count,
+                                   unsigned straddle_percent)
+{
+    struct tenants t = {.samples = ARENA_ARRAY(a, struct load_sample, count + 1),
+                        .heads = ARENA_ARRAY(a, slice, count + 1)};
+
+    for (size_t from = 0, to; from < count; from = to) {
+        struct company c;
+
+        to = end_of_index(samples, count, from);
+        if (splitter_table_of(key_of(&samples[from])).size == 0)
+            continue;
+        c = sum_company(samples + from, to - from);
+        if (2 * c.same_us > c.all_us && percent(c.stray_us, c.all_us) <= straddle_percent) {
+            add_index(&t, samples + from, to - from);
+            t.own_us += c.all_us;
+        } else {
+            t.foreign_us += c.all_us;
+        }
+    }
+    return t;
+}
+
+static int compare_samples(const void *a, const void *b, void *ctx)
+{
+    (void)ctx;
+    return slice_cmp(key_of(a), key_of(b));
+}
+
+/* The first sample of the tenants that are to leave; 0: no cut leaves enough on both sides. */
+static size_t nearest_cut(const struct tenants *t, uint64_t wanted_us)
+{
+    uint64_t all_us = 0, right_us = 0, least_us = UINT64_MAX;
+    size_t   best = 0;
+
+    for (size_t i = 0; i < t->count; i++)
+        all_us += t->samples[i].weight_us;
+    for (size_t i = t->count - 1; i > 0; i--) {
+        uint64_t off_us;
+
+        right_us += t->samples[i].weight_us;
+        off_us = MAX(right_us, wanted_us) - MIN(right_us, wanted_us);
+        if (off_us < least_us && !slice_eq(key_of(&t->samples[i - 1]), key_of(&t->samples[i])) &&
+            percent(MIN(right_us, all_us - right_us), all_us) >= SIDE_PERCENT_MIN * 3 / 2) {
+            best = i;
+            least_us = off_us;
+        }
+    }
+    return best;
+}
+
+bool splitter_cut_tenants(struct arena *a, const struct load_sample *samples, size_t count,
+                          unsigned straddle_percent, uint64_t wanted_us, struct tenant_cut *out)
+{
+    struct tenants t = find_tenants(a, samples, count, straddle_percent);
+    size_t         at;
+
+    if (t.count < SAMPLES_MIN || percent(t.foreign_us, t.own_us + t.foreign_us) > straddle_percent)
+        return false;
+    sort_stable(NULL, t.samples, t.count, sizeof *t.samples, compare_samples, NULL);
+    at = nearest_cut(&t, wanted_us);
+    if (at == 0 || side_percent(t.samples, t.count, at) < SIDE_PERCENT_MIN)
+        return false;
+    for (size_t i = 0; i < t.head_count; i++) {
+        slice head = t.heads[i], tenant = key_of(&t.samples[at]);
+        char *start = arena_alloc(a, head.size + tenant.size);
+
+        memcpy(start, head.data, head.size);
+        memcpy(start + head.size, tenant.data, tenant.size);
+        t.heads[i] = slice_make(start, head.size + tenant.size);
+    }
+    *out = (struct tenant_cut){t.heads, t.head_count};
+    return true;
+}
+
+/* ---- ascending keys ---- */
 
 /* Whether, in order of key, nearly all of the older writes come before the newer ones. */
 static bool ascends(const struct load_sample *samples, size_t count)
@@ -193,10 +352,11 @@ slice splitter_find_ascending(const struct load_sample *samples, size_t count)
         all_us += samples[i].weight_us;
     for (size_t from = 0, to; from < count; from = to) {
         slice    index = key_group(key_of(&samples[from]));
-        uint64_t work_us = samples[from].weight_us;
+        uint64_t work_us = 0;
 
-        for (to = from + 1; to < count && slice_eq(key_group(key_of(&samples[to])), index); to++)
-            work_us += samples[to].weight_us;
+        to = end_of_index(samples, count, from);
+        for (size_t i = from; i < to; i++)
+            work_us += samples[i].weight_us;
         if (percent(work_us, all_us) >= INDEX_PERCENT_MIN && splitter_table_of(index).size > 0 &&
             shard_start(key_of(&samples[to - 1])).size == 0 && ascends(samples + from, to - from))
             return key_of(&samples[to - 1]);

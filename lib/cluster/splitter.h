@@ -3,6 +3,7 @@
 #ifndef LINERA_CLUSTER_SPLITTER_H
 #define LINERA_CLUSTER_SPLITTER_H
 
+#include "base/arena.h"
 #include "kv/load.h"
 
 enum { SPLITTER_SAMPLES = 256 }; /* are enough */
@@ -19,6 +20,21 @@ enum split_verdict {
  * transactions that use both sides; but shards exist to be parted. */
 enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                    unsigned straddle_percent, slice *key);
+
+/* Whether commits are most of the work on both sides of `key`, and it begins no shard. */
+bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key);
+
+/* Tables that are used together, and whose keys begin with the same column: a warehouse, a customer.
+ * Most transactions keep to one value of it, their tenant. */
+struct tenant_cut {
+    slice *starts; /* for each index, in order: the first key of the tenants that are to leave */
+    size_t count;
+};
+
+/* Find such tables, and the tenant from which on they have about `wanted_us` of the samples'
+ * weight. False: there are none, or their work cannot be divided. The result is in `a`. */
+bool splitter_cut_tenants(struct arena *a, const struct load_sample *samples, size_t count,
+                          unsigned straddle_percent, uint64_t wanted_us, struct tenant_cut *out);
 
 /* The prefix of `key` that all keys of its table have; empty: it belongs to no table. */
 slice splitter_table_of(slice key);

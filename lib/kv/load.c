@@ -1,6 +1,7 @@
 #include "kv/load.h"
 
 #include "base/hmap.h"
+#include "base/keyenc.h"
 #include "base/sort.h"
 #include "kv/eval.h"
 #include "range/keys.h"
@@ -18,6 +19,8 @@ enum {
     BURST = 256,   /* so many samples between two calls of load_advance() double the period */
     THINNING = 16, /* one sample in so many outlives its window */
     WATCHES = 64,
+    COMPANY_MAX = 4,  /* of a transaction's samples, the last ones hear of its further requests */
+    VALUE_MARKER = 2, /* before a value in a secondary index */
     CLIENTS_MAX = 16, /* that one sum tells apart */
 };
 
@@ -31,7 +34,10 @@ struct entry {
 struct watch {
     struct entry   *last;
     struct load_key low, high;
+    bool            writes_low;
 };
+
+enum use { USE_READ, USE_WRITE, USE_ELSEWHERE };
 
 struct entries {
     struct entry **at;
@@ -53,6 +59,21 @@ void load_key_set(struct load_key *k, slice key)
     k->size = (uint8_t)MIN(key.size, sizeof k->data);
     if (k->size > 0)
         memcpy(k->data, key.data, k->size);
+}
+
+slice load_tenant_of(slice key)
+{
+    uint64_t storage_id, index_id;
+    slice    rest;
+
+    if (!key_take_index(&key, &storage_id, &index_id))
+        return SLICE_EMPTY;
+    if (key.size > 0 && key.data[0] == VALUE_MARKER)
+        key = slice_from(key, 1);
+    rest = key;
+    if (keyenc_peek(key) < KEYENC_INT || !keyenc_skip(&rest))
+        return SLICE_EMPTY;
+    return slice_make(key.data, key.size - rest.size);
 }
 
 struct load *load_new(struct env *env, uint64_t node_id)
@@ -122,8 +143,10 @@ static void end_watch(struct load *l, size_t at)
     struct watch *w = &l->watches[at];
 
     for (; w->last != NULL && w->high.size > 0; w->last = w->last->earlier) {
-        if (is_row(load_key_slice(&w->last->sample.key)))
+        if (is_row(load_key_slice(&w->last->sample.key))) {
             w->last->sample.low = w->low;
+            w->last->sample.company |= w->writes_low ? LOAD_WRITES_LOW : 0;
+        }
         w->last->sample.high = w->high;
     }
     w->last = NULL;
@@ -131,18 +154,52 @@ static void end_watch(struct load *l, size_t at)
     l->watched[at] = 0;
 }
 
+static uint64_t storage_of(slice key)
+{
+    uint64_t storage_id, index_id;
+
+    return key_take_index(&key, &storage_id, &index_id) ? storage_id : 0;
+}
+
+static unsigned company_of(slice sampled, slice key)
+{
+    slice tenant = load_tenant_of(key);
+    bool  is_same = tenant.size > 0 && slice_eq(tenant, load_tenant_of(sampled));
+
+    if (storage_of(sampled) != storage_of(key))
+        return LOAD_OTHER_TABLE | (is_same ? LOAD_SAME_TENANT : 0);
+    return !is_same && slice_eq(key_group(sampled), key_group(key)) ? LOAD_OTHER_TENANT : 0;
+}
+
+static void note_company(struct entry *e, slice key, enum use use)
+{
+    for (size_t i = 0; i < COMPANY_MAX && e != NULL; i++, e = e->earlier) {
+        unsigned company = company_of(load_key_slice(&e->sample.key), key);
+
+        e->sample.company |= company;
+        if ((company & LOAD_OTHER_TABLE) != 0 && use != USE_ELSEWHERE && e->sample.next.size == 0)
+            load_key_set(&e->sample.next, key);
+    }
+}
+
 /* Every writer locks its table's descriptor. That ties the system's keys to the rows, but not the
- * rows to the system, or no table could ever move. */
-static void widen(struct load *l, uint64_t txn_id, slice key)
+ * rows to the system, or no table could ever move. A row elsewhere may become the lowest; as the
+ * highest it would hide the rows here. */
+static void widen(struct load *l, uint64_t txn_id, slice key, enum use use)
 {
     size_t        at = watch_of(txn_id);
     struct watch *w = &l->watches[at];
 
     if (LIKELY(l->watched[at] != txn_id) || w->last == NULL || !is_row(key))
         return;
-    if (w->low.size == 0 || slice_cmp(key, load_key_slice(&w->low)) < 0)
+    note_company(w->last, key, use);
+    if (w->low.size == 0 || slice_cmp(key, load_key_slice(&w->low)) < 0) {
         load_key_set(&w->low, key);
-    if (slice_cmp(key, load_key_slice(&w->high)) > 0)
+        w->writes_low = false;
+    }
+    w->writes_low |=
+        use != USE_READ && slice_eq(key_group(key), key_group(load_key_slice(&w->low)));
+    if (use != USE_ELSEWHERE && slice_cmp(key, load_key_slice(&w->high)) > 0)
         load_key_set(&w->high, key);
 }
 
@@ -157,7 +214,7 @@ static void watch(struct load *l, uint64_t txn_id, struct entry *e)
     }
     e->earlier = w->last;
     w->last = e;
-    widen(l, txn_id, load_key_slice(&e->sample.key));
+    widen(l, txn_id, load_key_slice(&e->sample.key), USE_READ);
 }
 
 /* Whether the request is to be a sample. */
@@ -195,7 +252,7 @@ void load_note_read(struct load *l, uint64_t txn_id, slice key)
         return;
     if (charge(l, READ_US))
         take_sample(l, txn_id, key, READ_US, 0);
-    widen(l, txn_id, key);
+    widen(l, txn_id, key, USE_READ);
 }
 
 void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
@@ -209,8 +266,8 @@ void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
     }
     if (charge(l, cost_us))
         take_sample(l, txn_id, scan->rows[draw_below(l, rows)].key, cost_us, 0);
-    widen(l, txn_id, scan->rows[0].key);
-    widen(l, txn_id, scan->rows[rows - 1].key);
+    widen(l, txn_id, scan->rows[0].key, USE_READ);
+    widen(l, txn_id, scan->rows[rows - 1].key, USE_READ);
 }
 
 static slice written_key(const struct latch *keys, size_t i)
@@ -228,14 +285,14 @@ void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, 
     if (charge(l, cost_us))
         take_sample(l, txn_id, written_key(keys, draw_below(l, count)), cost_us,
                     MAX(bytes, (size_t)1));
-    widen(l, txn_id, written_key(keys, 0));
-    widen(l, txn_id, written_key(keys, count - 1));
+    widen(l, txn_id, written_key(keys, 0), USE_WRITE);
+    widen(l, txn_id, written_key(keys, count - 1), USE_WRITE);
 }
 
 void load_note_partner(struct load *l, uint64_t txn_id, slice key)
 {
     if (l != NULL)
-        widen(l, txn_id, key);
+        widen(l, txn_id, key, USE_ELSEWHERE);
 }
 
 /* ---- aging ---- */

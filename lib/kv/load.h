@@ -30,14 +30,28 @@ static inline slice load_key_slice(const struct load_key *k)
 
 void load_key_set(struct load_key *k, slice key);
 
+/* The value of the first column in the key of a row or an index entry: a part of `key`. Empty: it
+ * has none, or a shard stands before it. */
+slice load_tenant_of(slice key);
+
+/* What a sample's transaction was seen to use afterwards. */
+enum load_company {
+    LOAD_OTHER_TABLE = BIT(0),
+    LOAD_SAME_TENANT = BIT(1),  /* in another table */
+    LOAD_OTHER_TENANT = BIT(2), /* in the sample's index */
+    LOAD_WRITES_LOW = BIT(3),   /* it writes to the index of `low`, and does not only read it */
+};
+
 struct load_sample {
     struct load_key key;
     struct load_key low, high; /* of the rows that its transaction was seen to use */
+    struct load_key next;      /* the next row of another table that it used here; empty: none */
     uint64_t        age_us;
     uint64_t        client;    /* the node that the client is connected to */
     uint64_t        weight_us; /* the work that the sample stands for */
     uint64_t        cost_us;   /* of the request itself; not 0 */
     uint64_t        bytes;     /* that the request wrote; 0: it is a read */
+    unsigned        company;   /* enum load_company */
 };
 
 /* Takes no samples before load_advance(). Never NULL. */

@@ -2,6 +2,7 @@
  * said. */
 #include "base/hmap.h"
 #include "cluster/allocator.h"
+#include "cluster/gauge.h"
 #include "tests/common/test.h"
 
 struct scene {
@@ -247,6 +248,63 @@ static void sheds(void **state)
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
 }
 
+static void does_not_wander(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    s.in.load.lease_cpu_us = 300000; /* the other node would have 400,000, and this one 200,000 */
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.in.load.writes = 500; /* nor do its followers change */
+    s.nodes[1].writes = 8000;
+    allocator_survey(&s.in.policy, s.nodes, 4);
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+static void prefers_idle(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    s.nodes[3].cpu_us = 20000;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
+    s.in.load.bytes = 200 << 20;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+}
+
+static void counts_spare_load(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    s.nodes[0].strained = false;
+    s.nodes[3].ranges = 0;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.in.load.lease_cpu_us = 100;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 4);
+    s.in.load.is_tied = true;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+/* Each node spends 200,000 as a gateway. */
+static void scale_is_slope(void **state)
+{
+    struct gauge_fit uneven = {0}, even = {0};
+
+    (void)state;
+    for (size_t i = 0; i < 5; i++) {
+        uint64_t work_us = i == 0 ? 200000 : 10000;
+
+        gauge_fit_add(&uneven, work_us, 200000 + 2 * work_us);
+        gauge_fit_add(&even, 50000, 300000);
+    }
+    assert_in_range((int)(100 * gauge_fit_scale(&uneven)), 200, 220);
+    assert_in_range((int)(100 * gauge_fit_scale(&even)), 599, 600);
+}
+
 static void stays(void **state)
 {
     struct scene s;
@@ -260,6 +318,8 @@ static void stays(void **state)
     }
     s.nodes[0].cpu_us = 950000; /* a saturated node parts what is tied */
     expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.in.policy.keeps_ties = true;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
     scene_overload(&s);
     s.nodes[0].strained = false;
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
@@ -532,6 +592,11 @@ int main(void)
         T("the allocator comes to an end", settles),
         T("a replica leaves a failure domain that has another one", leaves_domain),
         T("an overloaded node gives a lease to a node that it does not overload", sheds),
+        T("a range that is most of an overload does not wander from node to node", does_not_wander),
+        T("a small range goes to an idle node, a large one to a follower", prefers_idle),
+        T("a busy node evens out counts only with ranges that have no load and no ties",
+          counts_spare_load),
+        T("the CPU of a range does not include what its node does as a gateway", scale_is_slope),
         T("a lease stays that is held, rests or is tied, or whose node is not overloaded", stays),
         T("a lease follows the pin, its clients, or its partner", follows),
         T("replicas leave a fuller disk, and a node that writes more", evens_disks),

@@ -10,7 +10,9 @@
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
 
-enum { SECOND_US = 1000 * 1000, CLIENTS_MAX = 10, PAUSE_US = 20 * 1000, SQL_SIZE = 200 };
+enum { SECOND_US = 1000 * 1000, CLIENTS_MAX = 10, PAUSE_US = 20 * 1000, SQL_SIZE = 600 };
+
+enum { SHOPS = 10 };
 
 typedef void statement_fn(struct env *env, char *sql);
 
@@ -216,6 +218,19 @@ static void mix(struct env *env, char *sql)
         insert(env, sql);
 }
 
+/* As in TPC-C: one shop's rows in three tables and an index, and a price that all shops read. */
+static void sell(struct env *env, char *sql)
+{
+    int shop = (int)env_rand_below(env, SHOPS), item = (int)env_rand_below(env, 100);
+
+    snprintf(sql, SQL_SIZE,
+             "SELECT v FROM a WHERE k = %d;"
+             "UPDATE till SET sum = sum + 1 WHERE shop = %d AND k = %d;"
+             "UPDATE stock SET count = count - 1 WHERE shop = %d AND k = %d;"
+             "INSERT INTO sale VALUES (%d, %lld, %d)",
+             item, shop, item, shop, item, shop, (long long)(env_rand64(env) >> 1), item);
+}
+
 /* ---- scenes ---- */
 
 /* Of the mean. */
@@ -273,6 +288,78 @@ static void spreads_and_merges(void **state)
     control_world_free(s.w);
 }
 
+static void open_shops(struct scene *s, int nodes)
+{
+    scene_open(s, nodes);
+    set(s, "busy_cpu_us", 1000000);
+    run_sql(s, "CREATE TABLE till (shop int, k int, sum int, PRIMARY KEY (shop, k));"
+               "CREATE TABLE stock (shop int, k int, count int, PRIMARY KEY (shop, k));"
+               "CREATE TABLE sale (shop int, k bigint, item int, PRIMARY KEY (shop, k));"
+               "CREATE INDEX sale_item ON sale (shop, item);"
+               "INSERT INTO till SELECT g / 100, g % 100, 0 FROM generate_series(0, 999) g;"
+               "INSERT INTO stock SELECT * FROM till");
+    pass(s, 2);
+    set(s, "busy_cpu_us", 2000);
+    start_clients(s, 0, 10, sell);
+}
+
+/* The node that leads the shop's rows in the table or index. */
+static int leader_of(struct scene *s, const char *table, int shop)
+{
+    const char *at = ask(s, 1, "GET /api/v1/ranges?table=%s", table);
+    int         node = 0;
+
+    while ((at = strstr(at + 1, "\"start_key\"")) != NULL) {
+        const char *end = strchr(at, ',') - 1; /* a shop is 19 and its number */
+
+        if (node == 0 || strncmp(end - 4, "19", 2) != 0 || strtol(end - 2, NULL, 16) <= shop)
+            node = atoi(strchr(strstr(at, "\"leaseholder\""), ':') + 1);
+    }
+    return node;
+}
+
+static void assert_shops_are_whole(struct scene *s)
+{
+    for (int shop = 0; shop < SHOPS; shop++) {
+        int node = leader_of(s, "till", shop);
+
+        assert_int_equal(leader_of(s, "stock", shop), node);
+        assert_int_equal(leader_of(s, "sale_pkey", shop), node);
+        assert_int_equal(leader_of(s, "sale_item", shop), node);
+    }
+}
+
+static void tenants_move_whole(void **state)
+{
+    struct scene s;
+    uint64_t     percent, moves;
+
+    (void)state;
+    open_shops(&s, 5);
+    pass(&s, 6);
+    moves = metric(&s, 0, "placement_lease_moves");
+    percent = measure_busiest_percent(&s, 3);
+    print_message("the busiest node does %d %% of the mean, with %u ranges after %d moves\n",
+                  (int)percent, count_ranges(&s, ""), (int)count_moves(&s));
+    assert_in_range(percent, 100, 130);
+    assert_in_range(metric(&s, 0, "placement_lease_moves") - moves, 0, 8);
+    assert_shops_are_whole(&s);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static void tenants_stay_on_three(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    open_shops(&s, 3);
+    pass(&s, 4);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static void does_not_split(void **state)
 {
     static const struct {
@@ -306,6 +393,7 @@ static void leases_follow(void **state)
 
     (void)state;
     scene_open(&s, 3);
+    set(&s, "busy_cpu_us", 10000); /* an overloaded node would not wait */
     start_clients(&s, 3, 2, read_any);
     pass(&s, 2);
     assert_has(ask(&s, 2, "GET /api/v1/ranges/1"), "\"leaseholder\":1");
@@ -332,6 +420,43 @@ static void overload_goes_to_clients(void **state)
     assert_int_equal(count_ranges(&s, ""), 1);
     assert_int_equal(metric(&s, 0, "placement_lease_moves"), 1);
     stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static unsigned count_analyses(struct scene *s)
+{
+    unsigned count = 0;
+
+    for (const char *at = ask(s, 1, "GET /api/v1/jobs"); (at = strstr(at, "ANALYZE a")) != NULL;
+         at++)
+        count++;
+    return count;
+}
+
+static void update_everywhere(struct scene *s)
+{
+    start_client(s, 1, "UPDATE a SET v = 1 WHERE k < 100");
+    start_client(s, 2, "UPDATE a SET v = 1 WHERE k >= 400 AND k < 500");
+    start_client(s, 3, "UPDATE a SET v = 1 WHERE k >= 900");
+    stop_clients(s);
+    pass(s, 5);
+}
+
+static void one_node_analyzes(void **state)
+{
+    struct scene s;
+    unsigned     before;
+
+    (void)state;
+    scene_open(&s, 3);
+    set(&s, "busy_cpu_us", 1000000);
+    set(&s, "load_window_ms", 10000);
+    update_everywhere(&s);
+    run_sql(&s, "ANALYZE a");
+    before = count_analyses(&s);
+    for (int round = 0; round < 25 && count_analyses(&s) == before; round++)
+        update_everywhere(&s);
+    assert_int_equal(count_analyses(&s), before + 1);
     control_world_free(s.w);
 }
 
@@ -363,11 +488,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("load spreads over five nodes; quiet ranges merge, but for a split by hand",
           spreads_and_merges),
+        T("tables that are used together spread by their first column, and each value stays whole",
+          tenants_move_whole),
+        T("such tables stay together where every node has every range", tenants_stay_on_three),
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed by hand or is pinned",
           leases_follow),
         T("an overloaded node gives a range whole to the node of its clients",
           overload_goes_to_clients),
+        T("a table that all nodes change is analyzed by one of them", one_node_analyzes),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
     };
 

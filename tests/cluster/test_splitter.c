@@ -1,6 +1,8 @@
 /* Where a busy range is cut. */
+#include "base/keyenc.h"
 #include "cluster/splitter.h"
 #include "range/keys.h"
+#include "range/shard.h"
 #include "tests/common/test.h"
 
 enum { ORDERS = 1, LINES = 2, EVENTS = 3, SAMPLES = 200 };
@@ -39,10 +41,135 @@ static void other_tables_hide_nothing(void **state)
     assert_true(slice_eq(key, splitter_table_of(load_key_slice(&samples[184].key))));
 }
 
+/* The older samples are of a load, row by row; the newer ones of transactions over all rows. */
+static void past_hides_nothing(void **state)
+{
+    static struct load_sample samples[SAMPLES];
+    slice                     key;
+
+    (void)state;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        bool is_older = i % 2 == 0;
+
+        samples[i] = (struct load_sample){
+            .age_us = is_older * 1000, .weight_us = is_older ? 100 : 10, .cost_us = 1};
+        set_row(&samples[i].key, LINES, i);
+        set_row(&samples[i].low, LINES, is_older ? i : 0);
+        set_row(&samples[i].high, LINES, is_older ? i : SAMPLES);
+    }
+    assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key), SPLIT_STRADDLED);
+}
+
+static void finds_commits(void **state)
+{
+    static struct load_sample samples[SAMPLES];
+    SCOPED(buf) struct buf    shard = {0};
+    slice                     key;
+
+    (void)state;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        samples[i] = (struct load_sample){.weight_us = 10, .cost_us = 1, .bytes = i % 3};
+        set_row(&samples[i].key, i < SAMPLES / 2 ? ORDERS : EVENTS, i);
+    }
+    key = load_key_slice(&samples[SAMPLES / 2].key);
+    assert_true(splitter_parts_commits(samples, SAMPLES, key));
+    key_append_index(&shard, LINES, 1);
+    shard_append(&shard, 1);
+    assert_false(splitter_parts_commits(samples, SAMPLES, buf_slice(&shard)));
+    for (size_t i = 0; i < SAMPLES / 2; i++)
+        samples[i].bytes = 0;
+    assert_false(splitter_parts_commits(samples, SAMPLES, key));
+}
+
+/* ---- tenants ---- */
+
+enum { TENANTS = 10, EACH = 80 };
+
+static void put_tenant(struct buf *key, uint64_t table, size_t tenant)
+{
+    key_append_index(key, table, 1);
+    keyenc_put_uint64(key, tenant, KEY_ASC);
+}
+
+/* Orders and lines have EACH samples of ten tenants. The events, the rest, have none in common. */
+static void set_tenants(struct load_sample *samples)
+{
+    for (size_t i = 0; i < SAMPLES; i++) {
+        SCOPED(buf) struct buf key = {0};
+        uint64_t               table = ORDERS + i / EACH;
+
+        samples[i] = (struct load_sample){.age_us = i % 2 * 1000,
+                                          .weight_us = 10,
+                                          .cost_us = 1,
+                                          .company = LOAD_OTHER_TABLE |
+                                                     (table != EVENTS ? LOAD_SAME_TENANT : 0)};
+        put_tenant(&key, table, i % EACH * TENANTS / EACH);
+        keyenc_put_uint64(&key, i, KEY_ASC);
+        load_key_set(&samples[i].key, buf_slice(&key));
+    }
+}
+
+/* How many indexes are cut. Three tenants are wanted. */
+static size_t count_cuts(const struct load_sample *samples)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct tenant_cut           cut;
+
+    if (!splitter_cut_tenants(a, samples, SAMPLES, 30, 3 * 2 * EACH, &cut))
+        return 0;
+    for (size_t i = 0; i < cut.count; i++) {
+        SCOPED(buf) struct buf key = {0};
+
+        put_tenant(&key, ORDERS + i, TENANTS - 3);
+        assert_true(slice_eq(cut.starts[i], buf_slice(&key)));
+    }
+    return cut.count;
+}
+
+static void cuts_tenants(void **state)
+{
+    static struct load_sample samples[SAMPLES];
+
+    (void)state;
+    set_tenants(samples);
+    assert_int_equal(count_cuts(samples), 2);
+    samples[0] = (struct load_sample){.key = samples[0].key,
+                                      .weight_us = 1000,
+                                      .cost_us = 1000,
+                                      .company = LOAD_OTHER_TABLE | LOAD_OTHER_TENANT};
+    assert_int_equal(count_cuts(samples), 2); /* a scan of all tables */
+}
+
+static void spares_tenants(void **state)
+{
+    static struct load_sample strays[SAMPLES], ascending[SAMPLES], foreign[SAMPLES];
+
+    (void)state;
+    set_tenants(strays);
+    set_tenants(ascending);
+    set_tenants(foreign);
+    for (size_t i = 0; i < SAMPLES; i++) {
+        strays[i].company |= i % 2 == 0 ? LOAD_OTHER_TENANT : 0;
+        ascending[i].age_us = EACH - i % EACH;
+        foreign[i].weight_us = i < 2 * EACH ? 10 : 40;
+    }
+    assert_int_equal(count_cuts(strays), 0);
+    assert_int_equal(count_cuts(ascending), 0);
+    assert_int_equal(count_cuts(foreign), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("other tables do not hide that transactions straddle a cut", other_tables_hide_nothing),
+        T("a load that has ended does not hide that transactions straddle a cut",
+          past_hides_nothing),
+        T("a cut parts commits if they are most of the work on both sides, and it begins no shard",
+          finds_commits),
+        T("tables with the same tenants are cut at the same one", cuts_tenants),
+        T("tenants are not cut if transactions use several, if they ascend, or if other tables "
+          "have much of the work",
+          spares_tenants),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,282 @@
+/* An overloaded node gives away tenants: the same leading key values of all tables that are used
+ * together. It splits them off in each index, copies what the target lacks, and only then moves the
+ * leases, one right after the other.
+ *
+ * Nothing is recorded. Afterwards the ranges' ties keep them together; after a failure half-way they
+ * follow their partners. */
+#include "cluster/placement_internal.h"
+#include "range/keys.h"
+
+enum {
+    SAMPLES = 2048,    /* a small index must not be missed */
+    PAUSE_PARTS = 200, /* of a window, between two splits: each holds up its keys for a moment */
+};
+
+static const char why_split[] = "its node is overloaded, and its tables have the same tenants";
+static const char why_move[] = "the node is busier than others, and gives away whole tenants";
+
+/* The keys that leave of one index, within one range. */
+struct piece {
+    slice start, end, range_end;
+};
+
+struct plan {
+    struct placement     *p;
+    struct txn_system    *txns;
+    struct arena         *a;
+    struct piece         *pieces;
+    size_t                count, capacity;
+    struct allocator_load load;      /* of all pieces */
+    bool                  must_stay; /* a range of theirs may not move by load */
+    bool                  is_busy;   /* a range of theirs is being changed */
+};
+
+/* Each commit becomes several entries. Where every node has every range, all nodes pay for that, and
+ * it is worth it only when one worker is not enough. */
+bool tenants_may_leave(struct placement *p)
+{
+    const struct allocator_node *self = placement_node(p, p->self);
+
+    return p->is_active && self != NULL && allocator_is_overloaded(&p->policy, self) &&
+           (p->node_count > p->settings.replicas || allocator_is_saturated(self));
+}
+
+/* ---- planning ---- */
+
+static bool is_led(const struct placement *p, slice key, struct range_info *out)
+{
+    return store_range_of(p->o.store, key, out) && out->leaseholder;
+}
+
+/* Samples stay behind when their lease leaves. */
+static size_t pick_samples(const struct placement *p, struct load_sample *samples)
+{
+    size_t count = load_pick(p->load, SLICE_EMPTY, SLICE_EMPTY, true, samples, SAMPLES), kept = 0;
+    struct range_info info;
+
+    for (size_t i = 0; i < count; i++) {
+        if (is_led(p, load_key_slice(&samples[i].key), &info))
+            samples[kept++] = samples[i];
+    }
+    return kept;
+}
+
+/* As a weight of samples: what brings this node, or else the least busy one, to the mean. */
+static uint64_t wanted_weight_us(struct placement *p)
+{
+    const struct allocator_node *self = placement_node(p, p->self);
+    uint64_t                     mean_us = p->policy.mean_cpu_us, least_us = mean_us;
+
+    if (self == NULL || self->cpu_us < mean_us)
+        return 0;
+    for (const struct allocator_node *n = p->nodes; n < p->nodes + p->node_count; n++)
+        least_us = n->live ? MIN(least_us, n->cpu_us) : least_us;
+    return (uint64_t)((double)MIN(self->cpu_us - mean_us, mean_us - least_us) / p->scale *
+                      (double)p->settings.window_us / 1e6);
+}
+
+static void add_piece(struct plan *t, const struct range_info *info, slice start, slice end)
+{
+    struct placement        *p = t->p;
+    const struct range_desc *d = info->desc;
+    const struct note       *n;
+    struct load_sum          sum;
+
+    start = slice_cmp(start, d->start) > 0 ? start : d->start;
+    if (!range_desc_has(d, start) || slice_cmp(start, end) >= 0)
+        return;
+    end = range_desc_has(d, end) ? end : d->end;
+    ARENA_GROW(t->a, t->pieces, t->count, t->capacity);
+    t->pieces[t->count++] =
+        (struct piece){arena_copy(t->a, start), arena_copy(t->a, end), arena_copy(t->a, d->end)};
+    load_sum(p->load, start, end, &sum);
+    placement_add_load(p, &sum, &t->load);
+    n = placement_note(p, d->id);
+    t->must_stay |= placement_is_held(p, n) || (n->has_come && placement_is_resting(p, n)) ||
+                    (p->policy.follow_clients && n->load.client == p->self);
+    t->is_busy |= n->is_busy || info->is_changing;
+}
+
+/* Returns why no tenants can leave, or NULL. */
+static const char *find_pieces(struct plan *t)
+{
+    struct placement      *p = t->p;
+    SCOPED(buf) struct buf position = {.heap = env_heap(p->env)};
+    struct load_sample    *samples = ARENA_ARRAY(t->a, struct load_sample, SAMPLES);
+    size_t                 count = pick_samples(p, samples);
+    struct tenant_cut      cut;
+    struct range_info      info;
+    slice                 *ends;
+
+    if (!splitter_cut_tenants(t->a, samples, count, p->settings.straddle_percent,
+                              wanted_weight_us(p), &cut))
+        return "the busy tables have no tenants, or one tenant has nearly all work";
+    ends = ARENA_ARRAY(t->a, slice, cut.count);
+    for (size_t i = 0; i < cut.count; i++)
+        ends[i] = key_prefix_end(t->a, key_group(cut.starts[i]));
+    while (store_next_range(p->o.store, &position, &info)) {
+        for (size_t i = 0; i < cut.count && info.leaseholder; i++)
+            add_piece(t, &info, cut.starts[i], ends[i]);
+    }
+    return t->count == 0 || t->must_stay ? "their ranges are held, rest, or have their clients here"
+                                         : NULL;
+}
+
+/* For all pieces, as if they were in the range of the last one. */
+static struct allocator_decision choose_node(const struct plan *t)
+{
+    struct range_info      info;
+    struct allocator_input in;
+
+    if (!is_led(t->p, t->pieces[t->count - 1].start, &info))
+        return (struct allocator_decision){0};
+    in = placement_input(t->p, placement_note(t->p, info.desc->id), &info);
+    in.load = t->load;
+    return allocator_shed_lease(&in);
+}
+
+static const char *draft_plan(struct plan *t)
+{
+    const char *why_not;
+
+    arena_reset(t->a);
+    *t = (struct plan){.p = t->p, .txns = t->txns, .a = t->a};
+    why_not = find_pieces(t);
+    if (why_not == NULL && choose_node(t).action == ALLOCATOR_NOTHING)
+        return "another node would be as overloaded with them";
+    return why_not;
+}
+
+/* Waits while a range of the tenants is being changed. Returns why there is no plan, or NULL. */
+static const char *make_plan(struct plan *t)
+{
+    const char *why_not;
+
+    while ((why_not = draft_plan(t)) == NULL && t->is_busy) {
+        status st = env_sleep_us(t->p->env, placement_tick_us(t->p));
+
+        if (!st_ok(st)) {
+            st_clear(st);
+            return "the node is stopping";
+        }
+    }
+    for (size_t i = 0; i < t->count && why_not == NULL; i++)
+        t->load.bytes += store_span_size(t->p->o.store, t->pieces[i].start, t->pieces[i].end);
+    return why_not;
+}
+
+/* ---- acting ---- */
+
+static status split_at(const struct plan *t, slice key)
+{
+    TRY_RETURN(reshape_split_at(t->p, t->txns, key, why_split));
+    return env_sleep_us(t->p->env, t->p->settings.window_us / PAUSE_PARTS);
+}
+
+/* Begin a range with the index of `key`, or with its table if that begins so. */
+static status split_before_index(const struct plan *t, slice key)
+{
+    slice             table = splitter_table_of(key), index = key_group(key), row;
+    struct range_info info;
+
+    TRY_RETURN(reshape_find_row(t->p, t->a, table, index, &row));
+    if (!is_led(t->p, index, &info) || slice_cmp(info.desc->start, table) > 0 || row.size > 0)
+        table = index;
+    return is_led(t->p, table, &info) ? split_at(t, table) : STATUS_OK;
+}
+
+/* The tenants that stay are parted from other tables too, which all tenants use. */
+static status split_off(const struct plan *t, const struct piece *c)
+{
+    slice row;
+
+    TRY_RETURN(split_before_index(t, c->start));
+    TRY_RETURN(split_at(t, c->start));
+    TRY_RETURN(reshape_find_row(t->p, t->a, c->end, c->range_end, &row));
+    return row.size > 0 ? split_before_index(t, row) : STATUS_OK;
+}
+
+/* Give the node a replica of the piece, or its lease. */
+static status send_piece(struct placement *p, const struct piece *c, uint64_t to, bool lease)
+{
+    struct range_info         info;
+    struct allocator_input    in;
+    struct allocator_decision d;
+    struct note              *n;
+    status                    st;
+
+    if (!is_led(p, c->start, &info) || (!lease && range_desc_on_node(info.desc, to) != NULL))
+        return STATUS_OK;
+    n = placement_note(p, info.desc->id);
+    in = placement_input(p, n, &info);
+    d = allocator_send_lease(&in, to);
+    if (d.action == ALLOCATOR_NOTHING || n->is_busy)
+        return status_new(ST_WRONG_STATE, "node %llu cannot take range %llu now",
+                          (unsigned long long)to, (unsigned long long)n->id);
+    d.reason = why_move;
+    d.move.lease = lease;
+    d.move.motive = lease ? MOTIVE_LOAD : MOTIVE_NEED; /* the range rests for one move, not two */
+    n->is_busy = true;
+    st = move_range(p, n, &d);
+    n->is_busy = false;
+    return st;
+}
+
+static status send_pieces(const struct plan *t, uint64_t to)
+{
+    for (size_t i = 0; i < t->count; i++)
+        TRY_RETURN(send_piece(t->p, &t->pieces[i], to, false));
+    for (size_t i = 0; i < t->count; i++)
+        TRY_RETURN(send_piece(t->p, &t->pieces[i], to, true));
+    return STATUS_OK;
+}
+
+/* One offer stands for all pieces. It names the range that moves last. */
+static status give_away(const struct plan *t)
+{
+    struct allocator_decision d = choose_node(t);
+    struct range_info         info;
+    uint64_t                  range_id;
+    status                    st;
+
+    if (d.action == ALLOCATOR_NOTHING || !is_led(t->p, t->pieces[t->count - 1].start, &info))
+        return status_new(ST_WRONG_STATE, "no node has room for them");
+    range_id = info.desc->id;
+    d.move.replica = true; /* other pieces may need a copy, so the promise must last */
+    if (!offer_move(t->p, range_id, &d, t->load.lease_cpu_us)) {
+        metric_add(&t->p->metrics.refusals, 1);
+        return status_new(ST_WRONG_STATE, "node %llu refuses them", (unsigned long long)d.to);
+    }
+    st = send_pieces(t, d.to);
+    if (!st_ok(st))
+        offer_withdraw(t->p, range_id, &d);
+    return st;
+}
+
+bool tenants_shed(struct placement *p, struct txn_system *txns)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    struct plan                 t = {.p = p, .txns = txns, .a = a};
+    status                      st = STATUS_OK;
+    const char                 *why_not;
+
+    if (!p->settings.split_by_load || !p->policy.balance_load || p->policy.pinned != 0)
+        return false;
+    why_not = make_plan(&t);
+    if (why_not != NULL && why_not != p->why_tenants)
+        log_info(env_log(p->env), "the node is overloaded, and gives away no tenants",
+                 kv_str("because", why_not));
+    p->why_tenants = why_not;
+    if (why_not != NULL)
+        return false;
+    for (size_t i = 0; i < t.count && st_ok(st); i++)
+        st = split_off(&t, &t.pieces[i]);
+    if (st_ok(st))
+        st = give_away(&t);
+    if (st_ok(st))
+        return true;
+    log_info(env_log(p->env), "could not give tenants to another node; trying again later",
+             kv_status(st));
+    st_clear(st);
+    return false;
+}
