@@ -306,6 +306,11 @@ static uint64_t other_leader(const struct placement *p, const struct range_desc 
     return info.leaseholder ? p->self : info.leader_node;
 }
 
+static bool is_of_table(const struct load_sample *s)
+{
+    return splitter_table_of(load_key_slice(&s->key)).size > 0;
+}
+
 static bool is_tied_here(const struct placement *p, const struct range_desc *d,
                          const struct load_sample *s)
 {
@@ -359,8 +364,10 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
     else
         count += load_pick(p->load, d->start, d->end, false, samples + count, TIE_SAMPLES);
     for (const struct load_sample *s = samples; s < samples + count; s++) {
+        if (!is_of_table(s) && is_of_table(&samples[count - 1]))
+            continue; /* the system's keys go with the table in their range */
         all_us += s->weight_us;
-        is_written |= s->bytes > 0 && splitter_table_of(load_key_slice(&s->key)).size > 0;
+        is_written |= s->bytes > 0 && is_of_table(s);
         here_us += is_tied_here(p, d, s) ? s->weight_us : 0;
         there_us += drawing_node(p, d, s) == there ? s->weight_us : 0;
     }

@@ -9,6 +9,7 @@
 enum {
     /* Estimated costs, with the SQL around them. Only their proportions matter. */
     READ_US = 10,
+    SYSTEM_READ_US = 4, /* the statement around it runs where its rows are */
     ROWS_PER_US = 2,
     COMMIT_US = 40,
     WRITE_US = 3, /* of a key */
@@ -248,10 +249,12 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
 
 void load_note_read(struct load *l, uint64_t txn_id, slice key)
 {
+    uint64_t cost_us = is_row(key) ? READ_US : SYSTEM_READ_US;
+
     if (l == NULL)
         return;
-    if (charge(l, READ_US))
-        take_sample(l, txn_id, key, READ_US, 0);
+    if (charge(l, cost_us))
+        take_sample(l, txn_id, key, cost_us, 0);
     widen(l, txn_id, key, USE_READ);
 }
 
