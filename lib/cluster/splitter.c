@@ -146,6 +146,12 @@ static bool divides_index(const struct load_sample *samples, size_t count, size_
     return side_percent(samples + from, to - from, at - from) >= SIDE_PERCENT_MIN;
 }
 
+/* Whether `key` is the row, or a key beside it that is only locked (txn/ticket.h). */
+static bool belongs_to(slice key, slice row)
+{
+    return slice_starts_with(key, row) && (key.size == row.size || key.data[row.size] == 0);
+}
+
 /* The system's keys stay with the first busy table: its writers lock a descriptor among them. */
 enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                    unsigned straddle_percent, slice *key)
@@ -153,6 +159,7 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
     enum split_verdict verdict = SPLIT_ONE_PLACE;
     size_t             due = 0;
     int                best = 0;
+    slice              row = count > 0 ? key_of(samples) : SLICE_EMPTY;
 
     if (count < SAMPLES_MIN)
         return SPLIT_FEW_SAMPLES;
@@ -163,7 +170,10 @@ enum split_verdict splitter_choose(const struct load_sample *samples, size_t cou
         unsigned side, both;
         int      score;
 
-        if (slice_eq(before, at) || (i < due && !is_bound) || splitter_table_of(before).size == 0 ||
+        if (belongs_to(at, row))
+            continue;
+        row = at;
+        if ((i < due && !is_bound) || splitter_table_of(before).size == 0 ||
             slice_cmp(bound, start) <= 0)
             continue;
         due = i + count / CANDIDATES;

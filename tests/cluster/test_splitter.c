@@ -60,6 +60,26 @@ static void past_hides_nothing(void **state)
     assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key), SPLIT_STRADDLED);
 }
 
+static void fence_is_its_row(void **state)
+{
+    static struct load_sample samples[SAMPLES];
+    slice                     key;
+
+    (void)state;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        struct load_key *k = &samples[i].key;
+
+        samples[i] = (struct load_sample){.age_us = i % 2 * 1000, .weight_us = 10, .cost_us = 1};
+        set_row(k, ORDERS, 7);
+        if (i >= SAMPLES / 2) {
+            k->size += 2;
+            k->data[k->size - 1] = (char)i;
+        }
+        samples[i].low = samples[i].high = *k;
+    }
+    assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key), SPLIT_ONE_PLACE);
+}
+
 static void finds_commits(void **state)
 {
     static struct load_sample samples[SAMPLES];
@@ -164,6 +184,7 @@ int main(void)
         T("other tables do not hide that transactions straddle a cut", other_tables_hide_nothing),
         T("a load that has ended does not hide that transactions straddle a cut",
           past_hides_nothing),
+        T("a hot row is not parted from the fences of its shipped transactions", fence_is_its_row),
         T("a cut parts commits if they are most of the work on both sides, and it begins no shard",
           finds_commits),
         T("tables with the same tenants are cut at the same one", cuts_tenants),
