@@ -92,8 +92,8 @@ static struct setting *setting_get_or_add(struct cluster *c, const char *name)
 
 static const struct setting *setting_of_node(const struct cluster *c, uint64_t id, const char *what)
 {
-    char  text[64];
-    char *name = text + 32; /* built from here in both directions: snprintf() is slow */
+    char  room[64];
+    char *name = room + 32; /* built from here in both directions: snprintf() is slow */
 
     ASSERT(strlen(what) < 32);
     memcpy(name, what, strlen(what) + 1);

@@ -35,6 +35,7 @@ struct inode {
     struct list  link;
     uint64_t     id;
     bool         is_dir, locked;
+    bool         is_named; /* only while disk_collect() runs */
     unsigned     opens;
     struct image now, durable;
     struct list  pending;
@@ -360,33 +361,28 @@ static void dir_move(struct sim_disk *d, const char *from, const char *to)
     names_move(d, &d->names_durable, from, to);
 }
 
-static bool names_hold(const struct list *names, const struct inode *in)
+static void note_name(struct inode *in)
 {
-    LIST_FOR_EACH (it, names) {
-        if (CONTAINER_OF(it, struct name, link)->inode == in)
-            return true;
-    }
-    return false;
+    if (in != NULL)
+        in->is_named = true;
 }
 
-static bool inode_in_use(const struct sim_disk *d, const struct inode *in)
-{
-    if (in->opens > 0 || names_hold(&d->names, in) || names_hold(&d->names_durable, in))
-        return true;
-    LIST_FOR_EACH (it, &d->names_pending) {
-        if (CONTAINER_OF(it, struct name_op, link)->inode == in)
-            return true;
-    }
-    return false;
-}
-
-/* Free what no name, open file or pending change leads to. */
+/* Free what no name, open file or pending change leads to. A full disk may have thousands of files
+ * that were made and removed since the directory was synced. */
 static void disk_collect(struct sim_disk *d)
 {
+    LIST_FOR_EACH (it, &d->names)
+        note_name(CONTAINER_OF(it, struct name, link)->inode);
+    LIST_FOR_EACH (it, &d->names_durable)
+        note_name(CONTAINER_OF(it, struct name, link)->inode);
+    LIST_FOR_EACH (it, &d->names_pending)
+        note_name(CONTAINER_OF(it, struct name_op, link)->inode);
     LIST_FOR_EACH (it, &d->inodes) {
         struct inode *in = CONTAINER_OF(it, struct inode, link);
 
-        if (!inode_in_use(d, in))
+        if (in->is_named || in->opens > 0)
+            in->is_named = false;
+        else
             inode_free(d, in);
     }
 }
