@@ -21,6 +21,7 @@ enum {
     THINNING = 16, /* one sample in so many outlives its window */
     WATCHES = 64,
     COMPANY_MAX = 4,  /* of a transaction's samples, the last ones hear of its further requests */
+    COMMIT_KEYS = 16, /* at most, that they hear of one commit */
     VALUE_MARKER = 2, /* before a value in a secondary index */
     CLIENTS_MAX = 16, /* that one sum tells apart */
 };
@@ -177,6 +178,9 @@ static void note_company(struct entry *e, slice key, enum use use)
     for (size_t i = 0; i < COMPANY_MAX && e != NULL; i++, e = e->earlier) {
         unsigned company = company_of(load_key_slice(&e->sample.key), key);
 
+        /* Else a table that all nodes' tenants write would count against those of its own node. */
+        if (use == USE_ELSEWHERE && (company & LOAD_SAME_TENANT) == 0)
+            continue;
         e->sample.company |= company;
         if ((company & LOAD_OTHER_TABLE) != 0 && use != USE_ELSEWHERE && e->sample.next.size == 0)
             load_key_set(&e->sample.next, key);
@@ -288,7 +292,10 @@ void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, 
     if (charge(l, cost_us))
         take_sample(l, txn_id, written_key(keys, draw_below(l, count)), cost_us,
                     MAX(bytes, (size_t)1));
-    widen(l, txn_id, written_key(keys, 0), USE_WRITE);
+    if (LIKELY(l->watched[watch_of(txn_id)] != txn_id))
+        return;
+    for (size_t i = 0; i < count; i += count / COMMIT_KEYS + 1)
+        widen(l, txn_id, written_key(keys, i), USE_WRITE);
     widen(l, txn_id, written_key(keys, count - 1), USE_WRITE);
 }
 

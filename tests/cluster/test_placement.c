@@ -218,7 +218,8 @@ static void mix(struct env *env, char *sql)
         insert(env, sql);
 }
 
-/* As in TPC-C: one shop's rows in three tables and an index, and a price that all shops read. */
+/* As in TPC-C: one shop's rows in three tables and an index, a price that all shops read, and a
+ * receipt that all shops write. */
 static void sell(struct env *env, char *sql)
 {
     int shop = (int)env_rand_below(env, SHOPS), item = (int)env_rand_below(env, 100);
@@ -226,9 +227,10 @@ static void sell(struct env *env, char *sql)
     snprintf(sql, SQL_SIZE,
              "SELECT v FROM a WHERE k = %d;"
              "UPDATE till SET sum = sum + 1 WHERE shop = %d AND k = %d;"
-             "UPDATE stock SET count = count - 1 WHERE shop = %d AND k = %d;"
-             "INSERT INTO sale VALUES (%d, %lld, %d)",
-             item, shop, item, shop, item, shop, (long long)(env_rand64(env) >> 1), item);
+             "UPDATE stock SET count = count - 1 WHERE shop = %d AND k IN (%d, %d, %d);"
+             "INSERT INTO sale VALUES (%d, %lld, %d); INSERT INTO receipt VALUES (1)",
+             item, shop, item, shop, item, item + 1, item + 2, shop,
+             (long long)(env_rand64(env) >> 1), item);
 }
 
 /* ---- scenes ---- */
@@ -295,7 +297,7 @@ static void open_shops(struct scene *s, int nodes)
     run_sql(s, "CREATE TABLE till (shop int, k int, sum int, PRIMARY KEY (shop, k));"
                "CREATE TABLE stock (shop int, k int, count int, PRIMARY KEY (shop, k));"
                "CREATE TABLE sale (shop int, k bigint, item int, PRIMARY KEY (shop, k));"
-               "CREATE INDEX sale_item ON sale (shop, item);"
+               "CREATE INDEX sale_item ON sale (shop, item); CREATE TABLE receipt (v int);"
                "INSERT INTO till SELECT g / 100, g % 100, 0 FROM generate_series(0, 999) g;"
                "INSERT INTO stock SELECT * FROM till");
     pass(s, 2);
