@@ -4,6 +4,7 @@
 enum {
     ABOVE_PERCENT = 115,   /* of the mean CPU: the node is overloaded */
     FAIR_PERCENT = 120,    /* ... but a move may bring it up to here */
+    LAST_PERCENT = 130,    /* up to here it keeps its only lease: that would just swap two roles */
     SATURATED_US = 850000, /* a node so busy also parts ranges that are used together ... */
     GATHER_US = 650000,    /* ... and gathers them up to here */
     SMALL_PARTS = 50,      /* this part of the mean is not worth a move */
@@ -391,6 +392,8 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
     const struct allocator_node *near = best_target(in, &lease, holder);
     const struct allocator_node *far = best_target(in, &both, holder);
 
+    if (holder->leases <= 1 && holder->cpu_us <= in->policy.mean_cpu_us * LAST_PERCENT / 100)
+        return false;
     if (near == NULL ||
         (far != NULL && both.bytes <= BYTES_CHEAP && far->cpu_us + both.cpu_us / 8 < near->cpu_us))
         return decide(in, &both, holder, far, too_busy, out);

@@ -4,6 +4,7 @@
 #include "env/cpu.h"
 #include "kv/load.h"
 
+enum { FULL_CORE_US = 800000 };
 enum { LEASE_US = 3 * 1000 * 1000, REPLICA_US = 70 * 1000 * 1000 }; /* until a promise lapses */
 enum {
     SCALE_MAX = 8,
@@ -35,6 +36,14 @@ void gauge_fit_add(struct gauge_fit *f, uint64_t work_us, uint64_t cpu_us)
     f->cpu += cpu;
     f->squares += work * work;
     f->products += work * cpu;
+}
+
+/* Smoothed figures lag behind a load that comes and goes; this node's own shows by how much. */
+bool gauge_fills_host(const struct gauge *g, uint64_t sum_us, unsigned cores)
+{
+    double lag = MIN((double)g->last_cpu_us / (double)(g->smoothed.cpu_us + 1), 3.0);
+
+    return (double)sum_us * lag >= FULL_CORE_US * MAX(cores - 1.0, 0.5);
 }
 
 static uint64_t count_applied(const struct gauge *g)

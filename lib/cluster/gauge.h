@@ -40,6 +40,10 @@ bool gauge_promise(struct gauge *g, uint64_t range_id, const struct allocator_mo
 /* The range's move does not take place. */
 void gauge_withdraw(struct gauge *g, uint64_t range_id);
 
+/* Whether nodes whose workers use `sum_us` together, by their smoothed figures, leave a host with so
+ * many cores no room. Their other threads need about a core. */
+bool gauge_fills_host(const struct gauge *g, uint64_t sum_us, unsigned cores);
+
 /* Sums over nodes; all 0 at first. */
 struct gauge_fit {
     double count, work, cpu, squares, products;

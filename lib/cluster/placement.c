@@ -4,6 +4,7 @@
 
 #include "cluster/placement_internal.h"
 #include "cluster/settings.h"
+#include "env/cpu.h"
 #include "rpc/version.h"
 
 enum {
@@ -51,7 +52,8 @@ static void read_settings(struct placement *p)
         .merge_size = setting(p, "range.merge_kib", 0, UINT32_MAX) << 10,
         .replicas = setting(p, "range.replicas", 0, REPLICAS_MAX),
         .straddle_percent = (unsigned)setting(p, "range.straddle_percent", 0, 100),
-        .split_by_load = setting(p, "range.split_by_load", 0, 1) != 0};
+        .split_by_load = setting(p, "range.split_by_load", 0, 1) != 0,
+        .heeds_host = setting(p, "range.split_by_load", 0, 2) < 2};
     p->policy.balance = setting(p, "range.balance", 0, 1) != 0;
     p->policy.balance_load = setting(p, "range.balance_by_load", 0, 1) != 0;
     p->policy.follow_clients = setting(p, "range.follow_clients", 0, 1) != 0;
@@ -160,6 +162,13 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     }
 }
 
+static void judge_host(struct placement *p)
+{
+    if (p->is_one_host && p->is_active &&
+        gauge_fills_host(&p->gauge, p->policy.mean_cpu_us * p->node_count, env_core_count(p->env)))
+        p->full_until_us = p->advanced_us + PATIENT_WINDOWS * p->settings.window_us;
+}
+
 void placement_tell_load(const struct placement *p, struct cluster_load *out)
 {
     const struct allocator_node *self = allocator_find(p->nodes, p->node_count, p->self);
@@ -258,6 +267,7 @@ void placement_look(struct placement *p)
         metric_set(&p->metrics.cpu, (int64_t)p->gauge.smoothed.cpu_us / 1000);
         p->advanced_us = now_us;
         sweep_notes(p);
+        judge_host(p);
     }
     self = placement_node(p, p->self);
     allocator_survey(&p->policy, p->nodes, p->node_count);

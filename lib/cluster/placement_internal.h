@@ -45,7 +45,7 @@ struct placement_settings {
     uint64_t split_size, table_size, merge_size;
     size_t   replicas;
     unsigned straddle_percent;
-    bool     split_by_load;
+    bool     split_by_load, heeds_host;
 };
 
 /*  kind       field                name                            help */
@@ -83,7 +83,8 @@ struct placement {
     uint64_t    above_from_us, above_last_us; /* allocator_is_above() of this node; 0: it is not */
     uint64_t    gained_us; /* when it last agreed to take load from another node; 0: never */
     bool        is_strained;
-    bool        is_one_host; /* all nodes have the same address, so they share cores and disks */
+    bool        is_one_host;   /* all nodes have the same address, so they share cores and disks */
+    uint64_t    full_until_us; /* that host counts as full until then */
     double      scale;       /* measured CPU for each estimated microsecond, in the whole cluster */
     uint64_t    spare_id;    /* of a split that did not take place; 0: none */
     const char *why_tenants; /* static: why none have left at the last attempt */

@@ -3,6 +3,7 @@
 #include "cluster/range_ids.h"
 #include "cluster/ranges.h"
 #include "range/keys.h"
+#include "range/shard.h"
 
 enum {
     MEAN_PARTS = 4, /* an overloaded node splits ranges that cost more than this part of the mean */
@@ -248,26 +249,48 @@ static status cut(const struct look *l)
                  "it has outgrown range.split_kib");
 }
 
-/* One leader puts many commits into one write of its log. Several would each wait for the same disk,
- * and write less at a time; that is worth it only when one worker is not enough. */
-static bool would_share_disk(const struct look *l, slice key)
+static bool touches_shard(const struct look *l, slice key)
 {
-    const struct allocator_node *self = placement_node(l->p, l->p->self);
+    for (size_t i = 1; i < l->count; i++) {
+        slice before = load_key_slice(&l->samples[i - 1].key);
+        slice at = load_key_slice(&l->samples[i].key);
 
-    return l->p->is_one_host && self != NULL && !allocator_is_saturated(self) &&
-           splitter_parts_commits(l->samples, l->count, key);
+        if (slice_cmp(at, key) >= 0)
+            return shard_start(before).size > 0 || shard_start(at).size > 0;
+    }
+    return false;
+}
+
+/* Nodes on one host share its cores and disks, and one leader needs less of both than several: it
+ * takes many requests from one message, and puts many commits into one write. Shards are there to be
+ * parted. Returns why not to cut at `key`, or NULL. */
+static const char *spare_host(const struct look *l, slice key)
+{
+    struct placement            *p = l->p;
+    const struct allocator_node *self = placement_node(p, p->self);
+
+    if (!p->is_one_host || !p->settings.heeds_host || touches_shard(l, key))
+        return NULL;
+    if (p->advanced_us < p->full_until_us)
+        return "it is busy, but all nodes share one host, which has no core to spare; "
+               "range.split_by_load 2 splits regardless";
+    if (self != NULL && !allocator_is_saturated(self) &&
+        splitter_parts_commits(l->samples, l->count, key))
+        return "it is busy with commits, which are faster together while all nodes share one host; "
+               "range.split_by_load 2 splits regardless";
+    return NULL;
 }
 
 static status halve(const struct look *l)
 {
-    slice key = SLICE_EMPTY;
+    slice       key = SLICE_EMPTY;
+    const char *why_not;
 
     switch (
         splitter_choose(l->samples, l->count, l->d.start, l->p->settings.straddle_percent, &key)) {
     case SPLIT_FOUND:
-        if (would_share_disk(l, key)) {
-            l->n->why_split = "it is busy with commits, which are faster together while all nodes "
-                              "share one host";
+        if ((why_not = spare_host(l, key)) != NULL) {
+            l->n->why_split = why_not;
             break;
         }
         return may_be_bound(l, key) ? split(l, key, "it is busy, and its node is overloaded")

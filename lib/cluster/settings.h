@@ -28,7 +28,8 @@
       "quiet neighbours merge if they are smaller together; 0: never")                             \
     X("range.pin_leases", "0", 0, 1000000000, "the node that is to hold all leases; 0: none")      \
     X("range.replicas", "3", 1, 7, "replicas that each range should have, an odd number")          \
-    X("range.split_by_load", "1", 0, 1, "1: overloaded nodes split their busy ranges")             \
+    X("range.split_by_load", "1", 0, 2,                                                            \
+      "1: overloaded nodes split their busy ranges; 2: also if all share a full host")             \
     X("range.split_kib", "524288", 0, 1 << 30, "a larger range is split; 0: never")                \
     X("range.split_table_kib", "262144", 0, 1 << 30,                                               \
       "a larger table is split from its neighbours; 0: never")                                     \

@@ -209,8 +209,7 @@ bool splitter_parts_commits(const struct load_sample *samples, size_t count, sli
         all_us[is_left] += s->weight_us;
         commits_us[is_left] += s->bytes > 0 ? s->weight_us : 0;
     }
-    return shard_start(key).size != key.size && 2 * commits_us[0] > all_us[0] &&
-           2 * commits_us[1] > all_us[1];
+    return 2 * commits_us[0] > all_us[0] && 2 * commits_us[1] > all_us[1];
 }
 
 /* ---- tenants ---- */

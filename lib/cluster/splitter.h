@@ -21,7 +21,7 @@ enum split_verdict {
 enum split_verdict splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                    unsigned straddle_percent, slice *key);
 
-/* Whether commits are most of the work on both sides of `key`, and it begins no shard. */
+/* Whether commits are most of the work on both sides of `key`. */
 bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key);
 
 /* Tables that are used together, and whose keys begin with the same column: a warehouse, a customer.

@@ -1,8 +1,19 @@
 #include "env/cpu.h"
 
+#include <sched.h>
+
 #include "env/env_internal.h"
 
 uint64_t env_cpu_us(const struct env *env)
 {
     return env->slices.cpu_us;
+}
+
+unsigned env_core_count(const struct env *env)
+{
+    cpu_set_t set;
+
+    if (env_cpu_us(env) == 0 || sched_getaffinity(0, sizeof set, &set) != 0)
+        return 1;
+    return (unsigned)CPU_COUNT(&set);
 }

@@ -262,6 +262,33 @@ static void does_not_wander(void **state)
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
 }
 
+static void keeps_last_lease(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_overload(&s);
+    s.nodes[0].cpu_us = 135000;
+    s.in.load.lease_cpu_us = 10000;
+    allocator_survey(&s.in.policy, s.nodes, 4);
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.nodes[0].leases = 1;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
+static void host_fills(void **state)
+{
+    struct gauge g = {.smoothed.cpu_us = 600000, .last_cpu_us = 600000};
+
+    (void)state;
+    assert_true(gauge_fills_host(&g, 1100000, 2));
+    assert_false(gauge_fills_host(&g, 1100000, 4));
+    g.smoothed.cpu_us = 300000; /* the load has just begun */
+    assert_true(gauge_fills_host(&g, 550000, 2));
+    g.last_cpu_us = 300000;
+    assert_false(gauge_fills_host(&g, 550000, 2));
+}
+
 static void prefers_idle(void **state)
 {
     struct scene s;
@@ -593,6 +620,8 @@ int main(void)
         T("a replica leaves a failure domain that has another one", leaves_domain),
         T("an overloaded node gives a lease to a node that it does not overload", sheds),
         T("a range that is most of an overload does not wander from node to node", does_not_wander),
+        T("a node a little above the mean keeps its only lease", keeps_last_lease),
+        T("a host is full when the workers leave about one core", host_fills),
         T("a small range goes to an idle node, a large one to a follower", prefers_idle),
         T("a busy node evens out counts only with ranges that have no load and no ties",
           counts_spare_load),

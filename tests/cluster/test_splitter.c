@@ -2,7 +2,6 @@
 #include "base/keyenc.h"
 #include "cluster/splitter.h"
 #include "range/keys.h"
-#include "range/shard.h"
 #include "tests/common/test.h"
 
 enum { ORDERS = 1, LINES = 2, EVENTS = 3, SAMPLES = 200 };
@@ -83,7 +82,6 @@ static void fence_is_its_row(void **state)
 static void finds_commits(void **state)
 {
     static struct load_sample samples[SAMPLES];
-    SCOPED(buf) struct buf    shard = {0};
     slice                     key;
 
     (void)state;
@@ -93,9 +91,6 @@ static void finds_commits(void **state)
     }
     key = load_key_slice(&samples[SAMPLES / 2].key);
     assert_true(splitter_parts_commits(samples, SAMPLES, key));
-    key_append_index(&shard, LINES, 1);
-    shard_append(&shard, 1);
-    assert_false(splitter_parts_commits(samples, SAMPLES, buf_slice(&shard)));
     for (size_t i = 0; i < SAMPLES / 2; i++)
         samples[i].bytes = 0;
     assert_false(splitter_parts_commits(samples, SAMPLES, key));
@@ -185,8 +180,7 @@ int main(void)
         T("a load that has ended does not hide that transactions straddle a cut",
           past_hides_nothing),
         T("a hot row is not parted from the fences of its shipped transactions", fence_is_its_row),
-        T("a cut parts commits if they are most of the work on both sides, and it begins no shard",
-          finds_commits),
+        T("a cut parts commits if they are most of the work on both sides", finds_commits),
         T("tables with the same tenants are cut at the same one", cuts_tenants),
         T("tenants are not cut if transactions use several, if they ascend, or if other tables "
           "have much of the work",
