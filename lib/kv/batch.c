@@ -50,7 +50,7 @@ struct kv_batch {
 
 bool kv_can_batch(const struct kv *kv)
 {
-    return !kv_is_alone(kv) && rpc_active_version(kv->options.rpc) >= 2;
+    return !kv_is_alone(kv) && rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
 }
 
 bool kv_leads_key(struct kv *kv, slice key)

@@ -233,7 +233,7 @@ static bool may_cover(const struct kv *kv, const struct kv_lock *l)
 {
     return l->strength <= LOCK_SHARE && !l->read && key_is_system(l->key) &&
            !advisory_key_take(l->key, NULL) && kv->blankets != NULL &&
-           rpc_active_version(kv->options.rpc) >= 2;
+           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
 }
 
 static void note_demand(struct kv *kv, struct demand *d, const struct kv_lock *l, uint64_t now_us)

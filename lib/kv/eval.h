@@ -33,11 +33,16 @@ typedef void   eval_applied_fn(void *ctx, slice encoded_batch);
 /* An event of struct replicator_events, passed on. The lock table is the listener's to update. */
 typedef void   eval_lease_fn(void *ctx, const struct lease_event *e);
 
+/* A write has its latch and no timestamp yet: stop the reads of its keys at other stores, and raise
+ * *ts above them. CANCELLED. */
+typedef status MAY_YIELD eval_warn_fn(void *ctx, const struct latch *latch, hlc_ts *ts);
+
 struct eval_options {
     uint64_t               gc_retention_us; /* old versions are kept this long; 0: 4,000,000 */
     uint64_t               gc_interval_us;  /* 0: 500,000 */
     struct tscache_options tscache;
     eval_applied_fn       *applied; /* may be NULL */
+    eval_warn_fn          *warn;    /* may be NULL */
     eval_lease_fn         *lease_begins, *lease_continues, *lease_ends;
     bool (*is_announcing)(void *ctx, slice start, slice end);
     void    *ctx;

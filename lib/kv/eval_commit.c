@@ -77,6 +77,7 @@ static status fix_timestamp(struct evaluator *e, struct eval_commit *c)
     ASSERT(c->latch.ts == 0); /* readers rely on it once it is set */
     if (ts == 0)
         TRY_RETURN(hlc_now(e->clock, &ts));
+    TRY_RETURN(eval_warn(e, &c->latch, &ts));
     if (c->check_versions)
         TRY_RETURN(above_versions(e, c, &ts));
     TRY_RETURN(eval_above_reads(e, &c->latch, &ts));

@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "range/meta_index.h"
 #include "kv/kv_locks.h"
+#include "kv/loan.h"
 
 enum {
     PATIENCE_US = 10 * 1000 * 1000,
@@ -48,8 +49,10 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
     struct kv        *kv = ctx;
 
     meta_index_lead(kv->meta_index, e->start, e->end);
-    if (!kv_is_alone(kv))
+    if (!kv_is_alone(kv)) {
+        loans_presume(kv, e->start, e->end);
         announce_lease(kv, e, tenure_begin(kv, e));
+    }
     if (kv->system_write != NULL && slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
         (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
         kv->system_write(kv->system_write_ctx, SLICE_EMPTY);
@@ -78,6 +81,8 @@ static void kv_free(struct kv *kv)
 {
     eval_close(kv->evaluator);
     meta_index_close(kv->meta_index);
+    loans_free(kv);
+    borrower_free(kv);
     routes_free(kv);
     visitors_free(kv);
     announce_free(kv);
@@ -108,6 +113,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     if (kv->options.promise_us == 0)
         kv->options.promise_us = PROMISE_US;
     kv->options.eval.applied = on_applied;
+    kv->options.eval.warn = loans_warn;
     kv->options.eval.lease_begins = on_lease_begins;
     kv->options.eval.lease_continues = on_lease_continues;
     kv->options.eval.lease_ends = on_lease_ends;
@@ -116,6 +122,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     kv->replicator = options->replicator;
     list_init(&kv->travellers);
     list_init(&kv->claimants);
+    list_init(&kv->loans);
     list_init(&kv->open_rounds);
     umap_init(&kv->grantors, env_heap(env));
     env_cond_init(&kv->grants_changed);
@@ -131,6 +138,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     if (options->rpc != NULL)
         serve_start(kv);
     blankets_start(kv);
+    loans_start(kv);
     *out = kv;
     return STATUS_OK;
 
@@ -148,6 +156,7 @@ void kv_close(struct kv *kv)
     ASSERT(list_empty(&kv->travellers));
     if (kv->options.rpc != NULL)
         serve_stop(kv);
+    loans_stop(kv);
     visitors_stop(kv);
     while (kv->background > 0)
         env_wait_uncancelled(kv->env, &kv->background_ended);
@@ -294,6 +303,7 @@ static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_rea
     if (q.answer->of_case != KV__ANSWER__OF_VERSION)
         return ask_malformed(&q);
     t->trips++;
+    t->reads++;
     take_version(out, q.answer->version);
     return STATUS_OK;
 }
@@ -307,6 +317,8 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
     read->observed = 0;
     do {
         TRY_RETURN(local_get(kv, read, key, hash, a, out, &moved));
+        if (UNLIKELY(moved) && borrowed_get(kv, t, read, key, hash, a, out))
+            break;
         if (UNLIKELY(moved))
             TRY_RETURN(get_elsewhere(kv, t, read, key, a, out, &moved));
     } while (UNLIKELY(moved));
@@ -362,6 +374,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     TRY_RETURN(ask(kv, t, &q));
     *moved = q.answer == NULL;
     t->trips += !*moved;
+    t->reads += !*moved;
     return *moved ? STATUS_OK : take_rows(&q, scan);
 }
 
@@ -373,6 +386,8 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
     read->observed = 0;
     do {
         TRY_RETURN(local_scan(kv, read, scan, &moved));
+        if (UNLIKELY(moved) && borrowed_scan(kv, t, read, scan))
+            break;
         if (UNLIKELY(moved))
             TRY_RETURN(scan_elsewhere(kv, t, read, scan, &moved));
     } while (UNLIKELY(moved));

@@ -33,6 +33,17 @@ enum kv_bug {
     KV_BUG_BATCH_UNSETTLED = 1 << 29, /* deferred writes get no locks */
 };
 
+/* The same for reads at followers (loan.h). */
+enum loan_bug {
+    LOAN_BUG_NO_BLOCK = 1 << 0,     /* a borrower reads keys of which it was warned */
+    LOAN_BUG_NO_PUSH = 1 << 1,      /* it does not tell a writer of its reads */
+    LOAN_BUG_UNSETTLED = 1 << 2,    /* it reads before the writes that preceded the loan are done */
+    LOAN_BUG_NOT_APPLIED = 1 << 3,  /* it does not wait for its own replica */
+    LOAN_BUG_NO_WAIT = 1 << 4,      /* a writer ignores a borrower that does not answer */
+    LOAN_BUG_NO_LIMIT = 1 << 5,     /* it may write below the reads of a loan that has run out */
+    LOAN_BUG_NOT_PRESUMED = 1 << 6, /* a new lease ignores the loans of the former one */
+};
+
 /* Zeroes mean the default. Pointers are borrowed. */
 struct kv_options {
     struct hlc         *clock;
@@ -51,7 +62,9 @@ struct kv_options {
      * another store, which has a copy of the data, so repeat the read there. NULL: always false. */
     bool (*MAY_YIELD damaged)(void *ctx, uint64_t range_id);
     void    *damaged_ctx;
-    uint32_t bugs; /* enum kv_bug */
+    bool     eager_loans; /* for simulations: borrow at the first read, whatever it costs */
+    uint32_t bugs;        /* enum kv_bug */
+    uint32_t loan_bugs;   /* enum loan_bug */
 };
 
 /* On success *out belongs to the caller. */
@@ -73,6 +86,19 @@ struct kv_work {
 void     kv_work(const struct kv *kv, struct kv_work *out);
 uint64_t kv_node_id(const struct kv *kv);
 bool     kv_is_alone(const struct kv *kv);
+
+/*  kind       field     name                   help */
+#define LOAN_METRICS(X)                                                                            \
+    X(COUNTER, reads, "loan_reads_total", "Reads that this node has served as a follower.")        \
+    X(COUNTER, warnings, "loan_warnings_total", "Writes that were announced to such followers.")   \
+    X(COUNTER, waits, "loan_waits_total", "Writes that waited for a loan to run out.")
+
+struct loan_metrics {
+    LOAN_METRICS(METRIC_FIELD)
+};
+const struct loan_metrics *kv_loan_metrics(const struct kv *kv);
+/* Until kv_close(). */
+void                       kv_register_metrics(struct kv *kv, struct metrics *m);
 
 /* For higher layers that speak to their peers; NULL: this node is alone. */
 struct rpc *kv_rpc(const struct kv *kv);
@@ -109,10 +135,14 @@ struct kv_txn {
     struct list         link;     /* those with contacts */
     uint32_t            snapshot;
     bool                has_ended;
-    struct claims      *claims; /* its other locks; NULL: there never were any */
-    struct lock_errand *errand; /* the lock that it is asking another store for */
-    struct kv_batch    *batch;  /* the one that is under way (batch.h) */
-    uint64_t            trips;  /* reads, locks and batches that other stores have answered */
+    struct claims      *claims;   /* its other locks; NULL: there never were any */
+    struct lock_errand *errand;   /* the lock that it is asking another store for */
+    struct kv_batch    *batch;    /* the one that is under way (batch.h) */
+    uint64_t            trips;    /* reads, locks and batches that other stores have answered */
+    uint64_t            reads;    /* single reads and scans among them */
+    uint64_t            lendable; /* of these, what a loan (loan.h) will soon serve */
+    /* Reads that a loan may serve before the snapshot has asked the leaseholder for anything. */
+    uint32_t            unobserved_reads;
     struct cover       *covers; /* blanket.h: the newest of the locks that this node holds for it */
     uint64_t            client; /* load_client() when it began */
     /* The leases of the locks of `owner`. */

@@ -107,6 +107,13 @@ struct kv {
     struct list      claimants; /* struct claims.link */
     struct umap      grantors;  /* by node */
     struct env_cond  grants_changed;
+
+    /* loan.h */
+    struct list         loans; /* of this store to others */
+    size_t              loan_count;
+    struct borrower    *borrower; /* NULL: this node has never asked for one */
+    struct loan_metrics loan_metrics;
+    struct metrics     *registry; /* that shows them; may be NULL */
 };
 
 static inline bool kv_has_bug(const struct kv *kv, enum kv_bug bug)

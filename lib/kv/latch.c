@@ -18,7 +18,7 @@ struct waiter {
 
 void latches_init(struct latches *l, struct env *env)
 {
-    *l = (struct latches){.env = env, .bucket_count = BUCKETS};
+    *l = (struct latches){.env = env, .next_serial = 1, .bucket_count = BUCKETS};
     list_init(&l->held);
     list_init(&l->with_spans);
     list_init(&l->queue);
@@ -121,6 +121,19 @@ static struct latch *find_over(const struct latches *l, slice start, slice end, 
             return latch;
     }
     return NULL;
+}
+
+uint64_t latches_oldest_serial(const struct latches *l, slice start, slice end)
+{
+    uint64_t oldest = l->next_serial;
+
+    LIST_FOR_EACH (it, &l->held) {
+        const struct latch *latch = CONTAINER_OF(it, struct latch, link);
+
+        if (latch->serial < oldest && latch_covers(latch, start, end))
+            oldest = latch->serial;
+    }
+    return oldest;
 }
 
 static struct latch *in_the_way_of(const struct latches *l, const struct latch *wanted)
@@ -257,6 +270,8 @@ status latches_acquire(struct latches *l, struct latch *latch)
 void latches_force(struct latches *l, struct latch *latch)
 {
     env_cond_init(&latch->released);
+    if (latch->ts == 0 || latch->serial == 0)
+        latch->serial = l->next_serial++;
     latch->state = LATCH_UNDECIDED;
     latch->has_passed = false;
     list_push_back(&l->held, &latch->link);

@@ -55,11 +55,12 @@ struct latch {
     hlc_ts                ts;       /* 0: not known yet */
     bool                  may_pass; /* open latches; its writes will be applied behind theirs */
     /* The table's. */
-    bool                  has_passed;
-    enum latch_state      state;
-    struct list           span_link;
-    struct list           link;
-    struct env_cond       released;
+    uint64_t         serial; /* in order of taking; a latch that keeps its `ts` keeps this too */
+    bool             has_passed;
+    enum latch_state state;
+    struct list      span_link;
+    struct list      link;
+    struct env_cond  released;
 };
 
 struct latches {
@@ -67,7 +68,7 @@ struct latches {
     struct list          held, with_spans;
     struct list          queue; /* of those who wait for spans, in order of arrival */
     struct env_cond      dequeued;
-    uint64_t             arrivals;
+    uint64_t             arrivals, next_serial;
     size_t               open_count;
     size_t               point_count; /* all held points */
     struct latch_point **buckets;
@@ -89,6 +90,9 @@ status MAY_YIELD latches_acquire(struct latches *l, struct latch *latch) MUST_CH
 /* Take it at once, whoever else holds something there: for writes that came first. */
 void             latches_force(struct latches *l, struct latch *latch);
 void             latches_release(struct latches *l, struct latch *latch);
+
+/* The lowest serial of a latch that covers a key of the span; `next_serial` if there is none. */
+uint64_t latches_oldest_serial(const struct latches *l, slice start, slice end);
 
 /* Wait until all these latches of one transaction can be taken with latches_force(). Without
  * `is_patient` wait only for committed writes, which wait for nobody; *is_free is false if anything

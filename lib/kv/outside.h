@@ -5,9 +5,9 @@
 
 #include "kv/kv.h"
 
-/* The requests that a transaction has sent to other nodes. */
+/* The requests that a transaction has sent to other nodes, without those that a loan will save. */
 struct kv_traffic {
-    uint64_t requests;
+    uint64_t requests, reads;
     uint64_t busiest_node, busiest_requests; /* 0: there were none */
 };
 struct kv_traffic kv_traffic(const struct kv_txn *t);

@@ -165,6 +165,8 @@ static status fix_timestamp(struct staging *g)
     if (ts == 0)
         TRY_RETURN(hlc_now(g->e->clock, &ts));
     for (size_t i = 0; i < g->part_count; i++)
+        TRY_RETURN(eval_warn(g->e, &g->parts[i]->latch, &ts));
+    for (size_t i = 0; i < g->part_count; i++)
         TRY_RETURN(eval_above_reads(g->e, &g->parts[i]->latch, &ts));
     s->pushed = s->ts != 0 && ts > s->ts;
     s->ts = ts;

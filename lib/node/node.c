@@ -331,6 +331,7 @@ static status start_transactions(struct node *n)
     struct kv_options o = {.clock = n->clock,
                            .engine = n->engine,
                            .bugs = n->options.bugs,
+                           .eager_loans = n->options.eager_loans,
                            .nodes = nodes_to_ask,
                            .nodes_ctx = n,
                            .damaged = damage_on_read,
@@ -346,6 +347,7 @@ static status start_transactions(struct node *n)
         o.node_id = cluster_self(n->cluster);
     }
     TRY_RETURN(kv_open(n->env, &o, &n->kv));
+    kv_register_metrics(n->kv, n->metrics);
     return txn_system_new(n->env, n->clock, n->kv, &n->txns);
 }
 

@@ -57,6 +57,7 @@ struct node_options {
     bool     chaos;     /* take faults from whoever reaches the control plane; real workers only */
     uint32_t bugs;      /* planted ones, for simulations that must notice them; of all layers */
     bool     tiny_jobs; /* for simulations: see sql_server_options */
+    bool     eager_loans; /* for simulations: see kv_options */
     /* Called when the store has stopped for good after a failed sync; NULL: the
      * process ends. `reason` is borrowed. */
     void (*on_store_stopped)(void *ctx, status reason);

@@ -418,6 +418,21 @@ static bool op_holds(struct replicator *base, const struct range_lease *lease)
     return r != NULL && r->term == lease->term && r->version == lease->version && lease_holds(r);
 }
 
+static bool op_copy(struct replicator *base, slice key, struct range_copy *out)
+{
+    const struct replica *r = store_replica_at(store_of(base), key);
+
+    if (r == NULL || r->state != REPLICA_MEMBER)
+        return false;
+    *out = (struct range_copy){.range_id = r->range_id,
+                               .version = r->version,
+                               .applied = r->applied,
+                               .leader_node = replica_node_of(r, r->leader),
+                               .start = r->desc->start,
+                               .end = r->desc->end};
+    return true;
+}
+
 static bool serves_span(const struct replica *r, slice start, slice end)
 {
     slice limit = r->split_at != NULL ? buf_slice(r->split_at) : r->desc->end;
@@ -576,6 +591,7 @@ static void op_free(struct replicator *base)
 const struct replicator_ops store_replicator_ops = {
     .find = op_find,
     .holds = op_holds,
+    .copy = op_copy,
     .propose = op_propose,
     .propose_all = op_propose_all,
     .outcome = op_outcome,

@@ -42,6 +42,15 @@ struct range_lease {
     slice    start, end; /* the range's bounds; borrowed until the caller yields */
 };
 
+/* This store's replica of a range, whether it leads or not. */
+struct range_copy {
+    uint64_t range_id;
+    uint64_t version;     /* changes with the bounds, and before the keys are replaced or deleted */
+    uint64_t applied;     /* index of the log */
+    uint64_t leader_node; /* 0: not known */
+    slice    start, end;  /* borrowed until the caller yields */
+};
+
 enum range_place {
     RANGE_HERE,      /* this store holds the lease */
     RANGE_SOON,      /* this store's replica leads, or is about to, but cannot serve yet */
@@ -103,6 +112,7 @@ struct replicator_ops {
     enum range_place (*find)(struct replicator *r, slice key, struct range_lease *out,
                              uint64_t *leader_node);
     bool (*holds)(struct replicator *r, const struct range_lease *lease);
+    bool (*copy)(struct replicator *r, slice key, struct range_copy *out); /* may be NULL */
     status (*propose)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       const struct engine_batch *batch);
     void (*propose_all)(struct replicator *r, struct replicator_proposal *all, size_t count);
@@ -132,6 +142,12 @@ static inline enum range_place replicator_find(struct replicator *r, slice key,
 static inline bool replicator_holds(struct replicator *r, const struct range_lease *lease)
 {
     return r->ops->holds(r, lease);
+}
+
+/* False: this store has no replica of the key that could be read. Never yields. */
+static inline bool replicator_copy(struct replicator *r, slice key, struct range_copy *out)
+{
+    return r->ops->copy != NULL && r->ops->copy(r, key, out);
 }
 
 /* Returns when the batch is durable and visible in this store's engine. All its keys are in the

@@ -23,4 +23,14 @@ static inline bool key_is_below(slice key, slice end)
     return end.size == 0 || slice_cmp(key, end) < 0;
 }
 
+/* Copy the bounds to `room`, which has the size of both. */
+static inline struct kv_span kv_span_copy_to(char *room, slice start, slice end)
+{
+    if (start.size > 0)
+        memcpy(room, start.data, start.size);
+    if (end.size > 0)
+        memcpy(room + start.size, end.data, end.size);
+    return (struct kv_span){slice_make(room, start.size), slice_make(room + start.size, end.size)};
+}
+
 #endif

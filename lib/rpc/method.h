@@ -25,6 +25,7 @@ enum rpc_class {
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
     X(KV_BULK, 22, SNAPSHOT, CALL, NODE, "a piece of a write set that is larger than memory")      \
     X(BLANKET, 23, KV, CALL, NODE, "takes, recalls and returns a gateway's shared lock")           \
+    X(LOAN, 24, KV, CALL, NODE, "lends reads to a follower, and warns it of writes")               \
     X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(CLOCK, 26, KV, CALL, NODE, "a node's clock, for a snapshot without uncertainty")             \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \

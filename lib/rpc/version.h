@@ -3,11 +3,16 @@
 #ifndef LINERA_RPC_VERSION_H
 #define LINERA_RPC_VERSION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct rpc;
 
 enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 2 };
+
+/* The first version with batches, blankets, loans, shipping, parallel commits, merges, placement by
+ * load and the meta index. */
+enum { RPC_VERSION_ANY_GATEWAY = 2 };
 
 struct rpc_versions {
     uint32_t oldest; /* a peer that cannot speak this one is refused */
@@ -20,5 +25,11 @@ struct rpc_versions {
 void     rpc_set_versions(struct rpc *r, struct rpc_versions versions);
 /* Accepts NULL: a node in memory has the newest. */
 uint32_t rpc_active_version(const struct rpc *r);
+
+/* Whether messages of that version may be sent. */
+static inline bool rpc_has_version(const struct rpc *r, uint32_t version)
+{
+    return rpc_active_version(r) >= version;
+}
 
 #endif

@@ -129,6 +129,7 @@ static status start(struct member *m, struct env *env)
         .connections_max = 50,
         .insecure = true,
         .tiny_jobs = m->s->changes_schemas,
+        .eager_loans = m->s->o.seed % 2 == 0,
         .bugs = m->s->o.bugs,
         .on_store_stopped = on_store_stopped,
         .on_expelled = on_expelled,

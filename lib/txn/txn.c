@@ -300,8 +300,12 @@ bool txn_has_writes(const struct txn *t)
 
 void txn_begin_snapshot(struct txn *t, hlc_ts ts)
 {
+    enum { UNOBSERVED_READS = 4 }; /* a statement that reads more may run for long */
+
     t->read_ts = ts;
     t->kv.snapshot++;
+    t->kv.unobserved_reads =
+        t->is_brief || t->isolation == TXN_READ_COMMITTED ? UNOBSERVED_READS : 0;
     t->limit_ts = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, ts) : ts;
 }
 
@@ -313,6 +317,11 @@ status txn_ensure_read_ts(struct txn *t, hlc_ts ts)
         TRY_RETURN(hlc_now(t->system->clock, &ts));
     txn_begin_snapshot(t, ts);
     return STATUS_OK;
+}
+
+void txn_set_brief(struct txn *t, bool is_brief)
+{
+    t->is_brief = is_brief;
 }
 
 void txn_set_certainty(struct txn *t, enum txn_certainty certainty)

@@ -154,6 +154,8 @@ enum txn_certainty {
     TXN_ASK_OR_WAIT, /* ... or else wait for as long as clocks may differ */
 };
 void             txn_set_certainty(struct txn *t, enum txn_certainty certainty);
+/* A hint that saves a message: the next snapshot will probably serve only one statement. */
+void             txn_set_brief(struct txn *t, bool is_brief);
 /* Before the first query. Does nothing if there is a snapshot. Accepts NULL. */
 status MAY_YIELD txn_begin_queries(struct txn *t) MUST_CHECK;
 

@@ -69,7 +69,7 @@ struct txn {
     enum txn_certainty certainty;
     status lock_loss; /* owned; told again, since some look-ups cannot pass an error on */
     enum txn_isolation isolation;
-    bool               read_only;
+    bool               read_only, is_brief;
     bool               as_of;         /* the read timestamp is given */
     bool               has_read;      /* something was read, ever */
     bool               snapshot_used; /* something was read at read_ts */

@@ -8,6 +8,7 @@
 #include "kv/bulk.pb-c.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
+#include "kv/loan.pb-c.h"
 #include "range/meta_index.pb-c.h"
 #include "range/raft.pb-c.h"
 #include "node/node.h"
@@ -38,6 +39,7 @@ static const struct service {
     {RPC_SESSIONS, &sessions__request__descriptor, false},
     {RPC_STORE_KEYS, &cluster__keys_request__descriptor, false},
     {RPC_BLANKET, &linera__blanket__request__descriptor, false},
+    {RPC_LOAN, &linera__loan__request__descriptor, false},
     {RPC_KV_BULK, &bulk__request__descriptor, false},
     {RPC_SHIP, &ship__request__descriptor, false},
     {RPC_SHIP_END, &ship__notice__descriptor, true},

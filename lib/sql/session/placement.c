@@ -1,11 +1,10 @@
 /* Where a transaction should run. A session remembers, for each statement that has begun
  * transactions, what these have cost in messages between nodes. A wrong choice costs only time. */
 #include "base/ascii.h"
-#include "rpc/version.h"
+#include "cluster/version.h"
 #include "sql/session/session_internal.h"
 
 enum {
-    VERSION_SHIPPING = 2, /* GATE_SHIPPING */
     HINTS_MAX = 256,
     KEY_TEXT_MAX = 256,
     STREAK_MIN = 2, /* transactions in a row that would have gained, before one is shipped */
@@ -13,6 +12,7 @@ enum {
     CREDIT_MAX = 8,
     PENALTY = 3, /* for a shipped transaction that has cost more than at home */
     SCALE = 16,
+    EPOCH_US = 4 * 1000 * 1000,
 };
 
 struct hint {
@@ -20,6 +20,7 @@ struct hint {
     uint64_t home_cost; /* requests for SCALE round trips of the client */
     int      streak, streak_wanted;
     int      credit; /* above 0: ship */
+    uint64_t epoch;  /* in which it was learned, if the requests were mostly reads; else 0 */
 };
 
 void placement_free(struct sql_session *s)
@@ -33,6 +34,13 @@ void placement_free(struct sql_session *s)
 }
 
 /* ---- learning ---- */
+
+/* A loan (kv/loan.h) may serve reads at home, but only the reads of many sessions pay for one. So
+ * all sessions of the node come home at the same time to try. */
+static uint64_t epoch_now(const struct sql_session *s)
+{
+    return env_mono_us(s->server->env) / EPOCH_US + 1;
+}
 
 static struct hint *hint_at_hand(const struct sql_session *s)
 {
@@ -78,6 +86,7 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
     h->streak += gains;
     if (h->streak >= h->streak_wanted) {
         h->credit = 1;
+        h->epoch = 3 * traffic.reads >= 2 * traffic.requests ? epoch_now(s) : 0;
         h->streak = 0;
         h->streak_wanted = MIN(2 * h->streak_wanted, STREAK_MAX); /* in case that it is wrong */
     }
@@ -90,7 +99,10 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
 
     if (h == NULL)
         return;
-    if (requests > 0 && (requests + calls_of(trips, has_writes)) * SCALE / trips > h->home_cost)
+    if (h->epoch != 0 && h->epoch != epoch_now(s))
+        h->credit = 0;
+    else if (requests > 0 &&
+             (requests + calls_of(trips, has_writes)) * SCALE / trips > h->home_cost)
         h->credit = MAX(h->credit - PENALTY, 0);
     else if (h->credit < CREDIT_MAX)
         h->credit++;
@@ -125,8 +137,8 @@ bool session_may_travel(const struct sql_session *s)
 
 static bool is_free(struct sql_session *s)
 {
-    return rpc_active_version(kv_rpc(sql_server_kv(s->server))) >= VERSION_SHIPPING &&
-           !s->server->draining && !s->settings_changed && !is_watched(s) && !session_is_bound(s) &&
+    return gate_is_open(s->server->txns, GATE_SHIPPING) && !s->server->draining &&
+           !s->settings_changed && !is_watched(s) && !session_is_bound(s) &&
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
 }
 

@@ -97,6 +97,7 @@ static status begin(struct sql_session *s)
         return st;
     }
     txn_set_certainty(s->txn, certainty_of(s));
+    txn_set_brief(s->txn, s->block == BLOCK_IMPLICIT);
     s->context.txn = s->txn;
     s->context.catalog = s->view;
     catalog_view_set_role(s->view, &s->context.user_oid);
@@ -189,6 +190,7 @@ status transaction_begin_statement(struct sql_session *s)
     }
     if (!s->context.queried)
         txn_set_certainty(s->txn, certainty_of(s));
+    txn_set_brief(s->txn, s->block == BLOCK_IMPLICIT);
     txn_step(s->txn);
     catalog_view_step(s->view);
     identity_follow_names(s);

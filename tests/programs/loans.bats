@@ -1,0 +1,32 @@
+#!/usr/bin/env bats
+# Reads at a follower: they save calls, and see every acknowledged write.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+setup() { export LINERA_CLUSTER; }
+teardown() { end_all; }
+
+counter() { curl -s "http://$(field_of "$1" http)/metrics" | awk -v name="linera_$2" '$1 == name { print $2 }'; }
+
+@test "a busy follower serves reads itself, and they see each write that another node has acknowledged" {
+    three_nodes
+    linera-admin settings set range.pin_leases 1 --http "http://$(field_of 1 http)"
+    on 1 'create table c (k int primary key, v int); insert into c select generate_series(1, 100), 0'
+    run -0 /usr/bin/python3 - "$(field_of 1 sql)" "$(field_of 2 sql)" <<'EOF'
+import sys, psycopg2
+def cursor(address):
+    conn = psycopg2.connect(f"postgresql://postgres@{address}/defaultdb")
+    conn.autocommit = True
+    return conn.cursor()
+writer, reader = map(cursor, sys.argv[1:3])
+for v in range(1, 301):
+    writer.execute("update c set v = %s where k = %s", (v, v % 100 + 1))
+    for k in [v % 100 + 1, *range(1, 30)]:
+        reader.execute("select v from c where k = %s", (k,))
+        found = reader.fetchone()[0]
+        assert found == max(v - (v - k + 1) % 100, 0), (v, k, found)
+EOF
+    [ "$(counter 2 loan_reads_total)" -gt 0 ]
+    [ "$(counter 1 loan_warnings_total)" -gt 0 ]
+}

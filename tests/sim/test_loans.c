@@ -1,0 +1,397 @@
+/* Loans (lib/kv/loan.h): many readers and a few writers of counters on replicated stores, while
+ * leases and replicas move, ranges split and merge, and nodes fail. Each read must return what was
+ * acknowledged before it began, and must miss no version below its timestamp.
+ *
+ * LINERA_SEEDS=FROM..TO says which seeds to run. */
+#include "tests/common/store_cluster.h"
+
+#include "kv/kv.h"
+#include "range/keys.h"
+#include "txn/txn.h"
+
+enum { NODES = 4, KEYS = 6, KEY_SIZE = 2, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
+
+struct counter {
+    uint64_t acknowledged;
+    hlc_ts   written[VALUES_MAX + 1]; /* when it got the value, at the latest; 0: not known */
+    hlc_ts   last_read[VALUES_MAX + 1];
+};
+
+struct world {
+    struct cluster     c;
+    struct kv         *kv[NODES + 1];
+    struct txn_system *txns[NODES + 1];
+    struct counter     counters[KEYS];
+    uint32_t           bugs;
+    bool               is_eager, has_started, is_stale;
+    uint64_t           read_pause_us, write_pause_us, range_last, reads;
+    int                faults_left;
+};
+
+static struct world *world_of(const struct cluster_node *n)
+{
+    return CONTAINER_OF(n->c, struct world, c);
+}
+
+static slice key_of(char *room, uint64_t number)
+{
+    room[0] = KEY_SPACE_TABLE;
+    room[1] = (char)('a' + number);
+    return slice_make(room, KEY_SIZE);
+}
+
+/* ---- clients ---- */
+
+static status add_one(struct txn *t, struct arena *a, uint64_t number, uint64_t *value)
+{
+    char           key[KEY_SIZE], bytes[sizeof *value];
+    struct txn_row row;
+
+    TRY_RETURN(txn_get_for(t, key_of(key, number), LOCK_NO_KEY_UPDATE, LOCK_WAIT, a, &row));
+    *value = row.found ? get_u64le(row.value.data) + 1 : 1;
+    if (*value >= VALUES_MAX)
+        return status_new(ST_CANCELLED, "the counter is full");
+    put_u64le(bytes, *value);
+    return txn_put(t, key_of(key, number), slice_make(bytes, sizeof bytes));
+}
+
+/* Two keys may lie in two ranges. */
+static void write_some(struct cluster_node *n, struct txn *t, struct arena *a)
+{
+    uint64_t first = env_rand_below(n->env, KEYS), values[2] = {0};
+    uint64_t count = first + 1 < KEYS ? 1 + env_rand_below(n->env, 2) : 1;
+    status   st = STATUS_OK;
+
+    for (uint64_t i = 0; i < count && st_ok(st); i++)
+        st = add_one(t, a, first + i, &values[i]);
+    if (st_ok(st))
+        st = txn_commit(t);
+    for (uint64_t i = 0; i < count && st_ok(st); i++) {
+        struct counter *c = &world_of(n)->counters[first + i];
+
+        c->written[values[i]] = txn_commit_ts(t);
+        c->acknowledged = MAX(c->acknowledged, values[i]);
+    }
+    st_clear(st);
+}
+
+static status get_counter(struct txn *t, struct arena *a, uint64_t number, bool scans,
+                          uint64_t *out)
+{
+    char               start[KEY_SIZE], end[KEY_SIZE];
+    struct txn_scan    scan = {.start = key_of(start, number), .end = key_of(end, number + 1)};
+    struct txn_cursor *cursor;
+    slice              key, value = SLICE_EMPTY;
+    bool               found = false;
+    status             st;
+
+    if (!scans) {
+        TRY_RETURN(txn_get(t, scan.start, a, &value, &found));
+        *out = found ? get_u64le(value.data) : 0;
+        return STATUS_OK;
+    }
+    TRY_RETURN(txn_scan_open(t, &scan, &cursor));
+    st = txn_cursor_next(cursor, &key, &value);
+    *out = st_ok(st) ? get_u64le(value.data) : 0;
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static void read_some(struct cluster_node *n, struct txn *t, struct arena *a)
+{
+    struct world *w = world_of(n);
+    uint64_t      before[KEYS], count = 1 + env_rand_below(n->env, 3);
+
+    for (size_t i = 0; i < KEYS; i++)
+        before[i] = w->counters[i].acknowledged;
+    txn_set_brief(t, count == 1);
+    for (; count > 0; count--) {
+        uint64_t        number = env_rand_below(n->env, KEYS), value = 0;
+        struct counter *c = &w->counters[number];
+        status          st = get_counter(t, a, number, env_rand_below(n->env, 4) == 0, &value);
+
+        if (!st_ok(st)) {
+            st_clear(st);
+            return;
+        }
+        w->reads++;
+        w->is_stale |= value < before[number];
+        c->last_read[value] = MAX(c->last_read[value], txn_read_ts(t));
+        if (count > 1)
+            st_clear(env_sleep_us(n->env, env_rand_below(n->env, w->read_pause_us)));
+    }
+}
+
+static void run_client(struct cluster_node *n, bool writes)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
+    struct world               *w = world_of(n);
+
+    for (; w->faults_left > 0; arena_reset(a)) {
+        struct txn *t;
+
+        st_clear(env_sleep_us(
+            n->env, env_rand_below(n->env, writes ? w->write_pause_us : w->read_pause_us)));
+        if (!w->has_started)
+            continue;
+        assert_st_ok(txn_begin(w->txns[n->id], NULL, &t));
+        (writes ? write_some : read_some)(n, t, a);
+        txn_free(t);
+    }
+}
+
+static void reader_main(struct env *env, void *n)
+{
+    (void)env;
+    run_client(n, false);
+}
+
+static void writer_main(struct env *env, void *n)
+{
+    (void)env;
+    run_client(n, true);
+}
+
+static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
+{
+    (void)ctx, (void)max;
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i] = i + 1;
+    return NODES;
+}
+
+static void serve(struct cluster_node *n)
+{
+    struct world     *w = world_of(n);
+    struct kv_options o = {.clock = n->clock,
+                           .engine = n->engine,
+                           .replicator = store_replicator(n->store),
+                           .rpc = n->rpc,
+                           .node_id = n->id,
+                           .nodes = all_nodes,
+                           .eager_loans = w->is_eager,
+                           .loan_bugs = w->bugs};
+
+    assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
+    assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
+    assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
+    for (int i = 0; i < 2; i++)
+        assert_st_ok(env_spawn(n->env, "reader", reader_main, n, NULL));
+}
+
+/* ---- faults ---- */
+
+static void change_main(struct env *env, void *arg)
+{
+    struct cluster_node  *n = arg;
+    char                  room[KEY_SIZE];
+    slice                 key = key_of(room, env_rand_below(env, KEYS));
+    uint64_t              to = 1 + env_rand_below(env, NODES), from = to % NODES + 1;
+    struct replica_change move = {.add = &to, .add_count = 1, .remove = &from, .remove_count = 1};
+    uint64_t              kind = env_rand_below(env, 8);
+    struct range_info     info;
+
+    if (n->store == NULL || !store_range_of(n->store, key, &info))
+        return;
+    if (kind < 4)
+        st_clear(store_transfer_lease(n->store, info.desc->id, to));
+    else if (kind < 5)
+        st_clear(store_split(n->store, info.desc->id, key, ++world_of(n)->range_last));
+    else if (kind < 6)
+        st_clear(store_change_replicas(n->store, info.desc->id, &move));
+    else
+        (void)stores_step_to_merge(n, key, NULL);
+}
+
+static void restart(struct sim *s, void *n)
+{
+    (void)s;
+    stores_restart(n);
+}
+
+static void fault(struct sim *s, void *arg)
+{
+    struct world        *w = arg;
+    struct cluster_node *a = &w->c.nodes[1 + sim_rand_below(s, NODES)];
+    struct cluster_node *b = &w->c.nodes[(a->id + sim_rand_below(s, NODES - 1)) % NODES + 1];
+    uint64_t             kind = sim_rand_below(s, 16);
+
+    if (--w->faults_left == 0)
+        return;
+    sim_after_us(s, sim_rand_below(s, 60 * MS), fault, w);
+    sim_heal(s);
+    if (a->store == NULL)
+        return;
+    if (kind == 0) {
+        stores_crash(a, SIM_KILL);
+        sim_after_us(s, sim_rand_below(s, 100 * MS), restart, a);
+    } else if (kind < 3) {
+        sim_pause(a->machine, sim_rand_below(s, kind == 1 ? 20 * MS : 300 * MS));
+    } else if (kind < 9) {
+        sim_link_cut(a->machine, b->machine, true);
+    }
+    for (size_t i = 1; i <= NODES && kind >= 6; i++) {
+        if (w->c.nodes[i].store != NULL)
+            assert_st_ok(env_spawn(w->c.nodes[i].env, "change", change_main, &w->c.nodes[i], NULL));
+    }
+}
+
+/* ---- a run ---- */
+
+static void replicate(struct env *env, void *arg)
+{
+    static const uint64_t others[] = {2, 3};
+    struct world         *w = arg;
+
+    (void)env;
+    assert_st_ok(store_change_replicas(w->c.nodes[1].store, RANGE_FIRST,
+                                       &(struct replica_change){.add = others, .add_count = 2}));
+}
+
+static void start(struct world *w, uint64_t seed)
+{
+    struct sim_options o = {.clock_skew_max_us = 20 * MS, .clock_drift_max_ppm = 200};
+
+    w->c.on_open = serve;
+    w->c.in_memory = true;
+    w->range_last = 100;
+    w->faults_left = FAULTS;
+    stores_open(&w->c, NODES, seed, &o);
+    stores_await_up(&w->c);
+    (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
+    sim_do(w->c.sim, w->c.nodes[1].machine, replicate, w);
+    w->has_started = true;
+}
+
+struct totals {
+    uint64_t reads, warnings;
+};
+
+static struct totals totals_of(const struct world *w)
+{
+    struct totals sum = {0};
+
+    for (size_t i = 1; i <= NODES; i++) {
+        if (w->c.nodes[i].store == NULL)
+            continue;
+        sum.reads += metric_get(&kv_loan_metrics(w->kv[i])->reads);
+        sum.warnings += metric_get(&kv_loan_metrics(w->kv[i])->warnings);
+    }
+    return sum;
+}
+
+/* NULL: nothing is wrong. */
+static const char *verdict(const struct world *w)
+{
+    for (const struct counter *c = w->counters; c < w->counters + KEYS; c++) {
+        for (size_t v = 0; v < VALUES_MAX; v++) {
+            if (c->written[v + 1] != 0 && c->last_read[v] >= c->written[v + 1])
+                return "a read has missed a version below its timestamp";
+        }
+    }
+    return w->is_stale ? "a read has missed an acknowledged write" : NULL;
+}
+
+static bool is_over(void *arg)
+{
+    return ((const struct world *)arg)->faults_left == 0;
+}
+
+static const char *run_seed(uint64_t seed, uint32_t bugs, uint64_t *lent)
+{
+    static struct world w;
+
+    w = (struct world){.bugs = bugs,
+                       .is_eager = true,
+                       .read_pause_us = seed % 3 == 0 ? 15 * MS : 2 * MS,
+                       .write_pause_us = seed % 2 == 0 ? 4 * MS : 40 * MS};
+    start(&w, seed);
+    sim_after_us(w.c.sim, 20 * MS, fault, &w);
+    assert_int_equal(sim_run_until(w.c.sim, is_over, &w, 60 * SECOND_US), SIM_DONE);
+    *lent += totals_of(&w).reads;
+    sim_free(w.c.sim);
+    return verdict(&w);
+}
+
+static void seeds(void **state)
+{
+    unsigned long long from, to;
+    uint64_t           lent = 0;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 20); from <= to; from++) {
+        const char *wrong = run_seed(from, 0, &lent);
+
+        if (wrong != NULL)
+            fail_seed(from, "%s", wrong);
+    }
+    printf("%llu reads at followers\n", (unsigned long long)lent);
+    assert_true(lent > 0);
+}
+
+/* A second without faults, with the rules of real nodes. */
+static struct totals run_calm(uint64_t read_pause_us, uint64_t write_pause_us, uint64_t *reads)
+{
+    static struct world w;
+    struct totals       stats;
+
+    w = (struct world){.read_pause_us = read_pause_us, .write_pause_us = write_pause_us};
+    start(&w, 1);
+    (void)sim_run_us(w.c.sim, SECOND_US);
+    stats = totals_of(&w);
+    *reads = w.reads;
+    sim_free(w.c.sim);
+    assert_null(verdict(&w));
+    return stats;
+}
+
+/* Two of the four nodes are followers, and a transaction of several reads asks once. */
+static void saves_messages(void **state)
+{
+    uint64_t      reads;
+    struct totals s = run_calm(200, 400 * MS, &reads);
+
+    (void)state;
+    assert_in_range(s.reads, reads / 5, reads / 2);
+}
+
+static void only_where_it_pays(void **state)
+{
+    uint64_t reads;
+
+    (void)state;
+    assert_int_equal(run_calm(20 * MS, 40 * MS, &reads).warnings, 0);
+    /* Thousands of writes a second warn two followers until the first review. */
+    assert_in_range(run_calm(MS, MS, &reads).warnings, 1, 1000);
+}
+
+static bool fails(uint64_t seed, uint32_t bug)
+{
+    uint64_t lent = 0;
+
+    return run_seed(seed, bug, &lent) != NULL;
+}
+
+static void planted(void **state)
+{
+    (void)state;
+    test_notices(fails, LOAN_BUG_NO_BLOCK, "a warning that blocks nothing", 500);
+    test_notices(fails, LOAN_BUG_NO_PUSH, "a write below a borrower's reads", 500);
+    test_notices(fails, LOAN_BUG_UNSETTLED, "reads beside writes that precede the loan", 500);
+    test_notices(fails, LOAN_BUG_NOT_APPLIED, "reads of a replica that is behind", 500);
+    test_notices(fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
+    test_notices(fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan", 500);
+    test_notices(fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("reads at followers are linearizable and exact, under faults", seeds),
+        T("followers serve the reads of a table with few writes", saves_messages),
+        T("nothing is borrowed for few reads, and little beside many writes", only_where_it_pays),
+        T("planted bugs are noticed", planted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
