@@ -373,9 +373,13 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     q.request.scan = &m;
     TRY_RETURN(ask(kv, t, &q));
     *moved = q.answer == NULL;
-    t->trips += !*moved;
-    t->reads += !*moved;
-    return *moved ? STATUS_OK : take_rows(&q, scan);
+    if (*moved)
+        return STATUS_OK;
+    t->trips++;
+    t->reads++;
+    TRY_RETURN(take_rows(&q, scan));
+    borrower_note_scan(kv, scan);
+    return STATUS_OK;
 }
 
 status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)

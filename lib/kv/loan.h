@@ -51,6 +51,9 @@ bool MAY_YIELD borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_rea
 bool MAY_YIELD borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                              struct kv_scan *scan);
 
+/* The leaseholder has answered the scan: many rows count as many reads. Does not yield. */
+void borrower_note_scan(struct kv *kv, const struct kv_scan *scan);
+
 /* Answer a Warning. */
 status MAY_YIELD borrower_heed(struct kv *kv, uint64_t id, const Linera__Loan__Warning *m,
                                struct arena *a, Linera__Loan__Answer *out) MUST_CHECK;

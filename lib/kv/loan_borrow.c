@@ -13,6 +13,7 @@ enum {
     BLOCKS_MAX = 256, /* of a loan; with more, its whole span is blocked */
     DEMAND_MIN = 16,  /* reads within DEMAND_US */
     DEMAND_US = 25 * MS,
+    ROWS_PER_READ = 64, /* of a scan, cost as much to send as a call does */
     CALL_US = 400 * MS,
     REVIEW_US = 200 * MS,
     REST_US = 1000 * MS,
@@ -248,7 +249,8 @@ static void review(struct kv *kv, struct slot *s, uint64_t now_us)
     }
 }
 
-static bool is_in_demand(const struct kv *kv, struct slot *s, uint64_t name, uint64_t now_us)
+static bool is_in_demand(const struct kv *kv, struct slot *s, uint64_t name, size_t reads,
+                         uint64_t now_us)
 {
     if (now_us < s->rest_until_us)
         return false;
@@ -258,11 +260,12 @@ static bool is_in_demand(const struct kv *kv, struct slot *s, uint64_t name, uin
         s->since_us = now_us;
         s->demand = 0;
     }
-    return ++s->demand >= DEMAND_MIN || kv->options.eager_loans;
+    s->demand += (unsigned)MIN(reads, (size_t)DEMAND_MIN);
+    return s->demand >= DEMAND_MIN || kv->options.eager_loans;
 }
 
 /* The loan for the key, which may not be usable yet; NULL: there is none. */
-static struct borrowed *loan_for(struct kv *kv, slice key, uint64_t now_us)
+static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_t now_us)
 {
     struct range_copy copy;
     struct slot      *s;
@@ -284,7 +287,7 @@ static struct borrowed *loan_for(struct kv *kv, slice key, uint64_t now_us)
     if (s->loan != NULL &&
         (s->loan->version != copy.version || s->loan->lender != copy.leader_node))
         give_up(s);
-    if (s->loan == NULL && is_in_demand(kv, s, name, now_us))
+    if (s->loan == NULL && is_in_demand(kv, s, name, reads, now_us))
         begin_loan(kv, s, key_group(key), &copy, now_us);
     if (s->loan == NULL)
         return NULL;
@@ -298,7 +301,7 @@ static struct borrowed *loan_for(struct kv *kv, slice key, uint64_t now_us)
 /* A read under a loan. The loan may end while it runs. */
 struct reading {
     struct kv_read read;
-    uint64_t       version;
+    uint64_t       id, version;
     bool           is_observed; /* an uncertain version is as uncertain at the leaseholder */
 };
 
@@ -323,7 +326,7 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
 {
     const struct evaluator *e = kv->evaluator;
     uint64_t                now_us = env_mono_us(kv->env);
-    struct borrowed        *b = loan_for(kv, first, now_us);
+    struct borrowed        *b = loan_for(kv, first, 1, now_us);
 
     if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
         last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
@@ -337,6 +340,7 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
         latches_oldest_serial(&e->latches, b->span.start, b->span.end) != e->latches.next_serial)
         return false;
     b->reads++;
+    r->id = b->id;
     r->version = b->version;
     return true;
 }
@@ -373,13 +377,26 @@ bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, s
 bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                    struct kv_scan *scan)
 {
-    struct reading r = {.read = *read};
-    status         st;
+    struct reading   r = {.read = *read};
+    struct borrowed *b;
+    status           st;
 
     if (!begin_reading(kv, t, scan->start, scan->end, &r))
         return false;
     st = eval_scan(kv->evaluator, &r.read, scan);
-    return end_reading(kv, scan->start, &r, st, scan->ended == KV_SCAN_UNCERTAIN);
+    if (!end_reading(kv, scan->start, &r, st, scan->ended == KV_SCAN_UNCERTAIN))
+        return false;
+    if ((b = loan_by_id(kv, r.id)) != NULL)
+        b->reads += scan->row_count / ROWS_PER_READ;
+    return true;
+}
+
+void borrower_note_scan(struct kv *kv, const struct kv_scan *scan)
+{
+    size_t reads = scan->row_count / ROWS_PER_READ;
+
+    if (reads > 0)
+        (void)loan_for(kv, scan->rows[0].key, reads, env_mono_us(kv->env));
 }
 
 /* ---- warnings ---- */

@@ -64,6 +64,8 @@ static void write_some(struct cluster_node *n, struct txn *t, struct arena *a)
 
     for (uint64_t i = 0; i < count && st_ok(st); i++)
         st = add_one(t, a, first + i, &values[i]);
+    if (st_ok(st)) /* so that locks follow a lease, and are the first to commit under the next */
+        st = env_sleep_us(n->env, env_rand_below(n->env, 4 * MS));
     if (st_ok(st))
         st = txn_commit(t);
     for (uint64_t i = 0; i < count && st_ok(st); i++) {

@@ -269,9 +269,22 @@ SQL_TEST(when_due)
     sql_run(s, "UPDATE t SET one = 8 WHERE id = 1");
     assert_true(catalog_take_due(s->catalog) > 0);
     assert_int_equal(catalog_take_due(s->catalog), 0);
-    /* Not again within a minute, whatever happens. */
+    /* Not again within a minute, unless the table has grown. */
     sql_run(s, "UPDATE t SET one = one + 1; DELETE FROM t");
     assert_int_equal(catalog_take_due(s->catalog), 0);
+    sql_run(s, "INSERT INTO t (id) SELECT generate_series(1, 1000)");
+    assert_true(catalog_take_due(s->catalog) > 0);
+}
+
+/* Statistics of before the commit would describe an empty table, and nothing would renew them. */
+SQL_TEST(due_after_the_commit)
+{
+    fill(s, 1);
+    sql_begin(s, TXN_READ_COMMITTED);
+    sql_run(s, "INSERT INTO t (id) SELECT generate_series(2, 1000)");
+    assert_false(catalog_has_due(s->catalog));
+    sql_commit(s);
+    assert_true(catalog_take_due(s->catalog) > 0);
 }
 
 int main(void)
@@ -285,6 +298,7 @@ int main(void)
         T("a plan is kept for values that match about as many rows", known_values),
         T("they roll back, go and come back with the table", life),
         T("they are due when enough has changed", when_due),
+        T("they are not due before the changes are committed", due_after_the_commit),
     };
 
     return cmocka_run_group_tests_name("sql_exec statistics", tests, NULL, NULL);

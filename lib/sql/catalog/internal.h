@@ -105,6 +105,7 @@ struct catalog_view {
     uint64_t           version_proved; /* the catalog's, at the statement's first look-up */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
     uint64_t version_confirmed; /* the same for view_confirm_holds() */
+    struct own_changes *own_changes; /* statistics.c */
 
     void (*on_news)(void *ctx); /* news.h; NULL: nobody listens */
     void *news_ctx;
@@ -221,6 +222,8 @@ void virtual_install(struct catalog *c);
 
 /* statistics.c: statistics have come or gone, and with them the count of changes since. */
 void changes_forget(struct catalog *c, const struct object *before, const struct object *after);
+/* Count what catalog_note_changes() has told a view that closes. */
+void changes_count(struct catalog_view *v);
 void changes_free(struct catalog *c);
 
 /* Whether the descriptor is made by the program, not stored. */

@@ -3,7 +3,7 @@
 #include "kv/kv.h"
 #include "sql/catalog/internal.h"
 
-enum { CHANGES_MIN = 500, PAUSE_US = 60 * 1000 * 1000 };
+enum { CHANGES_MIN = 500, GROWTH_FACTOR = 4, PAUSE_US = 60 * 1000 * 1000 };
 enum { TURNS = 8, TURN_US = 7 * 1000 * 1000 };
 
 /* ---- reading and writing ---- */
@@ -38,9 +38,18 @@ status catalog_remove_statistics(struct catalog_view *v, uint32_t table_oid)
 /* ---- changes ---- */
 
 struct changes {
-    uint64_t rows;     /* changed since the statistics were taken */
+    uint64_t rows; /* changed since the statistics were taken */
+    int64_t  growth;
     uint64_t taken_us; /* when they were; 0: not in this run of the node */
     bool     is_due;
+};
+
+/* Of one transaction in one table. */
+struct own_changes {
+    struct own_changes *next;
+    uint32_t            table_oid;
+    uint64_t            rows;
+    int64_t             growth;
 };
 
 void changes_forget(struct catalog *c, const struct object *before, const struct object *after)
@@ -80,25 +89,47 @@ static uint64_t pause_us(const struct catalog *c, uint32_t table_oid)
     return PAUSE_US + (hash_u64(table_oid) + kv_node_id(kv)) % TURNS * TURN_US;
 }
 
-void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows)
+void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows, int64_t growth)
 {
-    struct catalog      *c = v->catalog;
-    struct changes      *n = umap_get(&c->changes, table_oid);
-    const struct object *o = umap_get(&c->objects, object_key(OBJECT_STATISTICS, table_oid));
-    double               known = o != NULL ? o->statistics->rows : 0;
+    struct own_changes *n = v->own_changes;
 
     if (rows == 0)
         return;
+    while (n != NULL && n->table_oid != table_oid)
+        n = n->next;
     if (n == NULL) {
-        n = heap_must_alloc(c->heap, 1, sizeof *n);
-        umap_put(&c->changes, table_oid, n);
+        n = ARENA_NEW(v->arena, struct own_changes);
+        *n = (struct own_changes){.next = v->own_changes, .table_oid = table_oid};
+        v->own_changes = n;
     }
     n->rows += rows;
+    n->growth += growth;
+}
+
+static void count(struct catalog *c, const struct own_changes *own)
+{
+    struct changes      *n = umap_get(&c->changes, own->table_oid);
+    const struct object *o = umap_get(&c->objects, object_key(OBJECT_STATISTICS, own->table_oid));
+    double               known = o != NULL ? o->statistics->rows : 0;
+
+    if (n == NULL) {
+        n = heap_must_alloc(c->heap, 1, sizeof *n);
+        umap_put(&c->changes, own->table_oid, n);
+    }
+    n->rows += own->rows;
+    n->growth += own->growth;
     if (!n->is_due && (double)n->rows >= CHANGES_MIN + known / 10 &&
-        (n->taken_us == 0 || env_mono_us(c->env) >= n->taken_us + pause_us(c, table_oid))) {
+        (n->taken_us == 0 || env_mono_us(c->env) >= n->taken_us + pause_us(c, own->table_oid) ||
+         (double)n->growth >= CHANGES_MIN + (GROWTH_FACTOR - 1) * known)) {
         n->is_due = true;
         c->due_count++;
     }
+}
+
+void changes_count(struct catalog_view *v)
+{
+    for (; v->own_changes != NULL; v->own_changes = v->own_changes->next)
+        count(v->catalog, v->own_changes);
 }
 
 bool catalog_has_due(const struct catalog *c)

@@ -56,11 +56,13 @@ status catalog_remove_statistics(struct catalog_view *v, uint32_t table_oid) MUS
 
 /* Counted in memory: after a restart counting begins anew. */
 
-/* Rows of the table were inserted, updated or deleted; that they may still be rolled back does not
- * matter. */
-void     catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows);
+/* Rows of the table were inserted, updated or deleted, and it has about `growth` rows more. They count
+ * when the view closes, because ANALYZE cannot see them before; a rollback does not matter. */
+void     catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows,
+                              int64_t growth);
 /* A table that has changed by 500 rows and a tenth since its statistics were taken, and not within
- * the last minute; 0: none. The caller takes it: it is due again only after further changes. */
+ * the last minute unless it has grown fourfold; 0: none. The caller takes it: it is due again only
+ * after further changes. */
 uint32_t catalog_take_due(struct catalog *c);
 bool     catalog_has_due(const struct catalog *c); /* perhaps; cheap */
 

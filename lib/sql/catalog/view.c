@@ -78,6 +78,7 @@ void catalog_view_close(struct catalog_view *v)
     if (v == NULL)
         return;
     c = v->catalog;
+    changes_count(v);
     for (size_t i = 0; i < v->pin_count; i++)
         object_unref(v->pins[i]);
     v->pin_count = 0;

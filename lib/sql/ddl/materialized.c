@@ -343,7 +343,7 @@ static status populate(struct refresh *r, const struct table_desc *before,
     arena_free(r->scratch);
     c->setting_set = setting_set;
     ddl_act_again(r->d, user);
-    catalog_note_changes(r->d->v, t->oid, r->row_count);
+    catalog_note_changes(r->d->v, t->oid, r->row_count, 0);
     return st;
 }
 

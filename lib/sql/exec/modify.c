@@ -638,6 +638,15 @@ static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : change_row(o, b, at);
 }
 
+/* Roughly: what ON CONFLICT and MERGE do is not told apart. */
+static int64_t growth_of(const struct modify_op *o)
+{
+    if (o->plan->kind == QUERY_DELETE)
+        return -(int64_t)o->row_count;
+    return o->plan->kind == QUERY_INSERT && o->plan->on_conflict == NULL ? (int64_t)o->row_count
+                                                                         : 0;
+}
+
 static status finish(struct modify_op *o)
 {
     struct execution *x = o->op.x;
@@ -646,7 +655,7 @@ static status finish(struct modify_op *o)
         x->row_count = o->row_count;
         TRY_RETURN(execution_finish_writes(x));
     }
-    catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count);
+    catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count, growth_of(o));
     if (o->plan->kind == QUERY_INSERT)
         hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;
