@@ -270,12 +270,13 @@ bool blanket_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
     b = d->blanket;
     if (b == NULL)
         note_demand(kv, d, l, now_us);
-    if (b == NULL || b->state != BLANKET_OPEN || b->strength != l->strength ||
-        !slice_eq(b->key, l->key))
-        return false;
     /* A lock that is asked for in the ordinary way confirms the stamp again. */
-    if (b->grant->is_doubted || now_us - b->grant->held_us >= promise_us)
+    if (b == NULL || b->state != BLANKET_OPEN || b->strength != l->strength ||
+        !slice_eq(b->key, l->key) || b->grant->is_doubted ||
+        now_us - b->grant->held_us >= promise_us) {
+        t->coverable++;
         return false;
+    }
     if (now_us - b->grant->held_us >= promise_us / 2)
         grants_ask(kv, b->grant->stamp.node);
     cover_add(kv, t, b);

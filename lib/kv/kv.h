@@ -135,20 +135,21 @@ struct kv_txn {
     struct list         link;     /* those with contacts */
     uint32_t            snapshot;
     bool                has_ended;
-    struct claims      *claims;   /* its other locks; NULL: there never were any */
-    struct lock_errand *errand;   /* the lock that it is asking another store for */
-    struct kv_batch    *batch;    /* the one that is under way (batch.h) */
-    uint64_t            trips;    /* reads, locks and batches that other stores have answered */
-    uint64_t            reads;    /* single reads and scans among them */
-    uint64_t            lendable; /* of these, what a loan (loan.h) will soon serve */
+    struct claims      *claims; /* its other locks; NULL: there never were any */
+    struct lock_errand *errand; /* the lock that it is asking another store for */
+    struct kv_batch    *batch;  /* the one that is under way (batch.h) */
+    uint64_t            trips;  /* reads, locks and batches that other stores have answered */
+    uint64_t            reads;  /* single reads and scans among them */
+    uint64_t      coverable; /* locks among them that a blanket would save if they were frequent */
+    uint64_t      lendable;  /* reads among them that a loan (loan.h) will soon serve */
     /* Reads that a loan may serve before the snapshot has asked the leaseholder for anything. */
-    uint32_t            unobserved_reads;
-    struct cover       *covers; /* blanket.h: the newest of the locks that this node holds for it */
-    uint64_t            client; /* load_client() when it began */
+    uint32_t      unobserved_reads;
+    struct cover *covers; /* blanket.h: the newest of the locks that this node holds for it */
+    uint64_t      client; /* load_client() when it began */
     /* The leases of the locks of `owner`. */
-    struct lease_id     leases[KV_TXN_LEASES], *more_leases;
-    size_t              lease_count, more_capacity;
-    uint64_t            leases_held_us;
+    struct lease_id leases[KV_TXN_LEASES], *more_leases;
+    size_t          lease_count, more_capacity;
+    uint64_t        leases_held_us;
 };
 
 /* The clocks of other stores as the current snapshot has observed them, which bound its

@@ -5,6 +5,7 @@
 struct kv_traffic kv_traffic(const struct kv_txn *t)
 {
     struct kv_traffic traffic = {.reads = t->reads - MIN(t->reads, t->lendable)};
+    uint64_t          spared = t->lendable + t->coverable;
 
     for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
         traffic.requests += c->requests;
@@ -13,8 +14,8 @@ struct kv_traffic kv_traffic(const struct kv_txn *t)
             traffic.busiest_requests = c->requests;
         }
     }
-    traffic.requests -= MIN(traffic.requests, t->lendable);
-    traffic.busiest_requests -= MIN(traffic.busiest_requests, t->lendable);
+    traffic.requests -= MIN(traffic.requests, spared);
+    traffic.busiest_requests -= MIN(traffic.busiest_requests, spared);
     return traffic;
 }
 

@@ -4,7 +4,8 @@
 #include "env/env.h"
 
 enum {
-    LOSS_DEBT = 200,                /* runs that pay for a loss: debt grows above 0.5 % of losses */
+    LOSS_DEBT = 100,                /* runs that pay for a loss: debt grows above 1 % of losses */
+    CREDIT_MAX = 10 * LOSS_DEBT,    /* so that rare losses, bunched by chance, teach nothing */
     KEYS_DEBT = 2 * LOSS_DEBT + 1,  /* three losses in a short time */
     TABLE_DEBT = 5 * LOSS_DEBT + 1, /* six, in spite of guards */
     LEVEL_US = 60 * 1000 * 1000,    /* then the next lower level is tried */
@@ -37,13 +38,18 @@ static void set_level(struct lessons *l, struct lesson *n, enum guard_level leve
         note_dispute(l, n);
 }
 
+static void pay(struct lesson *n, uint64_t runs)
+{
+    n->debt -= (int32_t)MIN((uint64_t)(n->debt + CREDIT_MAX), runs);
+}
+
 enum guard_level lessons_count_run(struct lessons *l, struct env *env, uint64_t shape)
 {
     struct lesson *n = slot_of(l, shape);
 
     if (n->shape != shape)
         return GUARD_NONE;
-    n->debt -= n->debt > 0;
+    pay(n, 1);
     n->runs++;
     if (n->level != GUARD_NONE && env_mono_us(env) >= n->until_us)
         set_level(l, n, n->level == GUARD_TABLE ? GUARD_KEYS : GUARD_NONE, env_mono_us(env));
@@ -69,7 +75,7 @@ static struct lesson *count_loss(struct lessons *l, const struct loss *loss, uin
     if (loss->reached > n->level) {
         set_level(l, n, (enum guard_level)loss->reached, now_us);
     } else if (loss->level == n->level && n->level != GUARD_TABLE) {
-        n->debt -= (uint32_t)MIN((uint64_t)n->debt, loss->runs);
+        pay(n, loss->runs);
         n->debt += LOSS_DEBT;
         if (n->debt >= (n->level == GUARD_NONE ? KEYS_DEBT : TABLE_DEBT))
             set_level(l, n, n->level == GUARD_NONE ? GUARD_KEYS : GUARD_TABLE, now_us);

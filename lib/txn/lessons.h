@@ -13,7 +13,7 @@ struct lessons {
         uint64_t         shape;
         uint32_t         table;
         enum guard_level level;
-        uint32_t         debt;     /* rises with each loss, falls with each run */
+        int32_t          debt;     /* rises with each loss, falls with each run; below 0: credit */
         uint64_t         runs;     /* at this node, since its last loss */
         uint64_t         until_us; /* of the level; of GUARD_NONE: nothing is learned before */
     } of_reads[LESSONS_MAX];
