@@ -42,6 +42,7 @@ enum loan_bug {
     LOAN_BUG_NO_WAIT = 1 << 4,      /* a writer ignores a borrower that does not answer */
     LOAN_BUG_NO_LIMIT = 1 << 5,     /* it may write below the reads of a loan that has run out */
     LOAN_BUG_NOT_PRESUMED = 1 << 6, /* a new lease ignores the loans of the former one */
+    LOAN_BUG_NO_GAP = 1 << 7,       /* a loan continues after a write without a warning */
 };
 
 /* Zeroes mean the default. Pointers are borrowed. */

@@ -2,15 +2,22 @@
 #include "kv/eval_internal.h"
 #include "kv/loan.h"
 
-enum { LOANS_MAX = 256 };
+enum {
+    LOANS_MAX = 256,
+    WARNING_US = 40 * 1000, /* a borrower that is busy must not count as silent */
+    /* Writers ask the borrower of a loan that has run out for so long. To assume that it has read
+     * all keys would push every older transaction, and many would fail. */
+    KEEP_US = 1000 * 1000,
+};
 
 struct loan {
     struct list    link;
     uint64_t       id, node; /* node 0: presumed */
     struct kv_span span;     /* behind it, in the same allocation */
-    uint64_t       since;    /* the first serial of a latch that has met it */
+    uint64_t       since;    /* all latches from this serial on send a warning */
     uint64_t       until_us;
     hlc_ts         limit;
+    bool           has_gap;   /* a writer may have passed without a warning */
     bool           is_broken; /* a warning had no answer: it is not renewed, and writers wait */
 };
 
@@ -50,7 +57,7 @@ static struct loan *loan_find(const struct kv *kv, uint64_t node, uint64_t id)
     return NULL;
 }
 
-/* The borrower of a loan that has run out may have read all its keys, up to the limit. */
+/* A borrower that is not asked may have read all its keys, up to the limit. */
 static void end_expired(struct kv *kv)
 {
     uint64_t now_us = env_mono_us(kv->env);
@@ -58,7 +65,7 @@ static void end_expired(struct kv *kv)
     LIST_FOR_EACH (it, &kv->loans) {
         struct loan *l = CONTAINER_OF(it, struct loan, link);
 
-        if (now_us < l->until_us)
+        if (now_us < l->until_us + (l->is_broken ? 0 : KEEP_US))
             continue;
         if (!loan_has_bug(kv, LOAN_BUG_NO_LIMIT))
             tscache_add_span(kv->evaluator->tscache, l->span.start, l->span.end, l->limit, 0);
@@ -91,7 +98,7 @@ void loans_free(struct kv *kv)
 struct warning {
     struct kv            *kv;
     struct arena         *arena;
-    uint64_t              node, until_us;
+    uint64_t              node;
     Linera__Loan__Request request;
     Linera__Loan__Warning m;
     struct fiber         *fiber;
@@ -120,7 +127,6 @@ static void warning_init(struct warning *w, const struct loan *l, const struct l
                          hlc_ts ts)
 {
     w->node = l->node;
-    w->until_us = l->until_us;
     linera__loan__request__init(&w->request);
     linera__loan__warning__init(&w->m);
     w->request.id = l->id;
@@ -137,9 +143,9 @@ static void MAY_YIELD send_warning(struct env *env, void *arg)
     ProtobufCMessage *answer = NULL;
     hlc_ts            ts;
 
-    (void)env;
-    st_clear(rpc_call(w->kv->options.rpc, w->node, RPC_LOAN, &w->request.base, w->until_us,
-                      w->arena, &linera__loan__answer__descriptor, &answer));
+    st_clear(rpc_call(w->kv->options.rpc, w->node, RPC_LOAN, &w->request.base,
+                      env_deadline(env, WARNING_US), w->arena, &linera__loan__answer__descriptor,
+                      &answer));
     if (answer == NULL)
         return;
     ts = ((const Linera__Loan__Answer *)answer)->ts;
@@ -165,23 +171,22 @@ static void MAY_YIELD send_all(struct kv *kv, struct warning *all, size_t count,
     metric_add(&kv->loan_metrics.warnings, count);
 }
 
-/* A loan that began after the latch is not used before the latch is gone. */
-static bool meets(const struct loan *l, const struct latch *latch)
-{
-    return l->since <= latch->serial && latch_covers(latch, l->span.start, l->span.end);
-}
-
 static void MAY_YIELD warn_borrowers(struct kv *kv, const struct latch *latch, hlc_ts *ts)
 {
     SCOPED(arena) struct arena *a = NULL;
     struct warning             *all = NULL;
     size_t                      count = 0;
+    uint64_t                    now_us = env_mono_us(kv->env);
 
     LIST_FOR_EACH (it, &kv->loans) {
-        const struct loan *l = CONTAINER_OF(it, struct loan, link);
+        struct loan *l = CONTAINER_OF(it, struct loan, link);
 
-        if (l->is_broken || !meets(l, latch))
+        if (l->is_broken || !latch_covers(latch, l->span.start, l->span.end))
             continue;
+        if (now_us >= l->until_us && *ts > l->limit) {
+            l->has_gap = !loan_has_bug(kv, LOAN_BUG_NO_GAP);
+            continue;
+        }
         if (a == NULL) {
             a = arena_new(env_heap(kv->env), NULL);
             all = ARENA_ARRAY(a, struct warning, kv->loan_count);
@@ -244,7 +249,7 @@ static struct loan *begin_or_renew(struct kv *kv, uint64_t node, uint64_t id, st
     l = loan_new(kv, span.start, span.end);
     l->node = node;
     l->id = id;
-    l->since = kv->evaluator->latches.next_serial;
+    l->has_gap = true;
     return l;
 }
 
@@ -264,6 +269,9 @@ static void lend(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span,
         !replicator_copy(kv->replicator, span.start, &copy) ||
         (l = begin_or_renew(kv, node, id, span)) == NULL)
         return;
+    if (l->has_gap)
+        l->since = e->latches.next_serial;
+    l->has_gap = false;
     extend(kv, l);
     out->ts = l->limit;
     out->range_id = lease.range_id;

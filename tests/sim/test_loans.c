@@ -25,6 +25,7 @@ struct world {
     uint32_t           bugs;
     bool               is_eager, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
+    uint64_t           heir; /* leases go to a node that a borrower does not hear; 0: to any */
     int                faults_left;
 };
 
@@ -195,7 +196,9 @@ static void change_main(struct env *env, void *arg)
 
     if (n->store == NULL || !store_range_of(n->store, key, &info))
         return;
-    if (kind < 4)
+    if (world_of(n)->heir != 0)
+        st_clear(store_transfer_lease(n->store, info.desc->id, world_of(n)->heir));
+    else if (kind < 4)
         st_clear(store_transfer_lease(n->store, info.desc->id, to));
     else if (kind < 5)
         st_clear(store_split(n->store, info.desc->id, key, ++world_of(n)->range_last));
@@ -224,6 +227,7 @@ static void fault(struct sim *s, void *arg)
     sim_heal(s);
     if (a->store == NULL)
         return;
+    w->heir = kind >= 6 && kind < 9 ? b->id : 0;
     if (kind == 0) {
         stores_crash(a, SIM_KILL);
         sim_after_us(s, sim_rand_below(s, 100 * MS), restart, a);
@@ -383,6 +387,7 @@ static void planted(void **state)
     test_notices(fails, LOAN_BUG_NOT_APPLIED, "reads of a replica that is behind", 500);
     test_notices(fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
     test_notices(fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan", 500);
+    test_notices(fails, LOAN_BUG_NO_GAP, "a loan that continues after it has missed a write", 500);
     test_notices(fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
 }
 
