@@ -23,9 +23,9 @@ struct world {
     struct txn_system *txns[NODES + 1];
     struct counter     counters[KEYS];
     uint32_t           bugs;
-    bool               is_eager, has_started, is_stale;
+    bool               is_eager, only_transfers, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
-    uint64_t           heir; /* leases go to a node that a borrower does not hear; 0: to any */
+    uint64_t           heir; /* of the lease; 0: ranges change at random */
     int                faults_left;
 };
 
@@ -103,7 +103,7 @@ static status get_counter(struct txn *t, struct arena *a, uint64_t number, bool 
 static void read_some(struct cluster_node *n, struct txn *t, struct arena *a)
 {
     struct world *w = world_of(n);
-    uint64_t      before[KEYS], count = 1 + env_rand_below(n->env, 3);
+    uint64_t      before[KEYS], count = w->only_transfers ? 1 : 1 + env_rand_below(n->env, 3);
 
     for (size_t i = 0; i < KEYS; i++)
         before[i] = w->counters[i].acknowledged;
@@ -214,6 +214,38 @@ static void restart(struct sim *s, void *n)
     stores_restart(n);
 }
 
+/* A warning fails at once, while its loan still lasts. */
+static void reset_connections(struct sim *s, void *arg)
+{
+    struct cluster_node *n = arg;
+
+    sim_reset_conns(n->machine,
+                    n->c->nodes[(n->id + sim_rand_below(s, NODES - 1)) % NODES + 1].machine);
+}
+
+static void heal(struct sim *s, void *arg)
+{
+    (void)arg;
+    sim_heal(s);
+}
+
+/* Move the lease between two of the three voters, unheard by the third, which has a loan. */
+static void transfer_unheard(struct sim *s, void *arg)
+{
+    struct world        *w = arg;
+    struct cluster_node *n = stores_leaseholder(&w->c, SLICE_EMPTY);
+
+    if (--w->faults_left == 0)
+        return;
+    sim_after_us(s, 40 * MS + sim_rand_below(s, 10 * MS), transfer_unheard, w);
+    if (n == NULL)
+        return;
+    w->heir = n->id % 3 + 1;
+    sim_isolate(w->c.nodes[w->heir % 3 + 1].machine, true);
+    sim_after_us(s, 15 * MS, heal, NULL);
+    assert_st_ok(env_spawn(n->env, "change", change_main, n, NULL));
+}
+
 static void fault(struct sim *s, void *arg)
 {
     struct world        *w = arg;
@@ -227,14 +259,16 @@ static void fault(struct sim *s, void *arg)
     sim_heal(s);
     if (a->store == NULL)
         return;
-    w->heir = kind >= 6 && kind < 9 ? b->id : 0;
     if (kind == 0) {
         stores_crash(a, SIM_KILL);
         sim_after_us(s, sim_rand_below(s, 100 * MS), restart, a);
     } else if (kind < 3) {
         sim_pause(a->machine, sim_rand_below(s, kind == 1 ? 20 * MS : 300 * MS));
     } else if (kind < 9) {
-        sim_link_cut(a->machine, b->machine, true);
+        sim_link_cut(b->machine, a->machine, true);
+    } else if (kind < 12) {
+        for (uint64_t i = 0; i < 20; i++)
+            sim_after_us(s, i * 2 * MS, reset_connections, a);
     }
     for (size_t i = 1; i <= NODES && kind >= 6; i++) {
         if (w->c.nodes[i].store != NULL)
@@ -309,10 +343,11 @@ static const char *run_seed(uint64_t seed, uint32_t bugs, uint64_t *lent)
 
     w = (struct world){.bugs = bugs,
                        .is_eager = true,
+                       .only_transfers = seed % 4 == 0,
                        .read_pause_us = seed % 3 == 0 ? 15 * MS : 2 * MS,
-                       .write_pause_us = seed % 2 == 0 ? 4 * MS : 40 * MS};
+                       .write_pause_us = seed / 4 % 2 == 0 ? 4 * MS : 40 * MS};
     start(&w, seed);
-    sim_after_us(w.c.sim, 20 * MS, fault, &w);
+    sim_after_us(w.c.sim, 20 * MS, w.only_transfers ? transfer_unheard : fault, &w);
     assert_int_equal(sim_run_until(w.c.sim, is_over, &w, 60 * SECOND_US), SIM_DONE);
     *lent += totals_of(&w).reads;
     sim_free(w.c.sim);
@@ -385,10 +420,11 @@ static void planted(void **state)
     test_notices(fails, LOAN_BUG_NO_PUSH, "a write below a borrower's reads", 500);
     test_notices(fails, LOAN_BUG_UNSETTLED, "reads beside writes that precede the loan", 500);
     test_notices(fails, LOAN_BUG_NOT_APPLIED, "reads of a replica that is behind", 500);
-    test_notices(fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
-    test_notices(fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan", 500);
+    test_notices_from(20, fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
+    test_notices_from(50, fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan",
+                      500);
     test_notices(fails, LOAN_BUG_NO_GAP, "a loan that continues after it has missed a write", 500);
-    test_notices(fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
+    test_notices_from(240, fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
 }
 
 int main(void)
