@@ -1,8 +1,8 @@
 /* Sockets of the real world. Descriptors are non-blocking; libuv watches them while it is of use.
  *
  * A watch is level-triggered and stays on between waits: taking it off and on again would cost two
- * system calls a request. It is dropped when it fires while nobody waits (data came for a fiber
- * that is busy) and set again at the next wait. */
+ * system calls a request. It is dropped when it has fired several times while nobody waits (data
+ * came for a fiber that is busy) and set again at the next wait. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
@@ -17,7 +17,7 @@
 #include "base/assert.h"
 #include "env/real_internal.h"
 
-enum { BACKLOG = 4096, IOV_MAX_PARTS = 64 };
+enum { BACKLOG = 4096, IOV_MAX_PARTS = 64, UNHEARD_MAX = 4 };
 
 struct real_listener {
     struct listener base;
@@ -32,7 +32,8 @@ struct real_conn {
     uv_poll_t   poll;
     int         fd;
     int         watched; /* UV_READABLE and so on, as libuv was told */
-    bool        is_tcp;
+    int  unheard; /* events since the last wait; its fiber may only be waiting for its turn */
+    bool is_tcp;
 };
 
 static struct real_conn *real_conn(struct conn *c)
@@ -194,7 +195,7 @@ static void on_conn_event(uv_poll_t *poll, int rc, int events)
         drop |= UV_DISCONNECT;
     }
     if (events & (UV_READABLE | UV_DISCONNECT)) {
-        if (list_empty(&c->base.readable.waiters))
+        if (list_empty(&c->base.readable.waiters) && ++c->unheard >= UNHEARD_MAX)
             drop |= UV_READABLE;
         conn_note_readable(&c->base);
     }
@@ -209,6 +210,7 @@ void real_arm_read(struct conn *base)
 {
     struct real_conn *c = real_conn(base);
 
+    c->unheard = 0;
     watch(c, c->watched | UV_READABLE | (base->peer_gone ? 0 : UV_DISCONNECT));
 }
 
