@@ -131,6 +131,8 @@ static status sort_items(struct kv_batch *b, size_t count)
                 break;
             continue;
         }
+        if (batch_serve_borrowed(b->kv, b->txn, &b->read, item, b->arena))
+            continue;
         p = b->sent[b->count - 1].parcel = parcel_for(b, node, item->key);
         p->ask.waits |= item->kind == KV_ITEM_LOCK;
         batch_put_item(&p->items, item, &p->stage);

@@ -11,6 +11,10 @@ status MAY_YIELD batch_serve_item(struct kv *kv, struct lock_owner *o, const str
                                   struct kv_item *item, struct arena *a, struct lease_id *lease)
     MUST_CHECK;
 
+/* The same for a read whose lease is elsewhere, under a loan. False: the item must be sent. */
+bool MAY_YIELD batch_serve_borrowed(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                    struct kv_item *item, struct arena *a);
+
 /* Answer the Batch of another node. */
 status MAY_YIELD batch_serve(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q,
                              const struct kv_read *read, struct arena *a, Kv__Answer *answer)

@@ -2,6 +2,7 @@
 #include "kv/batch_codec.h"
 #include "kv/batch_internal.h"
 #include "kv/hash.h"
+#include "kv/loan.h"
 
 enum { ANSWER_SIZE = 2 << 20, SCAN_SIZE = 256 << 10 }; /* bytes after which each ends */
 
@@ -67,6 +68,39 @@ static status serve_lock(struct kv *kv, struct lock_owner *o, const struct kv_re
     return STATUS_OK;
 }
 
+static struct kv_scan *scan_of(const struct kv_item *item, struct arena *a)
+{
+    struct kv_scan *scan = ARENA_NEW(a, struct kv_scan);
+
+    *scan = (struct kv_scan){.start = item->key,
+                             .end = item->end,
+                             .rows_max = KV_BATCH_SCAN_ROWS,
+                             .bytes_max = SCAN_SIZE,
+                             .arena = a};
+    return scan;
+}
+
+bool batch_serve_borrowed(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                          struct kv_item *item, struct arena *a)
+{
+    uint64_t lendable = t->lendable;
+    bool     is_served;
+
+    if (item->kind == KV_ITEM_LOCK)
+        return false;
+    if (env_yield_due(kv->env))
+        env_yield(kv->env);
+    if (item->kind == KV_ITEM_GET) {
+        is_served = borrowed_get(kv, t, read, item->key, key_hash(item->key), a, &item->version);
+    } else {
+        item->scan = scan_of(item, a);
+        is_served = borrowed_scan(kv, t, read, item->scan);
+    }
+    t->lendable = lendable; /* an item is no request */
+    item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
+    return is_served;
+}
+
 status batch_serve_item(struct kv *kv, struct lock_owner *o, const struct kv_read *read,
                         struct kv_item *item, struct arena *a, struct lease_id *lease)
 {
@@ -79,12 +113,7 @@ status batch_serve_item(struct kv *kv, struct lock_owner *o, const struct kv_rea
     if (item->kind == KV_ITEM_GET) {
         TRY_RETURN(local_get(kv, read, item->key, key_hash(item->key), a, &item->version, &moved));
     } else {
-        item->scan = ARENA_NEW(a, struct kv_scan);
-        *item->scan = (struct kv_scan){.start = item->key,
-                                       .end = item->end,
-                                       .rows_max = KV_BATCH_SCAN_ROWS,
-                                       .bytes_max = SCAN_SIZE,
-                                       .arena = a};
+        item->scan = scan_of(item, a);
         TRY_RETURN(local_scan(kv, read, item->scan, &moved));
     }
     item->outcome = moved ? KV_ITEM_OPEN : KV_ITEM_SERVED;
