@@ -259,7 +259,7 @@ void placement_look(struct placement *p)
     if (p->settings_serial != cluster_settings_serial(p->o.cluster))
         read_settings(p);
     read_nodes(p);
-    p->is_active = p->node_count > 1 && rpc_active_version(p->o.rpc) >= 2;
+    p->is_active = p->node_count > 1 && rpc_has_version(p->o.rpc, RPC_VERSION_ANY_GATEWAY);
     if (now_us - p->advanced_us >= placement_tick_us(p)) {
         uint64_t served_us = p->is_active ? load_advance(p->load, p->settings.window_us) : 0;
 

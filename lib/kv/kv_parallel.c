@@ -14,7 +14,6 @@
 #include "rpc/version.h"
 
 enum {
-    VERSION_PARALLEL_COMMITS = 2,
     WRITES_SIZE_MAX = 512 << 10, /* parts stay in memory, and a share is one message */
     STAGE_US = 2000 * 1000,
     PROOFS_MAX = 5, /* times that the stamps of the locks may change */
@@ -492,7 +491,7 @@ static bool may_be_staged(struct kv *kv, const struct kv_txn *t, const struct la
 {
     return (writes->point_count > 1 || writes->span_count > 0) &&
            (uint8_t)latch_first_key(writes).data[0] > KEY_SPACE_SYSTEM &&
-           rpc_active_version(kv->options.rpc) >= VERSION_PARALLEL_COMMITS && !knows_old_store(t);
+           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) && !knows_old_store(t);
 }
 
 /* Spans that are cleared come first. */

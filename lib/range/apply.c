@@ -291,7 +291,7 @@ static void find_first_leader(struct replica *right, const struct replica *left)
     struct store              *s = right->s;
     const struct replica_desc *leader =
         range_desc_on_node(right->desc, replica_node_of(left, left->leader));
-    bool all_report = rpc_active_version(s->o.rpc) >= VERSION_MERGES;
+    bool all_report = rpc_has_version(s->o.rpc, RPC_VERSION_ANY_GATEWAY);
 
     if (replica_is_halted(left))
         return;

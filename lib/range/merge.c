@@ -232,7 +232,7 @@ status store_merge(struct store *s, uint64_t left_id, uint64_t right_id)
     struct merge m = {.s = s};
     status       st;
 
-    if (rpc_active_version(s->o.rpc) < VERSION_MERGES)
+    if (!rpc_has_version(s->o.rpc, RPC_VERSION_ANY_GATEWAY))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "cannot merge ranges before the upgrade is finalized");
     if (left_id == right_id)

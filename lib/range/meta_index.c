@@ -121,7 +121,7 @@ static size_t list_keepers(struct meta_index *x, struct candidate *out[META_INDE
     uint64_t nodes[CANDIDATES + 1], now_us = env_mono_us(x->env);
     size_t   count = list_lowest(x, nodes), found = 0;
 
-    if (count <= META_INDEX_KEEPERS || rpc_active_version(x->o.rpc) < 2)
+    if (count <= META_INDEX_KEEPERS || !rpc_has_version(x->o.rpc, RPC_VERSION_ANY_GATEWAY))
         return 0;
     for (size_t i = 0; i < count && found < META_INDEX_KEEPERS; i++) {
         struct candidate *c = &x->candidates[i];

@@ -413,7 +413,7 @@ void replica_doubt(struct replica *r)
     Kv__RaftMessages       m = KV__RAFT_MESSAGES__INIT;
     SCOPED(buf) struct buf desc = {0};
 
-    if (rpc_active_version(r->s->o.rpc) >= VERSION_MERGES)
+    if (rpc_has_version(r->s->o.rpc, RPC_VERSION_ANY_GATEWAY))
         range_desc_encode(r->desc, &desc);
     n.descriptor = pb_bytes(buf_slice(&desc));
     n.range_id = r->range_id;

@@ -38,9 +38,6 @@ enum store_entry_type {
     ENTRY_MERGE, /* absorb.c */
 };
 
-/* The version of the cluster from which ranges merge, and a split needs no election. */
-enum { VERSION_MERGES = 2 };
-
 /* MESSAGE_BYTES limits the entries of one message, and roughly the messages of one frame;
  * INFLIGHT_BYTES limits what is in flight to one follower. So neither end is busy with them for
  * long. */
