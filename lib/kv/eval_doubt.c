@@ -30,7 +30,8 @@ static struct latch copy_latch(struct arena *a, const struct latch *from)
                           .spans = spans,
                           .span_count = from->span_count,
                           .txn_id = from->txn_id,
-                          .ts = from->ts};
+                          .ts = from->ts,
+                          .serial = from->serial}; /* borrowers block its keys under that number */
 }
 
 /* A later lease applies all earlier entries before it serves. Other errors than these stop the

@@ -378,7 +378,8 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     t->trips++;
     t->reads++;
     TRY_RETURN(take_rows(&q, scan));
-    borrower_note_scan(kv, scan);
+    if (!read->untracked)
+        borrower_note_scan(kv, scan);
     return STATUS_OK;
 }
 

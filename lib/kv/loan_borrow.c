@@ -39,7 +39,8 @@ struct borrowed {
     uint64_t       term;    /* of the lease; 0: no answer yet */
     uint64_t       asked_us, until_us;
     bool           is_asking;
-    hlc_ts         limit, certain_from;
+    hlc_ts         whole_from, limit; /* between these it may read */
+    hlc_ts         certain_from;
     uint64_t       has_below;   /* the replica has the writes of all latches below this serial */
     uint64_t       needs_below; /* no key is read before has_below is this high */
     struct mark    next;        /* serial 0: none */
@@ -224,6 +225,7 @@ static void begin_loan(struct kv *kv, struct slot *s, slice index, const struct 
     b->lender = copy->leader_node;
     b->range_id = copy->range_id;
     b->version = copy->version;
+    b->whole_from = copy->whole_from;
     b->review_us = now_us + REVIEW_US;
     list_init(&b->blocks);
 }
@@ -326,10 +328,12 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
 {
     const struct evaluator *e = kv->evaluator;
     uint64_t                now_us = env_mono_us(kv->env);
-    struct borrowed        *b = loan_for(kv, first, 1, now_us);
+    /* Large writes to storage that nobody else can read take no latch, and send no warning. */
+    struct borrowed        *b = r->read.untracked ? NULL : loan_for(kv, first, 1, now_us);
 
-    if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
-        last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
+    if (b == NULL || r->read.ts < b->whole_from || slice_cmp(first, b->span.start) < 0 ||
+        slice_cmp(first, b->span.end) >= 0 || last.size == 0 || slice_cmp(last, b->span.end) > 0 ||
+        !bound_uncertainty(t, b, r))
         return false;
     if (now_us >= b->until_us || r->read.ts > b->limit || b->has_below < b->needs_below) {
         t->lendable++;
@@ -401,6 +405,15 @@ void borrower_note_scan(struct kv *kv, const struct kv_scan *scan)
 
 /* ---- warnings ---- */
 
+static bool is_well_formed(const Linera__Loan__Warning *m)
+{
+    for (size_t i = 0; i < m->n_keys; i++) {
+        if (m->keys[i].len > ENGINE_KEY_SIZE_MAX)
+            return false;
+    }
+    return m->n_keys <= LOAN_KEYS_MAX && m->serial != UINT64_MAX;
+}
+
 /* The timestamp cache still has the reads of a loan that was given up. */
 status borrower_heed(struct kv *kv, uint64_t id, const Linera__Loan__Warning *m, struct arena *a,
                      Linera__Loan__Answer *out)
@@ -409,7 +422,7 @@ status borrower_heed(struct kv *kv, uint64_t id, const Linera__Loan__Warning *m,
     struct borrowed            *b = loan_by_id(kv, id);
     struct latch latch = {.spans = &everything, .span_count = m->n_keys == 0, .txn_id = m->txn_id};
 
-    if (m->n_keys > LOAN_KEYS_MAX || m->serial == UINT64_MAX)
+    if (!is_well_formed(m))
         return status_new(ST_PROTOCOL_VIOLATION, "a warning of a write is malformed");
     if (b != NULL && !loan_has_bug(kv, LOAN_BUG_NO_BLOCK)) {
         b->calls++;

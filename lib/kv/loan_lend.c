@@ -81,6 +81,8 @@ void loans_presume(struct kv *kv, slice start, slice end)
         return;
     if (kv->evaluator != NULL) /* a lease may begin while it opens */
         end_expired(kv);
+    LIST_FOR_EACH (it, &kv->loans) /* another lease may have written meanwhile */
+        CONTAINER_OF(it, struct loan, link)->has_gap = true;
     l = loan_new(kv, start, end);
     l->is_broken = true;
     extend(kv, l);

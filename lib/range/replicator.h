@@ -48,7 +48,8 @@ struct range_copy {
     uint64_t version;     /* changes with the bounds, and before the keys are replaced or deleted */
     uint64_t applied;     /* index of the log */
     uint64_t leader_node; /* 0: not known */
-    slice    start, end;  /* borrowed until the caller yields */
+    hlc_ts whole_from; /* older versions may have been collected by the store that sent the keys */
+    slice  start, end; /* borrowed until the caller yields */
 };
 
 enum range_place {

@@ -1,6 +1,7 @@
 /* Transactions whose keys are elsewhere: one case each, on three nodes with make-believe
  * replication. The lists and accounts of tests/sim are what finds the cases that nobody thought of.
  */
+#include "kv/eval_internal.h"
 #include "tests/common/lease_world.h"
 
 #include "kv/stage.h"
@@ -872,6 +873,8 @@ static void abandoned_commit(void **state)
     s.w.memory_us = 0;
     s.w.abandons = s.w.proposed_count + 1;
     assert_int_equal(run(&s, &o, write_keys, "bk", "1"), ST_OUTCOME_UNKNOWN);
+    /* The latch has kept its serial, under which borrowers block the keys. */
+    assert_int_equal(kv_evaluator(o.n->kv)->latches.next_serial, 2);
     assert_rows(&s, 3, "b=1 k=1 ", "k=1 b=1 ");
     scene_close(&s);
 }
