@@ -351,10 +351,10 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
 
 /* Whether the result counts. The leaseholder repeats a read that has failed here. */
 static bool end_reading(struct kv *kv, slice key, const struct reading *r, status st,
-                        bool is_uncertain)
+                        bool needs_observation)
 {
     struct range_copy copy;
-    bool              counts = st_ok(st) && (r->is_observed || !is_uncertain) &&
+    bool              counts = st_ok(st) && (r->is_observed || !needs_observation) &&
                   replicator_copy(kv->replicator, key, &copy) && copy.version == r->version;
 
     st_clear(st);
@@ -388,7 +388,8 @@ bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
     if (!begin_reading(kv, t, scan->start, scan->end, &r))
         return false;
     st = eval_scan(kv->evaluator, &r.read, scan);
-    if (!end_reading(kv, scan->start, &r, st, scan->ended == KV_SCAN_UNCERTAIN))
+    /* A scan that continues needs the observation now. Later it would have to move, and fail. */
+    if (!end_reading(kv, scan->start, &r, st, scan->ended != KV_SCAN_DONE))
         return false;
     if ((b = loan_by_id(kv, r.id)) != NULL)
         b->reads += scan->row_count / ROWS_PER_READ;
