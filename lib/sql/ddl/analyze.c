@@ -61,9 +61,33 @@ static struct table_row *choose_place(struct sample *s)
     return place;
 }
 
+/* Of a scan in the background. */
+struct pace {
+    uint64_t from_us, begun; /* the time, and the node's transactions, after the last pause */
+};
+
+/* Leave three quarters of the time to other transactions, if there are any. */
+static status make_way(struct sample *s, struct pace *p)
+{
+    enum { WORK_US = 1000, PAUSE_US = 3 * WORK_US };
+    struct env      *env = s->c->env;
+    struct txn_stats stats;
+
+    if (txn_keeps_waiting(s->c->txn))
+        return status_new(ST_LOCK_NOT_AVAILABLE, "a schema change waits for the table");
+    if (env_mono_us(env) - p->from_us < WORK_US)
+        return STATUS_OK;
+    txn_system_stats(catalog_view_txns(s->c->catalog), &stats);
+    if (stats.begun != p->begun)
+        TRY_RETURN(env_sleep_us(env, PAUSE_US));
+    *p = (struct pace){env_mono_us(env), stats.begun};
+    return STATUS_OK;
+}
+
 static status take_sample(struct sample *s, struct txn_cursor *cursor, struct arena *scratch)
 {
     struct table_row row;
+    struct pace      pace = {.from_us = env_mono_us(s->c->env)};
 
     table_row_init(s->layout, s->a, &row);
     for (;;) {
@@ -84,8 +108,8 @@ static status take_sample(struct sample *s, struct txn_cursor *cursor, struct ar
             arena_reset(scratch);
             env_yield(s->c->env);
             TRY_RETURN(sql_check_interrupts(s->c));
-            if (s->c->session == NULL && txn_keeps_waiting(s->c->txn))
-                return status_new(ST_LOCK_NOT_AVAILABLE, "a schema change waits for the table");
+            if (s->c->session == NULL)
+                TRY_RETURN(make_way(s, &pace));
         }
     }
 }
