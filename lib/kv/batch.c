@@ -151,6 +151,7 @@ static void send_parcel(struct env *env, void *arg)
     p->at.ts = b->read.ts;
     p->at.limit = b->read.limit;
     p->at.as_of = b->read.as_of;
+    p->at.records_limit = b->read.records_limit;
     p->message.at = &p->at;
     p->message.items = pb_bytes(buf_slice(&p->items));
     p->message.stage = b->stage;
@@ -279,6 +280,7 @@ status kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
 
     ASSERT(count <= KV_BATCH_ITEMS_MAX);
     b.read.txn_id = t->owner.id;
+    b.read.records_limit = t->records_limit;
     for (size_t i = 0; i < count; i++) {
         items[i]->outcome = KV_ITEM_OPEN;
         items[i]->stage = b.stage + 1 + (uint32_t)i;

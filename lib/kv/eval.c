@@ -176,6 +176,13 @@ static hlc_ts uncertainty_limit(const struct evaluator *e, const struct kv_read 
     return MIN(read->limit, MAX(read->ts, seen));
 }
 
+static hlc_ts recorded_ts(const struct evaluator *e, const struct kv_read *read)
+{
+    if (LIKELY(!read->records_limit))
+        return read->ts;
+    return MAX(read->ts, MIN(uncertainty_limit(e, read), hlc_last(e->clock)));
+}
+
 /* False: no open latch has a version at or below `ts`. One that has is not behind the engine. */
 static bool get_from_latch(const struct evaluator *e, slice key, uint64_t hash, hlc_ts ts,
                            struct engine_value *out)
@@ -199,7 +206,7 @@ status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint
     TRY_RETURN(check_threshold(e, read));
     TRY_RETURN(eval_await_key(e, key));
     if (!read->untracked)
-        tscache_add_point(e->tscache, hash, read->ts, read->txn_id);
+        tscache_add_point(e->tscache, hash, recorded_ts(e, read), read->txn_id);
     do {
         limit = uncertainty_limit(e, read);
         TRY_RETURN(latches_wait_point(&e->latches, key, hash, limit));
@@ -359,7 +366,7 @@ static status scan_rows(struct engine_iter *it, const struct kv_read *read, stru
 }
 
 /* The part that was read goes into the timestamp cache. */
-static void note_scanned(struct evaluator *e, const struct kv_read *read,
+static void note_scanned(struct evaluator *e, const struct scan_guard *guard,
                          const struct kv_scan *scan)
 {
     slice start = scan->start, end = scan->end;
@@ -368,7 +375,7 @@ static void note_scanned(struct evaluator *e, const struct kv_read *read,
         start = scan->resume;
     else if (scan->ended == KV_SCAN_LIMIT)
         end = scan->resume;
-    tscache_add_span(e->tscache, start, end, read->ts, read->txn_id);
+    tscache_add_span(e->tscache, start, end, guard->ts, guard->owner);
 }
 
 static status scan_guarded(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
@@ -395,7 +402,7 @@ static status scan_guarded(struct evaluator *e, const struct kv_read *read, stru
 status eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
 {
     struct scan_guard guard = {
-        .start = scan->start, .end = scan->end, .ts = read->ts, .owner = read->txn_id};
+        .start = scan->start, .end = scan->end, .ts = recorded_ts(e, read), .owner = read->txn_id};
     status st;
 
     ASSERT(scan->rows_max > 0);
@@ -408,7 +415,7 @@ status eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan
     list_push_back(&e->guards, &guard.link);
     st = scan_guarded(e, read, scan);
     /* A failed scan may have returned rows to its caller before. */
-    note_scanned(e, read, scan);
+    note_scanned(e, &guard, scan);
     list_remove(&guard.link);
     return st;
 }

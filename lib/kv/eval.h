@@ -70,6 +70,9 @@ struct kv_read {
     hlc_ts   observed;
     /* Nobody else can write the keys any longer. An earlier commit may still have their latches. */
     bool     untracked;
+    /* Later writes go above the uncertainty of this read too. So it is still true when the reader
+     * moves for another key. A reader that then writes at its own timestamp would push itself. */
+    bool     records_limit;
     bool     as_of; /* the user gave the time, so another attempt is useless */
 };
 

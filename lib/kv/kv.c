@@ -260,6 +260,7 @@ static void put_read_at(Kv__ReadAt *out, const struct kv_read *read)
     out->limit = read->limit;
     out->untracked = read->untracked;
     out->as_of = read->as_of;
+    out->records_limit = read->records_limit;
 }
 
 static void take_version(struct engine_value *out, const Kv__Version *v)
@@ -315,6 +316,7 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
 
     read->txn_id = t->owner.id;
     read->observed = 0;
+    read->records_limit = t->records_limit;
     do {
         TRY_RETURN(local_get(kv, read, key, hash, a, out, &moved));
         if (UNLIKELY(moved) && borrowed_get(kv, t, read, key, hash, a, out))
@@ -389,6 +391,7 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
 
     read->txn_id = t->owner.id;
     read->observed = 0;
+    read->records_limit = t->records_limit;
     do {
         TRY_RETURN(local_scan(kv, read, scan, &moved));
         if (UNLIKELY(moved) && borrowed_scan(kv, t, read, scan))

@@ -135,6 +135,7 @@ struct kv_txn {
     struct kv_contact  *contacts; /* other stores that it has asked */
     struct list         link;     /* those with contacts */
     uint32_t            snapshot;
+    bool                records_limit; /* of all its reads: see struct kv_read */
     bool                has_ended;
     struct claims      *claims; /* its other locks; NULL: there never were any */
     struct lock_errand *errand; /* the lock that it is asking another store for */
@@ -167,7 +168,7 @@ status         kv_gc_start(struct kv *kv, eval_oldest_read_fn *oldest, void *ctx
 void MAY_YIELD kv_gc_stop(struct kv *kv);
 
 /* ---- reads --------------------------------------------------------------------------------------
- * read->txn_id and read->observed are filled in here. */
+ * read->txn_id, read->observed and read->records_limit are filled in here. */
 
 /* As eval_get(); the value is a copy in `a`. */
 status MAY_YIELD kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,

@@ -46,6 +46,7 @@ static status take_read(struct served *s, const Kv__ReadAt *at, struct kv_read *
                             .txn_id = s->q->txn_id,
                             .observed = s->answer->observed,
                             .untracked = at->untracked,
+                            .records_limit = at->records_limit,
                             .as_of = at->as_of};
     return STATUS_OK;
 }

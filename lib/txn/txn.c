@@ -304,6 +304,7 @@ void txn_begin_snapshot(struct txn *t, hlc_ts ts)
 
     t->read_ts = ts;
     t->kv.snapshot++;
+    t->kv.records_limit = t->isolation == TXN_READ_COMMITTED || t->read_only;
     t->kv.unobserved_reads = t->is_brief ? UNOBSERVED_READS : 0;
     t->limit_ts = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, ts) : ts;
 }

@@ -31,3 +31,17 @@ EOF
     [ "$(counter 2 loan_reads_total)" -gt 0 ]
     [ "$(counter 1 loan_warnings_total)" -gt 0 ]
 }
+
+# The writer's timestamp comes from its gateway, so it may arrive in the reader's uncertainty, between two batches of the scan.
+@test "a READ COMMITTED scan at a follower does not fail for the writes of another gateway" {
+    three_nodes
+    linera-admin settings set range.pin_leases 1 --http "http://$(field_of 1 http)"
+    on 1 'create table b (k int primary key, v int); insert into b select generate_series(1, 200), 0'
+    printf '%s\n' '\set k random(1, 100)' 'update b set v = v + 1 where k in (:k, :k + 100);' '\sleep 1 ms' >"$BATS_TEST_TMPDIR/write.sql"
+    printf '%s\n' 'begin isolation level read committed;' 'select sum(v) from b;' 'commit;' >"$BATS_TEST_TMPDIR/read.sql"
+    export PGOPTIONS='-c linera.shipping=off'
+    client_of 3 pgbench -n -t 500 -f "$BATS_TEST_TMPDIR/write.sql" >/dev/null 3>&- &
+    run -0 client_of 2 pgbench -n -c 2 -t 500 -f "$BATS_TEST_TMPDIR/read.sql"
+    wait $!
+    [[ $output == *'number of failed transactions: 0 '* ]]
+}
