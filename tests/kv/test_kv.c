@@ -866,10 +866,11 @@ static void abandoned_decision(void **state)
 static void abandoned_commit(void **state)
 {
     struct scene s;
-    struct order o = {.n = &s.w.nodes[1]};
+    struct order o;
 
     (void)state;
     scene_open(&s, NULL, 0);
+    o = (struct order){.n = &s.w.nodes[1]};
     s.w.memory_us = 0;
     s.w.abandons = s.w.proposed_count + 1;
     assert_int_equal(run(&s, &o, write_keys, "bk", "1"), ST_OUTCOME_UNKNOWN);
@@ -894,10 +895,11 @@ static bool has_first_lease(void *node)
 static void stop_with_a_new_lease(void **state)
 {
     struct scene s;
-    struct order o, stop = {.n = &s.w.nodes[2]};
+    struct order o, stop;
 
     (void)state;
     scene_open(&s, NULL, 0);
+    stop = (struct order){.n = &s.w.nodes[2]};
     hold(&s, &o, 3, "k");
     lease_world_move(&s.w, 0, 2);
     assert_int_equal(sim_run_until(s.sim, has_first_lease, stop.n, SECOND_US), SIM_DONE);
