@@ -308,7 +308,9 @@ status channel_adopt_clock(struct channel *ch, const struct frame *f)
     TRY_RETURN(channel_check_clock(ch, f));
     if (ch->node != NULL) {
         ch->node->clock_seen = MAX(ch->node->clock_seen, f->clock);
-        ch->node->met_clock = MAX(ch->node->met_clock, f->clock);
+        /* rpc_restore_witness() may have put an earlier life in the place of this connection's. */
+        if (ch->peer.incarnation == ch->node->met)
+            ch->node->met_clock = MAX(ch->node->met_clock, f->clock);
     }
     return STATUS_OK;
 }

@@ -505,6 +505,28 @@ static void old_copies_are_refused(void **state)
     world_close(&w);
 }
 
+/* A starting node hears a peer's new life before it has read what it knew of the former one. */
+static void late_witness(void **state)
+{
+    struct world w;
+    hlc_ts       last;
+
+    (void)state;
+    world_open(&w, 2, 1, NULL);
+    sim_do(w.s, w.nodes[2].machine, take_time, &w.nodes[2]);
+    last = hlc_last(w.nodes[2].clock);
+    live_again(&w, &w.nodes[2], last);
+    assert_int_equal(world_call(&w, 2, 1, "echo"), ST_SUCCESS);
+    rpc_restore_witness(
+        w.nodes[1].rpc,
+        &(struct rpc_witness){.node_id = 2, .incarnation = 1, .clock = last, .met_clock = last});
+    sim_do(w.s, w.nodes[2].machine, take_time, &w.nodes[2]);
+    assert_int_equal(world_call(&w, 2, 1, "echo"), ST_SUCCESS);
+    assert_int_equal(world_call(&w, 1, 2, "echo"), ST_SUCCESS);
+    assert_int_equal(w.nodes[2].refusals, 0);
+    world_close(&w);
+}
+
 /* Found by clusters in the simulator: the clock of the first frame was held against its sender. */
 static void first_words_are_believed(void **state)
 {
@@ -1009,6 +1031,7 @@ int main(void)
         T("frames that are dropped end the connection when their time is over",
           dropped_frames_end_connections),
         T("listeners learn of a node's new life", new_lives_are_told),
+        T("the clock of a new life is not held against the former one", late_witness),
         T("an earlier life of a node is refused", old_lives_are_refused),
         T("a store that has forgotten what it wrote is refused", old_copies_are_refused),
         T("a node is believed by who meets it in the middle of its life", first_words_are_believed),
