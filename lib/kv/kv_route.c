@@ -2,10 +2,13 @@
  * marked: the index may still have it, so only the leaseholder's word replaces it. */
 #include "kv/kv_route.h"
 
+#include "kv/outside.h"
+
 enum {
     CALL_US = 400 * 1000,
     CACHED_MAX = 1 << 16, /* routes */
     POLLED_MAX = 8,       /* nodes in one search without the index */
+    RANGES_MAX = 64,      /* that are looked at for the leader of a prefix */
     HAS_FAILED = 1,       /* a route's mark */
 };
 
@@ -119,4 +122,34 @@ uint64_t route_look_up(struct kv *kv, slice key)
         return r->node;
     node = count > 0 ? follow(kv, key, found[0].node) : 0;
     return node != 0 ? node : poll_nodes(kv, key, a);
+}
+
+/* The route of a key that a live other node leads; NULL: there is none now. That node is always
+ * asked: a route stays in the cache when its range splits. */
+static const struct route *MAY_YIELD foreign_route(struct kv *kv, slice key)
+{
+    uint64_t node = attempt_guess(kv, key, &(struct attempts){0});
+
+    if (node == 0 || kv_health(kv, node) == PEER_SILENT)
+        return NULL;
+    return route_ask(kv, key, node) == node ? route_at(kv, key) : NULL;
+}
+
+uint64_t kv_leader_of_prefix(struct kv *kv, slice prefix)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       key = prefix;
+    uint64_t                    leader = 0;
+
+    for (int i = 0; i < RANGES_MAX; i++) {
+        const struct route *r = foreign_route(kv, key);
+
+        if (r == NULL || (leader != 0 && r->node != leader))
+            return 0;
+        leader = r->node;
+        if (!slice_starts_with(r->end, prefix))
+            return leader;
+        key = arena_copy(a, r->end);
+    }
+    return 0;
 }

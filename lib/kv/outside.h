@@ -12,6 +12,10 @@ struct kv_traffic {
 };
 struct kv_traffic kv_traffic(const struct kv_txn *t);
 
+/* The other node that leads all keys that begin with `prefix`; 0: there is none, or it is not known
+ * now. A hint. */
+uint64_t MAY_YIELD kv_leader_of_prefix(struct kv *kv, slice prefix);
+
 /* What the heartbeats of this node's store say of another node. */
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id);
 /* Whether a bug of a higher layer is among kv_options.bugs. */

@@ -7,6 +7,7 @@
 #include "env/env.h"
 #include "env/net.h"
 #include "pgwire/ship.h"
+#include "sql/session/travel.h"
 #include "sql/types/encoding.h"
 #include "sql/types/string.h"
 
@@ -74,6 +75,15 @@ status connection_report(struct connection *c, status st)
         st_clear(st);
         return STATUS_OK;
     }
+}
+
+/* Whether `st`, which is then taken over, only says that the message is to run on another node. */
+static bool is_departure(struct connection *c, status st)
+{
+    if (st_ok(st) || !session_is_departing(c->session))
+        return false;
+    st_clear(st);
+    return true;
 }
 
 /* ---- extended messages ---- */
@@ -293,6 +303,8 @@ static status on_extended(struct connection *c, char type, slice body)
         return STATUS_OK;
     st = run_extended(c, type, body);
     arena_reset(c->scratch);
+    if (is_departure(c, st))
+        return STATUS_OK;
     if (!st_ok(st)) {
         c->skip_to_sync = true;
         session_note_error(c->session);
@@ -330,6 +342,8 @@ static status on_query(struct connection *c, slice body)
         st = session_simple_query(c->session, slice_cstr(text));
     else
         session_note_error(c->session);
+    if (is_departure(c, st))
+        return STATUS_OK;
     TRY_RETURN(connection_report(c, st));
     return connection_ready(c);
 }
@@ -477,6 +491,21 @@ status connection_run(struct connection *c, char type, slice body, status read)
     return st;
 }
 
+/* The message may turn out to begin a large statement, which departs. */
+static status run_at_home(struct connection *c, char type, slice body, status read)
+{
+    struct result_sink *sink = &c->sink.base;
+    size_t              mark = sink->mark(sink);
+    bool                is_done;
+
+    TRY_RETURN(connection_run(c, type, body, read));
+    if (!session_is_departing(c->session))
+        return STATUS_OK;
+    (void)sink->rewind(sink, mark); /* only notices, which the twin gives again */
+    TRY_RETURN(ship_departing(c, type, body, &is_done));
+    return is_done ? STATUS_OK : connection_run(c, type, body, STATUS_OK);
+}
+
 static status run_anywhere(struct connection *c, char type, slice body, status read)
 {
     bool is_done = false;
@@ -486,7 +515,7 @@ static status run_anywhere(struct connection *c, char type, slice body, status r
     } else if (status_code(read) == ST_OUT_OF_MEMORY && !ship_abandon(c)) {
         return read;
     }
-    return is_done ? STATUS_OK : connection_run(c, type, body, read);
+    return is_done ? STATUS_OK : run_at_home(c, type, body, read);
 }
 
 status connection_serve(struct connection *c)

@@ -576,9 +576,10 @@ static uint64_t choose_node(struct connection *c, char type, slice body)
                                body.size <= BATCH_SIZE ? text_of(c, type, body) : SLICE_EMPTY);
 }
 
-status ship_message(struct connection *c, char type, slice body, bool *is_done)
+/* `node_id` 0: to the twin in charge, if there is one. */
+static status send_message(struct connection *c, uint64_t node_id, char type, slice body,
+                           bool *is_done)
 {
-    uint64_t        node_id = is_away(c) ? 0 : choose_node(c, type, body);
     struct exchange x;
 
     *is_done = node_id != 0 || (is_away(c) && type != 'X');
@@ -588,6 +589,16 @@ status ship_message(struct connection *c, char type, slice body, bool *is_done)
     if (node_id != 0)
         put_in_charge(&x, node_id);
     return run_exchange(&x, is_done);
+}
+
+status ship_message(struct connection *c, char type, slice body, bool *is_done)
+{
+    return send_message(c, is_away(c) ? 0 : choose_node(c, type, body), type, body, is_done);
+}
+
+status ship_departing(struct connection *c, char type, slice body, bool *is_done)
+{
+    return send_message(c, session_depart(c->session), type, body, is_done);
 }
 
 bool ship_abandon(struct connection *c)

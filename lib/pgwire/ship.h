@@ -21,6 +21,9 @@ void MAY_YIELD shipper_stop(struct shipper *s);
  * An error ends the connection. */
 status MAY_YIELD ship_message(struct connection *c, char type, slice body, bool *is_done)
     MUST_CHECK;
+/* The same for a message that has left the session departing (sql/session/travel.h). */
+status MAY_YIELD ship_departing(struct connection *c, char type, slice body, bool *is_done)
+    MUST_CHECK;
 /* A message could not be read, so the twin's transaction must fail. False: the connection, too. */
 bool ship_abandon(struct connection *c) MUST_CHECK;
 

@@ -41,18 +41,27 @@ enum fault {
 #define ADD_A "UPDATE a SET n = n + 1 WHERE k = current_setting('test.k')::int"
 #define ADD_B "INSERT INTO b VALUES (current_setting('test.k')::int)"
 #define NODE  "SELECT current_setting('linera.transaction_node')"
+/* The same as ADD_B, but large for the planner. */
+#define LOAD_B "INSERT INTO b SELECT current_setting('test.k')::int FROM generate_series(1, 1)"
 
 static const struct form {
     const char *steps[STEPS_MAX + 1];
     bool        is_extended;
-} forms[] = {
-    {{"BEGIN", ADD_A, ADD_B, "COMMIT"}, false},
-    {{"BEGIN", ADD_B, ADD_A, "COMMIT"}, true},
-    {{"BEGIN", ADD_A, ADD_B "; COMMIT"}, false},
-    {{"BEGIN; " ADD_A "; " ADD_B "; COMMIT"}, false},
-    {{ADD_A "; " ADD_B}, false},
-    {{"WITH x AS (" ADD_A ") " ADD_B}, false},
-    {{"WITH x AS (" ADD_A ") " ADD_B}, true},
+} forms[] =
+    {
+        {{"BEGIN", ADD_A, ADD_B, "COMMIT"}, false},
+        {{"BEGIN", ADD_B, ADD_A, "COMMIT"}, true},
+        {{"BEGIN", ADD_A, ADD_B "; COMMIT"}, false},
+        {{"BEGIN; " ADD_A "; " ADD_B "; COMMIT"}, false},
+        {{ADD_A "; " ADD_B}, false},
+        {{"WITH x AS (" ADD_A ") " ADD_B}, false},
+        {{"WITH x AS (" ADD_A ") " ADD_B}, true},
+},
+  large_forms[] = {
+      {{"BEGIN", LOAD_B, ADD_A, "COMMIT"}, false},
+      {{"BEGIN", LOAD_B, ADD_A, "COMMIT"}, true},
+      {{"WITH x AS (" ADD_A ") " LOAD_B}, false},
+      {{"WITH x AS (" ADD_A ") " LOAD_B}, true},
 };
 
 struct scene {
@@ -62,6 +71,7 @@ struct scene {
     struct pg_client     *pg;
     const char           *sql; /* that the client waits for; NULL: none */
     bool                  is_extended, is_cut_off;
+    bool                  departs; /* transactions ship because their first statement is large */
     struct control_node  *twin;
     bool                  has_committed[CASES]; /* as the client was told */
 };
@@ -270,25 +280,41 @@ static uint64_t strike(struct scene *s, enum fault f)
     return us;
 }
 
+/* Choose the twin and the leaseholders of a case. */
+static void arrange(struct scene *s, enum fault f, int second_range)
+{
+    if (s->departs)
+        s->twin = &s->w->nodes[1 + sim_rand_below(s->sim, 2)];
+    else
+        find_twin(s);
+    for (int range = 1; range <= second_range; range++)
+        move_lease(s, range,
+                   s->departs           ? (int)(s->twin - s->w->nodes)
+                   : f == CUT_AND_DELAY ? (int)(third_node(s) - s->w->nodes)
+                                        : 1 + (int)sim_rand_below(s->sim, 2));
+    run(s, "SELECT FROM a, b"); /* the twin learns where they are */
+}
+
 /* Whether the client is told nothing but the truth. */
 static bool run_case(struct scene *s, int k, enum fault f, int second_range)
 {
-    const struct form *form = &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
+    const struct form *form = s->departs
+                                  ? &large_forms[sim_rand_below(s->sim, ARRAY_LEN(large_forms))]
+                                  : &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
     const char        *sqlstate = NULL;
     size_t             count = 0, struck;
     uint64_t           over_us = 0;
     bool               is_true;
 
+    if (s->departs)
+        hang_up(s); /* a new session has no hints */
     run(s, "SET test.k = %d", k);
-    find_twin(s);
-    for (int range = 1; range <= second_range; range++)
-        move_lease(s, range,
-                   f == CUT_AND_DELAY ? (int)(third_node(s) - s->w->nodes)
-                                      : 1 + (int)sim_rand_below(s->sim, 2));
-    run(s, "SELECT FROM a, b"); /* the twin learns where they are */
+    arrange(s, f, second_range);
     while (form->steps[count] != NULL)
         count++;
     struck = count - 1 - (count > 1 && sim_rand_below(s->sim, 5) == 0);
+    if (s->departs && count > 1)
+        struck = 1 + sim_rand_below(s->sim, count - 1);
     for (size_t i = 0; i < count && sqlstate == NULL; i++) {
         if (i == struck && f == CUT_AND_DELAY)
             hold_back(s);
@@ -307,7 +333,7 @@ static bool run_case(struct scene *s, int k, enum fault f, int second_range)
     totals.refused += sqlstate != NULL;
     is_true = sqlstate == NULL || (f != STOP && strcmp(sqlstate, "40001") == 0);
     if (!is_true)
-        fprintf(stderr, "case %d, fault %d, form %d: %s %s\n", k, f, (int)(form - forms), sqlstate,
+        fprintf(stderr, "case %d, fault %d, %s: %s %s\n", k, f, form->steps[struck], sqlstate,
                 pg_message(s->pg));
     if (pg_state(s->pg) != 'I')
         run(s, "ROLLBACK");
@@ -337,13 +363,14 @@ static bool tables_agree(struct scene *s)
 }
 
 /* With even seeds the two tables lie in two ranges. */
-static bool fails(uint64_t seed, uint32_t bug)
+static bool scene_fails(uint64_t seed, uint32_t bug, bool departs)
 {
     struct scene        s;
     struct sql_counters counters;
     bool                is_true = true;
 
     scene_open(&s, seed, bug);
+    s.departs = departs;
     if (seed % 2 == 0)
         insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
     for (int k = 0; k < CASES; k++)
@@ -356,18 +383,35 @@ static bool fails(uint64_t seed, uint32_t bug)
     return !is_true;
 }
 
-static void commits(void **state)
+static bool fails(uint64_t seed, uint32_t bug)
+{
+    return scene_fails(seed, bug, false);
+}
+
+static void run_seeds(bool departs)
 {
     unsigned long long from, to;
 
-    (void)state;
+    memset(&totals, 0, sizeof totals);
     (void)test_seed_range(&from, &to, SEEDS);
     for (unsigned long long seed = from; seed <= to; seed++)
-        if (fails(seed, 0))
+        if (scene_fails(seed, 0, departs))
             fail_seed(seed, "%s", "a client was not told the truth");
     printf("%u committed, %u refused; %u twins were lost after an answer\n", totals.committed,
            totals.refused, totals.lost);
     assert_true(totals.committed > 0 && totals.lost > 0);
+}
+
+static void commits(void **state)
+{
+    (void)state;
+    run_seeds(false);
+}
+
+static void large_commits(void **state)
+{
+    (void)state;
+    run_seeds(true);
 }
 
 static void planted(void **state)
@@ -445,6 +489,64 @@ static void late_first_request(void **state)
     run(&s, "SET linera.shipping = off");
     assert_int_equal(run(&s, "SELECT n FROM a WHERE k = 0 FOR UPDATE"), 0);
     ship__request__free_unpacked(r.first, NULL);
+    control_world_free(s.w);
+}
+
+/* ---- large statements ---- */
+
+#define HERE "current_setting('linera.transaction_node')::int"
+
+/* The first value of a statement in a new session, after `before` unless that is NULL. */
+static int first_of(struct scene *s, const char *before, const char *sql, bool is_extended)
+{
+    hang_up(s);
+    if (before != NULL)
+        run(s, "%s", before);
+    begin_query(s, sql, is_extended);
+    assert_null(end_query(s));
+    return (int)strtol(pg_value(s->pg, 0, 0), NULL, 10);
+}
+
+static void large_statements(void **state)
+{
+    static const struct {
+        const char *before, *sql;
+        int         node;
+    } cases[] = {
+        {NULL, "SELECT max(" HERE ") FROM b", 1},
+        {NULL, "SELECT " HERE " FROM a WHERE k = 1", GATEWAY},
+        {NULL, "SELECT " HERE " FROM b", GATEWAY},
+        {NULL, "SELECT max(" HERE ") FROM b, pg_database", GATEWAY},
+        {NULL, "INSERT INTO b SELECT generate_series(1, 2) RETURNING " HERE, 1},
+        {"SET default_transaction_isolation = 'read committed'",
+         "UPDATE b SET k = k RETURNING " HERE, 1},
+        {"SET linera.shipping = off", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
+        {"BEGIN", "SELECT max(" HERE ") FROM b", GATEWAY},
+        {"BEGIN; SELECT 1", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
+        {"BEGIN ISOLATION LEVEL REPEATABLE READ",
+         "UPDATE b SET k = k WHERE current_setting('transaction_isolation') ~ '^rep' "
+         "RETURNING " HERE,
+         1},
+        {"LISTEN news", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
+    };
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 1, 0);
+    run(&s, "INSERT INTO b SELECT generate_series(1, 3000); ANALYZE b");
+    move_lease(&s, 1, 1);
+    for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++)
+        if (first_of(&s, cases[i / 2].before, cases[i / 2].sql, i % 2) != cases[i / 2].node)
+            fail_msg("%s, %s", cases[i / 2].sql, i % 2 ? "extended" : "simple");
+    assert_int_equal(run(&s, "SELECT count(*) FROM b"), 3004);
+    assert_int_equal(first_of(&s, "CREATE TABLE c AS SELECT " HERE " FROM b", "TABLE c", false), 1);
+    assert_int_equal(
+        first_of(&s, "CREATE TEMP TABLE t AS SELECT " HERE " FROM b", "TABLE t", false), GATEWAY);
+    insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
+    move_lease(&s, 2, 2);
+    run(&s, "SELECT FROM b LIMIT 1"); /* the gateway learns of it */
+    assert_int_equal(first_of(&s, NULL, "SELECT max(" HERE ") FROM b", false), 2);
+    assert_int_equal(first_of(&s, NULL, "SELECT max(" HERE ") FROM a, b", false), GATEWAY);
     control_world_free(s.w);
 }
 
@@ -565,6 +667,8 @@ int main(void)
         T("a node that stops lets its twins finish what they were sent", orderly_stop),
         T("draining the node of a twin costs no error", drain),
         T("a commit whose twin is lost is reported truly, and runs once", commits),
+        T("a large first statement runs at the leaseholder of its tables", large_statements),
+        T("a transaction that begins so is reported truly, and runs once", large_commits),
         T("a transaction that a late request has run again does not commit", late_first_request),
         T("planted bugs are noticed", planted),
     };

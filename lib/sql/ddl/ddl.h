@@ -21,6 +21,7 @@ const char *ddl_block_name(const PgQuery__Node *node);
 /* The error for a statement that nobody takes: it says what is not supported. */
 status ddl_missing_statement(const PgQuery__Node *node) MUST_CHECK;
 
+struct planned;
 struct runner;
 
 struct ddl_hooks {
@@ -28,6 +29,8 @@ struct ddl_hooks {
      * the caller commits, and waits for result.job. */
     slice                job_text;
     const struct runner *outer; /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
+    /* CREATE TABLE AS is about to run this plan; an error ends it. May be NULL. */
+    status (*MAY_YIELD before_filling)(struct sql_context *c, const struct planned *p);
     bool tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
 };
 

@@ -121,6 +121,8 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     else if (with_parameters(d) != NULL)
         take_parameters(with_parameters(d), &r);
     TRY(st, runner_open(&r), out);
+    if (d->hooks != NULL && d->hooks->before_filling != NULL)
+        TRY(st, d->hooks->before_filling(d->c, r.planned), out);
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
     table_row_init(layout, d->a, &to.row);

@@ -95,12 +95,15 @@ static void put_statements(struct buf *out, const struct sql_session *s, uint64_
     }
 }
 
-static void put_opening(struct buf *out, const struct sql_session *s)
+static void put_opening(struct buf *out, struct sql_session *s)
 {
-    buf_put_sized(out, slice_cstr(settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)));
-    buf_put_varint(out, s->isolation_named);
-    buf_put_varint(out, (uint64_t)settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY));
-    buf_put_varint(out, (uint64_t)settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE));
+    const struct opening *o = &s->travel.opening;
+
+    travel_note_opening(s);
+    buf_put_sized(out, slice_cstr(o->isolation));
+    buf_put_varint(out, o->is_named);
+    buf_put_varint(out, o->read_only);
+    buf_put_varint(out, o->deferrable);
     buf_put_varint(out, (uint64_t)s->context.txn_start_us);
     buf_put_varint(out, hmap_count(&s->portals)); /* that of BEGIN, or none */
 }

@@ -110,6 +110,17 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
         h->streak_wanted = STREAK_MIN;
 }
 
+/* The like of it go there at once, until one of them has to ask a third node. */
+void placement_note_departure(struct sql_session *s, uint64_t node_id)
+{
+    struct hint *h = hint_at_hand(s);
+
+    if (s->travel.key == 0)
+        return;
+    h = h != NULL ? h : hint_add(s);
+    *h = (struct hint){.node_id = node_id, .streak_wanted = h->streak_wanted, .credit = 1};
+}
+
 void placement_forget(struct sql_session *s)
 {
     struct hint *h = hint_at_hand(s);
@@ -137,9 +148,14 @@ bool session_may_travel(const struct sql_session *s)
 
 static bool is_free(struct sql_session *s)
 {
-    return gate_is_open(s->server->txns, GATE_SHIPPING) && !s->server->draining &&
-           !s->settings_changed && !is_watched(s) && !session_is_bound(s) &&
+    return gate_is_open(s->server->txns, GATE_SHIPPING) && !s->server->draining && !is_watched(s) &&
+           !session_is_bound(s) &&
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
+}
+
+bool placement_allows_departure(struct sql_session *s)
+{
+    return !s->travel.was_bound && is_free(s);
 }
 
 static bool is_name_part(char c)
@@ -213,7 +229,8 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
 
     s->travel.key = s->travel.trips = 0;
     s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
-    if (text.size == 0 || strcmp(mode, "off") == 0 || (!is_in_block && !may_come_first(text)))
+    s->travel.may_depart = text.size > 0 && strcmp(mode, "off") != 0 && !s->settings_changed;
+    if (!s->travel.may_depart || (!is_in_block && !may_come_first(text)))
         return 0;
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);
@@ -223,7 +240,10 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
         node_id = h->node_id;
     else if (strcmp(mode, "always") == 0)
         node_id = any_other_node(kv);
-    return node_id != 0 && is_free(s) ? node_id : 0;
+    if (node_id == 0 || !is_free(s))
+        return 0;
+    s->travel.may_depart = false;
+    return node_id;
 }
 
 slice session_statement_text(struct sql_session *s, const char *name)

@@ -330,6 +330,8 @@ static status fill_portal(struct sql_session *s, struct portal *x, const struct 
         TRY_RETURN(prepared_revalidate(&s->context, x->run.statement));
     TRY_RETURN(portal_decode_params(s, x, v));
     TRY_RETURN(find_columns(s, x));
+    if (s->travel.may_depart)
+        TRY_RETURN(departure_consider_portal(s, x));
     return decode_formats(x, v);
 }
 
@@ -343,6 +345,7 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     x->has_rows = false;
     hmap_put(&s->portals, slice_cstr(x->name), x);
     st = fill_portal(s, x, v);
+    s->travel.may_depart = false;
     x->failed = x->unbound = !st_ok(st);
     return st;
 }

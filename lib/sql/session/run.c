@@ -51,6 +51,8 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
            .plan_reused = p != NULL && p->plan_used && p->planned != NULL,
     };
 
+    if (session_is_departing(s)) /* it counts when its twin has run it */
+        return;
     if (p != NULL)
         p->plan_used = true;
     if (s->travel.host != NULL) { /* it counts on the client's node */
@@ -84,8 +86,8 @@ static status statement_ended(struct sql_session *s, status st)
     advisory_sweep(s);
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
-    s->has_paid = false;
-    if (s->travel.host != NULL)
+    s->has_paid = s->travel.may_depart = false;
+    if (s->travel.host != NULL || session_is_departing(s))
         return st;
     s->server->statements_total++;
     if (!st_ok(st))
@@ -499,6 +501,8 @@ static status describe_and_run(struct sql_session *s, struct portal *x)
 
     if (!st_ok(st))
         audit_plan(s, p);
+    else if (s->travel.may_depart)
+        st = departure_consider(s, x->run.planned, false);
     if (st_ok(st) && p->has_rows) {
         size_t                      count;
         const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
@@ -807,8 +811,10 @@ static status simple_query(struct sql_session *s, slice text)
     if (parsed.count == 0)
         return s->sink->empty(s->sink);
     s->several = parsed.count > 1;
-    if (s->several)
+    if (s->several) {
+        s->travel.may_depart = false;
         return run_several(s, &parsed, text);
+    }
     statement_started(s, parsed.statements[0].text);
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);

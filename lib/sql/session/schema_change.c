@@ -102,11 +102,17 @@ static slice describe_job(struct sql_session *s, slice text)
     return arena_copy(s->scratch, buf_slice(&shape));
 }
 
+static status before_filling(struct sql_context *c, const struct planned *p)
+{
+    return c->session->travel.may_depart ? departure_consider(c->session, p, true) : STATUS_OK;
+}
+
 static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
                       struct ddl_result *r)
 {
     struct ddl_hooks hooks = {.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
                               .outer = s->utility != NULL ? &s->utility->run : NULL,
+                              .before_filling = before_filling,
                               .tiny_jobs = s->server->options.tiny_jobs};
     size_t           mark = s->sink->mark(s->sink);
     status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);

@@ -652,6 +652,7 @@ void session_get_ready(struct sql_session *s)
 {
     advisory_sweep(s);
     s->travel.trips++;
+    s->travel.may_depart = false;
     if (!s->settings_changed || s->travel.away != 0)
         return;
     s->settings_changed = false;

@@ -36,13 +36,18 @@ status MAY_YIELD session_unpack(struct sql_session *s, struct partner *p, slice 
 /* ---- at home ---- */
 
 /* Whether the transaction could still run elsewhere: it has not begun, or with BEGIN alone. */
-bool     session_may_travel(const struct sql_session *s);
+bool               session_may_travel(const struct sql_session *s);
 /* The text of a prepared statement, borrowed; empty: there is none. */
-slice    session_statement_text(struct sql_session *s, const char *name);
+slice              session_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
-uint64_t session_choose_node(struct sql_session *s, slice text);
+uint64_t           session_choose_node(struct sql_session *s, slice text);
+/* Whether the query or Bind that has just failed is to be sent to another node. Its client must not
+ * get that error, and session_depart() must follow. */
+bool               session_is_departing(const struct sql_session *s);
+/* That node. 0: the message is to run here again. */
+uint64_t MAY_YIELD session_depart(struct sql_session *s);
 /* Append what session_open_twin() needs. */
-void     session_introduce(const struct sql_session *s, struct buf *out);
+void               session_introduce(const struct sql_session *s, struct buf *out);
 
 /* Between these two the session waits for its twin, and counts as running `text`, which may be
  * empty. Interrupts cancel the fiber. */

@@ -7,6 +7,8 @@
 #include "sql/session/travel.h"
 #include "txn/ticket.h"
 
+struct planned;
+struct portal;
 struct prepared;
 
 /* What BEGIN has chosen at home. */
@@ -34,6 +36,8 @@ struct travel {
     bool        was_bound; /* at some time, here or in a twin */
     bool        is_lost;   /* the block has run on a node that is lost */
     uint64_t    lost_since_us;
+    bool        may_depart;  /* nothing has run or been bound in the transaction, and it may ship */
+    uint64_t    departs_for; /* a node; 0: no statement is about to */
 
     /* In a twin. */
     struct twin_host *host;
@@ -54,7 +58,9 @@ status           travel_before_binding(struct sql_session *s) MUST_CHECK;
 status MAY_YIELD travel_before_commit(struct sql_session *s) MUST_CHECK;
 /* The result of a COMMIT in a lost block. */
 status MAY_YIELD travel_commit_lost(struct sql_session *s) MUST_CHECK;
-/* Begin the twin's block as travel.opening says. */
+/* Set travel.opening from the running block. */
+void             travel_note_opening(struct sql_session *s);
+/* Begin a block as travel.opening says. */
 status MAY_YIELD travel_open_block(struct sql_session *s) MUST_CHECK;
 /* Catch up with the catalog, so that the session's roles are known. Outside of a transaction. */
 status MAY_YIELD travel_learn_roles(struct sql_session *s) MUST_CHECK;
@@ -69,6 +75,15 @@ void handover_note_run(struct sql_session *s, struct prepared *p, slice text,
                        const struct statement_run *run);
 bool handover_has_other_settings(const struct sql_session *s, const struct partner *p);
 
+/* ---- departure.c: only while travel.may_depart ---- */
+
+/* Before the plan gives its first row; `is_stored`: its rows fill a new table. If it is to run
+ * elsewhere, the result is an error and session_is_departing(). */
+status MAY_YIELD departure_consider(struct sql_session *s, const struct planned *p, bool is_stored)
+    MUST_CHECK;
+/* The same for a portal that has just been bound. */
+status MAY_YIELD departure_consider_portal(struct sql_session *s, struct portal *x) MUST_CHECK;
+
 /* ---- placement.c ---- */
 
 void placement_free(struct sql_session *s);
@@ -76,6 +91,9 @@ void placement_free(struct sql_session *s);
 void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes);
 /* It has committed at the twin, which has sent so many requests to other nodes. */
 void placement_review(struct sql_session *s, uint64_t requests, bool has_writes);
+/* Whether it could be shipped although its first statement has been planned, and that it will be. */
+bool placement_allows_departure(struct sql_session *s);
+void placement_note_departure(struct sql_session *s, uint64_t node_id);
 /* Its twin is lost. */
 void placement_forget(struct sql_session *s);
 

@@ -48,18 +48,23 @@ status runner_keep_plan(struct runner *r)
     return STATUS_OK;
 }
 
-static status choose_plan(struct runner *r)
+status runner_suit_plan(struct runner *r)
 {
     struct plan_values values = {r->params, r->param_nulls, r->param_count};
 
-    if (r->statement->planned == NULL)
-        return runner_plan(r);
-    if (r->planned != NULL) /* the schema may have changed since the plan was kept */
-        TRY_RETURN(prepared_revalidate(r->context, r->statement));
     /* A feed has no values yet, and EXPLAIN shows the same plan with and without ANALYZE. */
     if (r->param_count == 0 || r->feed != NULL || r->instrument)
         return STATUS_OK;
     return prepared_suit(r->context, r->statement, &values, r->arena);
+}
+
+static status choose_plan(struct runner *r)
+{
+    if (r->statement->planned == NULL)
+        return runner_plan(r);
+    if (r->planned != NULL) /* the schema may have changed since the plan was kept */
+        TRY_RETURN(prepared_revalidate(r->context, r->statement));
+    return runner_suit_plan(r);
 }
 
 status runner_open(struct runner *r)

@@ -42,6 +42,8 @@ status MAY_YIELD runner_plan(struct runner *r) MUST_CHECK;
 /* Revalidate the statement's plan and keep it, so that its columns can be described long before
  * the run. runner_open() revalidates a kept plan again. */
 status MAY_YIELD runner_keep_plan(struct runner *r) MUST_CHECK;
+/* Give the statement, which has a current plan, one that suits the runner's parameters. */
+status MAY_YIELD runner_suit_plan(struct runner *r) MUST_CHECK;
 /* Open the execution, unless it is open. A statement without a plan is planned. Any other plan
  * must be kept by this runner, or have been made or found current in this SQL statement. */
 status MAY_YIELD runner_open(struct runner *r) MUST_CHECK;
