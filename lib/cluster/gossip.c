@@ -90,18 +90,25 @@ static struct setting *setting_get_or_add(struct cluster *c, const char *name)
     return s;
 }
 
+/* As stpcpy(), of the number's decimal digits. */
+static char *copy_number(char *to, uint64_t number)
+{
+    char digit[] = {(char)('0' + number % 10), '\0'};
+
+    return stpcpy(number >= 10 ? copy_number(to, number / 10) : to, digit);
+}
+
+/* The setting "node.ID.WHAT". Every look at a node asks for two, so snprintf() is too slow. */
 static const struct setting *setting_of_node(const struct cluster *c, uint64_t id, const char *what)
 {
-    char  room[64];
-    char *name = room + 32; /* built from here in both directions: snprintf() is slow */
+    char  name[64];
+    char *end = stpcpy(name, "node.");
 
-    ASSERT(strlen(what) < 32);
-    memcpy(name, what, strlen(what) + 1);
-    *--name = '.';
-    do
-        *--name = (char)('0' + id % 10);
-    while ((id /= 10) > 0);
-    return setting_get(c, memcpy(name - 5, "node.", 5));
+    end = copy_number(end, id);
+    end = stpcpy(end, ".");
+    ASSERT(strlen(what) < (size_t)(name + sizeof name - end));
+    stpcpy(end, what);
+    return setting_get(c, name);
 }
 
 bool cluster_has_left(const struct cluster *c, uint64_t id)
