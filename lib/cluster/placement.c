@@ -21,6 +21,7 @@ enum {
     CLIENT_WINDOWS = 3,
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might leave again */
+    IDLE_PARTS = 4,      /* of a window without a sample: the range's load has ended */
     TIE_SAMPLES = 8,
     TIE_WINDOWS = 2, /* that a tie outlasts its evidence */
     BYTES_PER_US = 128,
@@ -304,6 +305,13 @@ struct load_sample *placement_samples(const struct placement *p, struct arena *a
     return samples;
 }
 
+/* Samples stay recent for a window after their load has ended. A move by these would serve nobody,
+ * and the evening of counts would undo it. */
+static bool is_in_use(const struct placement *p, const struct note *n)
+{
+    return n->sum.idle_us < p->settings.window_us / IDLE_PARTS;
+}
+
 /* The node that leads the key, if that is outside the range and has a replica here; else 0. */
 static uint64_t other_leader(const struct placement *p, const struct range_desc *d,
                              const struct load_key *key)
@@ -450,6 +458,10 @@ void placement_weigh(struct placement *p, struct note *n, const struct range_des
     n->load.is_tied = p->advanced_us < n->tied_until_us;
     if (s->cpu_us > quiet_us / 2)
         n->load.client = find_client(p, s, n->load.is_tied);
+    if (!is_in_use(p, n)) {
+        n->load.partner = 0;
+        n->load.client = n->load.client == p->self ? p->self : 0;
+    }
 }
 
 /* ---- for people ---- */

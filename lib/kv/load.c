@@ -431,12 +431,13 @@ void load_sum(const struct load *l, slice start, slice end, struct load_sum *out
     uint64_t             recent_us = 0, lasting_us = 0;
     double               reads = 0, writes = 0, bytes = 0;
 
-    *out = (struct load_sum){0};
+    *out = (struct load_sum){.idle_us = UINT64_MAX};
     for (struct positions p = find_span(l, start, end); p.at < p.end; p.at++) {
         const struct entry *e = l->sorted.at[p.at];
         double              requests = (double)e->sample.weight_us / (double)e->sample.cost_us;
 
         count_client(clients, e);
+        out->idle_us = MIN(out->idle_us, e->sample.age_us);
         lasting_us += e->sample.weight_us;
         if (e->is_thinned)
             continue;

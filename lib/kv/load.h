@@ -84,6 +84,7 @@ uint64_t load_advance(struct load *l, uint64_t window_us);
 struct load_sum {
     uint64_t cpu_us, reads, writes, bytes; /* recent */
     uint64_t lasting_cpu_us;
+    uint64_t idle_us; /* the age of the newest sample */
     /* The node that has asked for most of the recent work, or else of the lasting work; 0: there is
      * no work. Its shares of both, and since when it has asked. */
     uint64_t client;

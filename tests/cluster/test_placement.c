@@ -191,6 +191,11 @@ static void write_one(struct env *env, char *sql)
     snprintf(sql, SQL_SIZE, "UPDATE a SET v = v + 1 WHERE k = 7");
 }
 
+static void write_b(struct env *env, char *sql)
+{
+    snprintf(sql, SQL_SIZE, "UPDATE b SET v = v + 1 WHERE k = %d", (int)env_rand_below(env, 1000));
+}
+
 static void write_both(struct env *env, char *sql)
 {
     int key = (int)env_rand_below(env, 1000);
@@ -212,8 +217,7 @@ static void mix(struct env *env, char *sql)
     if (kind == 0)
         read_any(env, sql);
     else if (kind == 1)
-        snprintf(sql, SQL_SIZE, "UPDATE b SET v = v + 1 WHERE k = %d",
-                 (int)env_rand_below(env, 1000));
+        write_b(env, sql);
     else
         insert(env, sql);
 }
@@ -425,6 +429,37 @@ static void overload_goes_to_clients(void **state)
     control_world_free(s.w);
 }
 
+/* The range of table b is held on node 2 until its load has ended. */
+static void assert_ended_load_draws_nothing(int client_node, statement_fn *statement)
+{
+    struct scene s;
+
+    scene_open(&s, 3);
+    set(&s, "busy_cpu_us", 50000);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    pass(&s, 18); /* until the load of the scene's tables is forgotten */
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/2/lease\n{\"to\":2}"), "200 {");
+    set(&s, "load_window_ms", 4000);
+    start_clients(&s, client_node, 6, statement);
+    pass(&s, 14);
+    stop_clients(&s);
+    pass(&s, 2);
+    set(&s, "hold_ms", 1000);
+    pass(&s, 4);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/2"), "\"leaseholder\":2");
+    start_clients(&s, client_node, 6, statement);
+    await(&s, 5, "GET /api/v1/ranges/2/why", "from node 2 to node");
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static void ended_load_draws_nothing(void **state)
+{
+    (void)state;
+    assert_ended_load_draws_nothing(0, write_both);
+    assert_ended_load_draws_nothing(3, write_b);
+}
+
 static unsigned count_analyses(struct scene *s)
 {
     unsigned count = 0;
@@ -498,6 +533,8 @@ int main(void)
           leases_follow),
         T("an overloaded node gives a range whole to the node of its clients",
           overload_goes_to_clients),
+        T("neither a partner nor clients draw a lease when their load has ended",
+          ended_load_draws_nothing),
         T("a table that all nodes change is analyzed by one of them", one_node_analyzes),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
     };
