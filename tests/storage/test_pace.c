@@ -125,6 +125,45 @@ static void rate_rises(struct engine_world *w)
     assert_in_range(compact_us(w), 0, SECOND_US);
 }
 
+/* 200 KB a second, which is no rest. */
+static void trickle(struct engine_world *w, struct prng *p)
+{
+    commit(w, p, 20 * 1000);
+    assert_st_ok(env_sleep_us(w->env, SECOND_US / 10));
+}
+
+/* Six tables in level 0, of 25 MB together, after some seconds of few commits. */
+static void make_due(struct engine_world *w, struct prng *p)
+{
+    for (unsigned i = 0; i < 200; i++)
+        commit(w, p, 100 * 1000);
+    while (level0(w) < 6) {
+        for (unsigned i = 0; i < 40; i++)
+            trickle(w, p);
+        assert_st_ok(engine_checkpoint(w->e));
+    }
+}
+
+static void rate_follows_commits(struct engine_world *w)
+{
+    struct prng p;
+    uint64_t    from_us;
+
+    if (!is_for(w))
+        return;
+    w->options.memtable_size = w->options.table_size = 32 << 20;
+    w->options.level_size = 64 << 20;
+    engine_world_reopen(w);
+    prng_init(&p, 5);
+    make_due(w, &p);
+    from_us = env_mono_us(w->env);
+    while (level0(w) >= 6)
+        trickle(w, &p);
+    assert_in_range(env_mono_us(w->env) - from_us, 2 * SECOND_US, 4 * SECOND_US);
+    make_due(w, &p); /* twice as much to write, and no commits after the first second */
+    assert_in_range(compact_us(w), 0, 2 * SECOND_US);
+}
+
 /* ---- at rest ---- */
 
 static void level0_rests(struct engine_world *w)
@@ -152,6 +191,7 @@ static const struct engine_case cases[] = {
     {"commits slow down in small steps rather than stop", commits_slow_down},
     {"compactions keep to their rate, and hold up no flush", rate_holds},
     {"compactions that get behind have no limit", rate_rises},
+    {"compactions take their time beside few commits, but not without any", rate_follows_commits},
     {"level 0 is merged when nothing has been written for some seconds", level0_rests},
 };
 

@@ -133,7 +133,7 @@ static status feed(struct compaction *c, size_t source)
 
 static status write_output(struct compaction *c)
 {
-    lsm_pace_compaction(c->lsm, merge_output(c->merge)->size);
+    lsm_pace_compaction(c->lsm, c->pick->reason, merge_output(c->merge)->size);
     return table_file_write(&c->file, merge_output(c->merge));
 }
 

@@ -59,6 +59,8 @@ struct lsm {
     uint64_t         paced_ns;            /* when the next commit may be, if any is behind */
     uint64_t         compaction_rate;     /* 0: the default */
     uint64_t         compaction_paced_us; /* when the next write of a compaction may be */
+    uint64_t         commit_rate;         /* bytes/s, measured by compactions; ... */
+    uint64_t         measured_us, measured_written; /* ... the time and the bytes at its end */
     uint64_t         drops; /* edits that took tables away whole: a compaction may have lost its */
     struct env_cond  idle;  /* something in the background has ended, or made room */
     struct cached   *held;  /* what the last get returned lies in it, */
@@ -212,7 +214,7 @@ bool           lsm_has_written(const struct lsm *l);
 /* Next to nothing was written for a while. */
 bool           lsm_is_at_rest(const struct lsm *l);
 /* Wait until a compaction may write `size` bytes. */
-void MAY_YIELD lsm_pace_compaction(struct lsm *l, size_t size);
+void MAY_YIELD lsm_pace_compaction(struct lsm *l, enum pick_reason reason, size_t size);
 
 /* A table's file being written from a job's output. */
 struct table_file {

@@ -18,6 +18,9 @@ enum {
     DELAY_NEAR_US = 2000,       /* the longest pause of a commit when it lags little ... */
     DELAY_FAR_US = 16 * 1000,   /* ... and when all is */
     RATE_DEFAULT = 64 << 20,    /* of compactions together, in bytes/s */
+    RATE_LIGHT = 8 << 20,       /* ... but beside few commits only so much, ... */
+    RATE_PER_COMMITTED = 8,     /* ... or so many times the rate of these */
+    RATE_MEASURE_US = 1000 * 1000,
     RATE_BURST_US = 50 * 1000,
     PRESSURE_DUE = 1000,       /* of the picker: compactions are due; ... */
     PRESSURE_DOUBLES = 250,    /* ... at so much more their rate is twice as high, */
@@ -140,8 +143,27 @@ bool lsm_is_at_rest(const struct lsm *l)
 
 /* ---- compactions ---- */
 
+static void measure_commits(struct lsm *l, uint64_t now_us)
+{
+    uint64_t passed_us = now_us - l->measured_us;
+
+    if (passed_us < RATE_MEASURE_US)
+        return;
+    l->commit_rate = (written(l) - l->measured_written) / (passed_us / 1000) * 1000;
+    l->measured_written = written(l);
+    l->measured_us = now_us;
+}
+
+/* Beside few commits a compaction can take its time: at the full rate it would need more CPU than
+ * they do. Without commits it disturbs none, and an operator waits for what was asked for. */
+static bool has_time(const struct lsm *l, enum pick_reason reason)
+{
+    return reason != PICK_SPAN && reason != PICK_OLD_KEY &&
+           l->commit_rate * (REST_US / 1000) / 1000 >= l->memtable_size / REST_FRACTION;
+}
+
 /* Bytes/s; UINT64_MAX: no limit. */
-static uint64_t compaction_rate(const struct lsm *l)
+static uint64_t compaction_rate(const struct lsm *l, enum pick_reason reason)
 {
     unsigned pressure = picker_pressure(&l->picker, l->set.current);
     uint64_t rate = l->compaction_rate != 0 ? l->compaction_rate : RATE_DEFAULT;
@@ -150,20 +172,24 @@ static uint64_t compaction_rate(const struct lsm *l)
         return UINT64_MAX;
     if (lsm_is_at_rest(l))
         return rate * REST_RATE;
+    if (has_time(l, reason))
+        rate = MIN(rate, MAX(l->commit_rate * RATE_PER_COMMITTED, (uint64_t)RATE_LIGHT));
     return pressure <= PRESSURE_DUE ? rate : rate << (pressure - PRESSURE_DUE) / PRESSURE_DOUBLES;
 }
 
-void lsm_pace_compaction(struct lsm *l, size_t size)
+void lsm_pace_compaction(struct lsm *l, enum pick_reason reason, size_t size)
 {
     struct env *env = l->base.env;
-    uint64_t    now_us = env_mono_us(env), rate = compaction_rate(l);
+    uint64_t    now_us = env_mono_us(env), rate;
     uint64_t    from_us = MAX(l->compaction_paced_us, now_us - MIN(now_us, RATE_BURST_US));
     status      st;
 
+    measure_commits(l, now_us);
+    rate = compaction_rate(l, reason);
     if (rate != UINT64_MAX)
         l->compaction_paced_us = from_us + (uint64_t)size * 1000 * 1000 / rate;
     while (l->compaction_paced_us > now_us && !l->is_closing) {
-        if (compaction_rate(l) == UINT64_MAX) { /* it has become urgent meanwhile */
+        if (compaction_rate(l, reason) == UINT64_MAX) { /* it has become urgent meanwhile */
             l->compaction_paced_us = 0;
             return;
         }
