@@ -50,9 +50,10 @@ struct allocator_policy {
     uint64_t busy_cpu_us;    /* below this no node is overloaded */
     /* Of the nodes that take leases; see allocator_survey(). */
     uint64_t mean_cpu_us, mean_lasting_cpu_us, mean_writes, mean_ranges;
+    bool     has_vacancy; /* one of them has no lease */
 };
 
-/* Set the means. */
+/* Set the means, and has_vacancy. */
 void allocator_survey(struct allocator_policy *p, const struct allocator_node *nodes, size_t count);
 /* Whether the node is busy, and clearly busier than the mean. */
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
@@ -100,6 +101,7 @@ enum allocator_motive {
     MOTIVE_SPACE = 6,
     MOTIVE_WRITES = 7,
     MOTIVE_COUNT = 8,
+    MOTIVE_FIRST_LEASE = 9,
 };
 
 /* What a node gets by a decision. */
@@ -119,8 +121,9 @@ struct allocator_decision {
 
 struct allocator_decision allocator_decide(const struct allocator_input *in);
 
-/* For leases that move together. Where rule 8 sends this one, whatever ties it; and how it gets to
- * the node `to`, whatever that is worth. ALLOCATOR_NOTHING: nowhere, or it cannot. */
+/* For leases that move together. Where this one goes, whatever ties it: by rule 8, or else from a
+ * busy node to one without a lease. And how it gets to the node `to`, whatever that is worth.
+ * ALLOCATOR_NOTHING: nowhere, or it cannot. */
 struct allocator_decision allocator_shed_lease(const struct allocator_input *in);
 struct allocator_decision allocator_send_lease(const struct allocator_input *in, uint64_t to);
 

@@ -23,6 +23,7 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
 {
     uint64_t active = 0, cpu_us = 0, lasting_cpu_us = 0, writes = 0, ranges = 0;
 
+    p->has_vacancy = false;
     for (const struct allocator_node *n = nodes; n < nodes + count; n++) {
         if (!is_active(n))
             continue;
@@ -31,6 +32,7 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
         lasting_cpu_us += n->lasting_cpu_us;
         writes += n->writes;
         ranges += n->ranges;
+        p->has_vacancy |= n->leases == 0;
     }
     active = MAX(active, (uint64_t)1);
     p->mean_cpu_us = cpu_us / active;
@@ -138,6 +140,8 @@ static bool would_give(const struct allocator_policy *p, const struct allocator_
         return writes_much(p, from) && m->writes > 0;
     case MOTIVE_COUNT:
         return !m->replica || from->ranges >= p->mean_ranges;
+    case MOTIVE_FIRST_LEASE:
+        return p->balance && from->cpu_us >= p->busy_cpu_us && is_uneven(from->leases, 0);
     default:
         return true;
     }
@@ -163,6 +167,9 @@ bool allocator_is_worth(const struct allocator_policy *p, const struct allocator
         return (m->replica ? is_uneven(from->ranges, to->ranges)
                            : is_uneven(from->leases, to->leases)) &&
                has_cpu_for(p, m, to) && has_writes_for(p, m, to) && has_space_for(m, from, to);
+    case MOTIVE_FIRST_LEASE:
+        return to->leases == 0 && to->cpu_us + m->cpu_us <= p->mean_cpu_us * FAIR_PERCENT / 100 &&
+               has_space_for(m, from, to);
     default:
         return true;
     }
@@ -418,12 +425,23 @@ static bool shed_load(const struct allocator_input *in, bool is_free,
            spread_replica(in, MOTIVE_LOAD, too_busy, out);
 }
 
+/* A follower of many ranges can be as busy as their leaseholder, so rule 8 may never give it one. */
+static bool give_first_lease(const struct allocator_input *in, struct allocator_decision *out)
+{
+    static const char            reason[] = "that node has no lease";
+    const struct allocator_node *holder = find_node(in, in->leaseholder);
+    struct allocator_move        both = move_of(in, MOTIVE_FIRST_LEASE, true, true);
+
+    return spread_lease(in, MOTIVE_FIRST_LEASE, reason, out) ||
+           decide(in, &both, holder, best_target(in, &both, holder), reason, out);
+}
+
 struct allocator_decision allocator_shed_lease(const struct allocator_input *in)
 {
     struct allocator_decision out = {0};
 
-    if (find_node(in, in->leaseholder) != NULL)
-        (void)shed_lease(in, &out);
+    if (find_node(in, in->leaseholder) != NULL && !shed_lease(in, &out))
+        (void)give_first_lease(in, &out);
     return out;
 }
 

@@ -68,7 +68,7 @@ static Cluster__Move *move_pack(struct arena *a, const struct allocator_move *mo
 static struct allocator_move move_unpack(const Cluster__Move *m)
 {
     return (struct allocator_move){
-        .motive = m->motive <= MOTIVE_COUNT ? (enum allocator_motive)m->motive : MOTIVE_NEED,
+        .motive = m->motive <= MOTIVE_FIRST_LEASE ? (enum allocator_motive)m->motive : MOTIVE_NEED,
         .replica = m->replica,
         .lease = m->lease,
         .cpu_us = bounded(m->cpu_us),

@@ -21,7 +21,8 @@ enum {
     CLIENT_WINDOWS = 3,
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might leave again */
-    IDLE_PARTS = 4,      /* of a window without a sample: the range's load has ended */
+    PARTNER_LEAD = 3, /* times what this node draws: a table that both write would go to and fro */
+    IDLE_PARTS = 4,   /* of a window without a sample: the range's load has ended */
     TIE_SAMPLES = 8,
     TIE_WINDOWS = 2, /* that a tie outlasts its evidence */
     BYTES_PER_US = 128,
@@ -163,6 +164,14 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     }
 }
 
+static void judge_vacancy(struct placement *p, const struct allocator_node *self)
+{
+    if (!p->policy.has_vacancy || self->leases <= 1 || self->cpu_us < p->policy.busy_cpu_us)
+        p->vacant_us = 0;
+    else if (p->vacant_us == 0)
+        p->vacant_us = env_mono_us(p->env);
+}
+
 static void judge_host(struct placement *p)
 {
     if (p->is_one_host && p->is_active &&
@@ -272,8 +281,10 @@ void placement_look(struct placement *p)
     }
     self = placement_node(p, p->self);
     allocator_survey(&p->policy, p->nodes, p->node_count);
-    if (self != NULL && p->is_active)
-        judge_strain(p, self);
+    if (self == NULL || !p->is_active)
+        return;
+    judge_strain(p, self);
+    judge_vacancy(p, self);
 }
 
 /* ---- one range ---- */
@@ -373,7 +384,7 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
     size_t                      count;
     struct load_sample         *samples = placement_samples(p, a, d, &count);
-    uint64_t                    all_us = 0, here_us = 0, there_us = 0, there = 0;
+    uint64_t                    all_us = 0, here_us = 0, there_us = 0, kept_us = 0, there = 0;
     uint64_t                    percent = p->settings.straddle_percent;
     bool                        is_written = false;
 
@@ -388,10 +399,12 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
         is_written |= s->bytes > 0 && is_of_table(s);
         here_us += is_tied_here(p, d, s) ? s->weight_us : 0;
         there_us += drawing_node(p, d, s) == there ? s->weight_us : 0;
+        kept_us += drawing_node(p, d, s) == p->self ? s->weight_us : 0;
     }
     /* A table that is only read ties less: parting it adds nothing to commits. */
     out->is_tied = 100 * here_us > (is_written ? 1 : 2) * percent * all_us;
-    if (100 * there_us > MAX(percent + PARTNER_POINTS, (uint64_t)PARTNER_PERCENT) * all_us)
+    if (100 * there_us > MAX(percent + PARTNER_POINTS, (uint64_t)PARTNER_PERCENT) * all_us &&
+        there_us > PARTNER_LEAD * kept_us)
         out->partner = there;
 }
 

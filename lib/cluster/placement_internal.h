@@ -82,6 +82,7 @@ struct placement {
     uint64_t    advanced_us;
     uint64_t    above_from_us, above_last_us; /* allocator_is_above() of this node; 0: it is not */
     uint64_t    gained_us; /* when it last agreed to take load from another node; 0: never */
+    uint64_t    vacant_us; /* since when it could give to a node without a lease; 0: it cannot */
     bool        is_strained;
     bool        is_one_host;   /* all nodes have the same address, so they share cores and disks */
     uint64_t    full_until_us; /* that host counts as full until then */

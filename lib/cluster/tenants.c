@@ -1,6 +1,6 @@
 /* An overloaded node gives away tenants: the same leading key values of all tables that are used
- * together. It splits them off in each index, copies what the target lacks, and only then moves the
- * leases, one right after the other.
+ * together. So does a busy node while another one has no lease. It splits them off in each index,
+ * copies what the target lacks, and only then moves the leases, one right after the other.
  *
  * Nothing is recorded. Afterwards the ranges' ties keep them together; after a failure half-way they
  * follow their partners. */
@@ -12,8 +12,16 @@ enum {
     PAUSE_PARTS = 200, /* of a window, between two splits: each holds up its keys for a moment */
 };
 
-static const char why_split[] = "its node is overloaded, and its tables have the same tenants";
-static const char why_move[] = "the node is busier than others, and gives away whole tenants";
+struct reasons {
+    const char *split, *move;
+};
+
+static const struct reasons of_load = {
+    "its node is overloaded, and its tables have the same tenants",
+    "the node is busier than others, and gives away whole tenants"};
+static const struct reasons of_vacancy = {
+    "another node has no lease, and its tables have the same tenants",
+    "that node has no lease, and gets whole tenants"};
 
 /* The keys that leave of one index, within one range. */
 struct piece {
@@ -26,10 +34,18 @@ struct plan {
     struct arena         *a;
     struct piece         *pieces;
     size_t                count, capacity;
-    struct allocator_load load;      /* of all pieces */
+    struct allocator_load load; /* of all pieces */
+    const struct reasons *why;
     bool                  must_stay; /* a range of theirs may not move by load */
     bool                  is_busy;   /* a range of theirs is being changed */
 };
+
+/* A node above the mean waits until it counts as overloaded: it may have more to give then. */
+static bool may_fill_vacancy(const struct placement *p, const struct allocator_node *self)
+{
+    return p->vacant_us != 0 && env_mono_us(p->env) - p->vacant_us >= p->settings.window_us &&
+           !allocator_is_above(&p->policy, self);
+}
 
 /* Each commit becomes several entries. Where every node has every range, all nodes pay for that, and
  * it is worth it only when one worker is not enough. */
@@ -37,7 +53,8 @@ bool tenants_may_leave(struct placement *p)
 {
     const struct allocator_node *self = placement_node(p, p->self);
 
-    return p->is_active && self != NULL && allocator_is_overloaded(&p->policy, self) &&
+    return p->is_active && self != NULL &&
+           (allocator_is_overloaded(&p->policy, self) || may_fill_vacancy(p, self)) &&
            (p->node_count > p->settings.replicas || allocator_is_saturated(self));
 }
 
@@ -137,14 +154,16 @@ static struct allocator_decision choose_node(const struct plan *t)
 
 static const char *draft_plan(struct plan *t)
 {
-    const char *why_not;
+    const char               *why_not;
+    struct allocator_decision d;
 
     arena_reset(t->a);
     *t = (struct plan){.p = t->p, .txns = t->txns, .a = t->a};
-    why_not = find_pieces(t);
-    if (why_not == NULL && choose_node(t).action == ALLOCATOR_NOTHING)
-        return "another node would be as overloaded with them";
-    return why_not;
+    if ((why_not = find_pieces(t)) != NULL)
+        return why_not;
+    d = choose_node(t);
+    t->why = d.move.motive == MOTIVE_LOAD ? &of_load : &of_vacancy;
+    return d.action == ALLOCATOR_NOTHING ? "another node would be overloaded with them" : NULL;
 }
 
 /* Waits while a range of the tenants is being changed. Returns why there is no plan, or NULL. */
@@ -169,7 +188,7 @@ static const char *make_plan(struct plan *t)
 
 static status split_at(const struct plan *t, slice key)
 {
-    TRY_RETURN(reshape_split_at(t->p, t->txns, key, why_split));
+    TRY_RETURN(reshape_split_at(t->p, t->txns, key, t->why->split));
     return env_sleep_us(t->p->env, t->p->settings.window_us / PAUSE_PARTS);
 }
 
@@ -197,8 +216,9 @@ static status split_off(const struct plan *t, const struct piece *c)
 }
 
 /* Give the node a replica of the piece, or its lease. */
-static status send_piece(struct placement *p, const struct piece *c, uint64_t to, bool lease)
+static status send_piece(const struct plan *t, const struct piece *c, uint64_t to, bool lease)
 {
+    struct placement         *p = t->p;
     struct range_info         info;
     struct allocator_input    in;
     struct allocator_decision d;
@@ -213,7 +233,7 @@ static status send_piece(struct placement *p, const struct piece *c, uint64_t to
     if (d.action == ALLOCATOR_NOTHING || n->is_busy)
         return status_new(ST_WRONG_STATE, "node %llu cannot take range %llu now",
                           (unsigned long long)to, (unsigned long long)n->id);
-    d.reason = why_move;
+    d.reason = t->why->move;
     d.move.lease = lease;
     d.move.motive = lease ? MOTIVE_LOAD : MOTIVE_NEED; /* the range rests for one move, not two */
     n->is_busy = true;
@@ -225,9 +245,9 @@ static status send_piece(struct placement *p, const struct piece *c, uint64_t to
 static status send_pieces(const struct plan *t, uint64_t to)
 {
     for (size_t i = 0; i < t->count; i++)
-        TRY_RETURN(send_piece(t->p, &t->pieces[i], to, false));
+        TRY_RETURN(send_piece(t, &t->pieces[i], to, false));
     for (size_t i = 0; i < t->count; i++)
-        TRY_RETURN(send_piece(t->p, &t->pieces[i], to, true));
+        TRY_RETURN(send_piece(t, &t->pieces[i], to, true));
     return STATUS_OK;
 }
 
@@ -264,7 +284,7 @@ bool tenants_shed(struct placement *p, struct txn_system *txns)
         return false;
     why_not = make_plan(&t);
     if (why_not != NULL && why_not != p->why_tenants)
-        log_info(env_log(p->env), "the node is overloaded, and gives away no tenants",
+        log_info(env_log(p->env), "the node is busy, and gives away no tenants",
                  kv_str("because", why_not));
     p->why_tenants = why_not;
     if (why_not != NULL)
@@ -273,8 +293,10 @@ bool tenants_shed(struct placement *p, struct txn_system *txns)
         st = split_off(&t, &t.pieces[i]);
     if (st_ok(st))
         st = give_away(&t);
-    if (st_ok(st))
+    if (st_ok(st)) {
+        p->vacant_us = 0; /* the next gift waits for a window, in which the load settles */
         return true;
+    }
     log_info(env_log(p->env), "could not give tenants to another node; trying again later",
              kv_status(st));
     st_clear(st);

@@ -210,6 +210,13 @@ static void insert(struct env *env, char *sql)
     snprintf(sql, SQL_SIZE, "INSERT INTO log (v) VALUES ('x')");
 }
 
+static void write_either_and_log(struct env *env, char *sql)
+{
+    snprintf(sql, SQL_SIZE,
+             "UPDATE %s SET v = v + 1 WHERE k = %d; INSERT INTO log (v) VALUES ('x')",
+             env_rand_below(env, 2) == 0 ? "a" : "b", (int)env_rand_below(env, 1000));
+}
+
 static void mix(struct env *env, char *sql)
 {
     uint64_t kind = env_rand_below(env, 3);
@@ -335,6 +342,16 @@ static void assert_shops_are_whole(struct scene *s)
     }
 }
 
+static void assert_all_lead(struct scene *s)
+{
+    for (int node = 1; node <= s->w->count; node++) {
+        char part[32];
+
+        snprintf(part, sizeof part, "\"leaseholder\":%d", node);
+        assert_has(ask(s, 1, "GET /api/v1/ranges"), part);
+    }
+}
+
 static void tenants_move_whole(void **state)
 {
     struct scene s;
@@ -350,6 +367,7 @@ static void tenants_move_whole(void **state)
     assert_in_range(percent, 100, 130);
     assert_in_range(metric(&s, 0, "placement_lease_moves") - moves, 0, 8);
     assert_shops_are_whole(&s);
+    assert_all_lead(&s);
     stop_clients(&s);
     control_world_free(s.w);
 }
@@ -460,6 +478,24 @@ static void ended_load_draws_nothing(void **state)
     assert_ended_load_draws_nothing(3, write_b);
 }
 
+static void shared_table_stays(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    set(&s, "busy_cpu_us", 1000000);
+    set(&s, "hold_ms", 1000);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"log\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/2/lease\n{\"to\":2}"), "200 {");
+    start_clients(&s, 0, 6, write_either_and_log);
+    pass(&s, 10);
+    assert_int_equal(metric(&s, 0, "placement_lease_moves"), 0);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static unsigned count_analyses(struct scene *s)
 {
     unsigned count = 0;
@@ -535,6 +571,8 @@ int main(void)
           overload_goes_to_clients),
         T("neither a partner nor clients draw a lease when their load has ended",
           ended_load_draws_nothing),
+        T("a table that the transactions of two nodes write does not go to and fro",
+          shared_table_stays),
         T("a table that all nodes change is analyzed by one of them", one_node_analyzes),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
     };
