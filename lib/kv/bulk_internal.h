@@ -34,12 +34,7 @@ struct bulk {
 
 static inline bool bulk_has_bug(const struct bulk *b, enum bulk_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return b->bug == bug;
-#else
-    (void)b, (void)bug;
-    return false;
-#endif
+    return PLANTED(b->bug == bug);
 }
 
 static inline slice key_min(slice a, slice b)

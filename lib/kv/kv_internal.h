@@ -14,6 +14,7 @@
 #define LINERA_KV_KV_INTERNAL_H
 
 #include "base/hmap.h"
+#include "base/planted.h"
 #include "kv/kv.h"
 #include "kv/kv.pb-c.h"
 #include "range/pb.h"
@@ -118,12 +119,7 @@ struct kv {
 
 static inline bool kv_has_bug(const struct kv *kv, enum kv_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (kv->options.bugs & bug) != 0;
-#else
-    (void)kv, (void)bug;
-    return false;
-#endif
+    return PLANTED((kv->options.bugs & bug) != 0);
 }
 
 /* Another store that the transaction has used. */

@@ -12,12 +12,7 @@
 
 static inline bool kv_has_stage_bug(const struct kv *kv, enum stage_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (kv->options.eval.bugs & bug) != 0;
-#else
-    (void)kv, (void)bug;
-    return false;
-#endif
+    return PLANTED((kv->options.eval.bugs & bug) != 0);
 }
 
 /* The first keys of parts. */

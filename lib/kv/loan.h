@@ -25,12 +25,7 @@ void MAY_YIELD loans_stop(struct kv *kv);
 
 static inline bool loan_has_bug(const struct kv *kv, enum loan_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (kv->options.loan_bugs & bug) != 0;
-#else
-    (void)kv, (void)bug;
-    return false;
-#endif
+    return PLANTED((kv->options.loan_bugs & bug) != 0);
 }
 
 /* ---- at a leaseholder: loan_lend.c ---- */

@@ -7,6 +7,7 @@
  *
  *     01 <first key> 't' <transaction>   u8 COMMIT_MARK for a marker, else 0; Kv__StagedRecord */
 #include "base/assert.h"
+#include "base/planted.h"
 #include "kv/eval_internal.h"
 #include "kv/kv.pb-c.h"
 #include "kv/write_set.h"
@@ -45,12 +46,7 @@ void stage_deinit(struct evaluator *e)
 
 bool stage_has_bug(const struct evaluator *e, enum stage_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (e->options.bugs & bug) != 0;
-#else
-    (void)e, (void)bug;
-    return false;
-#endif
+    return PLANTED((e->options.bugs & bug) != 0);
 }
 
 const struct stage_stats *stage_stats(const struct evaluator *e)

@@ -3,6 +3,7 @@
 #define LINERA_RAFT_RAFT_INTERNAL_H
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "raft/progress.h"
 #include "raft/raft.h"
 
@@ -98,12 +99,7 @@ struct raft {
 
 static inline bool raft_has_bug(const struct raft *r, enum raft_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (r->bugs & bug) != 0;
-#else
-    (void)r, (void)bug;
-    return false;
-#endif
+    return PLANTED((r->bugs & bug) != 0);
 }
 
 /* ---- log.c ---- */

@@ -24,6 +24,7 @@
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "base/planted.h"
 #include "range/liveness.h"
 #include "range/raft.pb-c.h"
 #include "range/replica_state.h"
@@ -212,12 +213,7 @@ struct store {
 
 static inline bool store_has_bug(const struct store *s, enum store_bug bug)
 {
-#ifdef LINERA_DEBUG
-    return (s->o.bugs & bug) != 0;
-#else
-    (void)s, (void)bug;
-    return false;
-#endif
+    return PLANTED((s->o.bugs & bug) != 0);
 }
 
 /* Whether the replica takes no messages, proposals or ticks. */
