@@ -481,7 +481,7 @@ static status cut_clear(struct parts *p, slice start, slice end)
         bool         is_last;
 
         TRY_RETURN(part_of(p, start, &part));
-        is_last = part->end.size == 0 || (end.size > 0 && slice_cmp(end, part->end) <= 0);
+        is_last = !span_ends_before(part->end, end);
         TRY_RETURN(engine_batch_clear_range(&part->batch, start, is_last ? end : part->end));
         if (is_last)
             return STATUS_OK;

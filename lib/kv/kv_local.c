@@ -111,11 +111,6 @@ static bool find_here_below(struct kv *kv, slice end, struct arena *a, struct ra
     return false;
 }
 
-static bool ends_before(slice end, slice other)
-{
-    return end.size > 0 && (other.size == 0 || slice_cmp(end, other) < 0);
-}
-
 static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_scan *scan,
                          const struct range_lease *lease, bool *moved)
 {
@@ -126,7 +121,7 @@ static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_sc
     if (scan->reverse && slice_cmp(lease->start, start) > 0) {
         scan->start = bound = arena_copy(scan->arena, lease->start);
         cut = true;
-    } else if (!scan->reverse && ends_before(lease->end, end)) {
+    } else if (!scan->reverse && span_ends_before(lease->end, end)) {
         scan->end = bound = arena_copy(scan->arena, lease->end);
         cut = true;
     }
@@ -168,7 +163,7 @@ static status refresh_piece(struct kv *kv, struct refresh *r, const struct range
         piece.start = r->resume;
     if (lease->start.size == 0 && lease->end.size == 0 && r->resume.size == 0) {
         count = r->count - r->at; /* the one range there is */
-    } else if (ends_before(lease->end, piece.end)) {
+    } else if (span_ends_before(lease->end, piece.end)) {
         piece.end = resume = arena_copy(refresh_arena(kv, r), lease->end);
     }
     st = finish(kv, lease,
@@ -206,7 +201,7 @@ status local_span_size(struct kv *kv, slice start, slice end, struct arena *a, u
     *resume = SLICE_EMPTY;
     if (!find_here(kv, start, &lease))
         return STATUS_OK;
-    if (ends_before(lease.end, end))
+    if (span_ends_before(lease.end, end))
         end = *resume = arena_copy(a, lease.end);
     return finish(kv, &lease, eval_span_size(kv->evaluator, start, end, size), moved);
 }
@@ -291,7 +286,7 @@ static bool lease_covers(const struct range_lease *lease, const struct latch *la
     for (size_t i = 0; i < latch->span_count; i++) {
         const struct kv_span *s = &latch->spans[i];
 
-        if (!lease_has(lease, s->start) || ends_before(lease->end, s->end))
+        if (!lease_has(lease, s->start) || span_ends_before(lease->end, s->end))
             return false;
     }
     return true;

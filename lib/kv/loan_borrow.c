@@ -217,7 +217,7 @@ static void begin_loan(struct kv *kv, struct slot *s, slice index, const struct 
     slice                       end = key_prefix_end(a, index);
     struct borrowed            *b;
 
-    if (copy->end.size > 0 && slice_cmp(copy->end, end) < 0)
+    if (span_ends_before(copy->end, end))
         end = copy->end;
     b = s->loan = heap_must_alloc(env_heap(kv->env), 1, sizeof *b + start.size + end.size);
     b->id = env_rand64(kv->env) / SLOTS * SLOTS + s->name % SLOTS;

@@ -267,7 +267,7 @@ static void lend(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span,
     /* Records of an earlier lease get their latches without a warning. */
     if (!list_empty(&e->restoring) ||
         replicator_find(kv->replicator, span.start, &lease, &leader) != RANGE_HERE ||
-        (lease.end.size > 0 && slice_cmp(lease.end, span.end) < 0) ||
+        span_ends_before(lease.end, span.end) ||
         !replicator_copy(kv->replicator, span.start, &copy) ||
         (l = begin_or_renew(kv, node, id, span)) == NULL)
         return;

@@ -23,6 +23,12 @@ static inline bool key_is_below(slice key, slice end)
     return end.size == 0 || slice_cmp(key, end) < 0;
 }
 
+/* Compare the ends of two spans. An empty one is no upper end. */
+static inline bool span_ends_before(slice end, slice other)
+{
+    return end.size > 0 && key_is_below(end, other);
+}
+
 /* Copy the bounds to `room`, which has the size of both. */
 static inline struct kv_span kv_span_copy_to(char *room, slice start, slice end)
 {
