@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "kv/batch_codec.h"
 #include "kv/batch_internal.h"
+#include "kv/fan_out.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 
@@ -25,7 +26,6 @@ struct parcel {
     struct ask       ask;
     Kv__Batch        message;
     Kv__ReadAt       at;
-    struct fiber    *fiber;
     slice            results; /* those not taken yet */
 };
 
@@ -143,7 +143,7 @@ static status sort_items(struct kv_batch *b, size_t count)
 /* Without an answer the parcel has no results. */
 static void send_parcel(struct env *env, void *arg)
 {
-    struct parcel   *p = arg;
+    struct parcel   *p = *(struct parcel **)arg;
     struct kv_batch *b = p->batch;
     struct ask      *q = &p->ask;
 
@@ -165,21 +165,18 @@ static void send_parcel(struct env *env, void *arg)
 
 static void send_parcels(struct kv_batch *b)
 {
-    struct env *env = b->kv->env;
+    struct parcel **all = NULL;
+    size_t          count = 0, capacity = 0;
 
     if (b->parcels == NULL)
         return;
+    for (struct parcel *p = b->parcels; p != NULL; p = p->next) {
+        ARENA_GROW(b->scratch, all, count, capacity);
+        all[count++] = p;
+    }
     b->txn->batch = b;
     b->txn->trips++;
-    for (struct parcel *p = b->parcels->next; p != NULL; p = p->next)
-        st_clear(env_spawn(env, "kv batch", send_parcel, p, &p->fiber));
-    send_parcel(env, b->parcels);
-    for (struct parcel *p = b->parcels->next; p != NULL; p = p->next) {
-        if (p->fiber != NULL && env_cancelled(env))
-            fiber_cancel(p->fiber);
-        if (p->fiber != NULL)
-            fiber_join(p->fiber);
-    }
+    fan_out(b->kv->env, "kv batch", send_parcel, all, count, sizeof *all);
     b->txn->batch = NULL;
 }
 

@@ -6,7 +6,7 @@
 #include "rpc/rpc.h"
 
 /* Leaves the nodes that have answered without an error in `nodes`, and returns their number. This
- * node is not called, and counts as one of them. */
+ * node is not called, and counts as one of them. Not cancellable. */
 size_t MAY_YIELD kv_call_all(struct kv *kv, uint64_t *nodes, size_t count, enum rpc_method method,
                              const ProtobufCMessage *request, uint64_t deadline_us);
 

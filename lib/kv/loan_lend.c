@@ -1,5 +1,6 @@
 /* Loans at the leaseholder. They are kept by key, so they outlast a split. */
 #include "kv/eval_internal.h"
+#include "kv/fan_out.h"
 #include "kv/loan.h"
 
 enum {
@@ -103,7 +104,6 @@ struct warning {
     uint64_t              node;
     Linera__Loan__Request request;
     Linera__Loan__Warning m;
-    struct fiber         *fiber;
     hlc_ts                ts; /* 0: there is no answer */
 };
 
@@ -158,14 +158,10 @@ static void MAY_YIELD send_warning(struct env *env, void *arg)
 
 static void MAY_YIELD send_all(struct kv *kv, struct warning *all, size_t count, hlc_ts *ts)
 {
-    for (size_t i = 1; i < count; i++)
-        st_clear(env_spawn(kv->env, "kv warning", send_warning, &all[i], &all[i].fiber));
-    send_warning(kv->env, &all[0]);
+    fan_out(kv->env, "kv warning", send_warning, all, count, sizeof *all);
     for (size_t i = 0; i < count; i++) {
         struct loan *l;
 
-        if (all[i].fiber != NULL)
-            fiber_join(all[i].fiber);
         *ts = MAX(*ts, all[i].ts);
         if (all[i].ts == 0 && (l = loan_find(kv, all[i].node, all[i].request.id)) != NULL)
             l->is_broken = true;
