@@ -123,6 +123,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     list_init(&kv->travellers);
     list_init(&kv->claimants);
     list_init(&kv->loans);
+    list_init(&kv->presumed);
     list_init(&kv->open_rounds);
     umap_init(&kv->grantors, env_heap(env));
     env_cond_init(&kv->grants_changed);

@@ -53,7 +53,7 @@ struct lock_errand {
 struct gateway {
     struct rpc_peer peer;
     uint64_t        heard_us;
-    hlc_ts          oldest_read;
+    hlc_ts          oldest_read;  /* 0 until its first report */
     uint64_t        claimed_us;   /* when it last reclaimed locks */
     uint64_t        kept_from;    /* its locks of earlier eras were released */
     bool            is_dismissed; /* it has been silent since then */
@@ -82,6 +82,7 @@ struct kv {
     struct list        visitor_list;
     uint64_t           visit_last;
     struct umap        gateways; /* by node */
+    uint64_t           opened_us;
     struct fiber      *upkeep;
     size_t             background; /* fibers that kv_close() waits for */
     struct env_cond    background_ended;
@@ -110,8 +111,9 @@ struct kv {
     struct env_cond  grants_changed;
 
     /* loan.h */
-    struct list         loans; /* of this store to others */
+    struct list         loans; /* of this store to others, without the presumed ones */
     size_t              loan_count;
+    struct list         presumed; /* loans of leases that have just begun, oldest first */
     struct borrower    *borrower; /* NULL: this node has never asked for one */
     struct loan_metrics loan_metrics;
     struct metrics     *registry; /* that shows them; may be NULL */

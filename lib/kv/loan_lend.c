@@ -30,20 +30,21 @@ static void extend(struct kv *kv, struct loan *l)
     l->limit = hlc_make(hlc_wall_us(hlc_last(kv->options.clock)) + promise_us, 0);
 }
 
-static struct loan *loan_new(struct kv *kv, slice start, slice end)
+static struct loan *loan_new(struct kv *kv, uint64_t node, slice start, slice end)
 {
     struct loan *l = heap_must_alloc(env_heap(kv->env), 1, sizeof *l + start.size + end.size);
 
     l->span = kv_span_copy_to((char *)(l + 1), start, end);
-    list_push_back(&kv->loans, &l->link);
-    kv->loan_count++;
+    l->node = node;
+    list_push_back(node != 0 ? &kv->loans : &kv->presumed, &l->link);
+    kv->loan_count += node != 0;
     return l;
 }
 
 static void loan_free(struct kv *kv, struct loan *l)
 {
     list_remove(&l->link);
-    kv->loan_count--;
+    kv->loan_count -= l->node != 0;
     heap_free(l);
 }
 
@@ -59,18 +60,26 @@ static struct loan *loan_find(const struct kv *kv, uint64_t node, uint64_t id)
 }
 
 /* A borrower that is not asked may have read all its keys, up to the limit. */
+static bool end_if_expired(struct kv *kv, struct loan *l, uint64_t now_us)
+{
+    if (now_us < l->until_us + (l->is_broken ? 0 : KEEP_US))
+        return false;
+    if (!loan_has_bug(kv, LOAN_BUG_NO_LIMIT))
+        tscache_add_span(kv->evaluator->tscache, l->span.start, l->span.end, l->limit, 0);
+    loan_free(kv, l);
+    return true;
+}
+
+/* Thousands of leases may begin together. Their loans run out in the order of their list. */
 static void end_expired(struct kv *kv)
 {
     uint64_t now_us = env_mono_us(kv->env);
 
-    LIST_FOR_EACH (it, &kv->loans) {
-        struct loan *l = CONTAINER_OF(it, struct loan, link);
-
-        if (now_us < l->until_us + (l->is_broken ? 0 : KEEP_US))
-            continue;
-        if (!loan_has_bug(kv, LOAN_BUG_NO_LIMIT))
-            tscache_add_span(kv->evaluator->tscache, l->span.start, l->span.end, l->limit, 0);
-        loan_free(kv, l);
+    LIST_FOR_EACH (it, &kv->loans)
+        (void)end_if_expired(kv, CONTAINER_OF(it, struct loan, link), now_us);
+    LIST_FOR_EACH (it, &kv->presumed) {
+        if (!end_if_expired(kv, CONTAINER_OF(it, struct loan, link), now_us))
+            break;
     }
 }
 
@@ -84,7 +93,7 @@ void loans_presume(struct kv *kv, slice start, slice end)
         end_expired(kv);
     LIST_FOR_EACH (it, &kv->loans) /* another lease may have written meanwhile */
         CONTAINER_OF(it, struct loan, link)->has_gap = true;
-    l = loan_new(kv, start, end);
+    l = loan_new(kv, 0, start, end);
     l->is_broken = true;
     extend(kv, l);
 }
@@ -92,6 +101,8 @@ void loans_presume(struct kv *kv, slice start, slice end)
 void loans_free(struct kv *kv)
 {
     LIST_FOR_EACH (it, &kv->loans)
+        loan_free(kv, CONTAINER_OF(it, struct loan, link));
+    LIST_FOR_EACH (it, &kv->presumed)
         loan_free(kv, CONTAINER_OF(it, struct loan, link));
 }
 
@@ -197,11 +208,11 @@ static void MAY_YIELD warn_borrowers(struct kv *kv, const struct latch *latch, h
 }
 
 /* When the last broken loan of the latch's keys runs out; 0: there is none. */
-static uint64_t broken_until_us(const struct kv *kv, const struct latch *latch)
+static uint64_t broken_until_us(const struct list *loans, const struct latch *latch)
 {
     uint64_t until_us = 0;
 
-    LIST_FOR_EACH (it, &kv->loans) {
+    LIST_FOR_EACH (it, loans) {
         const struct loan *l = CONTAINER_OF(it, struct loan, link);
 
         if (l->is_broken && latch_covers(latch, l->span.start, l->span.end))
@@ -215,11 +226,12 @@ status loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts)
     struct kv *kv = ctx;
     uint64_t   until_us, now_us;
 
-    if (LIKELY(kv->loan_count == 0))
+    if (LIKELY(kv->loan_count == 0 && list_empty(&kv->presumed)))
         return STATUS_OK;
     end_expired(kv);
     warn_borrowers(kv, latch, ts);
-    until_us = broken_until_us(kv, latch);
+    until_us = broken_until_us(&kv->loans, latch);
+    until_us = MAX(until_us, broken_until_us(&kv->presumed, latch));
     if (until_us == 0 || loan_has_bug(kv, LOAN_BUG_NO_WAIT))
         return STATUS_OK;
     metric_add(&kv->loan_metrics.waits, 1);
@@ -244,8 +256,7 @@ static struct loan *begin_or_renew(struct kv *kv, uint64_t node, uint64_t id, st
     end_expired(kv);
     if (kv->loan_count >= LOANS_MAX)
         return NULL;
-    l = loan_new(kv, span.start, span.end);
-    l->node = node;
+    l = loan_new(kv, node, span.start, span.end);
     l->id = id;
     l->has_gap = true;
     return l;
