@@ -8,12 +8,17 @@ struct granted_lock {
     uint64_t           txn_id, key;
     enum lock_strength strength;
     uint64_t           asked_us, granted_us;
-    uint64_t           kept_us; /* until its transaction asked to commit, with success; else 0 */
+    uint64_t           kept_us;    /* until its transaction asked to commit, with success; else 0 */
+    bool               is_writing; /* its transaction is in a commit with writes, among them ... */
+    uint64_t           written;    /* ... this key */
+    hlc_ts             commit_ts;  /* of that commit; 0: it has not succeeded */
+    hlc_ts read_ts; /* the lowest at which a later holder has read that key; 0: none has */
 };
 
 struct holder {
     struct lock_workload *w;
     struct env           *env;
+    struct txn_system    *txns;
     struct txn           *txn;
     size_t                held[STEPS_MAX], count; /* positions in w->locks */
 };
@@ -25,6 +30,41 @@ static slice key_of(char *buf, uint64_t key, char kind)
 
     buf[size] = kind;
     return slice_make(buf, size + 1);
+}
+
+static bool conflicts(const struct granted_lock *a, const struct granted_lock *b)
+{
+    return a->key == b->key && a->txn_id != b->txn_id && lock_conflicts(a->strength, b->strength);
+}
+
+/* In a transaction of its own, so that the holder's writes do not hide the key. */
+static void read_written(struct holder *h, size_t position)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
+    char                        buf[16];
+    struct txn                 *t;
+    struct granted_lock        *l;
+    slice                       value;
+    bool                        found;
+    status                      st;
+
+    assert_st_ok(txn_begin(h->txns, NULL, &t));
+    st = txn_get(t, key_of(buf, h->w->locks[position].written, 'w'), a, &value, &found);
+    l = &h->w->locks[position];
+    if (st_ok(st) && (l->read_ts == 0 || txn_read_ts(t) < l->read_ts))
+        l->read_ts = txn_read_ts(t);
+    st_clear(st);
+    txn_free(t);
+}
+
+static void read_behind_holders(struct holder *h, const struct granted_lock *own)
+{
+    for (size_t i = 0; i < h->w->count; i++) {
+        const struct granted_lock *l = &h->w->locks[i];
+
+        if (l->is_writing && conflicts(l, own) && l->granted_us < own->asked_us)
+            read_written(h, i);
+    }
 }
 
 static status take_lock(struct holder *h)
@@ -54,6 +94,7 @@ static status take_lock(struct holder *h)
     HEAP_GROW(NULL, h->w->locks, h->w->count, h->w->capacity);
     h->held[h->count++] = h->w->count;
     h->w->locks[h->w->count++] = l;
+    read_behind_holders(h, &l);
     return STATUS_OK;
 }
 
@@ -76,26 +117,47 @@ static status step(struct holder *h)
     return txn_rollback_to(h->txn, savepoint);
 }
 
+static status commit(struct holder *h, uint64_t written)
+{
+    uint64_t kept_us = sim_now_us(h->w->sim);
+    bool     is_watched = h->w->on_commit != NULL && txn_has_writes(h->txn);
+    status   st;
+
+    for (size_t i = 0; i < h->count; i++) {
+        h->w->locks[h->held[i]].is_writing = is_watched;
+        h->w->locks[h->held[i]].written = written;
+    }
+    if (is_watched)
+        h->w->on_commit(h->w, h->txns);
+    st = txn_commit(h->txn);
+    for (size_t i = 0; i < h->count; i++) {
+        struct granted_lock *l = &h->w->locks[h->held[i]];
+
+        l->is_writing = false;
+        l->kept_us = st_ok(st) ? kept_us : 0;
+        l->commit_ts = st_ok(st) && is_watched ? txn_commit_ts(h->txn) : 0;
+    }
+    return st;
+}
+
 static status hold_and_commit(struct holder *h)
 {
     char     buf[16];
-    uint64_t kept_us;
+    uint64_t written = 0;
 
-    for (int writes = 0; writes < 3 && env_rand_below(h->env, 2) == 0; writes++)
-        TRY_RETURN(txn_delete(h->txn, key_of(buf, env_rand_below(h->env, WORKLOAD_KEYS), 'w')));
+    for (int writes = 0; writes < 3 && env_rand_below(h->env, 2) == 0; writes++) {
+        written = env_rand_below(h->env, WORKLOAD_KEYS);
+        TRY_RETURN(txn_delete(h->txn, key_of(buf, written, 'w')));
+    }
     for (uint64_t n = 1 + env_rand_below(h->env, STEPS_MAX); n > 0; n--)
         TRY_RETURN(step(h));
-    kept_us = sim_now_us(h->w->sim);
-    TRY_RETURN(txn_commit(h->txn));
-    for (size_t i = 0; i < h->count; i++)
-        h->w->locks[h->held[i]].kept_us = kept_us;
-    return STATUS_OK;
+    return commit(h, written);
 }
 
 void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_system *txns)
 {
     struct txn_options options = {.isolation = TXN_READ_COMMITTED, .lock_timeout_us = 300 * MS};
-    struct holder      h = {.w = w, .env = env};
+    struct holder      h = {.w = w, .env = env, .txns = txns};
     status             st;
 
     assert_st_ok(txn_begin(txns, &options, &h.txn));
@@ -110,8 +172,7 @@ void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_syst
 /* Of a lock that was not kept, only this is known: it was held at some time during its request. */
 static bool intrudes(const struct granted_lock *l, const struct granted_lock *kept)
 {
-    return l->key == kept->key && l->txn_id != kept->txn_id &&
-           lock_conflicts(l->strength, kept->strength) && l->granted_us < kept->kept_us &&
+    return conflicts(l, kept) && l->granted_us < kept->kept_us &&
            MAX(l->asked_us, l->kept_us) > kept->granted_us;
 }
 
@@ -126,6 +187,11 @@ static void describe(const struct granted_lock *l, struct buf *report)
 bool lock_workload_check(const struct lock_workload *w, struct buf *report)
 {
     for (size_t i = 0; i < w->count; i++) {
+        if (w->locks[i].read_ts != 0 && w->locks[i].read_ts < w->locks[i].commit_ts) {
+            buf_printf(report, "the next holder of a lock has missed the writes of this one:\n");
+            describe(&w->locks[i], report);
+            return false;
+        }
         for (size_t j = 0; j < w->count; j++) {
             if (!intrudes(&w->locks[j], &w->locks[i]))
                 continue;

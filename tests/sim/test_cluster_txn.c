@@ -35,8 +35,9 @@ struct world {
     struct txn_workload  load;
     struct lock_workload locks;
     struct client        clients[NODES + 1][CLIENTS];
-    uint64_t             move_us; /* about as often a lease moves; 0: never */
-    bool                 cuts;    /* connections break, links are cut, nodes freeze */
+    uint64_t             move_us;     /* about as often a lease moves; 0: never */
+    bool                 cuts;        /* connections break, links are cut, nodes freeze */
+    bool                 is_delaying; /* a commit is held up */
     int                  crashes_left;
     bool                 bank_is_open, finished;
     size_t               checks_left;
@@ -255,6 +256,36 @@ static void freeze_committers(struct world *w)
     }
 }
 
+static void move_once(struct sim *s, void *arg)
+{
+    struct world *w = arg;
+
+    lease_world_move(&w->leases, sim_rand_below(s, w->leases.range_count), some_store(s));
+}
+
+static void end_delay(struct sim *s, void *arg)
+{
+    ((struct world *)arg)->is_delaying = false;
+    sim_heal(s);
+}
+
+/* The commit's messages are held up, while one lease moves without the gateway's claims. The other
+ * leases stay and keep its locks, so only the confirmation of all locks can stop it. */
+static void delay_commit(struct lock_workload *locks, const struct txn_system *txns)
+{
+    struct world      *w = CONTAINER_OF(locks, struct world, locks);
+    struct lease_node *n = &w->leases.nodes[1];
+
+    if (w->is_delaying || all_done(w))
+        return;
+    while (n->txns != txns)
+        n++;
+    w->is_delaying = true;
+    sim_isolate(n->machine, true);
+    sim_after_us(w->sim, 0, move_once, w);
+    sim_after_us(w->sim, sim_rand_below(w->sim, 3 * SECOND_US / 2), end_delay, w);
+}
+
 /* Called after every turn of a fiber. */
 static bool is_finished(void *arg)
 {
@@ -324,6 +355,13 @@ static struct outcome run_with(uint64_t seed, enum lease_bug bug, uint32_t stage
     } else if (dice / (1 << 28) % 4 == 0) {
         w.upgrade_us = sim_now_us(w.sim) + sim_rand_below(w.sim, 3 * SECOND_US);
     }
+    /* Frequent moves, cuts and freezes take a commit's locks at all stores, and so hide this. */
+    if (bug == LEASE_BUG_NONE && batch_bugs == 0 && seed % 5 == 2) {
+        w.locks.on_commit = delay_commit;
+        range_count = ARRAY_LEN(bounds);
+        w.move_us = 0;
+        w.cuts = false;
+    }
     lease_world_init(&w.leases, w.sim, bounds, range_count);
     w.leases.bug = bug;
     w.leases.kv_bugs |= batch_bugs;
@@ -341,11 +379,12 @@ static struct outcome run_with(uint64_t seed, enum lease_bug bug, uint32_t stage
         sim_after_us(w.sim, 10 * MS, cut, &w);
     w.crashes_left = w.move_us != 0 && bug == LEASE_BUG_NONE ? (int)(dice / 65536 % 4) : 0;
     sim_after_us(w.sim, 20 * MS, crash, &w);
-    buf_printf(report, "level %d%s, %zu ranges, %s%s%s%s\n", (int)w.load.level,
+    buf_printf(report, "level %d%s, %zu ranges, %s%s%s%s%s\n", (int)w.load.level,
                w.load.mixed ? ", mixed levels" : "", range_count + 1,
                w.move_us != 0 ? "leases move" : "leases stay",
                w.leases.lost_answers != 0 ? ", answers get lost" : "",
-               w.cuts ? ", links are cut" : "", w.crashes_left > 0 ? ", crashes" : "");
+               w.cuts ? ", links are cut" : "", w.crashes_left > 0 ? ", crashes" : "",
+               w.locks.on_commit != NULL ? ", commits are held up" : "");
     out.stuck = sim_run_until(w.sim, is_finished, &w, 600 * (uint64_t)SECOND_US) != SIM_DONE;
     if (out.stuck)
         report_locks(&w, report);
@@ -481,11 +520,12 @@ static void planted_in_parallel_commits(void **state)
         {STAGE_BUG_OWN_TS, 1, "parts that commit at their own timestamps"},
         {STAGE_BUG_NO_VALUES, 1, "reads that miss the values of open latches"},
         {STAGE_BUG_NO_RESTORE, 1, "a new lease that does not latch staged parts"},
-        {STAGE_BUG_NO_REFUSAL, 20, "a missing part that is staged later"},
+        {STAGE_BUG_NO_REFUSAL, 1, "a missing part that is staged later"},
         {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
-        {STAGE_BUG_EARLY_FORGET, 3, "markers that go too early"},
+        {STAGE_BUG_EARLY_FORGET, 2, "markers that go too early"},
         {STAGE_BUG_NO_FOLLOW, 1, "recovery that looks at one part"},
-        {STAGE_BUG_NO_PROBE, 16, "a lost answer that counts as not committed"},
+        {STAGE_BUG_NO_CONFIRM, 7, "parts that do not confirm the locks"},
+        {STAGE_BUG_NO_PROBE, 18, "a lost answer that counts as not committed"},
         {STAGE_BUG_NO_ORDER, 1,
          "a write that goes before the versions of a latch that it has passed"},
     };
@@ -493,10 +533,6 @@ static void planted_in_parallel_commits(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(bugs); i++)
         test_notices_from(bugs[i].seed, notices_staged, bugs[i].bug, bugs[i].name, 500);
-    /* Only one seed in many hundreds notices this one; tests/kv/test_kv.c has a case for it. */
-    if (getenv("LINERA_PLANTED") != NULL)
-        test_notices(notices_staged, STAGE_BUG_NO_CONFIRM, "parts that do not confirm the locks",
-                     500);
 }
 
 static bool fails_batched(uint64_t seed, uint32_t bug)
@@ -515,8 +551,8 @@ static void planted_in_batches(void **state)
 {
     (void)state;
     notices_from(1, KV_BUG_BATCH_UNCLAIMED, "locks of a batch without claims");
-    notices_from(28, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
-    notices_from(23, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
+    notices_from(105, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
+    notices_from(84, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
     notices_from(3, KV_BUG_BATCH_UNSETTLED, "deferred locks that are not taken");
 }
 
