@@ -24,6 +24,14 @@ bool txn_set_loose(struct txn *t, bool is_loose)
     return was_loose;
 }
 
+status txn_take_lasting_snapshot(struct txn *t)
+{
+    if (t->isolation != TXN_READ_COMMITTED || t->as_of || !t->system->uncertainty)
+        return STATUS_OK;
+    txn_forget_snapshot(t);
+    return txn_take_certain_snapshot(t);
+}
+
 status txn_freshen_snapshot(struct txn *t)
 {
     bool has_changed;

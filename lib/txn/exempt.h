@@ -17,6 +17,9 @@ bool             txn_set_loose(struct txn *t, bool is_loose);
 
 /* If there is no snapshot yet, take one as TXN_ASK_CLOCKS does: a long read must not have to move. */
 status MAY_YIELD txn_take_certain_snapshot(struct txn *t) MUST_CHECK;
+/* READ COMMITTED, before a query reads its first row: replace its snapshot by such a one. A query
+ * that outlives its statement cannot move, because its reads are forgotten. */
+status MAY_YIELD txn_take_lasting_snapshot(struct txn *t) MUST_CHECK;
 /* SERIALIZABLE: move a snapshot that has been used up to now, if all that was read is unchanged. */
 status MAY_YIELD txn_freshen_snapshot(struct txn *t) MUST_CHECK;
 

@@ -45,3 +45,27 @@ EOF
     wait $!
     [[ $output == *'number of failed transactions: 0 '* ]]
 }
+
+# The cursor first comes to the leaseholder after the write, which lies within the uncertainty of its snapshot.
+@test "a READ COMMITTED cursor or portal at a follower neither sees nor fails for a write that follows its opening" {
+    three_nodes
+    linera-admin settings set range.pin_leases 1 --http "http://$(field_of 1 http)"
+    on 1 'create table b (k int primary key, v int); insert into b values (1, 0)'
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff run -0 /usr/bin/python3 -B - "$(field_of 1 sql)" "$(field_of 2 sql)" <<'EOF'
+import sys
+from wire import Client
+writer, reader = (Client(host, int(port), "defaultdb") for host, port in (address.split(":") for address in sys.argv[1:3]))
+reader.query("set linera.shipping = off")
+rows = "select -1 from generate_series(1, 5000) union all select v from b"
+for v in range(10):
+    reader.query("begin isolation level read committed")
+    if v % 2 == 0:
+        reader.query(f"declare c cursor for {rows}; move 1 in c")
+    else:
+        reader.ask(f'P "" - {rows}', 'B c "" - - -', "E c 1", "S")
+    writer.query("update b set v = v + 1")
+    result = reader.query("move 4999 in c; fetch all from c")[-1]
+    assert result.rows == [(str(v),)], (v, result.state, result.rows)
+    reader.query("commit")
+EOF
+}

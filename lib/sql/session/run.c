@@ -257,8 +257,11 @@ static uint64_t tag_rows(const struct portal *x)
 static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows_max,
                           bool *suspended)
 {
-    status st = runner_open(&x->run);
+    status st;
 
+    /* Drivers limit the unnamed portal to get a first row, and should not pay a round trip for it. */
+    x->run.is_cursor = rows_max > 0 && x->name[0] != '\0';
+    st = runner_open(&x->run);
     audit_plan(s, x->run.statement);
     TRY_RETURN(st);
     TRY_RETURN(portal_send_rows(x, rows_max, suspended));

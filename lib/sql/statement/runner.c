@@ -1,6 +1,7 @@
 #include "sql/statement/runner.h"
 
 #include "base/assert.h"
+#include "txn/exempt.h"
 
 void runner_init(struct runner *r, struct sql_context *c, struct prepared *p,
                  struct mem_account *account)
@@ -78,6 +79,8 @@ status runner_open(struct runner *r)
 status runner_open_planned(struct runner *r)
 {
     take_plan(r);
+    if (UNLIKELY(r->is_cursor))
+        TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
     if (r->feed != NULL)
         return execution_open_fed(r->context, r->planned->plan, r->params, r->param_nulls,
                                   r->param_count, &r->account, r->feed, &r->execution);
