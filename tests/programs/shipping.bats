@@ -80,9 +80,50 @@ start() {
     say a "listen news; select pg_advisory_lock(1); commit; $NODE" 1
     prints 3 'select pg_try_advisory_lock(1)' f
     say a "unlisten news; select pg_advisory_unlock(1); $NODE" 2
-    connect b 2 # the first session no longer ships
+    connect b 3 # the first node no longer ships this transaction
     begin_at b 1
     say b "create temp table x as select 5 as k; commit; select k from x" 5
+    say b "$NODE" 1
+    say b "drop table x; $NODE" 3
+    say b "create temp table x as select 6 as k; select k from x" 6
+}
+
+@test "a session whose temporary table ends with its shipped transaction comes home, and outlives that node" {
+    start
+    connect b 3
+    begin_at a 1
+    say a "create temp table x on commit drop as select 5 as k; commit; $NODE" 2
+    begin_at b 1
+    say b "create temp table x as select 5 as k; rollback; $NODE" 3
+    linera-cluster kill 1
+    say a 'select count(*) from c' 4
+    say b 'select count(*) from c' 4
+}
+
+@test "a node does not ship a transaction that begins like one which has bound its session" {
+    start
+    begin_at a 1
+    say a 'select pg_advisory_lock(1); commit'
+    connect b 3
+    say b 'begin; update c set n = n where k = 0; create temp table x (k int); commit'
+    for node in 2 3; do
+        connect other $node
+        for _ in $(seq 6); do
+            say other "begin; update c set n = n where k = 0; $NODE" $node
+            say other 'select from t where k = 1 union all select from t where k = 2 union all select from t where k = 3; commit'
+        done
+    done
+}
+
+@test "pg_stat_activity shows an application_name while the shipped transaction that has set it runs" {
+    local name="select application_name from pg_stat_activity where pid / 1000000 = 2"
+
+    start
+    begin_at a 1
+    say a "set local application_name = 'job 7'"
+    prints 3 "$name" 'job 7'
+    say a commit
+    prints 3 "$name" psql
 }
 
 @test "a client outlives the node of its transaction, and a transaction ends with its client's node" {

@@ -321,6 +321,7 @@ static status take_begin(struct sql_session *s, slice body)
     if (s->travel.host == NULL || s->block != BLOCK_NONE)
         return malformed();
     s->server->hosted++;
+    s->travel.temp_state = TEMP_UNKNOWN;
     session_get_ready(s); /* so that it notices each change of a reported setting */
     if (body.size == 0)
         return STATUS_OK;

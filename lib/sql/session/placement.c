@@ -121,6 +121,24 @@ void placement_note_departure(struct sql_session *s, uint64_t node_id)
     *h = (struct hint){.node_id = node_id, .streak_wanted = h->streak_wanted, .credit = 1};
 }
 
+static bool is_binder(const struct sql_session *s)
+{
+    const struct binders *b = &s->server->binders;
+
+    for (size_t i = 0; i < MIN(b->count, ARRAY_LEN(b->keys)); i++)
+        if (b->keys[i] == s->travel.key)
+            return true;
+    return false;
+}
+
+void placement_note_binder(struct sql_session *s)
+{
+    struct binders *b = &s->server->binders;
+
+    if (s->travel.key != 0 && !is_binder(s))
+        b->keys[b->count++ % ARRAY_LEN(b->keys)] = s->travel.key;
+}
+
 void placement_forget(struct sql_session *s)
 {
     struct hint *h = hint_at_hand(s);
@@ -155,7 +173,7 @@ static bool is_free(struct sql_session *s)
 
 bool placement_allows_departure(struct sql_session *s)
 {
-    return !s->travel.was_bound && is_free(s);
+    return !s->travel.was_bound && !is_binder(s) && is_free(s);
 }
 
 static bool is_name_part(char c)
@@ -234,7 +252,8 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
         return 0;
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);
-    if (s->travel.was_bound && strcmp(mode, "always") != 0) /* it might bind itself to a twin */
+    /* It might bind itself to a twin. */
+    if (strcmp(mode, "always") != 0 && (h == NULL || s->travel.was_bound || is_binder(s)))
         return 0;
     if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
         node_id = h->node_id;

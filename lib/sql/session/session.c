@@ -182,6 +182,26 @@ void session_infos_sort(struct heap *heap, struct session_info *infos, size_t co
     sort_stable(heap, infos, count, sizeof *infos, compare_infos, NULL);
 }
 
+/* The place of a reported setting in sql_session.reported. */
+static size_t reported_position(size_t id)
+{
+    size_t position = 0;
+
+    for (size_t before = 0; before < id; before++)
+        position += (setting_def_at(before)->flags & SETTING_REPORT) != 0;
+    ASSERT(position < REPORTED_MAX);
+    return position;
+}
+
+/* A twin keeps its settings until its transaction ends, but reports this one with each answer. */
+static const char *application_name_of(const struct sql_session *s)
+{
+    const char *told =
+        s->travel.away != 0 ? s->reported[reported_position(SETTING_APPLICATION_NAME)] : NULL;
+
+    return told != NULL ? told : settings_get(s->settings, SETTING_APPLICATION_NAME);
+}
+
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count)
 {
     struct session_info *infos = ARENA_ARRAY(a, struct session_info, s->session_count);
@@ -199,7 +219,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .user_oid = x->is_counted ? x->identity.login_oid : 0,
             .user = copy_text(a, x->user),
             .database = copy_text(a, x->database),
-            .application_name = copy_text(a, settings_get(x->settings, SETTING_APPLICATION_NAME)),
+            .application_name = copy_text(a, application_name_of(x)),
             .client_address = copy_text(a, x->client_address),
             .state = x->running     ? "active"
                      : state == 'T' ? "idle in transaction"
@@ -638,14 +658,8 @@ static void tell(struct sql_session *s, const struct setting_def *d, char **told
 
 void session_tell_setting(struct sql_session *s, int id, const char *value)
 {
-    size_t position = 0;
-
-    if (id < 0 || !(setting_def_at((size_t)id)->flags & SETTING_REPORT))
-        return;
-    for (size_t before = 0; before < (size_t)id; before++)
-        position += (setting_def_at(before)->flags & SETTING_REPORT) != 0;
-    ASSERT(position < ARRAY_LEN(s->reported));
-    tell(s, setting_def_at((size_t)id), &s->reported[position], value);
+    if (id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_REPORT))
+        tell(s, setting_def_at((size_t)id), &s->reported[reported_position((size_t)id)], value);
 }
 
 void session_get_ready(struct sql_session *s)

@@ -84,6 +84,7 @@ struct sql_server {
     struct list               sessions;
     size_t                    session_count, twin_count; /* twins are among the sessions */
     uint64_t                  shipped, shipped_lost, hosted;
+    struct binders            binders;
     uint32_t                  process_id_next; /* counts from process_ids.first */
     struct process_ids        process_ids;
     struct umap               by_process_id; /* -> struct sql_session * */

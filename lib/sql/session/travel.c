@@ -40,15 +40,21 @@ static bool has_held_cursor(const struct sql_session *s)
     return false;
 }
 
+/* All that binds a session but its temporary relations. */
+static bool has_other_bonds(const struct sql_session *s)
+{
+    return advisory_has_session_locks(s) || session_is_listening(s) || has_held_cursor(s);
+}
+
 bool session_is_bound(const struct sql_session *s)
 {
-    return s->temp.schema_oid != 0 || advisory_has_session_locks(s) || session_is_listening(s) ||
-           has_held_cursor(s);
+    return (s->temp.schema_oid != 0 && s->travel.temp_state != TEMP_EMPTY) || has_other_bonds(s);
 }
 
 void session_note_binding(struct sql_session *s)
 {
     s->travel.was_bound = true;
+    placement_note_binder(s);
 }
 
 status travel_before_binding(struct sql_session *s)
@@ -300,6 +306,8 @@ static status ask_host(struct sql_session *s)
 status travel_before_commit(struct sql_session *s)
 {
     if (s->travel.host == NULL) {
+        if (!s->travel.was_bound && session_is_bound(s))
+            session_note_binding(s);
         if (s->travel.key != 0)
             placement_learn(s, txn_traffic(s->txn), txn_has_writes(s->txn));
         return STATUS_OK;
@@ -309,12 +317,38 @@ status travel_before_commit(struct sql_session *s)
     return txn_has_writes(s->txn) ? ask_host(s) : STATUS_OK;
 }
 
+/* ON COMMIT DROP, DROP and a rollback leave an empty schema, which is dropped when the twin
+ * ends. Outside of a transaction. */
+static void MAY_YIELD review_temp(struct sql_session *s)
+{
+    struct travel *t = &s->travel;
+    status         st;
+
+    if (s->temp.schema_oid == 0 || s->temp.is_lost ||
+        (t->temp_state == TEMP_USED && t->temp_version == s->temp.version))
+        return;
+    st = transaction_begin_statement(s);
+    if (st_ok(st))
+        st = catalog_view_prove(s->view);
+    if (st_ok(st)) {
+        t->temp_state =
+            catalog_schema_is_empty(s->view, s->temp.schema_oid) ? TEMP_EMPTY : TEMP_USED;
+        t->temp_version = s->temp.version;
+    }
+    st_clear(st);
+    transaction_rollback(s);
+}
+
 bool session_may_return(struct sql_session *s)
 {
-    if (s->block != BLOCK_NONE || session_is_bound(s))
+    /* A COMMIT that is bound begins no transaction, but has a portal. */
+    if (s->block != BLOCK_NONE || hmap_count(&s->portals) > 0 || has_other_bonds(s))
+        return false;
+    review_temp(s);
+    if (session_is_bound(s))
         return false;
     advisory_sweep(s);
-    return hmap_count(&s->portals) == 0; /* a COMMIT that is bound begins no transaction */
+    return true;
 }
 
 bool session_has_locks(const struct sql_session *s)

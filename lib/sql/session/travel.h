@@ -59,7 +59,8 @@ bool session_take_cancel(struct sql_session *s);
 /* The twin is in charge, and reports these results of session_transaction_state() and
  * session_idle_limit_us(). */
 void             session_be_away(struct sql_session *s, char state, uint64_t idle_limit_us);
-/* The twin is bound. From now on the session ships only if it is told to. */
+/* The twin is bound. From now on the session ships only if it is told to, and so do transactions of
+ * other sessions that begin as this one did. */
 void             session_note_binding(struct sql_session *s);
 /* The twin's transaction has ended. */
 void             session_be_back(struct sql_session *s);

@@ -17,6 +17,13 @@ struct opening {
     bool is_named, read_only, deferrable;
 };
 
+/* Of a node: the first statements of transactions that have bound their session. When it is full,
+ * the oldest is forgotten. */
+struct binders {
+    uint64_t keys[256];
+    size_t   count; /* ever added */
+};
+
 struct travel {
     bool     is_possible;  /* the node has peers */
     bool     is_untouched; /* no statement has begun since BEGIN, or session_announce() */
@@ -46,6 +53,9 @@ struct travel {
     struct opening    opening;
     char             *server_address;
     uint64_t          slot_last; /* handover.c */
+    /* Since it took charge, its temporary schema was last found ... */
+    enum { TEMP_UNKNOWN, TEMP_EMPTY, TEMP_USED } temp_state;
+    uint64_t temp_version; /* ... at this version */
 };
 
 /* ---- travel.c ---- */
@@ -94,6 +104,8 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
 /* Whether it could be shipped although its first statement has been planned, and that it will be. */
 bool placement_allows_departure(struct sql_session *s);
 void placement_note_departure(struct sql_session *s, uint64_t node_id);
+/* It has bound its session, here or in a twin. No session of the node ships the like by itself. */
+void placement_note_binder(struct sql_session *s);
 /* Its twin is lost. */
 void placement_forget(struct sql_session *s);
 
