@@ -152,15 +152,20 @@ void eval_stats(const struct evaluator *e, struct eval_stats *out)
 
 /* ---- point reads ---- */
 
+status eval_too_old(void)
+{
+    return status_new(ST_SERIALIZATION,
+                      "the transaction's snapshot is too old: its versions are gone");
+}
+
 static status check_threshold(const struct evaluator *e, const struct kv_read *read)
 {
-    if (LIKELY(read->ts >= e->gc.threshold))
+    if (!eval_is_too_old(e, read->ts))
         return STATUS_OK;
     /* Each store has a threshold of its own, so one that has just got the lease may have dropped
      * more than the one that the transaction began with. */
     return read->as_of ? status_new(ST_WRONG_STATE, "data of that time is no longer kept")
-                       : status_new(ST_SERIALIZATION,
-                                    "the transaction's snapshot is too old: its versions are gone");
+                       : eval_too_old();
 }
 
 /* How far a version may be above the read and yet have been acknowledged before it began.
@@ -240,7 +245,7 @@ status eval_get_newest_seen(struct evaluator *e, slice key, uint64_t hash, hlc_t
     TRY_RETURN(engine_get_since(e->engine, key, seen, out));
     if (out->found)
         return STATUS_OK;
-    if (seen < e->gc.threshold) /* a later tombstone may have been collected */
+    if (eval_is_too_old(e, seen)) /* a later tombstone may have been collected */
         return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
     *out = (struct engine_value){.found = true, .ts = seen - 1};
     return STATUS_OK;
@@ -461,7 +466,7 @@ static status span_changed(struct evaluator *e, uint64_t txn_id, const struct kv
 status eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans, size_t count,
                     hlc_ts from, hlc_ts to, bool *changed)
 {
-    *changed = false;
+    *changed = count > 0 && eval_is_too_old(e, from); /* a deleted key may have left no trace */
     for (size_t i = 0; i < count && !*changed; i++) {
         const struct kv_span *s = &spans[i];
 

@@ -125,7 +125,7 @@ status MAY_YIELD eval_scan(struct evaluator *e, const struct kv_read *read, stru
     MUST_CHECK;
 
 /* Whether anything in the spans has changed in (from, to]; records them as read at `to`. What the
- * transaction itself is writing does not count. */
+ * transaction itself is writing does not count. `from` below the GC threshold counts as a change. */
 status MAY_YIELD eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans,
                               size_t count, hlc_ts from, hlc_ts to, bool *changed) MUST_CHECK;
 

@@ -24,7 +24,8 @@ struct garbage {
 enum { GARBAGE_MAX = 1 << 20 }; /* entries; beyond it a sweep of the whole store takes over */
 
 struct eval_gc {
-    hlc_ts               threshold; /* durable; nobody reads below */
+    hlc_ts               threshold; /* nobody reads below */
+    hlc_ts               saved;     /* what is durable of it */
     struct garbage      *first, **last;
     size_t               count;
     bool                 sweep; /* look at every key, from `sweep_at` */
@@ -152,6 +153,14 @@ status MAY_YIELD eval_await_latch(struct evaluator *e, const struct latch *latch
 /* eval_write_latched() for the anchor, unless there is a decision already. */
 status MAY_YIELD eval_commit_decision(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
 status           eval_encode_decision(const struct eval_commit *c) MUST_CHECK;
+
+/* Whether versions may be gone that a read at `ts` would see. */
+static inline bool eval_is_too_old(const struct evaluator *e, hlc_ts ts)
+{
+    return UNLIKELY(ts < e->gc.threshold || ts < e->replicator->received_threshold);
+}
+
+status eval_too_old(void) MUST_CHECK;
 
 /* Load the threshold; free the queue. */
 status eval_gc_init(struct evaluator *e) MUST_CHECK;

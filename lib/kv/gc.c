@@ -7,13 +7,14 @@
  * The threshold is made durable before anything is dropped, since the drops are not logged: a read
  * below it must be refused after a restart too. It never falls and never passes a running reader.
  * It is the store's own, not replicated: another store may still have what this one has dropped.
+ * A snapshot brings its sender's threshold along. That refuses reads too, but drops nothing here.
  *
  * A follower queues nothing: the engine drops old versions when it writes tables, and a new
  * leaseholder sweeps once.
  */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "range/keys.h"
+#include "range/threshold.h"
 #include "kv/eval_internal.h"
 
 enum {
@@ -22,33 +23,14 @@ enum {
     KEY_BUDGET = 1 << 20, /* versions of one key dropped at once */
 };
 
-static void threshold_key(struct buf *key)
-{
-    buf_put_u8(key, KEY_SPACE_LOCAL);
-    buf_put_ordered_u64(key, 1);
-    buf_append_cstr(key, "gc");
-}
-
 status eval_gc_init(struct evaluator *e)
 {
-    struct engine_value v;
-    struct buf          key;
-    status              st;
-
     e->gc.last = &e->gc.first;
     e->gc.sweep = true;
     buf_init(&e->gc.sweep_at, env_heap(e->env));
     env_cond_init(&e->gc.wake);
-    buf_init(&key, env_heap(e->env));
-    threshold_key(&key);
-    st = engine_get_meta(e->engine, NULL, buf_slice(&key), &v);
-    buf_deinit(&key);
-    TRY_RETURN(st);
-    if (!v.found)
-        return STATUS_OK;
-    if (v.value.size != sizeof(hlc_ts))
-        return status_new(ST_CORRUPT, "the garbage collection threshold is damaged");
-    e->gc.threshold = get_u64le(v.value.data);
+    TRY_RETURN(threshold_load(e->engine, env_heap(e->env), THRESHOLD_OWN, &e->gc.saved));
+    e->gc.threshold = e->gc.saved;
     return STATUS_OK;
 }
 
@@ -101,31 +83,18 @@ void eval_gc_note(struct evaluator *e, slice key, hlc_ts ts)
 
 hlc_ts eval_gc_threshold(const struct evaluator *e)
 {
-    return e->gc.threshold;
+    return MAX(e->gc.threshold, e->replicator->received_threshold);
 }
 
 static status raise_threshold(struct evaluator *e, hlc_ts threshold)
 {
-    struct engine_batch batch;
-    struct buf          key;
-    char                bytes[8];
-    status              st;
-
-    if (threshold <= e->gc.threshold)
-        return STATUS_OK;
     /* In memory first: no reader may start below it while it is being made durable. */
-    e->gc.threshold = threshold;
-    engine_batch_init(&batch, env_heap(e->env));
-    buf_init(&key, env_heap(e->env));
-    threshold_key(&key);
-    put_u64le(bytes, threshold);
-    st = engine_batch_put_meta(&batch, buf_slice(&key), slice_make(bytes, sizeof bytes));
-    if (st_ok(st))
-        st = engine_commit(e->engine, &batch, true);
-    buf_deinit(&key);
-    engine_batch_deinit(&batch);
-    /* cppcheck-suppress returnDanglingLifetime ; a status is no part of the batch */
-    return st;
+    e->gc.threshold = threshold = MAX(e->gc.threshold, threshold);
+    if (threshold == e->gc.saved)
+        return STATUS_OK;
+    TRY_RETURN(threshold_save_own(e->engine, env_heap(e->env), threshold));
+    e->gc.saved = threshold;
+    return STATUS_OK;
 }
 
 /* The threshold is durable now, so reads below it are refused after a restart, too. */
@@ -200,7 +169,8 @@ status eval_gc_run(struct evaluator *e, hlc_ts threshold)
 {
     bool queued = e->gc.first != NULL && e->gc.first->ts <= threshold;
 
-    if (!queued && !e->gc.sweep && !e->gc.applied)
+    /* At 0 a gateway has yet to say how far back it reads, and the first sweep would be wasted. */
+    if (threshold == 0 || (!queued && !e->gc.sweep && !e->gc.applied))
         return STATUS_OK;
     e->gc.applied = false;
     TRY_RETURN(raise_threshold(e, threshold));

@@ -522,17 +522,16 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
     return STATUS_OK;
 }
 
-/* A refresh records the read wherever the lease has gone. */
-static status note_read_elsewhere(struct kv *kv, const struct kv_txn *t, const struct kv_lock *l,
+/* Read the key again, wherever the lease has gone. A refresh would begin at the version, which may
+ * be below that store's threshold of garbage collection. */
+static status note_read_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
                                   hlc_ts ts)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    slice                       end = key_next(a, l->key);
-    struct kv_span              point = {slice_make(end.data, l->key.size), end};
-    bool                        changed;
+    struct kv_read      read = {.ts = ts, .limit = ts};
+    struct engine_value v;
 
-    TRY_RETURN(kv_refresh(kv, t->owner.id, &point, 1, l->newest.ts, ts, &changed));
-    return changed ? locks_have_moved() : STATUS_OK;
+    TRY_RETURN(kv_get(kv, t, &read, l->key, l->hash, NULL, &v));
+    return v.found && v.ts > l->newest.ts ? locks_have_moved() : STATUS_OK;
 }
 
 status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hlc_ts ts)

@@ -5,6 +5,7 @@
  * does no harm. */
 #include "base/assert.h"
 #include "kv/blanket.h"
+#include "kv/eval_internal.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/kv_locks.h"
@@ -214,6 +215,9 @@ static status read_locked(struct kv *kv, struct kv_lock *l)
         TRY_RETURN(eval_get_newest_seen(kv->evaluator, l->key, l->hash, l->read_ts, &l->newest));
     else
         TRY_RETURN(eval_get_newest(kv->evaluator, l->key, l->hash, &l->newest));
+    /* The key may have had a row at read_ts, whose deletion has left no trace. */
+    if (!l->newest.found && l->read_ts != 0 && eval_is_too_old(kv->evaluator, l->read_ts))
+        return eval_too_old();
     if (!l->newest.found)
         l->newest.ts = 0;
     copy_value(&l->newest, l->arena);

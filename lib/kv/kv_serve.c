@@ -258,6 +258,7 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
                         .wait = (enum lock_wait)m->wait,
                         .timeout_us = m->timeout_us,
                         .read = m->read,
+                        .read_ts = m->read_ts,
                         .arena = m->without_value ? NULL : s->arena};
     uint64_t       from_us = env_mono_us(s->kv->env), heard_us;
     bool           moved;

@@ -237,7 +237,6 @@ struct gateway *gateway_heard(struct kv *kv, const struct rpc_peer *peer)
 
     if (g == NULL) {
         g = heap_must_alloc(env_heap(kv->env), 1, sizeof *g);
-        g->oldest_read = HLC_TS_MAX;
         g->kept_from = kv->era;
         umap_put(&kv->gateways, peer->node_id, g);
     }
@@ -444,6 +443,22 @@ static void review_gateways(struct kv *kv)
     visitors_end(kv, has_silent_gateway, kv);
 }
 
+/* A store that has just started does not know yet how far back the others read. */
+static bool misses_first_report(const struct kv *kv)
+{
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   count;
+
+    if (kv_is_alone(kv) || env_mono_us(kv->env) - kv->opened_us >= SILENCE_US)
+        return false;
+    count = kv_nodes(kv, nodes, KV_NODES_MAX);
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] != kv->options.node_id && !umap_has(&kv->gateways, nodes[i]))
+            return true;
+    }
+    return false;
+}
+
 hlc_ts visitors_oldest_read(const struct kv *kv)
 {
     hlc_ts   oldest = HLC_TS_MAX;
@@ -451,6 +466,8 @@ hlc_ts visitors_oldest_read(const struct kv *kv)
     uint64_t node;
     void    *g;
 
+    if (misses_first_report(kv))
+        return 0;
     while (umap_next(&kv->gateways, &pos, &node, &g)) {
         if (!is_silent(kv, g, SILENCE_US))
             oldest = MIN(oldest, ((const struct gateway *)g)->oldest_read);
@@ -483,6 +500,7 @@ status visitors_start(struct kv *kv)
     umap_init(&kv->gateways, env_heap(kv->env));
     list_init(&kv->visitor_list);
     env_cond_init(&kv->stop);
+    kv->opened_us = env_mono_us(kv->env);
     if (kv->options.rpc != NULL)
         rpc_on_message(kv->options.rpc, RPC_KV_END, &kv__end__descriptor, on_end, kv);
     return env_spawn(kv->env, "kv upkeep", upkeep_main, kv, &kv->upkeep);

@@ -39,7 +39,7 @@ struct borrowed {
     uint64_t       term;    /* of the lease; 0: no answer yet */
     uint64_t       asked_us, until_us;
     bool           is_asking;
-    hlc_ts         whole_from, limit; /* between these it may read */
+    hlc_ts         limit; /* it reads nothing above */
     hlc_ts         certain_from;
     uint64_t       has_below;   /* the replica has the writes of all latches below this serial */
     uint64_t       needs_below; /* no key is read before has_below is this high */
@@ -225,7 +225,6 @@ static void begin_loan(struct kv *kv, struct slot *s, slice index, const struct 
     b->lender = copy->leader_node;
     b->range_id = copy->range_id;
     b->version = copy->version;
-    b->whole_from = copy->whole_from;
     b->review_us = now_us + REVIEW_US;
     list_init(&b->blocks);
 }
@@ -331,9 +330,8 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
     /* Large writes to storage that nobody else can read take no latch, and send no warning. */
     struct borrowed        *b = r->read.untracked ? NULL : loan_for(kv, first, 1, now_us);
 
-    if (b == NULL || r->read.ts < b->whole_from || slice_cmp(first, b->span.start) < 0 ||
-        slice_cmp(first, b->span.end) >= 0 || last.size == 0 || slice_cmp(last, b->span.end) > 0 ||
-        !bound_uncertainty(t, b, r))
+    if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
+        last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
         return false;
     if (now_us >= b->until_us || r->read.ts > b->limit || b->has_below < b->needs_below) {
         t->lendable++;

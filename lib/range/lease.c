@@ -427,7 +427,6 @@ static bool op_copy(struct replicator *base, slice key, struct range_copy *out)
     *out = (struct range_copy){.range_id = r->range_id,
                                .version = r->version,
                                .applied = r->applied,
-                               .whole_from = r->whole_from,
                                .leader_node = replica_node_of(r, r->leader),
                                .start = r->desc->start,
                                .end = r->desc->end};

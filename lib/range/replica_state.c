@@ -20,7 +20,6 @@ static void stop_work(struct replica *r)
 
 static void resume_work(struct replica *r)
 {
-    r->whole_from = hlc_last(r->s->o.clock);
     env_broadcast(r->s->env, &r->s->idle);
     replica_mark(r);
     replica_want_apply(r);

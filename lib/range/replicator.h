@@ -48,8 +48,7 @@ struct range_copy {
     uint64_t version;     /* changes with the bounds, and before the keys are replaced or deleted */
     uint64_t applied;     /* index of the log */
     uint64_t leader_node; /* 0: not known */
-    hlc_ts whole_from; /* older versions may have been collected by the store that sent the keys */
-    slice  start, end; /* borrowed until the caller yields */
+    slice    start, end;  /* borrowed until the caller yields */
 };
 
 enum range_place {
@@ -129,6 +128,9 @@ struct replicator_ops {
 
 struct replicator {
     const struct replicator_ops *ops;
+    /* Stores that have sent keys to this one may have dropped the versions that only reads below
+     * this time see. It is durable with those keys, and never falls. */
+    hlc_ts                       received_threshold;
 };
 
 /* The range that has `key`. *out is set for RANGE_HERE, *leader_node (0: not known) for

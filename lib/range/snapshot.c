@@ -10,12 +10,16 @@
  * replace, the applied index, and a note of where the log is to begin; then the log is reset. A
  * crash between the two leaves the note, by which the next opening does the rest.
  *
+ * The sender may have collected garbage that the receiver still has readers for. So its threshold
+ * comes with the tables, and the receiver refuses reads below it.
+ *
  * A replica that has missed merges gets a snapshot that *covers* the replicas which it should have
  * absorbed. They go with the same step and not earlier: if the snapshot fails, the merges may still
  * come through the log. */
 #include "range/store_internal.h"
 
 #include "range/keys.h"
+#include "range/threshold.h"
 #include "storage/ingest.h"
 
 enum {
@@ -25,12 +29,15 @@ enum {
     PLACE_US = 1000 * 1000,        /* that it waits for a neighbour to leave its place */
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent for so long is given up */
     DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
+    /* The first release keeps versions for 4 s at least; a second is left for the clocks. */
+    OLD_RETENTION_US = 3 * 1000 * 1000,
 };
 
 struct incoming {
     uint64_t               id, node_id, range_id, to;
     struct range_desc     *desc; /* since the first chunk */
     uint64_t               term, index, log_term;
+    hlc_ts                 threshold; /* the store's received_threshold once it is installed */
     uint64_t               chunks;
     uint64_t               heard_us;
     struct engine_builder *builder;
@@ -153,6 +160,11 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
     first->descriptor.data = (uint8_t *)desc->data;
     first->descriptor.len = desc->size;
     g->first = first;
+    if (store_has_bug(g->s, STORE_BUG_NO_THRESHOLD))
+        return STATUS_OK;
+    /* Read behind the state: a threshold is in the engine before anything is dropped. */
+    TRY_RETURN(threshold_load(g->s->o.engine, g->s->heap, THRESHOLD_OWN, &first->threshold));
+    first->threshold = MAX(MAX(first->threshold, g->s->base.received_threshold), (hlc_ts)1);
     return STATUS_OK;
 }
 
@@ -371,7 +383,7 @@ status snapshots_recover(struct store *s)
 {
     for (size_t i = 0; i < s->replica_count; i++)
         TRY_RETURN(recover_start(s->by_start[i]));
-    return STATUS_OK;
+    return threshold_load(s->o.engine, s->heap, THRESHOLD_RECEIVED, &s->base.received_threshold);
 }
 
 /* ---- receiving ---- */
@@ -575,7 +587,8 @@ static status open_builder(struct store *s, struct incoming *i)
     if (st_ok(st))
         st = engine_builder_put_meta(i->builder, buf_slice(&key), slice_make(value, sizeof value));
     buf_deinit(&key);
-    return st;
+    TRY_RETURN(st);
+    return threshold_put_received(i->builder, s->heap, i->threshold);
 }
 
 /* A range begins where it always did. */
@@ -584,6 +597,17 @@ static bool has_same_start(const struct store *s, const struct range_desc *d)
     const struct replica *r = store_replica(s, d->id);
 
     return r == NULL || r->desc == NULL || slice_eq(r->desc->start, d->start);
+}
+
+/* A read at the present time needs only the newest versions, whatever the sender's clock has been. */
+static hlc_ts threshold_of(const struct store *s, const Kv__SnapshotState *m)
+{
+    hlc_ts   now = MAX(hlc_last(s->o.clock), hlc_make(env_wall_us(s->env), 0));
+    uint64_t now_us = hlc_wall_us(now);
+
+    if (m->threshold != 0)
+        return MIN(m->threshold, now);
+    return hlc_make(now_us - MIN(now_us, (uint64_t)OLD_RETENTION_US), 0);
 }
 
 static status take_first(struct store *s, struct incoming *i, const Kv__SnapshotState *m)
@@ -601,6 +625,7 @@ static status take_first(struct store *s, struct incoming *i, const Kv__Snapshot
     i->term = m->term;
     i->index = m->index;
     i->log_term = m->log_term;
+    i->threshold = MAX(s->base.received_threshold, threshold_of(s, m));
     return open_builder(s, i);
 }
 
@@ -734,6 +759,7 @@ static status install_over(struct replica *r, const struct incoming *i)
     TRY_RETURN(pause_covered(r, i));
     TRY_RETURN(store_settle_bounds(s));
     TRY_RETURN(condemn_covered(s, i->desc));
+    s->base.received_threshold = i->threshold;
     TRY_RETURN(engine_ingest(s->o.engine, i->builder, i->range_id, i->index));
     st = adopt(r, i);
     if (st_ok(st))

@@ -84,7 +84,6 @@ struct replica {
 
     /* Applying. */
     uint64_t    applied, apply_end;
-    hlc_ts      whole_from;   /* when it last stopped being halted: see struct range_copy */
     struct list waiters;      /* struct proposal, by index */
     uint64_t    remembers_us; /* outcomes since then are known, unless is_alone */
     uint64_t    abandoned;    /* the last entry whose proposer gave up waiting; 0: none */

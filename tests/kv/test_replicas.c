@@ -1,0 +1,516 @@
+/* Reads at a store that has its keys from another one: one case each, on replicated stores. */
+#include "tests/common/store_cluster.h"
+
+#include <time.h>
+
+#include "kv/eval_internal.h"
+#include "kv/hash.h"
+#include "kv/loan.h"
+#include "range/keys.h"
+#include "range/threshold.h"
+#include "txn/txn.h"
+
+enum { NODES = 3, MS = 1000 };
+
+#define GONE  SLICE_LIT("\005gone")
+#define KEPT  SLICE_LIT("\005kept")
+#define TABLE SLICE_LIT("\005")
+
+_Static_assert(KEY_SPACE_TABLE == 5, "only the keys of tables are lent");
+
+struct world {
+    struct cluster     c;
+    struct kv         *kv[NODES + 1];
+    struct txn_system *txns[NODES + 1];
+    /* What steps are given and leave. */
+    uint64_t           node;
+    struct txn        *txn;
+    hlc_ts             old_ts;
+    enum status_code   code;
+    uint64_t           since;
+    void (*step)(struct world *w, struct arena *a);
+};
+
+static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
+{
+    (void)ctx, (void)max;
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i] = i + 1;
+    return NODES;
+}
+
+/* Garbage is collected only when a test says so, unless it sets a shorter interval. */
+static uint64_t gc_interval_us;
+
+static void serve(struct cluster_node *n)
+{
+    struct world     *w = CONTAINER_OF(n->c, struct world, c);
+    struct kv_options o = {.clock = n->clock,
+                           .engine = n->engine,
+                           .replicator = store_replicator(n->store),
+                           .rpc = n->rpc,
+                           .node_id = n->id,
+                           .nodes = all_nodes,
+                           .eager_loans = true,
+                           .eval = {.gc_interval_us = gc_interval_us}};
+
+    assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
+    assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
+}
+
+static void world_open(struct world *w, uint32_t store_bugs)
+{
+    *w = (struct world){.c = {.on_open = serve, .in_memory = true, .options.bugs = store_bugs}};
+    gc_interval_us = 3600 * (uint64_t)SECOND_US;
+    stores_open(&w->c, NODES, 1, NULL);
+    stores_await_up(&w->c);
+    (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
+}
+
+static void restart(struct world *w, uint64_t node)
+{
+    stores_crash(&w->c.nodes[node], SIM_POWER_LOSS);
+    stores_restart(&w->c.nodes[node]);
+    stores_await_up(&w->c);
+}
+
+/* ---- steps, each in a fiber of a node ---- */
+
+static void step_main(struct env *env, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct world               *w = arg;
+
+    w->step(w, a);
+}
+
+static enum status_code at(struct world *w, uint64_t node,
+                           void (*step)(struct world *w, struct arena *a))
+{
+    w->node = node;
+    w->step = step;
+    w->code = ST_SUCCESS;
+    sim_do(w->c.sim, w->c.nodes[node].machine, step_main, w);
+    return w->code;
+}
+
+static void end(struct world *w, status st)
+{
+    w->code = status_code(st);
+    st_clear(st);
+}
+
+static void change(struct world *w, slice key, bool deletes)
+{
+    struct txn *t;
+
+    assert_st_ok(txn_begin(w->txns[w->node], NULL, &t));
+    assert_st_ok(deletes ? txn_delete(t, key) : txn_put(t, key, SLICE_LIT("row")));
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+}
+
+static void write_rows(struct world *w, struct arena *a)
+{
+    (void)a;
+    change(w, GONE, false);
+    change(w, KEPT, false);
+}
+
+static void delete_and_collect(struct world *w, struct arena *a)
+{
+    struct evaluator *e = kv_evaluator(w->kv[w->node]);
+
+    (void)a;
+    change(w, GONE, true);
+    assert_st_ok(eval_gc_run(e, hlc_last(e->clock)));
+}
+
+static void begin_old(struct world *w, struct arena *a)
+{
+    slice value;
+    bool  found;
+
+    assert_st_ok(txn_begin(w->txns[w->node], NULL, &w->txn));
+    assert_st_ok(txn_get(w->txn, KEPT, a, &value, &found));
+    w->old_ts = txn_read_ts(w->txn);
+}
+
+static void get_old(struct world *w, struct arena *a)
+{
+    slice value;
+    bool  found;
+
+    end(w, txn_get(w->txn, GONE, a, &value, &found));
+}
+
+static void lock_old(struct world *w, struct arena *a)
+{
+    struct txn_row row;
+
+    end(w, txn_get_for(w->txn, GONE, LOCK_UPDATE, LOCK_WAIT, a, &row));
+}
+
+/* Of this store alone, whoever has the lease. */
+static void scan_replica(struct world *w, struct arena *a)
+{
+    struct kv_read read = {.ts = w->old_ts, .limit = w->old_ts};
+    struct kv_scan scan = {.start = TABLE, .rows_max = 9, .bytes_max = 999, .arena = a};
+
+    end(w, eval_scan(kv_evaluator(w->kv[w->node]), &read, &scan));
+}
+
+static void assert_refresh_fails(struct world *w, struct arena *a)
+{
+    struct evaluator *e = kv_evaluator(w->kv[w->node]);
+    struct kv_span    span = {GONE, KEPT};
+    bool              changed;
+
+    (void)a;
+    assert_st_ok(eval_refresh(e, 1, &span, 1, w->old_ts, hlc_last(e->clock), &changed));
+    assert_true(changed);
+}
+
+static void read_often(struct world *w, struct arena *a, bool is_private)
+{
+    for (int i = 0; i < 20; i++) {
+        struct txn *t;
+        slice       value;
+        bool        found;
+
+        assert_st_ok(txn_begin(w->txns[w->node], NULL, &t));
+        txn_set_brief(t, true);
+        if (is_private)
+            assert_st_ok(txn_mark_private(t, TABLE, key_prefix_end(a, TABLE)));
+        assert_st_ok(txn_get(t, KEPT, a, &value, &found));
+        assert_true(found);
+        txn_free(t);
+        assert_st_ok(env_sleep_us(w->c.nodes[w->node].env, MS));
+    }
+}
+
+static void read_shared(struct world *w, struct arena *a)
+{
+    read_often(w, a, false);
+}
+
+static void read_private(struct world *w, struct arena *a)
+{
+    read_often(w, a, true);
+}
+
+static uint64_t borrowed_reads(const struct world *w, uint64_t node)
+{
+    return metric_get(&kv_loan_metrics(w->kv[node])->reads);
+}
+
+/* ---- changes of the range ---- */
+
+struct move {
+    struct cluster_node *from;
+    uint64_t             to;
+};
+
+static void add_main(struct env *env, void *arg)
+{
+    const struct move *m = arg;
+
+    (void)env;
+    assert_st_ok(store_change_replicas(m->from->store, RANGE_FIRST,
+                                       &(struct replica_change){.add = &m->to, .add_count = 1}));
+}
+
+static void transfer_main(struct env *env, void *arg)
+{
+    const struct move *m = arg;
+
+    (void)env;
+    assert_st_ok(store_transfer_lease(m->from->store, RANGE_FIRST, m->to));
+}
+
+static void move(struct world *w, env_fn *fn, uint64_t to)
+{
+    struct move m = {stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US), to};
+
+    sim_do(w->c.sim, m.from->machine, fn, &m);
+    (void)sim_run_us(w->c.sim, 50 * MS);
+}
+
+/* ---- thresholds of garbage collection ---- */
+
+/* Node 2 has a transaction that must see a row, and then gets a replica that lacks it. */
+static void miss_collection(struct world *w, uint32_t store_bugs)
+{
+    world_open(w, store_bugs);
+    (void)at(w, 1, write_rows);
+    (void)at(w, 2, begin_old);
+    (void)at(w, 1, delete_and_collect);
+    (void)sim_run_us(w->c.sim, 4 * SECOND_US); /* as long as versions are kept at least */
+    move(w, add_main, 2);
+}
+
+static void old_reads_fail(void **state)
+{
+    void (*const reads[])(struct world *, struct arena *) = {get_old, lock_old};
+    struct world w;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(reads); i++) {
+        miss_collection(&w, 0);
+        move(&w, transfer_main, 2);
+        assert_int_equal(at(&w, 2, reads[i]), ST_SERIALIZATION);
+        (void)at(&w, 2, assert_refresh_fails);
+        (void)at(&w, 2, read_shared);
+        sim_free(w.c.sim);
+    }
+}
+
+static void threshold_lasts(void **state)
+{
+    struct world w;
+
+    (void)state;
+    miss_collection(&w, 0);
+    restart(&w, 2);
+    assert_int_equal(at(&w, 2, scan_replica), ST_SERIALIZATION);
+    (void)sim_run_us(w.c.sim, 5 * SECOND_US); /* node 1 notices the restart */
+    move(&w, transfer_main, 2);
+    move(&w, add_main, 3);
+    assert_int_equal(at(&w, 3, scan_replica), ST_SERIALIZATION);
+    sim_free(w.c.sim);
+}
+
+static void old_sender(void **state)
+{
+    struct world w;
+
+    (void)state;
+    miss_collection(&w, STORE_BUG_NO_THRESHOLD);
+    assert_int_equal(at(&w, 2, scan_replica), ST_SERIALIZATION);
+    w.old_ts = hlc_make(hlc_wall_us(w.old_ts) + 2 * SECOND_US, 0);
+    assert_int_equal(at(&w, 2, scan_replica), ST_SUCCESS);
+    sim_free(w.c.sim);
+}
+
+static void collect_future(struct world *w, struct arena *a)
+{
+    (void)a;
+    assert_st_ok(eval_gc_run(kv_evaluator(w->kv[w->node]), HLC_TS_MAX));
+}
+
+static void future_threshold(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 0);
+    (void)at(&w, 1, write_rows);
+    (void)at(&w, 1, collect_future);
+    move(&w, add_main, 2);
+    move(&w, transfer_main, 2);
+    (void)at(&w, 2, read_shared);
+    sim_free(w.c.sim);
+}
+
+static void needed_versions_stay(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 0);
+    (void)at(&w, 1, write_rows);
+    (void)at(&w, 2, begin_old);
+    (void)sim_run_us(w.c.sim, 10 * SECOND_US);
+    move(&w, add_main, 2);
+    assert_int_equal(at(&w, 2, scan_replica), ST_SUCCESS);
+    gc_interval_us = 100 * MS;
+    sim_link_cut(w.c.nodes[2].machine, w.c.nodes[3].machine, true);
+    restart(&w, 3);
+    (void)sim_run_us(w.c.sim, 2 * SECOND_US);
+    assert_int_equal(at(&w, 3, scan_replica), ST_SUCCESS);
+    (void)sim_run_us(w.c.sim, 4 * SECOND_US); /* node 2 counts as gone */
+    assert_int_equal(at(&w, 3, scan_replica), ST_SERIALIZATION);
+    sim_free(w.c.sim);
+}
+
+/* As after a lock whose lease has ended while it read a row that is older than the threshold. */
+static void note_moved_lock(struct world *w, struct arena *a)
+{
+    struct kv     *kv = w->kv[w->node];
+    struct kv_txn  t = {.owner.id = 1};
+    struct kv_lock l = {.key = KEPT, .hash = key_hash(KEPT), .newest.ts = w->old_ts};
+    hlc_ts         now;
+
+    (void)a;
+    assert_st_ok(hlc_now(w->c.nodes[w->node].clock, &now));
+    end(w, kv_note_read(kv, &t, &l, now));
+    kv_end(kv, &t, true);
+}
+
+static void old_row_under_moved_lock(void **state)
+{
+    struct world w;
+
+    (void)state;
+    miss_collection(&w, 0);
+    assert_int_equal(at(&w, 3, note_moved_lock), ST_SUCCESS);
+    (void)at(&w, 1, write_rows);
+    assert_int_equal(at(&w, 3, note_moved_lock), ST_SERIALIZATION);
+    sim_free(w.c.sim);
+}
+
+static void collect_now(struct world *w, struct arena *a)
+{
+    (void)a;
+    end(w, eval_gc_run(kv_evaluator(w->kv[w->node]), w->old_ts));
+}
+
+static void fill_disk(struct world *w, struct arena *a)
+{
+    const struct cluster_node *n = &w->c.nodes[w->node];
+
+    (void)a;
+    sim_disk_set_faults(n->machine,
+                        &(struct sim_disk_faults){.space_max = sim_disk_used(n->machine)});
+    while (w->code == ST_SUCCESS)
+        end(w, threshold_save_own(n->engine, env_heap(n->env), 1));
+}
+
+static void full_disk(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 0);
+    (void)at(&w, 1, write_rows);
+    (void)at(&w, 2, begin_old);
+    assert_int_equal(at(&w, 1, fill_disk), ST_DISK_FULL);
+    assert_int_equal(at(&w, 1, collect_now), ST_DISK_FULL);
+    assert_int_equal(at(&w, 1, collect_now), ST_DISK_FULL);
+    sim_free(w.c.sim);
+}
+
+/* ---- loans ---- */
+
+static void borrow_and_get_old(struct world *w, struct arena *a)
+{
+    read_shared(w, a);
+    assert_true(borrowed_reads(w, w->node) > 0);
+    get_old(w, a);
+}
+
+static void no_loan_below_threshold(void **state)
+{
+    struct world w;
+
+    (void)state;
+    miss_collection(&w, 0);
+    assert_int_equal(at(&w, 2, borrow_and_get_old), ST_SERIALIZATION);
+    sim_free(w.c.sim);
+}
+
+/* A large load writes such keys without a latch, so no borrower is warned. */
+static void no_loan_of_private_keys(void **state)
+{
+    struct world w;
+    uint64_t     borrowed;
+
+    (void)state;
+    world_open(&w, 0);
+    (void)at(&w, 1, write_rows);
+    move(&w, add_main, 2);
+    (void)at(&w, 2, read_shared);
+    borrowed = borrowed_reads(&w, 2);
+    assert_true(borrowed > 0);
+    (void)at(&w, 2, read_private);
+    assert_int_equal(borrowed_reads(&w, 2), borrowed);
+    sim_free(w.c.sim);
+}
+
+/* Begin or renew a loan of node 1, of keys that nobody writes. */
+static void borrow(struct world *w, struct arena *a)
+{
+    Linera__Loan__Request       q = LINERA__LOAN__REQUEST__INIT;
+    Linera__Loan__Borrow        m = LINERA__LOAN__BORROW__INIT;
+    ProtobufCMessage           *answer;
+    const Linera__Loan__Answer *got;
+
+    m.start = pb_bytes(SLICE_LIT("\005x"));
+    m.end = pb_bytes(SLICE_LIT("\005y"));
+    q.id = 7;
+    q.borrow = &m;
+    assert_st_ok(rpc_call(w->c.nodes[w->node].rpc, 1, RPC_LOAN, &q.base, 0, a,
+                          &linera__loan__answer__descriptor, &answer));
+    got = (const Linera__Loan__Answer *)answer;
+    assert_true(got->ts != 0);
+    w->since = got->since;
+}
+
+/* The new lease has latched the records of the one between, and has warned nobody of them. A
+ * borrower that has lost all answers of the first lease cannot tell by the term. */
+static void returning_lease(void **state)
+{
+    struct world w;
+    uint64_t     first;
+
+    (void)state;
+    world_open(&w, 0);
+    move(&w, add_main, 2);
+    (void)at(&w, 3, borrow);
+    first = w.since;
+    (void)at(&w, 1, write_rows);
+    (void)at(&w, 3, borrow);
+    assert_int_equal(w.since, first);
+    move(&w, transfer_main, 2);
+    move(&w, transfer_main, 1);
+    (void)at(&w, 3, borrow);
+    assert_true(w.since > first);
+    assert_int_equal(w.since, kv_evaluator(w.kv[1])->latches.next_serial);
+    sim_free(w.c.sim);
+}
+
+static void presume_many(struct world *w, struct arena *a)
+{
+    clock_t from = clock();
+
+    (void)a;
+    for (int i = 0; i < 50000; i++)
+        loans_presume(w->kv[w->node], GONE, KEPT);
+    assert_in_range(clock() - from, 0, CLOCKS_PER_SEC); /* all pairs take a hundred times longer */
+}
+
+static void many_leases(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 0);
+    (void)at(&w, 1, presume_many);
+    (void)at(&w, 3, borrow);
+    (void)at(&w, 1, write_rows);
+    assert_true(list_empty(&w.kv[1]->presumed));
+    sim_free(w.c.sim);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("a read, lock or refresh below a snapshot's threshold fails at the new leaseholder",
+          old_reads_fail),
+        T("a snapshot's threshold outlasts a power loss, and goes with the next snapshot",
+          threshold_lasts),
+        T("a snapshot of the first release counts as collected up to its retention", old_sender),
+        T("a threshold from a wrong clock does not stop the reads of other stores",
+          future_threshold),
+        T("neither a snapshot nor a restart takes versions from a gateway that may still report",
+          needed_versions_stay),
+        T("a lock that moves may have read a row below the threshold", old_row_under_moved_lock),
+        T("nothing is collected until its threshold is saved", full_disk),
+        T("a borrower serves no read below its snapshot's threshold", no_loan_below_threshold),
+        T("a transaction's new storage is not read under a loan", no_loan_of_private_keys),
+        T("a loan begins again when its lease has been elsewhere", returning_lease),
+        T("leases that begin together take linear time, and leave room for loans", many_leases),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
