@@ -77,6 +77,10 @@ static status verify_storage(struct inspection *x, struct txn *t, struct arena *
     umap_init(&counts, arena_heap(a));
     TRY(st, catalog_list_all_tables(v, a, &tables, &count), done);
     TRY(st, count_keys(t, &counts), done);
+    if (umap_has(&counts, index_key(UINT64_MAX, 0))) { /* a record of kv/bulk.h, which goes last */
+        st = status_new(ST_WRONG_STATE, "a large transaction is not cleaned up");
+        goto done;
+    }
     for (size_t i = 0; i < count; i++)
         if (tables[i]->oid >= OID_FIRST_USER)
             verify_table(x->s, tables[i], &counts);
