@@ -322,6 +322,18 @@ void conn_shutdown_send(struct conn *c)
     c->env->ops->shutdown(c, false);
 }
 
+void conn_drain(struct conn *c, uint64_t deadline_us)
+{
+    status st = STATUS_OK;
+    char   unread[4096];
+
+    conn_shutdown_send(c);
+    for (size_t size = 1; st_ok(st) && size > 0 && env_mono_us(c->env) < deadline_us;
+         env_yield(c->env))
+        st = conn_read(c, unread, sizeof unread, deadline_us, &size);
+    st_clear(st);
+}
+
 void conn_close(struct conn *c)
 {
     if (c == NULL)

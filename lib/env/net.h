@@ -50,9 +50,12 @@ ptrdiff_t conn_try_read(struct conn *c, void *buf, size_t size);
 
 /* End both directions now: fibers that wait in the connection return (read: the end, write:
  * CONNECTION_FAILURE). The connection must still be closed. */
-void conn_shutdown(struct conn *c);
+void           conn_shutdown(struct conn *c);
 /* End the sending direction, so that the peer reads the end; reading goes on. */
-void conn_shutdown_send(struct conn *c);
+void           conn_shutdown_send(struct conn *c);
+/* The same, and discard what the peer sends until it ends. Closing over unread bytes resets the
+ * connection, and the peer could miss what was written last. */
+void MAY_YIELD conn_drain(struct conn *c, uint64_t deadline_us);
 /* When the system finds out that the other machine has gone. Zeroes are its defaults. */
 enum { CONN_KEEP_IDLE_S = 7200, CONN_KEEP_INTERVAL_S = 75, CONN_KEEP_COUNT = 9 }; /* Linux's */
 struct conn_keep_alive {

@@ -92,20 +92,6 @@ static status start_tls_if_asked(struct http_connection *c)
     return st;
 }
 
-/* Closing a socket with unread bytes resets it, and the client could miss the reply. */
-static void drain(struct http_connection *c)
-{
-    struct env *env = c->server->env;
-    uint64_t    deadline_us = env_deadline(env, LAST_WORDS_US);
-    status      st = STATUS_OK;
-    char        unread[4096];
-
-    conn_shutdown_send(c->wire.conn);
-    for (size_t size = 1; st_ok(st) && size > 0 && env_mono_us(env) < deadline_us; env_yield(env))
-        st = conn_read(c->wire.conn, unread, sizeof unread, deadline_us, &size);
-    st_clear(st);
-}
-
 static status exchange(struct http_connection *c, struct http_request *r, struct http_reply *reply)
 {
     struct http_server         *s = c->server;
@@ -114,7 +100,7 @@ static status exchange(struct http_connection *c, struct http_request *r, struct
 
     if (!st_ok(st) && reply->code != 0) {
         st_clear(http_wire_write(&c->wire, reply, env_deadline(s->env, PATIENCE_US)));
-        drain(c);
+        conn_drain(c->wire.conn, env_deadline(s->env, LAST_WORDS_US));
     }
     TRY_RETURN(st);
     s->options.serve(s->options.ctx, r, reply);

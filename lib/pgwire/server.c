@@ -14,6 +14,7 @@ enum {
     REFUSAL_US = 5 * 1000 * 1000, /* for a client that is one too many to ask, and be told so */
     LOBBY_MAX = 1024,             /* connections that have not logged in */
     CROWDED_PAUSE_US = 1000,
+    DRAIN_US = 100 * 1000,    /* for what a client has sent behind a malformed message */
     TWINS_PER_CONNECTION = 4, /* that the node admits */
 };
 
@@ -111,6 +112,7 @@ static void connection_main(struct env *env, void *arg)
     struct pgwire_server *s = c->server;
     uint64_t              timeout_us = has_room(c) ? s->options.startup_timeout_us
                                                    : MIN(s->options.startup_timeout_us, REFUSAL_US);
+    bool                  has_input;
     status                st;
 
     c->fiber = fiber_self(env);
@@ -124,10 +126,13 @@ static void connection_main(struct env *env, void *arg)
     }
     if (st_ok(st))
         st = connection_serve(c);
+    has_input = c->is_admitted && status_code(st) == ST_PROTOCOL_VIOLATION;
     if (!st_ok(st) && status_code(st) != ST_NO_DATA)
         connection_fatal(c, st);
     else
         st_clear(st);
+    if (has_input)
+        conn_drain(c->conn, env_deadline(env, DRAIN_US));
     connection_free(s, c);
 }
 

@@ -206,9 +206,9 @@ static void play_against(struct play *p, const char *server)
     env_free(env);
 }
 
-static void play_in_world(struct play *p)
+static void play_in_world(struct play *p, uint64_t seed)
 {
-    struct wire_options o = {.seed = 1};
+    struct wire_options o = {.seed = seed};
     struct wire_world  *w = wire_world_new(&o);
 
     p->host = WIRE_HOST;
@@ -220,7 +220,7 @@ static void play_in_world(struct play *p)
     wire_world_free(w);
 }
 
-static void play_script(const char *name)
+static void play_script(const char *name, uint64_t seed)
 {
     struct play     p = {.name = name};
     struct buf text SCOPED(buf);
@@ -239,7 +239,7 @@ static void play_script(const char *name)
     if (server != NULL)
         play_against(&p, server);
     else
-        play_in_world(&p);
+        play_in_world(&p, seed);
     if (getenv("LINERA_REWRITE") != NULL) {
         FILE *f = fopen(path, "w");
 
@@ -275,10 +275,18 @@ static void play_script(const char *name)
     static void play_##script(void **state)                                                        \
     {                                                                                              \
         (void)state;                                                                               \
-        play_script(#script);                                                                      \
+        play_script(#script, 1);                                                                   \
     }
 SCRIPTS(X)
 #undef X
+
+/* Only in some runs the server stops reading before the end of what was sent. */
+static void last_error_arrives(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 2; seed <= 20; seed++)
+        play_script("broken", seed);
+}
 
 int main(void)
 {
@@ -286,6 +294,8 @@ int main(void)
 #define X(script, sentence) T(sentence, play_##script),
         SCRIPTS(X)
 #undef X
+            T("unread input does not cost a client the error that ends its connection",
+              last_error_arrives),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
