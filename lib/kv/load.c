@@ -20,10 +20,12 @@ enum {
     BURST = 256,   /* so many samples between two calls of load_advance() double the period */
     THINNING = 16, /* one sample in so many outlives its window */
     WATCHES = 64,
-    COMPANY_MAX = 4,  /* of a transaction's samples, the last ones hear of its further requests */
-    COMMIT_KEYS = 16, /* at most, that they hear of one commit */
-    VALUE_MARKER = 2, /* before a value in a secondary index */
-    CLIENTS_MAX = 16, /* that one sum tells apart */
+    COMPANY_MAX = 4,   /* of a transaction's samples, the last ones hear of its further requests */
+    COMMIT_KEYS = 16,  /* at most, that they hear of one commit */
+    HEARD_ALL = 256,   /* reads of a transaction; of its further ones they hear one in ... */
+    HEARD_STRIDE = 31, /* a prime, so that it is not always the same step of a row */
+    VALUE_MARKER = 2,  /* before a value in a secondary index */
+    CLIENTS_MAX = 16,  /* that one sum tells apart */
 };
 
 struct entry {
@@ -36,6 +38,7 @@ struct entry {
 struct watch {
     struct entry   *last;
     struct load_key low, high;
+    uint64_t        reads;
     bool            writes_low;
 };
 
@@ -152,6 +155,7 @@ static void end_watch(struct load *l, size_t at)
         w->last->sample.high = w->high;
     }
     w->last = NULL;
+    w->reads = 0;
     w->low.size = w->high.size = 0;
     l->watched[at] = 0;
 }
@@ -196,6 +200,8 @@ static void widen(struct load *l, uint64_t txn_id, slice key, enum use use)
     struct watch *w = &l->watches[at];
 
     if (LIKELY(l->watched[at] != txn_id) || w->last == NULL || !is_row(key))
+        return;
+    if (use == USE_READ && ++w->reads > HEARD_ALL && w->reads % HEARD_STRIDE != 0)
         return;
     note_company(w->last, key, use);
     if (w->low.size == 0 || slice_cmp(key, load_key_slice(&w->low)) < 0) {
