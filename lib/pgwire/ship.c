@@ -226,6 +226,17 @@ static bool is_among(char type, const char *types)
     return type != '\0' && strchr(types, type) != NULL;
 }
 
+/* False: it has not arrived whole. */
+static bool take_message(slice *rest, char *type, slice *body)
+{
+    slice header;
+
+    if (!take_bytes(rest, HEADER_SIZE, &header))
+        return false;
+    *type = header.data[0];
+    return take_bytes(rest, (size_t)get_u32be(header.data + 1) - 4, body);
+}
+
 /* The message at hand, and the complete ones behind it up to one after which the client may wait. */
 static struct batch_of_messages gather(struct connection *c, char type, slice body)
 {
@@ -236,13 +247,11 @@ static struct batch_of_messages gather(struct connection *c, char type, slice bo
     bool                     has_parsed = type == 'P';
 
     while (is_among(type, "PBDECd")) {
-        slice rest = slice_from(buf_slice(in), b.start + b.size), header, text;
+        slice rest = slice_from(buf_slice(in), b.start + b.size), text;
 
-        if (!take_bytes(&rest, HEADER_SIZE, &header) || !is_among(header.data[0], "PBDECdcfQSH") ||
-            !take_bytes(&rest, (size_t)get_u32be(header.data + 1) - 4, &body) ||
+        if (!take_message(&rest, &type, &body) || !is_among(type, "PBDECdcfQSH") ||
             b.size + body.size > BATCH_SIZE)
             break;
-        type = header.data[0];
         b.size += HEADER_SIZE + body.size;
         text = type == 'B' && has_parsed ? SLICE_EMPTY : text_of(c, type, body);
         b.text = text.size > 0 ? text : b.text;
@@ -567,6 +576,19 @@ static bool is_away(const struct connection *c)
     return c->shipping != NULL && c->shipping->in_charge != NULL;
 }
 
+/* Behind a Bind: whether the client does not wait for the result of its Execute. */
+static bool is_pipeline(const struct connection *c)
+{
+    slice rest = slice_from(buf_slice(&c->wire.in), c->wire.in_at), body;
+    char  type;
+
+    do {
+        if (!take_message(&rest, &type, &body))
+            return false;
+    } while (type == 'D');
+    return type == 'E' && (rest.size == 0 || is_among(rest.data[0], "PB"));
+}
+
 /* 0: the transaction stays here. */
 static uint64_t choose_node(struct connection *c, char type, slice body)
 {
@@ -593,7 +615,11 @@ static status send_message(struct connection *c, uint64_t node_id, char type, sl
 
 status ship_message(struct connection *c, char type, slice body, bool *is_done)
 {
-    return send_message(c, is_away(c) ? 0 : choose_node(c, type, body), type, body, is_done);
+    uint64_t node_id = is_away(c) ? 0 : choose_node(c, type, body);
+
+    if (type == 'B' && node_id == 0 && !is_away(c) && is_pipeline(c))
+        session_expect_many(c->session);
+    return send_message(c, node_id, type, body, is_done);
 }
 
 status ship_departing(struct connection *c, char type, slice body, bool *is_done)

@@ -35,6 +35,17 @@ rises_through() {
     rises_through 2 3 2
 }
 
+@test "a statement of many rows takes its values in few writes, and skips none" {
+    three_nodes
+    proposals() { for http in $(cluster_file | jq -r '.nodes[].http'); do curl -s "http://$http/metrics"; done | awk '/^linera_raft_proposals_total/ { n += $2 } END { print n }'; }
+    on 1 'create table s (id serial, k int)' 60s
+    before=$(proposals)
+    on 1 'insert into s (k) select generate_series(1, 20000)' 60s
+    seq 20000 | client_of 1 psql -Xqc 'copy s (k) from stdin'
+    [ $(($(proposals) - before)) -lt 300 ] # 1,250 with 32 values each
+    [ "$(on 1 "select count(distinct id), max(id), nextval('s_id_seq') from s" 60s)" = '40000|40000|40001' ]
+}
+
 @test "bounds, cycles and caches are used up" {
     start_node
     q 'create sequence a maxvalue 3; create sequence b increment -2 minvalue 1 maxvalue 5 cycle cache 2'

@@ -58,6 +58,15 @@ start() {
     begin_at a 2
 }
 
+@test "a pipeline of writes runs at the leaseholder from its first statement" {
+    start
+    client_of 2 /usr/bin/python3 -c "if True:
+        import psycopg
+        with psycopg.connect() as c:
+            c.cursor().executemany('insert into c values (%s, current_setting(%s)::int)', [(k, 'linera.transaction_node') for k in range(10, 510)])"
+    prints 3 'select count(*), min(n), max(n) from c where k >= 10' '500|1|1'
+}
+
 @test "a shipped statement waits, times out and is cancelled under its client's process id" {
     start
     connect b 3

@@ -130,7 +130,7 @@ static const char *end_query(struct scene *s)
 /* It must succeed. Its first value, or 0. */
 static int PRINTF(2, 3) run(struct scene *s, const char *format, ...)
 {
-    char    sql[400];
+    char    sql[2000];
     va_list arguments;
 
     va_start(arguments, format);
@@ -494,7 +494,9 @@ static void late_first_request(void **state)
 
 /* ---- large statements ---- */
 
-#define HERE "current_setting('linera.transaction_node')::int"
+#define HERE       "current_setting('linera.transaction_node')::int"
+#define MARK_A     "UPDATE a SET n = n + " HERE " WHERE k = current_setting('test.k')::int; "
+#define EIGHT(sql) sql sql sql sql sql sql sql sql
 
 /* The first value of a statement in a new session, after `before` unless that is NULL. */
 static int first_of(struct scene *s, const char *before, const char *sql, bool is_extended)
@@ -539,6 +541,15 @@ static void large_statements(void **state)
         if (first_of(&s, cases[i / 2].before, cases[i / 2].sql, i % 2) != cases[i / 2].node)
             fail_msg("%s, %s", cases[i / 2].sql, i % 2 ? "extended" : "simple");
     assert_int_equal(run(&s, "SELECT count(*) FROM b"), 3004);
+    assert_int_equal(first_of(&s, "BEGIN; SET test.k = 1; " EIGHT(MARK_A) "COMMIT",
+                              "SELECT n FROM a WHERE k = 1", false),
+                     8);
+    assert_int_equal(first_of(&s, "SET test.k = 2; SELECT 1; " EIGHT(MARK_A),
+                              "SELECT n FROM a WHERE k = 2", false),
+                     8 * GATEWAY);
+    assert_int_equal(first_of(&s, "SET test.k = 3; SET linera.shipping = off; " EIGHT(MARK_A),
+                              "SELECT n FROM a WHERE k = 3", false),
+                     8 * GATEWAY);
     assert_int_equal(first_of(&s, "CREATE TABLE c AS SELECT " HERE " FROM b", "TABLE c", false), 1);
     assert_int_equal(
         first_of(&s, "CREATE TEMP TABLE t AS SELECT " HERE " FROM b", "TABLE t", false), GATEWAY);

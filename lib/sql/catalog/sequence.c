@@ -41,7 +41,7 @@ struct sequence_session {
     uint32_t     last_oid;
     uint64_t     version;
     size_t       expected; /* sequence_expect() */
-    bool         was_far;
+    bool         took_ahead;
 };
 
 struct sequence_session *sequence_session_new(struct heap *heap)
@@ -174,13 +174,13 @@ bool sequence_session_load(struct sequence_session *s, slice saved)
 void sequence_expect(struct sequence_session *s, size_t count)
 {
     s->expected = count;
-    s->was_far = false;
+    s->took_ahead = false;
 }
 
 bool sequence_expect_no_more(struct sequence_session *s)
 {
     s->expected = 0;
-    return s->was_far;
+    return s->took_ahead;
 }
 
 void sequence_drop_unused(struct sequence_session *s)
@@ -202,9 +202,9 @@ static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
     struct sequence_session *s = c->sequences;
 
     if (s->expected == 0 || d->sequence.cycle ||
-        !sequence_is_far(catalog_view_catalog(c->catalog), d))
+        (s->expected < SEQUENCE_MANY && !sequence_is_far(catalog_view_catalog(c->catalog), d)))
         return 1;
-    s->was_far = true;
+    s->took_ahead = true;
     return (uint32_t)MIN((s->expected - 1) / (uint64_t)d->sequence.cache + 1,
                          (uint64_t)SEQUENCE_TAKES_MAX);
 }

@@ -21,9 +21,11 @@ void     sequence_session_save(const struct sequence_session *s, struct buf *out
 /* Replace all by what was saved. False: the bytes are malformed. */
 bool     sequence_session_load(struct sequence_session *s, slice saved) MUST_CHECK;
 
-/* The next nextval() will be called `count` times by the running statement. If another node gives
- * its values, it takes them in one request. sequence_expect_no_more() ends this, and says whether
- * another node was asked. */
+enum { SEQUENCE_MANY = 64 }; /* values: one by one they would need several synced writes */
+
+/* The next nextval() will be called `count` times by the running statement. If these are many, or
+ * another node gives the values, it takes them in one request. sequence_expect_no_more() ends this,
+ * and says whether it has done so. */
 void sequence_expect(struct sequence_session *s, size_t count);
 bool sequence_expect_no_more(struct sequence_session *s);
 /* At the end of that statement: values that it has not used are skipped. */

@@ -114,7 +114,9 @@ void values_will_be_taken(struct execution *x, size_t count)
 
 void values_were_taken(struct execution *x)
 {
-    if (x->c->sequences != NULL && sequence_expect_no_more(x->c->sequences) && x->feed != NULL)
+    bool took_ahead = x->c->sequences != NULL && sequence_expect_no_more(x->c->sequences);
+
+    if (x->feed != NULL && (took_ahead || x->feed->line >= SEQUENCE_MANY))
         x->feed->must_count = true;
 }
 

@@ -282,6 +282,14 @@ struct plan_node {
     };
 };
 
+/* Whether the node, or one on the path of its left inputs, is of that kind. */
+static inline bool plan_is_fed_by(const struct plan_node *n, enum plan_kind kind)
+{
+    while (n != NULL && n->kind != kind)
+        n = n->left;
+    return n != NULL;
+}
+
 /* INSERT, UPDATE, DELETE, MERGE. Expressions are over a wide row: the target's columns by attnum - 1, then
  * the input's outputs; for ON CONFLICT the target's columns, then the proposed row's. */
 struct plan_modify {

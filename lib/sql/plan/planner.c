@@ -377,6 +377,8 @@ static size_t choose_batch_rows(const struct plan *plan, size_t query_bytes)
 
         rows = MAX(rows, inner);
     }
+    if (plan->root->kind == PLAN_MODIFY && plan_is_fed_by(plan->root, PLAN_PROJECT_SET))
+        rows = BATCH_ROWS_MAX; /* a load, whose function may give any number */
     if (rows <= 1)
         return 4;
     if (query_bytes > LARGE_QUERY)

@@ -1,5 +1,6 @@
-/* A large statement needs no hint (placement.c) to run at its leaseholder. It is planned at home,
- * fails before its first row, and the protocol layer sends its message to a twin instead. */
+/* A large statement, or the first of many that came together, needs no hint (placement.c) to run
+ * at its leaseholder. It is planned at home and fails before its first row. Then the protocol layer
+ * sends its message to a twin. */
 #include "base/assert.h"
 #include "range/keys.h"
 #include "sql/bind/authorize.h"
@@ -8,22 +9,21 @@
 #include "sql/session/session_internal.h"
 
 enum {
-    COST_MIN = 2000, /* about 2,000 rows read or 500 written: far more than planning twice */
-    ROWS_MAX = 1000, /* of a result that comes in few answers, and so survives a lost twin */
+    COST_MIN = 2000,  /* about 2,000 rows read or 500 written: far more than planning twice */
+    MANY = 8,         /* statements in one query */
+    PRELUDE_MAX = 16, /* statements, whose answers stay in the buffer */
+    ROWS_MAX = 1000,  /* of a result that comes in few answers, and so survives a lost twin */
 };
-
-/* The planner does not know how many rows a function gives. */
-static bool projects_sets(const struct plan_node *n)
-{
-    while (n != NULL && n->kind != PLAN_PROJECT_SET)
-        n = n->left;
-    return n != NULL;
-}
 
 static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool is_stored)
 {
+    if (s->travel.leads_many && p->query->access->writes && !placement_has_hint(s))
+        return true;
+    if (plan_is_fed_by(p->root, PLAN_VALUES_SCAN)) /* its text costs more than its rows */
+        return false;
+    /* The planner does not know how many rows a function gives. */
     if (is_stored || p->query->access->writes)
-        return p->root->total >= COST_MIN || projects_sets(p->root);
+        return p->root->total >= COST_MIN || plan_is_fed_by(p->root, PLAN_PROJECT_SET);
     /* A block that only reads would lose more with its twin than it gains. */
     return p->root->total >= COST_MIN && p->root->rows <= ROWS_MAX &&
            (s->block != BLOCK_EXPLICIT || p->query->lock_count > 0);
@@ -79,15 +79,38 @@ status departure_consider_portal(struct sql_session *s, struct portal *x)
     return departure_consider(s, x->run.statement->planned, false);
 }
 
+static bool is_prelude(const PgQuery__Node *node)
+{
+    return node->node_case == PG_QUERY__NODE__NODE_VARIABLE_SET_STMT ||
+           (node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
+            (node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_BEGIN ||
+             node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START));
+}
+
+size_t departure_find_first(struct sql_session *s, const struct parse_result *parsed)
+{
+    size_t at = 0;
+
+    while (at < MIN(parsed->count, (size_t)PRELUDE_MAX) && is_prelude(parsed->statements[at].node))
+        at++;
+    s->travel.leads_many = parsed->count >= MANY;
+    return at;
+}
+
+void session_expect_many(struct sql_session *s)
+{
+    s->travel.leads_many = true;
+}
+
 bool session_is_departing(const struct sql_session *s)
 {
     return s->travel.departs_for != 0;
 }
 
-/* Give up the transaction, and begin its block again. */
+/* Return to the state before the message: no transaction, or a block with BEGIN alone. */
 static status MAY_YIELD start_over(struct sql_session *s)
 {
-    bool    is_block = s->block == BLOCK_EXPLICIT;
+    bool    is_block = s->travel.was_in_block;
     int64_t start_us = s->context.txn_start_us;
 
     if (is_block)

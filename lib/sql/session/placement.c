@@ -171,9 +171,19 @@ static bool is_free(struct sql_session *s)
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
 }
 
+static bool is_off(const struct sql_session *s)
+{
+    return strcmp(settings_get(s->settings, SETTING_SHIPPING), "off") == 0;
+}
+
+bool placement_has_hint(const struct sql_session *s)
+{
+    return hint_at_hand(s) != NULL;
+}
+
 bool placement_allows_departure(struct sql_session *s)
 {
-    return !s->travel.was_bound && !is_binder(s) && is_free(s);
+    return !is_off(s) && !s->travel.was_bound && !is_binder(s) && is_free(s);
 }
 
 static bool is_name_part(char c)
@@ -247,8 +257,10 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
 
     s->travel.key = s->travel.trips = 0;
     s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
-    s->travel.may_depart = text.size > 0 && strcmp(mode, "off") != 0 && !s->settings_changed;
-    if (!s->travel.may_depart || (!is_in_block && !may_come_first(text)))
+    s->travel.may_depart = strcmp(mode, "off") != 0 && !s->settings_changed;
+    s->travel.was_in_block = is_in_block;
+    s->travel.leads_many = false;
+    if (!s->travel.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))
         return 0;
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);

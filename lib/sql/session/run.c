@@ -602,9 +602,12 @@ static slice text_behind(const struct parse_result *parsed, size_t position, sli
 
 static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
 {
+    size_t first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
+
     for (size_t i = 0; i < parsed->count; i++) {
         status st;
 
+        s->travel.may_depart = i == first;
         statement_started(s, parsed->statements[i].text);
         st = sql_turn(&s->context);
         if (st_ok(st))
@@ -814,10 +817,8 @@ static status simple_query(struct sql_session *s, slice text)
     if (parsed.count == 0)
         return s->sink->empty(s->sink);
     s->several = parsed.count > 1;
-    if (s->several) {
-        s->travel.may_depart = false;
+    if (s->several)
         return run_several(s, &parsed, text);
-    }
     statement_started(s, parsed.statements[0].text);
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);

@@ -41,6 +41,8 @@ bool               session_may_travel(const struct sql_session *s);
 slice              session_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
 uint64_t           session_choose_node(struct sql_session *s, slice text);
+/* The Bind that comes next is part of a pipeline. */
+void               session_expect_many(struct sql_session *s);
 /* Whether the query or Bind that has just failed is to be sent to another node. Its client must not
  * get that error, and session_depart() must follow. */
 bool               session_is_departing(const struct sql_session *s);

@@ -43,8 +43,10 @@ struct travel {
     bool        was_bound; /* at some time, here or in a twin */
     bool        is_lost;   /* the block has run on a node that is lost */
     uint64_t    lost_since_us;
-    bool        may_depart;  /* nothing has run or been bound in the transaction, and it may ship */
-    uint64_t    departs_for; /* a node; 0: no statement is about to */
+    bool        may_depart; /* nothing has run or been bound in the transaction, and it may ship */
+    bool        was_in_block; /* when may_depart was set */
+    bool        leads_many;   /* the client has sent further statements without waiting */
+    uint64_t    departs_for;  /* a node; 0: no statement is about to */
 
     /* In a twin. */
     struct twin_host *host;
@@ -91,7 +93,10 @@ bool handover_has_other_settings(const struct sql_session *s, const struct partn
  * elsewhere, the result is an error and session_is_departing(). */
 status MAY_YIELD departure_consider(struct sql_session *s, const struct planned *p, bool is_stored)
     MUST_CHECK;
-/* The same for a portal that has just been bound. */
+/* Which of the statements of one query may depart, and take the others along. A rollback undoes
+ * those before it. */
+size_t           departure_find_first(struct sql_session *s, const struct parse_result *parsed);
+/* As departure_consider(), for a portal that has just been bound. */
 status MAY_YIELD departure_consider_portal(struct sql_session *s, struct portal *x) MUST_CHECK;
 
 /* ---- placement.c ---- */
@@ -101,6 +106,7 @@ void placement_free(struct sql_session *s);
 void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes);
 /* It has committed at the twin, which has sent so many requests to other nodes. */
 void placement_review(struct sql_session *s, uint64_t requests, bool has_writes);
+bool placement_has_hint(const struct sql_session *s);
 /* Whether it could be shipped although its first statement has been planned, and that it will be. */
 bool placement_allows_departure(struct sql_session *s);
 void placement_note_departure(struct sql_session *s, uint64_t node_id);
