@@ -2,17 +2,15 @@
 
 #include "range/keys.h"
 
-enum { MS = 1000, STEPS_MAX = 4, INSTANT_US = 50 };
+enum { MS = 1000, STEPS_MAX = 4, INSTANT_US = 50, MARK_SIZE = 10 };
 
 struct granted_lock {
     uint64_t           txn_id, key;
     enum lock_strength strength;
     uint64_t           asked_us, granted_us;
     uint64_t           kept_us;    /* until its transaction asked to commit, with success; else 0 */
-    bool               is_writing; /* its transaction is in a commit with writes, among them ... */
-    uint64_t           written;    /* ... this key */
-    hlc_ts             commit_ts;  /* of that commit; 0: it has not succeeded */
-    hlc_ts read_ts; /* the lowest at which a later holder has read that key; 0: none has */
+    bool               is_writing; /* its transaction is in a commit that writes its mark */
+    bool               is_missed;  /* meanwhile a later holder has not found that mark */
 };
 
 struct holder {
@@ -37,22 +35,27 @@ static bool conflicts(const struct granted_lock *a, const struct granted_lock *b
     return a->key == b->key && a->txn_id != b->txn_id && lock_conflicts(a->strength, b->strength);
 }
 
-/* In a transaction of its own, so that the holder's writes do not hide the key. */
-static void read_written(struct holder *h, size_t position)
+/* A key that only this transaction writes, in the first range or the last. */
+static slice mark_of(char buf[MARK_SIZE], uint64_t txn_id)
+{
+    buf[0] = KEY_SPACE_TABLE;
+    buf[1] = txn_id % 2 == 0 ? '0' : 'z';
+    put_u64be(buf + 2, txn_id);
+    return slice_make(buf, MARK_SIZE);
+}
+
+static void look_for_mark(struct holder *h, size_t position)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
-    char                        buf[16];
+    char                        buf[MARK_SIZE];
     struct txn                 *t;
-    struct granted_lock        *l;
     slice                       value;
     bool                        found;
     status                      st;
 
     assert_st_ok(txn_begin(h->txns, NULL, &t));
-    st = txn_get(t, key_of(buf, h->w->locks[position].written, 'w'), a, &value, &found);
-    l = &h->w->locks[position];
-    if (st_ok(st) && (l->read_ts == 0 || txn_read_ts(t) < l->read_ts))
-        l->read_ts = txn_read_ts(t);
+    st = txn_get(t, mark_of(buf, h->w->locks[position].txn_id), a, &value, &found);
+    h->w->locks[position].is_missed |= st_ok(st) && !found;
     st_clear(st);
     txn_free(t);
 }
@@ -63,7 +66,7 @@ static void read_behind_holders(struct holder *h, const struct granted_lock *own
         const struct granted_lock *l = &h->w->locks[i];
 
         if (l->is_writing && conflicts(l, own) && l->granted_us < own->asked_us)
-            read_written(h, i);
+            look_for_mark(h, i);
     }
 }
 
@@ -117,41 +120,36 @@ static status step(struct holder *h)
     return txn_rollback_to(h->txn, savepoint);
 }
 
-static status commit(struct holder *h, uint64_t written)
+static status commit(struct holder *h, bool has_mark)
 {
     uint64_t kept_us = sim_now_us(h->w->sim);
-    bool     is_watched = h->w->on_commit != NULL && txn_has_writes(h->txn);
     status   st;
 
-    for (size_t i = 0; i < h->count; i++) {
-        h->w->locks[h->held[i]].is_writing = is_watched;
-        h->w->locks[h->held[i]].written = written;
-    }
-    if (is_watched)
+    for (size_t i = 0; i < h->count; i++)
+        h->w->locks[h->held[i]].is_writing = has_mark;
+    if (has_mark)
         h->w->on_commit(h->w, h->txns);
     st = txn_commit(h->txn);
     for (size_t i = 0; i < h->count; i++) {
-        struct granted_lock *l = &h->w->locks[h->held[i]];
-
-        l->is_writing = false;
-        l->kept_us = st_ok(st) ? kept_us : 0;
-        l->commit_ts = st_ok(st) && is_watched ? txn_commit_ts(h->txn) : 0;
+        h->w->locks[h->held[i]].is_writing = false;
+        h->w->locks[h->held[i]].kept_us = st_ok(st) ? kept_us : 0;
     }
     return st;
 }
 
 static status hold_and_commit(struct holder *h)
 {
-    char     buf[16];
-    uint64_t written = 0;
+    char buf[16];
+    bool has_mark;
 
-    for (int writes = 0; writes < 3 && env_rand_below(h->env, 2) == 0; writes++) {
-        written = env_rand_below(h->env, WORKLOAD_KEYS);
-        TRY_RETURN(txn_delete(h->txn, key_of(buf, written, 'w')));
-    }
+    for (int writes = 0; writes < 3 && env_rand_below(h->env, 2) == 0; writes++)
+        TRY_RETURN(txn_delete(h->txn, key_of(buf, env_rand_below(h->env, WORKLOAD_KEYS), 'w')));
+    has_mark = h->w->on_commit != NULL && txn_has_writes(h->txn);
+    if (has_mark)
+        TRY_RETURN(txn_put(h->txn, mark_of(buf, txn_id(h->txn)), SLICE_LIT("mark")));
     for (uint64_t n = 1 + env_rand_below(h->env, STEPS_MAX); n > 0; n--)
         TRY_RETURN(step(h));
-    return commit(h, written);
+    return commit(h, has_mark);
 }
 
 void lock_workload_run(struct lock_workload *w, struct env *env, struct txn_system *txns)
@@ -187,7 +185,7 @@ static void describe(const struct granted_lock *l, struct buf *report)
 bool lock_workload_check(const struct lock_workload *w, struct buf *report)
 {
     for (size_t i = 0; i < w->count; i++) {
-        if (w->locks[i].read_ts != 0 && w->locks[i].read_ts < w->locks[i].commit_ts) {
+        if (w->locks[i].is_missed && w->locks[i].kept_us != 0) {
             buf_printf(report, "the next holder of a lock has missed the writes of this one:\n");
             describe(&w->locks[i], report);
             return false;
