@@ -376,36 +376,66 @@ static uint64_t elect_partner(const struct placement *p, const struct range_desc
     return elected != p->self ? elected : 0;
 }
 
-/* A range with little work may still be a part of many transactions. Its older samples can tie it;
- * they may be from before it came here, so they do not send it away. */
+/* The system's keys go with the table in their range. */
+static size_t skip_system(const struct load_sample **samples, size_t count)
+{
+    while (count > 0 && !is_of_table(*samples) && is_of_table(&(*samples)[count - 1])) {
+        ++*samples;
+        count--;
+    }
+    return count;
+}
+
+/* A table that is only read ties less: parting it adds nothing to commits. */
+static bool show_tie(const struct placement *p, const struct range_desc *d,
+                     const struct load_sample *samples, size_t count)
+{
+    uint64_t all_us = 0, here_us = 0;
+    bool     is_written = false;
+
+    count = skip_system(&samples, count);
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        all_us += s->weight_us;
+        is_written |= s->bytes > 0 && is_of_table(s);
+        here_us += is_tied_here(p, d, s) ? s->weight_us : 0;
+    }
+    return 100 * here_us > (is_written ? 1 : 2) * p->settings.straddle_percent * all_us;
+}
+
+static uint64_t find_partner(const struct placement *p, const struct range_desc *d,
+                             const struct load_sample *samples, size_t count)
+{
+    uint64_t there = elect_partner(p, d, samples, count), all_us = 0, there_us = 0, kept_us = 0;
+    unsigned percent =
+        MAX(p->settings.straddle_percent + PARTNER_POINTS, (unsigned)PARTNER_PERCENT);
+
+    count = skip_system(&samples, count);
+    for (const struct load_sample *s = samples; s < samples + count; s++) {
+        uint64_t node_id = drawing_node(p, d, s);
+
+        all_us += s->weight_us;
+        there_us += node_id == there ? s->weight_us : 0;
+        kept_us += node_id == p->self ? s->weight_us : 0;
+    }
+    return 100 * there_us > percent * all_us && there_us > PARTNER_LEAD * kept_us ? there : 0;
+}
+
+/* A range with little work may still be a part of many transactions. Its older samples can tie it.
+ * They may be of a bulk load, or from before it came here, so they neither free it nor send it away. */
 static void find_ties(const struct placement *p, const struct range_desc *d,
                       struct allocator_load *out)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
     size_t                      count;
     struct load_sample         *samples = placement_samples(p, a, d, &count);
-    uint64_t                    all_us = 0, here_us = 0, there_us = 0, kept_us = 0, there = 0;
-    uint64_t                    percent = p->settings.straddle_percent;
-    bool                        is_written = false;
 
-    if (count >= TIE_SAMPLES)
-        there = elect_partner(p, d, samples, count);
-    else
-        count += load_pick(p->load, d->start, d->end, false, samples + count, TIE_SAMPLES);
-    for (const struct load_sample *s = samples; s < samples + count; s++) {
-        if (!is_of_table(s) && is_of_table(&samples[count - 1]))
-            continue; /* the system's keys go with the table in their range */
-        all_us += s->weight_us;
-        is_written |= s->bytes > 0 && is_of_table(s);
-        here_us += is_tied_here(p, d, s) ? s->weight_us : 0;
-        there_us += drawing_node(p, d, s) == there ? s->weight_us : 0;
-        kept_us += drawing_node(p, d, s) == p->self ? s->weight_us : 0;
+    out->is_tied = show_tie(p, d, samples, count);
+    if (count >= TIE_SAMPLES) {
+        out->partner = find_partner(p, d, samples, count);
+    } else if (!out->is_tied) {
+        count = load_pick(p->load, d->start, d->end, false, samples, TIE_SAMPLES);
+        out->is_tied = show_tie(p, d, samples, count);
     }
-    /* A table that is only read ties less: parting it adds nothing to commits. */
-    out->is_tied = 100 * here_us > (is_written ? 1 : 2) * percent * all_us;
-    if (100 * there_us > MAX(percent + PARTNER_POINTS, (uint64_t)PARTNER_PERCENT) * all_us &&
-        there_us > PARTNER_LEAD * kept_us)
-        out->partner = there;
 }
 
 /* It takes long for clients to draw a lease, but not to keep one. An overloaded node does not wait:

@@ -217,6 +217,13 @@ static void write_either_and_log(struct env *env, char *sql)
              env_rand_below(env, 2) == 0 ? "a" : "b", (int)env_rand_below(env, 1000));
 }
 
+static void write_both_and_seldom_log(struct env *env, char *sql)
+{
+    write_both(env, sql);
+    if (env_rand_below(env, 100) == 0)
+        strcat(sql, "; INSERT INTO log VALUES (-1, 'x') ON CONFLICT (k) DO UPDATE SET v = 'y'");
+}
+
 static void mix(struct env *env, char *sql)
 {
     uint64_t kind = env_rand_below(env, 3);
@@ -496,6 +503,28 @@ static void shared_table_stays(void **state)
     control_world_free(s.w);
 }
 
+static void seldom_use_ties(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    set(&s, "busy_cpu_us", 1000000);
+    set(&s, "hold_ms", 1000);
+    set(&s, "balance", 0);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"log\"}"), "200 {");
+    start_clients(&s, 0, 6, insert);
+    pass(&s, 2);
+    s.statement = write_both_and_seldom_log;
+    pass(&s, 4);
+    set(&s, "balance", 1);
+    pass(&s, 6);
+    assert_int_equal(metric(&s, 0, "placement_lease_moves"), 0);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static unsigned count_analyses(struct scene *s)
 {
     unsigned count = 0;
@@ -573,6 +602,8 @@ int main(void)
           ended_load_draws_nothing),
         T("a table that the transactions of two nodes write does not go to and fro",
           shared_table_stays),
+        T("a table that is seldom used stays with its company, whatever load it had before",
+          seldom_use_ties),
         T("a table that all nodes change is analyzed by one of them", one_node_analyzes),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
     };
