@@ -2,7 +2,7 @@
 #
 # One tree of objects per configuration, build/<config>/: "release" (-O2, LTO) makes the programs in bin/,
 # "test" (no LTO, DASSERT on) makes what `make check` runs, "san-..." are the sanitizer builds (SAN=...),
-# "quick" (no optimisation) is for `make quickstart`.
+# "quick" (no optimisation) is for `make quickstart`, "trained" is "release" guided by a profile of "training".
 
 .DELETE_ON_ERROR:
 SHELL   := /bin/bash
@@ -35,9 +35,11 @@ INC    := -I. -Ilib -I$(OUT)/gen/lib $(PKG_CFLAGS)
 ifneq ($(SAN),)
 OPT     := -O1 -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP_ON_MALLOC
 LDOPT   := -fsanitize=$(SAN)
-else ifeq ($(BUILD),release)
-OPT     := -O2 -flto=auto -fno-plt -ffunction-sections -D_FORTIFY_SOURCE=2
-LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections
+else ifneq ($(filter release training trained,$(BUILD)),)
+PROFILE_training := -fprofile-generate
+PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
+LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections $(PROFILE_$(BUILD))
+OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
 else ifeq ($(BUILD),quick)
@@ -136,6 +138,19 @@ build/release/bin/linera-node: build/release/hot-functions.ld
 build/release/hot-functions.ld: src/linera-node/hot-functions.txt
 	@mkdir -p $(@D)
 	@{ echo 'SECTIONS { .text.hot : {'; xargs -n 1 <$< | sed 's/.*/*(.text.& .text.&.*)/'; echo '} } INSERT BEFORE .text;'; } >$@
+
+# The profile is taken once, and stays until build/trained is removed.
+ifeq ($(BUILD),trained)
+$(LIB_OBJ) $(patsubst %.c,$(OUT)/%.o,$(wildcard src/*/*.c)): $(OUT)/profile.done
+$(OUT)/profile.done:
+	@$(MAKE) BUILD=training $(addprefix build/training/bin/linera-,node admin bench cluster)
+	@find build/training -name '*.gcda' -delete
+	@echo "  RUN scripts/train"
+	@scripts/train build/training/bin
+	@mkdir -p $(@D)
+	@cd build/training && find . -name '*.gcda' -exec cp --parents -t ../trained {} +
+	@touch $@
+endif
 
 # muldefs: a test may stand in for a layer below the one it tests; its own definitions come first and win.
 # What tests share is an archive, so that each gets only the stand-ins that it asks for.
