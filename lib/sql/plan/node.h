@@ -232,6 +232,8 @@ struct plan_node {
         struct {
             size_t        count;
             struct expr **calls; /* EXPR_SET_CALL, arguments over the input */
+            size_t        given_count;
+            struct expr **given; /* keys that the input is grouped or sorted by */
         } project_set;
         struct {
             size_t           count;

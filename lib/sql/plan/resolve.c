@@ -502,6 +502,7 @@ static bool stands_alone(struct expr **place, void *ctx)
 struct set_leaves {
     struct leaves           leaves;
     const struct plan_node *n;
+    bool                    is_output; /* and no argument of a set */
 };
 
 static bool is_set_of(const struct plan_node *n, const struct expr *e)
@@ -522,6 +523,21 @@ static bool is_free_of_sets(struct expr **place, void *ctx)
     return !is_set_of(n, *place) && plan_walk_children(*place, is_free_of_sets, ctx);
 }
 
+/* A volatile output is computed for each row that the node gives, from these parts. */
+static bool volatile_output_visit(struct expr **place, void *ctx)
+{
+    struct set_leaves *w = ctx;
+    struct expr       *e = *place;
+    const struct exprs given = {.items = w->n->project_set.given,
+                                .count = w->n->project_set.given_count};
+
+    if (e->kind != EXPR_COLUMN && e->kind != EXPR_AGGREGATE && e->kind != EXPR_WINDOW &&
+        e->kind != EXPR_SET_CALL && (is_bare(e) || !exprs_have(&given, e)))
+        return plan_walk_children(e, volatile_output_visit, ctx);
+    add_missing(w->leaves.p, &w->leaves.list, e);
+    return true;
+}
+
 /* The parts of an expression that need no set of the node, as large as they come: sets that were
  * grouped by are the input's. */
 static bool set_free_visit(struct expr **place, void *ctx)
@@ -532,6 +548,8 @@ static bool set_free_visit(struct expr **place, void *ctx)
         return true; /* its arguments are asked for separately */
     if (!is_free_of_sets(place, (void *)(uintptr_t)w->n) || !stands_alone(place, NULL))
         return plan_walk_children(*place, set_free_visit, ctx);
+    if (w->is_output && expr_calls_volatile(*place))
+        return volatile_output_visit(place, ctx);
     if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
         add_missing(w->leaves.p, &w->leaves.list, *place);
     return true;
@@ -540,11 +558,12 @@ static bool set_free_visit(struct expr **place, void *ctx)
 static status resolve_project_set(struct planner *p, struct plan_node *n, struct expr **want,
                                   size_t count)
 {
-    struct set_leaves w = {.leaves = {.p = p}, .n = n};
+    struct set_leaves w = {.leaves = {.p = p}, .n = n, .is_output = true};
     struct exprs      provides = {0}, *input = &w.leaves.list;
 
     for (size_t i = 0; i < count; i++)
         set_free_visit(&want[i], &w);
+    w.is_output = false;
     for (size_t i = 0; i < n->project_set.count; i++) {
         struct expr *call = n->project_set.calls[i];
 

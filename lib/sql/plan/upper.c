@@ -151,6 +151,8 @@ static struct plan_node *project_sets(struct collect_sets *sets, struct plan_nod
     for (int depth = 1; left > 0; depth++) {
         n = node_over(sets->lv->p, PLAN_PROJECT_SET, n);
         n->project_set.calls = ARENA_ARRAY(a, struct expr *, left);
+        n->project_set.given = sets->given.items;
+        n->project_set.given_count = sets->given.count;
         for (size_t i = 0; i < sets->calls.count; i++) {
             struct set_depth d = {.sets = sets};
 
@@ -176,14 +178,19 @@ static struct collect_sets sets_above_groups(struct level *lv)
     return w;
 }
 
-static struct plan_node *plan_set_calls(struct level *lv, struct plan_node *n)
+static struct plan_node *plan_set_calls(struct level *lv, struct plan_node *n, bool is_sorted)
 {
+    const struct query *q = lv->q;
     struct collect_sets w = sets_above_groups(lv);
     struct exprs        keys = all_window_keys(lv);
 
     exprs_add_all(lv->p->a, &w.given, &keys);
-    for (size_t i = 0; i < lv->q->target_count; i++)
-        set_call_visit(&lv->q->targets[i].expr, &w);
+    for (size_t i = 0; is_sorted && i < q->sort_count; i++)
+        exprs_add(lv->p->a, &w.given, q->targets[q->sort[i].target].expr);
+    for (size_t i = 0; is_sorted && i < q->distinct_on_count; i++)
+        exprs_add(lv->p->a, &w.given, q->targets[q->distinct_on[i]].expr);
+    for (size_t i = 0; i < q->target_count; i++)
+        set_call_visit(&q->targets[i].expr, &w);
     return project_sets(&w, n);
 }
 
@@ -629,7 +636,7 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         lv->wanted_rows = 0;
     }
     if (q->has_set_calls && !sets_last) {
-        n = plan_set_calls(lv, best_ordered(lv, paths, &none, 0));
+        n = plan_set_calls(lv, best_ordered(lv, paths, &none, 0), false);
         one = (struct path_set){0};
         path_add(lv, &one, n);
         paths = &one;
@@ -642,7 +649,7 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         n = best_ordered(lv, paths, &keys, lv->wanted_rows);
     if (n->kind == PLAN_SORT && paths != &one && !q->distinct && q->distinct_on_count == 0)
         n->sort.computes_targets = !has_volatile_key(&keys);
-    return plan_tail(lv, sets_last ? plan_set_calls(lv, n) : n, out);
+    return plan_tail(lv, sets_last ? plan_set_calls(lv, n, true) : n, out);
 }
 
 /* ---- set operations ---- */

@@ -1,0 +1,23 @@
+-- Volatile targets beside set-returning ones are computed for each row, unless the rows were grouped or sorted by them.
+create sequence s;
+select nextval('s'), generate_series(1, 3);
+create table t (id int, u uuid primary key, r float8, q float8);
+insert into t select generate_series(1, 100), gen_random_uuid(), random(), random();
+select count(distinct u), count(distinct r), count(*) filter (where r = q) from t;
+select count(distinct x) from (select generate_series(1, 5) + random() - generate_series(1, 5) as x) s;
+select count(distinct x) from (select id + random() as x, unnest(array[1, 2]) from t) s;
+select count(distinct x) from (select random() as x, generate_series(1, 2) from t order by id) s;
+select count(distinct x) from (select random() as x, generate_series(1, 2) from t order by 1) s;
+select count(distinct x) from (select random() as x, generate_series(1, 2) from t order by 2, 1) s;
+select count(distinct x) from (select random() as x, generate_series(1, 2) from t group by 1) s;
+select count(distinct x) from (select distinct random() as x, generate_series(1, 2) / 3 from t) s;
+select count(distinct x) from (select distinct on (1) random() as x, generate_series(1, 2) from t order by 1) s;
+select count(distinct x) from (select id % 2 + sum(r) + random() as x, generate_series(1, 3) from t group by id % 2) s;
+select count(distinct x) from (select sum(random()) as x, generate_series(1, 3) from t) s;
+select count(distinct x) from (select row_number() over () + random() as x, generate_series(1, 3) from t) s;
+select count(distinct x) from (select random() as x, generate_series(1, generate_series(1, 3))) s;
+select count(distinct x) from (select (select random() + id) as x, generate_series(1, 2) from t) s;
+select count(distinct x) from (select (select random()) as x, generate_series(1, 2) from t) s;
+select count(x) from (select case when random() < 2 then 0 else 1 / (id - id) end as x, generate_series(1, 2) from t) s;
+select count(x) from (select case (random() * 0)::int when 0 then id end as x, generate_series(1, 2) from t) s;
+select count(*) from (select generate_series(1, 3 + (random() * 0)::int), random() from t) s;
