@@ -22,6 +22,16 @@ answers_like_postgres() { # DATABASE
     answers_like_postgres northwind
 }
 
+@test "the position of an error counts from the start of a query of several statements" {
+    start_node
+    q "create type e as enum ('a')"
+    for statement in 'select nope' 'explain select nope' 'create table t (k int check (nope))'; do
+        run -1 q "select 1; alter type e rename value 'a' to 'b'; $statement"
+        line=${lines[-2]%%nope*}
+        [ "${lines[-1]//[^ ]/}" = "${line//?/ }" ]
+    done
+}
+
 @test "schema changes answer as PostgreSQL 15 does" {
     start_node
     q 'create database schema'

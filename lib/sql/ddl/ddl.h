@@ -28,7 +28,8 @@ struct ddl_hooks {
     /* The statement's text if it is all of its transaction, else empty. It may then leave a job:
      * the caller commits, and waits for result.job. */
     slice                job_text;
-    const struct runner *outer; /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
+    const char          *own_text; /* where the statement begins in a text of several */
+    const struct runner *outer;    /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
     /* CREATE TABLE AS is about to run this plan; an error ends it. May be NULL. */
     status (*MAY_YIELD before_filling)(struct sql_context *c, const struct planned *p);
     bool tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
@@ -41,7 +42,7 @@ struct ddl_result {
     uint64_t    job; /* finishes the change; 0: none */
 };
 
-/* Run one statement in c->txn. `text` is the statement's text, for positions; `hooks` may be NULL.
+/* Run one statement in c->txn. `text` is the text that was parsed, for positions; `hooks` may be NULL.
  * Notices go through c->notice. After an error the caller rolls the transaction back, or back to a
  * savepoint. Everything is refused with READ_ONLY_TRANSACTION in a read-only transaction.
  * MAY_YIELD. */

@@ -527,6 +527,7 @@ static status run_plannable(struct sql_session *s, const PgQuery__Node *node, sl
     status           st;
 
     p->text = text;
+    p->origin = s->origin;
     p->node = node;
     st = prepared_plan(&s->context, p, NULL);
     if (st_ok(st)) {
@@ -613,9 +614,11 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         if (st_ok(st))
             st = statement_admit(s, parsed->statements[i].text);
         s->travel.rest = text_behind(parsed, i, text);
+        s->origin = text.data;
         if (st_ok(st))
             st = run_parsed(s, &parsed->statements[i]);
         s->travel.rest = SLICE_EMPTY;
+        s->origin = NULL;
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
         audit_statement(s, parsed->statements[i].node, parsed->statements[i].text, st);
         st = statement_ended(s, st);
