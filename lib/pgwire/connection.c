@@ -362,6 +362,7 @@ static status on_message(struct connection *c, char type, slice body)
     case 'S':
         return on_sync(c, body);
     case 'H':
+        session_note_flush(c->session);
         return wire_flush(&c->wire);
     case 'X':
         return STATUS_NO_DATA;

@@ -40,6 +40,7 @@ struct twin {
     int               silences;
     bool              is_ended, is_in_charge;
     bool              may_decline; /* no answer and no cancel since it took charge */
+    uint64_t sequence_version;     /* at that time: what has used a sequence must not run again */
 
     uint64_t        asked, answered; /* numbers of requests */
     struct env_cond request_came, answer_came;
@@ -128,7 +129,7 @@ static status before_binding(struct twin_host *host)
 {
     struct twin *t = CONTAINER_OF(host, struct twin, host);
 
-    if (!t->may_decline)
+    if (!t->may_decline || session_sequence_version(t->c.session) != t->sequence_version)
         return STATUS_OK;
     twin_end(t);
     return ended();
@@ -291,6 +292,7 @@ static status run_transaction(struct twin *t)
     t->may_decline = true;
     TRY_RETURN(session_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
     give_back(&t->state_in);
+    t->sequence_version = session_sequence_version(t->c.session);
     for (;;) {
         TRY_RETURN(run_message(t));
         if (session_may_return(t->c.session))

@@ -67,6 +67,23 @@ start() {
     prints 3 'select count(*), min(n), max(n) from c where k >= 10' '500|1|1'
 }
 
+@test "a query that has used a sequence runs once, although it then binds its session" {
+    start
+    on 2 'insert into c select generate_series(10, 12), 0; select pg_advisory_lock(1)'
+    prints 3 "select string_agg(id::text, ' ' order by k) from c where k >= 10" '5 6 7'
+}
+
+@test "a large statement whose Parse was answered stays with the tables that it holds" {
+    start
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff client_of 2 python3 -c "if True:
+        import os, wire
+        parse = \"P p - insert into c select generate_series(%d, %d), current_setting('linera.transaction_node')::int\"
+        for messages in [parse % (10, 11)], [parse % (20, 21), 'H']:
+            with wire.Client(os.environ['PGHOST'], int(os.environ['PGPORT']), 'defaultdb') as c:
+                c.ask(*messages, 'B \"\" p - - -', 'E \"\" 0', 'S')"
+    prints 3 "select string_agg(n::text, ' ' order by k) from c where k >= 10" '1 1 2 2'
+}
+
 @test "a shipped statement waits, times out and is cancelled under its client's process id" {
     start
     connect b 3

@@ -304,6 +304,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
                           (long long)value, d->name, (long long)d->sequence.min,
                           (long long)d->sequence.max);
     c->touched_outside = true;
+    c->sequences->version++;
     TRY_RETURN(sequence_ask_set(catalog, d, (struct sequence_position){value, is_called}));
     if (is_called || umap_has(&c->sequences->taken, oid)) {
         struct taken *t = taken_of(c->sequences, oid);

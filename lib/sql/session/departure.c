@@ -87,12 +87,25 @@ static bool is_prelude(const PgQuery__Node *node)
              node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START));
 }
 
+/* To the twin. Of the other statements, only calls of functions can. */
+static bool may_bind(const PgQuery__Node *node)
+{
+    return !statement_is_plannable(node) &&
+           node->node_case != PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
+           node->node_case != PG_QUERY__NODE__NODE_VARIABLE_SET_STMT;
+}
+
 size_t departure_find_first(struct sql_session *s, const struct parse_result *parsed)
 {
     size_t at = 0;
 
     while (at < MIN(parsed->count, (size_t)PRELUDE_MAX) && is_prelude(parsed->statements[at].node))
         at++;
+    if (at > 0 && s->audit.classes != 0) /* the log would have them twice */
+        return SIZE_MAX;
+    for (size_t i = at; i < parsed->count; i++)
+        if (may_bind(parsed->statements[i].node))
+            return SIZE_MAX;
     s->travel.leads_many = parsed->count >= MANY;
     return at;
 }
@@ -100,6 +113,11 @@ size_t departure_find_first(struct sql_session *s, const struct parse_result *pa
 void session_expect_many(struct sql_session *s)
 {
     s->travel.leads_many = true;
+}
+
+void session_note_flush(struct sql_session *s)
+{
+    s->travel.may_depart = false;
 }
 
 bool session_is_departing(const struct sql_session *s)

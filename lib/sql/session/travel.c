@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/sequence.h"
 #include "sql/session/session_internal.h"
 
 struct kv *sql_server_kv(const struct sql_server *s)
@@ -349,6 +350,11 @@ bool session_may_return(struct sql_session *s)
         return false;
     advisory_sweep(s);
     return true;
+}
+
+uint64_t session_sequence_version(const struct sql_session *s)
+{
+    return sequence_session_version(s->context.sequences);
 }
 
 bool session_has_locks(const struct sql_session *s)

@@ -43,6 +43,8 @@ slice              session_statement_text(struct sql_session *s, const char *nam
 uint64_t           session_choose_node(struct sql_session *s, slice text);
 /* The Bind that comes next is part of a pipeline. */
 void               session_expect_many(struct sql_session *s);
+/* The client gets its answers so far, and may rely on the tables that a Parse holds. */
+void               session_note_flush(struct sql_session *s);
 /* Whether the query or Bind that has just failed is to be sent to another node. Its client must not
  * get that error, and session_depart() must follow. */
 bool               session_is_departing(const struct sql_session *s);
@@ -111,6 +113,8 @@ slice MAY_YIELD  session_announce(struct sql_session *s);
 bool             session_is_bound(const struct sql_session *s);
 /* Whether the twin has no transaction and is not bound. */
 bool MAY_YIELD   session_may_return(struct sql_session *s);
+/* Changes when the session takes or sets a value of a sequence, which no rollback undoes. */
+uint64_t         session_sequence_version(const struct sql_session *s);
 bool             session_has_locks(const struct sql_session *s);
 uint64_t         session_idle_limit_us(const struct sql_session *s);
 

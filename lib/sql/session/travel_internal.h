@@ -94,7 +94,7 @@ bool handover_has_other_settings(const struct sql_session *s, const struct partn
 status MAY_YIELD departure_consider(struct sql_session *s, const struct planned *p, bool is_stored)
     MUST_CHECK;
 /* Which of the statements of one query may depart, and take the others along. A rollback undoes
- * those before it. */
+ * those before it. SIZE_MAX: none. */
 size_t           departure_find_first(struct sql_session *s, const struct parse_result *parsed);
 /* As departure_consider(), for a portal that has just been bound. */
 status MAY_YIELD departure_consider_portal(struct sql_session *s, struct portal *x) MUST_CHECK;
