@@ -37,7 +37,9 @@ OPT     := -O1 -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP
 LDOPT   := -fsanitize=$(SAN)
 else ifneq ($(filter release training trained,$(BUILD)),)
 PROFILE_training := -fprofile-generate
-PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
+# gcc then copies code for likely values, and warns of sizes in copies that cannot be reached.
+PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch \
+                    -Wno-stringop-overread -Wno-stringop-overflow
 LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections $(PROFILE_$(BUILD))
 OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
 PKG_LIBS += -lmimalloc

@@ -502,7 +502,7 @@ static status run_at_home(struct connection *c, char type, slice body, status re
     TRY_RETURN(connection_run(c, type, body, read));
     if (!session_is_departing(c->session))
         return STATUS_OK;
-    (void)sink->rewind(sink, mark); /* only notices, which the twin gives again */
+    (void)sink->rewind(sink, mark); /* notices and tags, which the twin gives again */
     TRY_RETURN(ship_departing(c, type, body, &is_done));
     return is_done ? STATUS_OK : connection_run(c, type, body, STATUS_OK);
 }

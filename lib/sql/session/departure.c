@@ -87,7 +87,7 @@ static bool is_prelude(const PgQuery__Node *node)
              node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START));
 }
 
-/* To the twin. Of the other statements, only calls of functions can. */
+/* Whether the statement may bind the session to its twin. The others can only by a function. */
 static bool may_bind(const PgQuery__Node *node)
 {
     return !statement_is_plannable(node) &&

@@ -110,7 +110,7 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
         h->streak_wanted = STREAK_MIN;
 }
 
-/* The like of it go there at once, until one of them has to ask a third node. */
+/* Transactions that begin alike go there at once, until one of them has to ask a third node. */
 void placement_note_departure(struct sql_session *s, uint64_t node_id)
 {
     struct hint *h = hint_at_hand(s);

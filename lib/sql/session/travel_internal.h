@@ -106,6 +106,7 @@ void placement_free(struct sql_session *s);
 void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes);
 /* It has committed at the twin, which has sent so many requests to other nodes. */
 void placement_review(struct sql_session *s, uint64_t requests, bool has_writes);
+/* Whether the session has a hint for transactions that begin like the running one. */
 bool placement_has_hint(const struct sql_session *s);
 /* Whether it could be shipped although its first statement has been planned, and that it will be. */
 bool placement_allows_departure(struct sql_session *s);
