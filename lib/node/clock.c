@@ -86,6 +86,11 @@ status node_clock_start(struct node *n)
     return STATUS_OK;
 }
 
+uint64_t node_clock_bound_us(const struct node *n)
+{
+    return hlc_wall_us(n->clock_bound);
+}
+
 /* ---- a clock that has jumped ---- */
 
 /* Whether most nodes have the time that this one has. Nobody can say so of one that is alone: there

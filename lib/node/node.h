@@ -107,4 +107,7 @@ struct txn_system    *node_txns(const struct node *n);
 /* What operators can ask of the node over HTTP. */
 struct control_plane *node_control(struct node *n);
 
+/* The wall time up to which the store lets the clock run: half a second ahead, more on a full disk. */
+uint64_t node_clock_bound_us(const struct node *n);
+
 #endif

@@ -61,7 +61,8 @@ struct simulation {
     /* Where a copy of a disk lies. */
     struct sim_node *shelf;
     struct member   *copied; /* NULL: nobody */
-    uint64_t         copied_id, copied_us;
+    uint64_t         copied_id;
+    uint64_t copy_passes_us; /* for the original, with a node that has heard nothing later */
 
     bool   mischief_over;
     size_t splits;

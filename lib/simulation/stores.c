@@ -206,7 +206,6 @@ static bool has_heard(const struct member *m, uint64_t id, hlc_ts ts)
 
 static void put_back(struct sim *sim, void *simulation)
 {
-    enum { AHEAD_US = SECOND_US }; /* more than a store's clock may be ahead of what it has */
     struct simulation *s = simulation;
     struct member     *m = s->copied;
     bool               is_known = true;
@@ -217,7 +216,7 @@ static void put_back(struct sim *sim, void *simulation)
     }
     for (size_t i = 0; i < s->member_count; i++)
         is_known &= &s->members[i] == m ||
-                    has_heard(&s->members[i], s->copied_id, hlc_make(s->copied_us + AHEAD_US, 0));
+                    has_heard(&s->members[i], s->copied_id, hlc_make(s->copy_passes_us, 0));
     if (!is_known || !may_lose_one(s)) {
         sim_after_us(sim, ROUND_US, put_back, s);
         return;
@@ -231,16 +230,19 @@ static void put_back(struct sim *sim, void *simulation)
 
 void store_copy(struct simulation *s)
 {
-    enum { LATER_US = 5 * SECOND_US };
+    enum { LATER_US = 5 * SECOND_US, AHEAD_US = SECOND_US };
     struct member *m = &s->members[sim_rand_below(s->sim, s->member_count)];
+    uint64_t       now_us;
 
     if (s->copied != NULL || !members_are_whole(s, NULL) || !member_serves(m))
         return;
     sim_disk_copy(s->shelf, m->machine);
     s->copied = m;
     s->copied_id = m->id;
-    s->copied_us = env_wall_us(sim_node_env(m->machine));
-    simulation_say(s, "the disk of %s is copied", member_name(m));
+    now_us = env_wall_us(sim_node_env(m->machine));
+    s->copy_passes_us = MAX(now_us + AHEAD_US, node_clock_bound_us(m->node));
+    simulation_say(s, "the disk of %s is copied, and passes for the original for %llu us",
+                   member_name(m), (unsigned long long)(s->copy_passes_us - now_us));
     sim_after_us(s->sim, 2 * SECOND_US + sim_rand_below(s->sim, LATER_US), put_back, s);
 }
 
