@@ -112,12 +112,9 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
         TRY_RETURN(op_new(x, n->right, &op->right));
     size_t effects_before = x->eval.effects;
     TRY_RETURN(compile_outputs(op));
-    if (x->eval.effects > effects_before && op->outputs != NULL)
+    op->has_effects = x->eval.effects > effects_before;
+    if (op->has_effects && op->outputs != NULL)
         find_value_takers(op);
-    /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order. */
-    op->has_effects =
-        x->eval.effects > effects_before &&
-        !(x->eval.effects == 1 && x->plan->root->kind == PLAN_MODIFY && n == x->plan->root->left);
     return class->open != NULL ? class->open(op) : STATUS_OK;
 }
 
