@@ -1,3 +1,4 @@
+#include "sql/bind/default.h"
 #include "sql/bind/parts.h"
 #include "sql/catalog/sequence.h"
 
@@ -24,6 +25,14 @@ status bind_column_default(struct scope *s, const struct table_desc *t,
                                                 column->type, column->typmod, out),
                            "default of column \"%s\" of table \"%s\"", column->name, t->name);
     return bind_type_default(b, column->type, column->typmod, out);
+}
+
+status bind_omitted_value(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          const struct column_desc *column, struct expr **out)
+{
+    struct binder b = {.c = c, .a = a};
+
+    return bind_column_default(scope_new(&b, NULL, QUERY_SELECT), t, column, out);
 }
 
 static status bind_view_default(struct scope *s, const struct column_desc *column, const char *text,

@@ -1,4 +1,5 @@
 /* The WHERE of COPY FROM, computed on the values of a row before they are inserted. */
+#include "sql/bind/default.h"
 #include "sql/collation/apply.h"
 #include "sql/exec/eval.h"
 #include "sql/session/copy_internal.h"
@@ -8,24 +9,32 @@ struct copy_filter {
     struct eval_context context;
     struct eval        *condition;
     struct eval       **defaults; /* of the columns behind those that the client sends */
+    struct eval       **unread;   /* the other defaults, if they are volatile */
+    size_t              unread_count;
     status              error;
 };
 
 static status add_default(struct copy_filter *f, const struct column_desc *column)
 {
     struct copy *c = f->copy;
-    const char  *text = column->default_text != NULL ? column->default_text : "NULL";
     struct expr *e;
 
     if (column->generated_stored)
         return status_new(ST_INVALID_COLUMN_REFERENCE,
                           "generated columns are not supported in COPY FROM WHERE conditions");
-    if (column->identity != IDENTITY_NONE)
-        text = arena_printf(c->arena, "pg_catalog.nextval('%u')", column->sequence_oid);
-    TRY_RETURN(bind_expression_text(&c->s->context, c->arena, text, NULL, column->type,
-                                    column->typmod, &e));
+    TRY_RETURN(bind_omitted_value(&c->s->context, c->arena, c->table, column, &e));
     c->columns[c->column_count + c->computed_count] = column;
     return eval_compile(&f->context, e, &f->defaults[c->computed_count++]);
+}
+
+/* Among the columns that are sent or computed; behind them if it is neither. */
+static size_t position_of(const struct copy *c, int number)
+{
+    size_t position = 0;
+
+    while (position < c->column_count + c->computed_count && c->columns[position]->number != number)
+        position++;
+    return position;
 }
 
 /* A default that the condition reads is computed here, so that the row gets the same value. */
@@ -34,13 +43,12 @@ static bool to_slots(struct expr **at, void *filter)
     struct copy_filter *f = filter;
     struct copy        *c = f->copy;
     struct expr        *e = *at;
-    size_t              position = 0, count = c->column_count + c->computed_count;
+    size_t              position, count = c->column_count + c->computed_count;
 
     f->error = sql_check_stack(&c->s->context);
     if (!st_ok(f->error) || e->kind != EXPR_COLUMN)
         return st_ok(f->error) && expr_walk_children(e, to_slots, f);
-    while (position < count && c->columns[position]->number != e->column.column)
-        position++;
+    position = position_of(c, e->column.column);
     if (e->column.column <= 0)
         f->error = status_new(ST_FEATURE_NOT_SUPPORTED,
                               "whole rows are not supported in COPY FROM WHERE conditions");
@@ -50,6 +58,27 @@ static bool to_slots(struct expr **at, void *filter)
     (*at)->collation = e->collation;
     (*at)->slot.position = (int)position;
     return st_ok(f->error);
+}
+
+/* PostgreSQL computes all defaults before the condition, so a row that fails it uses up values of
+ * sequences too. A row that passes gets these defaults from the INSERT. */
+static status add_unread_defaults(struct copy_filter *f)
+{
+    struct copy *c = f->copy;
+
+    f->unread = ARENA_ARRAY(c->arena, struct eval *, c->table->column_count + 1);
+    for (size_t i = 0; i < c->table->column_count; i++) {
+        const struct column_desc *column = &c->table->columns[i];
+        struct expr              *e;
+
+        if (column->dropped || column->generated_stored ||
+            position_of(c, column->number) < c->column_count + c->computed_count)
+            continue;
+        TRY_RETURN(bind_omitted_value(&c->s->context, c->arena, c->table, column, &e));
+        if (expr_volatility(e) == VOLATILITY_VOLATILE)
+            TRY_RETURN(eval_compile(&f->context, e, &f->unread[f->unread_count++]));
+    }
+    return STATUS_OK;
 }
 
 status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
@@ -68,7 +97,9 @@ status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
         return status_context(st, "the WHERE of COPY FROM has the limits of a check constraint");
     TRY_RETURN(collate_expression(&c->s->context, c->arena, e));
     (void)to_slots(&e, f);
-    return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;
+    TRY_RETURN(f->error);
+    TRY_RETURN(eval_compile(&f->context, e, &f->condition));
+    return add_unread_defaults(f);
 }
 
 status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
@@ -79,5 +110,8 @@ status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bo
 
     for (size_t i = 0; i < f->copy->computed_count; i++)
         TRY_RETURN(eval_one(f->defaults[i], &row, a, &values[first + i], &nulls[first + i]));
-    return eval_condition(f->condition, &row, a, passes);
+    TRY_RETURN(eval_condition(f->condition, &row, a, passes));
+    for (size_t i = 0; !*passes && i < f->unread_count; i++)
+        TRY_RETURN(eval_one(f->unread[i], &row, a, &(datum){0}, &(bool){false}));
+    return STATUS_OK;
 }
