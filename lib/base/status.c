@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
+#include "base/status_shift.h"
 
 struct status_object {
     enum status_code     code;
@@ -167,6 +168,13 @@ status status_at(status st, int position)
 {
     if (has_fields(st) && st->fields.position == 0)
         st->fields.position = position;
+    return st;
+}
+
+status status_shift(status st, int characters)
+{
+    if (has_fields(st) && st->fields.position > 0)
+        st->fields.position += characters;
     return st;
 }
 

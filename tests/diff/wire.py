@@ -27,7 +27,7 @@ class Result:
         self.rows = []                           # tuples of str, NULL as None; a line of COPY is one value
         self.tag = None                          # "INSERT 0 1"; None after an error
         self.state = self.message = None         # the SQLSTATE and the text of an error
-        self.detail = None
+        self.detail = self.position = None
         self.notices = []                        # (text, detail)
 
 
@@ -260,7 +260,7 @@ class Client:
             elif kind in "CIE":
                 if kind == "E":
                     f = fields_of(data)
-                    now.state, now.message, now.detail = f["C"], f["M"], f.get("D")
+                    now.state, now.message, now.detail, now.position = f["C"], f["M"], f.get("D"), f.get("P")
                 else:
                     now.tag = data[:-1].decode()
                 out.append(now)

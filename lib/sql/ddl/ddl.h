@@ -28,8 +28,7 @@ struct ddl_hooks {
     /* The statement's text if it is all of its transaction, else empty. It may then leave a job:
      * the caller commits, and waits for result.job. */
     slice                job_text;
-    const char          *own_text; /* where the statement begins in a text of several */
-    const struct runner *outer;    /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
+    const struct runner *outer; /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
     /* CREATE TABLE AS is about to run this plan; an error ends it. May be NULL. */
     status (*MAY_YIELD before_filling)(struct sql_context *c, const struct planned *p);
     bool tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */

@@ -158,7 +158,7 @@ status ddl_alter_enum(const struct ddl *d, const PgQuery__AlterEnumStmt *s)
                           catalog_type_format(d->v, d->a, oid, -1));
     TRY_RETURN(named_hold(d, oid, false, &n));
     TRY_RETURN(check_label(s->new_val));
-    struct token keyword = last_keyword(d->hooks != NULL ? d->hooks->own_text : d->text);
+    struct token keyword = last_keyword(d->text);
     bool         renames = token_is_word(&keyword, "to");
 
     if (renames)

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <pg_query.h>
 
+#include "base/status_shift.h"
 #include "env/env.h"
 #include "sql/parse/guard.h"
 #include "sql/parse/scan.h"
@@ -26,13 +27,14 @@ static void arena_protobuf_free(void *arena, void *p)
 }
 
 struct parse_job {
-    slice                      text; /* then the arena's copy of it */
-    struct arena              *arena;
-    size_t                     depth_max;
-    size_t                     memory; /* estimate of what parsing takes */
-    PgQueryProtobufParseResult raw;
-    PgQuery__ParseResult      *tree;
-    status                     st;
+    status (*parse)(struct parse_job *job);
+    slice               text;
+    struct arena       *arena;
+    size_t              depth_max;
+    size_t              memory; /* estimate of what parsing takes */
+    struct parse_result result;
+    size_t              capacity; /* of result.statements */
+    status              st;
 };
 
 static status too_complex(void)
@@ -123,20 +125,22 @@ static status error_from_library(const PgQueryError *e)
                      e->cursorpos);
 }
 
-/* The statement without the spaces and comments around it that the grammar leaves to it. */
-static struct parse_statement statement_of(slice text, const PgQuery__RawStmt *raw)
+static slice trimmed(slice text)
+{
+    while (text.size > 0 && strchr(" \t\n\r\f", text.data[0]) != NULL)
+        text = slice_from(text, 1);
+    while (text.size > 0 && strchr(" \t\n\r\f", text.data[text.size - 1]) != NULL)
+        text.size--;
+    return text;
+}
+
+/* The statement without the spaces around it that the grammar leaves to it. */
+static slice text_of(slice text, const PgQuery__RawStmt *raw)
 {
     size_t from = (size_t)raw->stmt_location;
-    size_t size = raw->stmt_len > 0 ? (size_t)raw->stmt_len : text.size - from;
 
-    while (size > 0 && strchr(" \t\n\r\f\v", text.data[from]) != NULL) {
-        from++;
-        size--;
-    }
-    while (size > 0 && strchr(" \t\n\r\f\v", text.data[from + size - 1]) != NULL)
-        size--;
-    return (struct parse_statement){
-        .node = raw->stmt, .text = slice_make(text.data + from, size), .location = (int)from};
+    return trimmed(
+        slice_make(text.data + from, raw->stmt_len > 0 ? (size_t)raw->stmt_len : text.size - from));
 }
 
 static status check_text(slice text, size_t depth_max)
@@ -151,26 +155,138 @@ static status check_text(slice text, size_t depth_max)
     return STATUS_OK;
 }
 
-/* On a large stack: neither libpg_query (longjmp, thread-local memory contexts) nor protobuf-c may
- * see a yield, and nothing in here can. */
+/* ---- on a large stack ---- */
+
+/* The text as the library needs it. */
+static slice copy_text(struct arena *a, slice text)
+{
+    char *copy = arena_cstr(a, text);
+
+    sql_blank_comments_in_strings(copy, text.size);
+    return slice_make(copy, text.size);
+}
+
+/* Neither libpg_query (longjmp, thread-local memory contexts) nor protobuf-c may see a yield, and
+ * nothing in here can. */
+static status make_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+{
+    ProtobufCAllocator allocator = {
+        .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = a};
+    PgQueryProtobufParseResult raw = pg_query_parse_protobuf(copy.data);
+    status                     st = STATUS_OK;
+
+    *tree = raw.error != NULL
+                ? NULL
+                : pg_query__parse_result__unpack(&allocator, raw.parse_tree.len,
+                                                 (const uint8_t *)raw.parse_tree.data);
+    if (raw.error != NULL)
+        st = error_from_library(raw.error);
+    else if (*tree == NULL)
+        st = status_new(ST_INTERNAL, "the parser's result could not be read");
+    pg_query_free_protobuf_parse_result(raw);
+    return st;
+}
+
+static status parse_together(struct parse_job *job)
+{
+    slice                 copy = copy_text(job->arena, job->text);
+    PgQuery__ParseResult *tree;
+
+    TRY_RETURN(make_tree(job->arena, copy, &tree));
+    job->result.count = tree->n_stmts;
+    job->result.statements = ARENA_ARRAY(job->arena, struct parse_statement, tree->n_stmts);
+    for (size_t i = 0; i < tree->n_stmts; i++) {
+        slice own = text_of(copy, tree->stmts[i]);
+
+        job->result.statements[i] = (struct parse_statement){
+            .node = tree->stmts[i]->stmt, .text = own, .location = (int)(own.data - copy.data)};
+    }
+    return STATUS_OK;
+}
+
+/* `part` is of job->text, and lies behind the statements so far. */
+static int characters_before(const struct parse_job *job, slice part)
+{
+    const struct parse_statement  none = {0};
+    const struct parse_statement *last =
+        job->result.count > 0 ? &job->result.statements[job->result.count - 1] : &none;
+    slice rest = slice_from(job->text, (size_t)last->location);
+
+    return last->characters_before + parse_position(rest, (int)(part.data - rest.data)) - 1;
+}
+
+/* Add the statement that this part of job->text holds, unless it has only comments. */
+static status add_statement(struct parse_job *job, slice part)
+{
+    struct parse_statement added = {.text = copy_text(job->arena, part),
+                                    .location = (int)(part.data - job->text.data),
+                                    .characters_before = characters_before(job, part)};
+    PgQuery__ParseResult  *tree;
+
+    TRY_RETURN(make_tree(job->arena, added.text, &tree));
+    if (tree->n_stmts == 0)
+        return STATUS_OK;
+    if (tree->n_stmts > 1)
+        return status_new(ST_INTERNAL, "the end of a statement was not found");
+    added.node = tree->stmts[0]->stmt;
+    ARENA_GROW(job->arena, job->result.statements, job->result.count, job->capacity);
+    job->result.statements[job->result.count++] = added;
+    return STATUS_OK;
+}
+
+/* Let the grammar find the statements of `rest`, or the error that PostgreSQL reports. */
+static status add_by_grammar(struct parse_job *job, slice rest)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    PgQuery__ParseResult       *tree;
+    status                      st = make_tree(a, copy_text(a, rest), &tree);
+
+    if (!st_ok(st))
+        return status_shift(st, characters_before(job, rest));
+    for (size_t i = 0; i < tree->n_stmts; i++)
+        TRY_RETURN(add_statement(job, text_of(rest, tree->stmts[i])));
+    return STATUS_OK;
+}
+
+/* The size of the text before its first semicolon outside of strings and comments. */
+static size_t size_before_semicolon(slice text)
+{
+    struct sql_scanner scanner;
+    struct token       t;
+
+    if (memchr(text.data, ';', text.size) == NULL)
+        return text.size;
+    sql_scanner_init(&scanner, text, true);
+    do
+        sql_scanner_next(&scanner, &t);
+    while (t.kind != TOKEN_END && t.kind != TOKEN_BAD && !token_is_symbol(&t, ';'));
+    return t.kind == TOKEN_SYMBOL ? (size_t)(t.start - text.data) : text.size;
+}
+
+/* Rules and functions may contain semicolons. The part before such a semicolon does not parse. */
+static status parse_apart(struct parse_job *job)
+{
+    slice rest = job->text;
+
+    while (rest.size > 0) {
+        size_t size = size_before_semicolon(rest);
+        slice  part = trimmed(slice_make(rest.data, size));
+        status st = part.size > 0 ? add_statement(job, part) : STATUS_OK;
+
+        if (!st_ok(st)) {
+            st_clear(st);
+            return add_by_grammar(job, rest);
+        }
+        rest = slice_from(rest, MIN(size + 1, rest.size));
+    }
+    return STATUS_OK;
+}
+
 static void parse_on_stack(void *arg)
 {
-    struct parse_job  *job = arg;
-    ProtobufCAllocator allocator = {
-        .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = job->arena};
-    char *copy = arena_cstr(job->arena, job->text);
+    struct parse_job *job = arg;
 
-    sql_blank_comments_in_strings(copy, job->text.size);
-    job->text.data = copy;
-    job->raw = pg_query_parse_protobuf(job->text.data);
-    if (job->raw.error == NULL)
-        job->tree = pg_query__parse_result__unpack(&allocator, job->raw.parse_tree.len,
-                                                   (const uint8_t *)job->raw.parse_tree.data);
-    if (job->raw.error != NULL)
-        job->st = error_from_library(job->raw.error);
-    else if (job->tree == NULL)
-        job->st = status_new(ST_INTERNAL, "the parser's result could not be read");
-    pg_query_free_protobuf_parse_result(job->raw);
+    job->st = job->parse(job);
 }
 
 static status parse_here(struct env *env, struct parse_job *job)
@@ -217,19 +333,25 @@ static status parse_elsewhere(struct env *env, struct arena *a, struct parse_job
     return st_ok(st) ? job->st : st;
 }
 
+static status run_job(struct env *env, struct parse_job job, struct parse_result *out)
+{
+    struct arena *a = job.arena;
+    bool          is_large = job.text.size > LARGE_TEXT && env != NULL && fiber_self(env) != NULL;
+
+    job.depth_max = env != NULL ? PARSE_DEPTH_MAX : PARSE_DEPTH_SMALL_STACK;
+    TRY_RETURN(is_large ? parse_elsewhere(env, a, &job) : parse_here(env, &job));
+    *out = job.result;
+    return arena_check(a);
+}
+
 status parse_statements(struct env *env, struct arena *a, slice text, struct parse_result *out)
 {
-    struct parse_job job = {.text = text,
-                            .arena = a,
-                            .depth_max = env != NULL ? PARSE_DEPTH_MAX : PARSE_DEPTH_SMALL_STACK};
-    bool             is_large = text.size > LARGE_TEXT && env != NULL && fiber_self(env) != NULL;
+    return run_job(env, (struct parse_job){.parse = parse_together, .text = text, .arena = a}, out);
+}
 
-    TRY_RETURN(is_large ? parse_elsewhere(env, a, &job) : parse_here(env, &job));
-    *out = (struct parse_result){.count = job.tree->n_stmts};
-    out->statements = ARENA_ARRAY(a, struct parse_statement, job.tree->n_stmts);
-    for (size_t i = 0; i < out->count; i++)
-        out->statements[i] = statement_of(job.text, job.tree->stmts[i]);
-    return arena_check(a);
+status parse_query(struct env *env, struct arena *a, slice text, struct parse_result *out)
+{
+    return run_job(env, (struct parse_job){.parse = parse_apart, .text = text, .arena = a}, out);
 }
 
 int parse_position(slice text, int location)

@@ -17,8 +17,9 @@ struct env;
 
 struct parse_statement {
     const PgQuery__Node *node;
-    slice                text;     /* this statement's part of the whole text */
-    int                  location; /* where it begins in the whole text, in bytes */
+    slice                text;              /* this statement's part of the whole text */
+    int                  location;          /* where it begins in the whole text, in bytes */
+    int                  characters_before; /* the same in characters; from parse_query() only */
 };
 
 struct parse_result {
@@ -30,6 +31,10 @@ struct parse_result {
  * text and the position in characters. `text` must be valid UTF-8. `env` NULL (unit tests): on the
  * caller's stack. */
 status parse_statements(struct env *env, struct arena *a, slice text, struct parse_result *out)
+    MUST_CHECK;
+/* The same for a simple query. Each statement has a text of its own, which ends with a zero byte,
+ * and the locations in its tree count from there. */
+status parse_query(struct env *env, struct arena *a, slice text, struct parse_result *out)
     MUST_CHECK;
 
 /* Position in characters from 1, as errors carry it, of a byte location; 0 for -1. */

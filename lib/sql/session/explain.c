@@ -157,7 +157,6 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
     buf_init(&out, s->heap);
     p = prepared_new(&s->context, "");
     p->text = text;
-    p->origin = s->origin;
     p->node = stmt->query;
     prepared_inherit_params(s, p);
     runner_init(&r, &s->context, p, &s->account);

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/ascii.h"
+#include "base/status_shift.h"
 #include "env/env.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
@@ -527,7 +528,6 @@ static status run_plannable(struct sql_session *s, const PgQuery__Node *node, sl
     status           st;
 
     p->text = text;
-    p->origin = s->origin;
     p->node = node;
     st = prepared_plan(&s->context, p, NULL);
     if (st_ok(st)) {
@@ -590,7 +590,7 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
     q.is_alone = !s->several && s->block == BLOCK_NONE &&
                  (statement_is_plannable(stmt->node) ||
                   stmt->node->node_case == PG_QUERY__NODE__NODE_NOTIFY_STMT);
-    return run_simple(s, &q);
+    return status_shift(run_simple(s, &q), stmt->characters_before);
 }
 
 /* The text of the statements behind that one. */
@@ -614,11 +614,9 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         if (st_ok(st))
             st = statement_admit(s, parsed->statements[i].text);
         s->travel.rest = text_behind(parsed, i, text);
-        s->origin = text.data;
         if (st_ok(st))
             st = run_parsed(s, &parsed->statements[i]);
         s->travel.rest = SLICE_EMPTY;
-        s->origin = NULL;
         note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
         audit_statement(s, parsed->statements[i].node, parsed->statements[i].text, st);
         st = statement_ended(s, st);
@@ -810,7 +808,7 @@ static status simple_query(struct sql_session *s, slice text)
     }
     if (st_ok(st)) {
         interruptible_begin(s);
-        st = interruptible_end(s, parse_statements(s->server->env, s->scratch, text, &parsed));
+        st = interruptible_end(s, parse_query(s->server->env, s->scratch, text, &parsed));
     }
     if (!st_ok(st)) {
         audited_record_error(s, NULL, text, st);

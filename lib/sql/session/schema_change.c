@@ -111,13 +111,11 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
                       struct ddl_result *r)
 {
     struct ddl_hooks hooks = {.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
-                              .own_text = text.data,
                               .outer = s->utility != NULL ? &s->utility->run : NULL,
                               .before_filling = before_filling,
                               .tiny_jobs = s->server->options.tiny_jobs};
     size_t           mark = s->sink->mark(s->sink);
-    status           st = ddl_execute(&s->context, s->scratch, node,
-                            s->origin != NULL ? s->origin : text.data, &hooks, r);
+    status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
 
     if (!txn_is_read_only(s->txn) || r->tag == NULL || strcmp(r->tag, "REINDEX") == 0)
         return txn_confirm_error(s->txn, st);

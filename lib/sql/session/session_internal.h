@@ -221,10 +221,9 @@ struct sql_session {
     struct advisory_locks     advisory;
     struct notifying         *notifying;  /* notify.c; NULL before its first use */
     status                    end_reason; /* of session_end(); owned */
-    const char   *origin;          /* of a query of several statements, while they run; else NULL */
-    bool          is_final;        /* the running statement must not be attempted again */
-    bool          shares_snapshot; /* the transaction has exported or imported it */
-    struct travel travel;
+    bool                      is_final;   /* the running statement must not be attempted again */
+    bool                      shares_snapshot; /* the transaction has exported or imported it */
+    struct travel             travel;
 };
 
 /* session.c: a session that has not logged in. Errors as session_open(). */

@@ -121,8 +121,7 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
             return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
                               params.types[i]);
     }
-    TRY_RETURN(bind_statement(c, a, p->node, p->origin != NULL ? p->origin : p->text.data,
-                              p->forbids_params ? NULL : &params, &q));
+    TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
     if (q->param_count > 0)
         prepared_set_param_types(p, q->param_types, q->param_count);
     planned->query = q;

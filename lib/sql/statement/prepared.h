@@ -36,7 +36,6 @@ struct prepared {
     struct arena        *arena; /* text and parse tree */
     slice                text;
     slice                message; /* for pg_cursors and its kin, if it has more than `text` */
-    const char          *origin;  /* from where the locations of `node` count; NULL: `text` */
     const PgQuery__Node *node;    /* NULL: an empty statement */
     size_t               param_count;
     uint32_t            *param_types;
