@@ -132,7 +132,7 @@ static status MAY_YIELD start_over(struct sql_session *s)
     int64_t start_us = s->context.txn_start_us;
 
     if (is_block)
-        travel_note_opening(s);
+        s->travel.opening = transaction_opening(s);
     transaction_rollback(s);
     replay_reset(s);
     if (!is_block)

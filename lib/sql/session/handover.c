@@ -99,7 +99,7 @@ static void put_opening(struct buf *out, struct sql_session *s)
 {
     const struct opening *o = &s->travel.opening;
 
-    travel_note_opening(s);
+    s->travel.opening = transaction_opening(s);
     buf_put_sized(out, slice_cstr(o->isolation));
     buf_put_varint(out, o->is_named);
     buf_put_varint(out, o->read_only);

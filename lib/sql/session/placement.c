@@ -171,9 +171,9 @@ static bool is_free(struct sql_session *s)
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
 }
 
-static bool is_off(const struct sql_session *s)
+static bool mode_is(const struct sql_session *s, const char *mode)
 {
-    return strcmp(settings_get(s->settings, SETTING_SHIPPING), "off") == 0;
+    return strcmp(settings_get(s->settings, SETTING_SHIPPING), mode) == 0;
 }
 
 bool placement_has_hint(const struct sql_session *s)
@@ -183,7 +183,7 @@ bool placement_has_hint(const struct sql_session *s)
 
 bool placement_allows_departure(struct sql_session *s)
 {
-    return !is_off(s) && !s->travel.was_bound && !is_binder(s) && is_free(s);
+    return !mode_is(s, "off") && !s->travel.was_bound && !is_binder(s) && is_free(s);
 }
 
 static bool is_name_part(char c)
@@ -250,14 +250,13 @@ static uint64_t any_other_node(struct kv *kv)
 uint64_t session_choose_node(struct sql_session *s, slice text)
 {
     struct kv         *kv = sql_server_kv(s->server);
-    const char        *mode = settings_get(s->settings, SETTING_SHIPPING);
     bool               is_in_block = s->block != BLOCK_NONE;
     const struct hint *h;
     uint64_t           node_id = 0;
 
     s->travel.key = s->travel.trips = 0;
     s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
-    s->travel.may_depart = strcmp(mode, "off") != 0 && !s->settings_changed;
+    s->travel.may_depart = !mode_is(s, "off") && !s->settings_changed;
     s->travel.was_in_block = is_in_block;
     s->travel.leads_many = false;
     if (!s->travel.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))
@@ -265,11 +264,11 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);
     /* It might bind itself to a twin. */
-    if (strcmp(mode, "always") != 0 && (h == NULL || s->travel.was_bound || is_binder(s)))
+    if (!mode_is(s, "always") && (h == NULL || s->travel.was_bound || is_binder(s)))
         return 0;
     if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
         node_id = h->node_id;
-    else if (strcmp(mode, "always") == 0)
+    else if (mode_is(s, "always"))
         node_id = any_other_node(kv);
     if (node_id == 0 || !is_free(s))
         return 0;

@@ -393,8 +393,10 @@ void   transaction_abandon(struct sql_session *s);
 /* SET TRANSACTION, or with `characteristics` SET SESSION CHARACTERISTICS AS TRANSACTION. */
 status transaction_set_options(struct sql_session *s, PgQuery__Node *const *options, size_t count,
                                bool characteristics) MUST_CHECK;
+/* The modes of the running transaction. */
+struct opening transaction_opening(const struct sql_session *s);
 /* transaction_isolation and its kin: they hold for the running transaction alone. */
-bool   transaction_owns(int id);
+bool           transaction_owns(int id);
 /* Make one of them effective. 25001 when the transaction has gone too far for it. */
 status transaction_apply(struct sql_session *s, enum setting_id id, const char *value) MUST_CHECK;
 /* PostgreSQL's warning for what has no effect outside of a block. */

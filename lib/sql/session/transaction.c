@@ -425,15 +425,10 @@ static status begin_block(struct sql_session *s, const PgQuery__TransactionStmt 
     return STATUS_OK;
 }
 
-/* What AND CHAIN takes over. */
-struct own_settings {
-    char isolation[32];
-    bool read_only, deferrable;
-};
-
-static struct own_settings own_settings(const struct sql_session *s)
+struct opening transaction_opening(const struct sql_session *s)
 {
-    struct own_settings o = {
+    struct opening o = {
+        .is_named = s->isolation_named,
         .read_only = settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY) != 0,
         .deferrable = settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0,
     };
@@ -443,7 +438,7 @@ static struct own_settings own_settings(const struct sql_session *s)
     return o;
 }
 
-static status chain(struct sql_session *s, bool wanted, const struct own_settings *o)
+static status chain(struct sql_session *s, bool wanted, const struct opening *o)
 {
     if (!wanted)
         return STATUS_OK;
@@ -456,8 +451,8 @@ static status chain(struct sql_session *s, bool wanted, const struct own_setting
 static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
                            const char **tag)
 {
-    struct own_settings own = own_settings(s);
-    status              st;
+    struct opening own = transaction_opening(s);
+    status         st;
 
     if (s->block == BLOCK_FAILED) {
         transaction_rollback(s);
@@ -478,7 +473,7 @@ static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt
 
 static status rollback_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
 {
-    struct own_settings own = own_settings(s);
+    struct opening own = transaction_opening(s);
 
     if (s->block != BLOCK_EXPLICIT && s->block != BLOCK_FAILED) {
         if (stmt->chain)

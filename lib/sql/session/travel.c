@@ -1,6 +1,4 @@
 /* A session while its twin is in charge, and the twin itself. */
-#include <stdio.h>
-
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sequence.h"
@@ -244,18 +242,6 @@ static status choose_flag(struct sql_session *s, enum setting_id id, bool is_on)
     if ((settings_get_int(s->settings, id) != 0) == is_on)
         return STATUS_OK;
     return choose(s, id, is_on ? "on" : "off");
-}
-
-void travel_note_opening(struct sql_session *s)
-{
-    struct opening *o = &s->travel.opening;
-
-    *o = (struct opening){
-        .is_named = s->isolation_named,
-        .read_only = settings_get_int(s->settings, SETTING_TRANSACTION_READ_ONLY) != 0,
-        .deferrable = settings_get_int(s->settings, SETTING_TRANSACTION_DEFERRABLE) != 0};
-    (void)snprintf(o->isolation, sizeof o->isolation, "%s",
-                   settings_get(s->settings, SETTING_TRANSACTION_ISOLATION));
 }
 
 status travel_open_block(struct sql_session *s)

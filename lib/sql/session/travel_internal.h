@@ -11,7 +11,7 @@ struct planned;
 struct portal;
 struct prepared;
 
-/* What BEGIN has chosen at home. */
+/* What BEGIN has chosen: AND CHAIN and a twin take it over. */
 struct opening {
     char isolation[32];
     bool is_named, read_only, deferrable;
@@ -70,8 +70,6 @@ status           travel_before_binding(struct sql_session *s) MUST_CHECK;
 status MAY_YIELD travel_before_commit(struct sql_session *s) MUST_CHECK;
 /* The result of a COMMIT in a lost block. */
 status MAY_YIELD travel_commit_lost(struct sql_session *s) MUST_CHECK;
-/* Set travel.opening from the running block. */
-void             travel_note_opening(struct sql_session *s);
 /* Begin a block as travel.opening says. */
 status MAY_YIELD travel_open_block(struct sql_session *s) MUST_CHECK;
 /* Catch up with the catalog, so that the session's roles are known. Outside of a transaction. */
