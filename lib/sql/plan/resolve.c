@@ -499,11 +499,37 @@ static bool stands_alone(struct expr **place, void *ctx)
     return (*place)->kind != EXPR_CASE_OPERAND && plan_walk_children(*place, stands_alone, ctx);
 }
 
-struct set_leaves {
+static bool is_given(const struct plan_node *n, struct expr *e)
+{
+    if (e->kind == EXPR_COLUMN || e->kind == EXPR_AGGREGATE)
+        return true;
+    if (n->kind != PLAN_PROJECT_SET)
+        return !is_bare(e) && is_group_key(n->query, e);
+
+    const struct exprs keys = {.items = n->project_set.given, .count = n->project_set.given_count};
+
+    return e->kind == EXPR_WINDOW || e->kind == EXPR_SET_CALL ||
+           (!is_bare(e) && exprs_have(&keys, e));
+}
+
+/* What a node of sets or of windows needs from its input. */
+struct node_leaves {
     struct leaves           leaves;
     const struct plan_node *n;
-    bool                    is_output; /* and no argument of a set */
+    bool                    is_output; /* of a node of sets, and no argument of a set */
 };
+
+/* The node computes the expression itself, so the input gives just its leaves: columns, keys, and
+ * the results of the nodes below. */
+static bool given_visit(struct expr **place, void *ctx)
+{
+    struct node_leaves *w = ctx;
+
+    if (!is_given(w->n, *place))
+        return plan_walk_children(*place, given_visit, ctx);
+    add_missing(w->leaves.p, &w->leaves.list, *place);
+    return true;
+}
 
 static bool is_set_of(const struct plan_node *n, const struct expr *e)
 {
@@ -523,33 +549,18 @@ static bool is_free_of_sets(struct expr **place, void *ctx)
     return !is_set_of(n, *place) && plan_walk_children(*place, is_free_of_sets, ctx);
 }
 
-/* A volatile output is computed for each row that the node gives, from these parts. */
-static bool volatile_output_visit(struct expr **place, void *ctx)
-{
-    struct set_leaves *w = ctx;
-    struct expr       *e = *place;
-    const struct exprs given = {.items = w->n->project_set.given,
-                                .count = w->n->project_set.given_count};
-
-    if (e->kind != EXPR_COLUMN && e->kind != EXPR_AGGREGATE && e->kind != EXPR_WINDOW &&
-        e->kind != EXPR_SET_CALL && (is_bare(e) || !exprs_have(&given, e)))
-        return plan_walk_children(e, volatile_output_visit, ctx);
-    add_missing(w->leaves.p, &w->leaves.list, e);
-    return true;
-}
-
 /* The parts of an expression that need no set of the node, as large as they come: sets that were
  * grouped by are the input's. */
 static bool set_free_visit(struct expr **place, void *ctx)
 {
-    struct set_leaves *w = ctx;
+    struct node_leaves *w = ctx;
 
     if (is_set_of(w->n, *place))
         return true; /* its arguments are asked for separately */
     if (!is_free_of_sets(place, (void *)(uintptr_t)w->n) || !stands_alone(place, NULL))
         return plan_walk_children(*place, set_free_visit, ctx);
     if (w->is_output && expr_calls_volatile(*place))
-        return volatile_output_visit(place, ctx);
+        return given_visit(place, ctx); /* it is computed for each row that the node gives */
     if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
         add_missing(w->leaves.p, &w->leaves.list, *place);
     return true;
@@ -558,8 +569,8 @@ static bool set_free_visit(struct expr **place, void *ctx)
 static status resolve_project_set(struct planner *p, struct plan_node *n, struct expr **want,
                                   size_t count)
 {
-    struct set_leaves w = {.leaves = {.p = p}, .n = n, .is_output = true};
-    struct exprs      provides = {0}, *input = &w.leaves.list;
+    struct node_leaves w = {.leaves = {.p = p}, .n = n, .is_output = true};
+    struct exprs       provides = {0}, *input = &w.leaves.list;
 
     for (size_t i = 0; i < count; i++)
         set_free_visit(&want[i], &w);
@@ -582,11 +593,6 @@ static status resolve_project_set(struct planner *p, struct plan_node *n, struct
     return finish(p, n, want, count, provides.items, provides.count);
 }
 
-struct window_leaves {
-    struct leaves           leaves;
-    const struct plan_node *n;
-};
-
 /* Whether the node computes `e` or a part of it. */
 static bool computed_visit(struct expr **place, void *ctx)
 {
@@ -603,7 +609,7 @@ static bool computed_visit(struct expr **place, void *ctx)
  * another window are the input's. */
 static bool window_free_visit(struct expr **place, void *ctx)
 {
-    struct window_leaves *w = ctx;
+    struct node_leaves *w = ctx;
 
     if (computed_visit(place, (void *)(uintptr_t)w->n) && stands_alone(place, NULL)) {
         if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
@@ -613,20 +619,6 @@ static bool window_free_visit(struct expr **place, void *ctx)
     if ((*place)->kind == EXPR_WINDOW)
         return true; /* its keys are asked for separately */
     return plan_walk_children(*place, window_free_visit, ctx);
-}
-
-/* Arguments are computed only for the rows that ask for them, so the input gives just their leaves:
- * columns, keys of groups and aggregates. */
-static bool window_argument_visit(struct expr **place, void *ctx)
-{
-    struct window_leaves *w = ctx;
-    struct expr          *e = *place;
-
-    if (e->kind != EXPR_COLUMN && e->kind != EXPR_AGGREGATE &&
-        (is_bare(e) || !is_group_key(w->n->query, e)))
-        return plan_walk_children(e, window_argument_visit, ctx);
-    add_missing(w->leaves.p, &w->leaves.list, e);
-    return true;
 }
 
 static status resolve_window_call(struct planner *p, struct expr *call, const struct exprs *input)
@@ -640,8 +632,8 @@ static status resolve_window_call(struct planner *p, struct expr *call, const st
 static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
                              size_t count)
 {
-    struct window_leaves w = {.leaves = {.p = p}, .n = n};
-    struct exprs         provides = {0}, *input = &w.leaves.list;
+    struct node_leaves w = {.leaves = {.p = p}, .n = n};
+    struct exprs       provides = {0}, *input = &w.leaves.list;
 
     for (size_t i = 0; i < count; i++)
         window_free_visit(&want[i], &w);
@@ -650,10 +642,11 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
     for (size_t i = 0; i < n->window.count; i++) {
         struct expr *call = n->window.calls[i];
 
+        /* Arguments are computed only for the rows that ask for them. */
         for (size_t k = 0; k < call->window.arg_count; k++)
-            window_argument_visit(&call->window.args[k], &w);
+            given_visit(&call->window.args[k], &w);
         if (call->window.filter != NULL)
-            window_argument_visit(&call->window.filter, &w);
+            given_visit(&call->window.filter, &w);
     }
     TRY_RETURN(resolve_plan(p, n->left, input->items, input->count));
     TRY_RETURN(resolve_keys(p, n->window.keys, n->window.key_count, input));
