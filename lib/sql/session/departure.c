@@ -76,7 +76,7 @@ status departure_consider_portal(struct sql_session *s, struct portal *x)
     if (x->run.planned == NULL)
         return STATUS_OK;
     TRY_RETURN(runner_suit_plan(&x->run));
-    return departure_consider(s, x->run.statement->planned, false);
+    return departure_consider(s, x->run.planned, false);
 }
 
 static bool is_prelude(const PgQuery__Node *node)

@@ -21,6 +21,8 @@ struct hint {
     int      streak, streak_wanted;
     int      credit; /* above 0: ship */
     uint64_t epoch;  /* in which it was learned, if the requests were mostly reads; else 0 */
+    bool     is_binder;
+    size_t   binders_seen; /* the node's count of binders when `is_binder` was found */
 };
 
 void placement_free(struct sql_session *s)
@@ -129,6 +131,16 @@ static bool is_binder(const struct sql_session *s)
         if (b->keys[i] == s->travel.key)
             return true;
     return false;
+}
+
+/* Binders are seldom added, so a hint keeps the answer until then. */
+static bool hint_is_binder(const struct sql_session *s, struct hint *h)
+{
+    if (h->binders_seen != s->server->binders.count) {
+        h->binders_seen = s->server->binders.count;
+        h->is_binder = is_binder(s);
+    }
+    return h->is_binder;
 }
 
 void placement_note_binder(struct sql_session *s)
@@ -249,10 +261,10 @@ static uint64_t any_other_node(struct kv *kv)
 
 uint64_t session_choose_node(struct sql_session *s, slice text)
 {
-    struct kv         *kv = sql_server_kv(s->server);
-    bool               is_in_block = s->block != BLOCK_NONE;
-    const struct hint *h;
-    uint64_t           node_id = 0;
+    struct kv   *kv = sql_server_kv(s->server);
+    bool         is_in_block = s->block != BLOCK_NONE;
+    struct hint *h;
+    uint64_t     node_id = 0;
 
     s->travel.key = s->travel.trips = 0;
     s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
@@ -264,7 +276,7 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
     s->travel.key = key_of(text, is_in_block);
     h = hint_at_hand(s);
     /* It might bind itself to a twin. */
-    if (!mode_is(s, "always") && (h == NULL || s->travel.was_bound || is_binder(s)))
+    if ((h == NULL || s->travel.was_bound || hint_is_binder(s, h)) && !mode_is(s, "always"))
         return 0;
     if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
         node_id = h->node_id;

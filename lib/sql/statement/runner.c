@@ -46,10 +46,11 @@ status runner_keep_plan(struct runner *r)
     ASSERT(r->execution == NULL);
     TRY_RETURN(prepared_revalidate(r->context, r->statement));
     take_plan(r);
+    r->is_suited = false;
     return STATUS_OK;
 }
 
-status runner_suit_plan(struct runner *r)
+static status suit(struct runner *r)
 {
     struct plan_values values = {r->params, r->param_nulls, r->param_count};
 
@@ -59,13 +60,21 @@ status runner_suit_plan(struct runner *r)
     return prepared_suit(r->context, r->statement, &values, r->arena);
 }
 
+status runner_suit_plan(struct runner *r)
+{
+    TRY_RETURN(suit(r));
+    take_plan(r);
+    r->is_suited = true;
+    return STATUS_OK;
+}
+
 static status choose_plan(struct runner *r)
 {
     if (r->statement->planned == NULL)
         return runner_plan(r);
     if (r->planned != NULL) /* the schema may have changed since the plan was kept */
         TRY_RETURN(prepared_revalidate(r->context, r->statement));
-    return runner_suit_plan(r);
+    return r->is_suited && r->planned == r->statement->planned ? STATUS_OK : suit(r);
 }
 
 status runner_open(struct runner *r)

@@ -21,6 +21,7 @@ struct runner {
     struct arena       *arena;     /* for parameter values */
     struct mem_account  account;   /* of the execution */
     uint64_t            drained;   /* rows of the latest runner_drain() */
+    bool                is_suited; /* `planned` is known to suit the parameters */
 
     /* The caller may set the rest before runner_open(). */
     datum           *params; /* of the statement's parameter types */
@@ -43,7 +44,8 @@ status MAY_YIELD runner_plan(struct runner *r) MUST_CHECK;
 /* Revalidate the statement's plan and keep it, so that its columns can be described long before
  * the run. runner_open() revalidates a kept plan again. */
 status MAY_YIELD runner_keep_plan(struct runner *r) MUST_CHECK;
-/* Give the statement, which has a current plan, one that suits the runner's parameters. */
+/* Behind runner_keep_plan(): keep a plan that suits the parameters, which must not change again.
+ * runner_open() then has no plan to choose. */
 status MAY_YIELD runner_suit_plan(struct runner *r) MUST_CHECK;
 /* Open the execution, unless it is open. A statement without a plan is planned. Any other plan
  * must be kept by this runner, or have been made or found current in this SQL statement. */
