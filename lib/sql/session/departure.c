@@ -101,7 +101,7 @@ size_t departure_find_first(struct sql_session *s, const struct parse_result *pa
 
     while (at < MIN(parsed->count, (size_t)PRELUDE_MAX) && is_prelude(parsed->statements[at].node))
         at++;
-    if (at > 0 && s->audit.classes != 0) /* the log would have them twice */
+    if (at > 0 && session_audit_classes(s) != 0) /* the log would have them twice */
         return SIZE_MAX;
     for (size_t i = at; i < parsed->count; i++)
         if (may_bind(parsed->statements[i].node))
