@@ -73,6 +73,27 @@ start() {
     prints 3 "select string_agg(id::text, ' ' order by k) from c where k >= 10" '5 6 7'
 }
 
+@test "a SET before a large statement is counted once and audited once" {
+    start
+    on 2 'create extension pg_stat_statements'
+    calls="select calls from pg_stat_statements where query like 'set work_mem%'"
+    load() { on 2 "set work_mem = '8MB'; insert into c select generate_series($1, $1 + 2), ($NODE)::int"; }
+    load 10
+    prints 2 'select n from c where k = 10' 1
+    prints 2 "$calls" 1
+    on 2 "set work_mem = '8MB'; select 1" # this stays
+    prints 2 "$calls" 2
+    admin settings set audit.classes other
+    audited() { admin audit tail -n 1000 --format ndjson | grep -ci "set $1"; }
+    is_audited() { on 2 'set lock_timeout = 0' && audited lock_timeout; }
+    until_true 10 is_audited
+    load 20
+    on 2 'set statement_timeout = 0'
+    until_true 10 audited statement_timeout
+    [ "$(audited work_mem)" -eq 1 ]
+    prints 2 "$calls" 3
+}
+
 @test "a large statement whose Parse was answered stays with the tables that it holds" {
     start
     PYTHONPATH=$BATS_TEST_DIRNAME/../diff client_of 2 python3 -c "if True:

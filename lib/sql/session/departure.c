@@ -9,10 +9,9 @@
 #include "sql/session/session_internal.h"
 
 enum {
-    COST_MIN = 2000,  /* about 2,000 rows read or 500 written: far more than planning twice */
-    MANY = 8,         /* statements in one query */
-    PRELUDE_MAX = 16, /* statements, whose answers stay in the buffer */
-    ROWS_MAX = 1000,  /* of a result that comes in few answers, and so survives a lost twin */
+    COST_MIN = 2000, /* about 2,000 rows read or 500 written: far more than planning twice */
+    MANY = 8,        /* statements in one query */
+    ROWS_MAX = 1000, /* of a result that comes in few answers, and so survives a lost twin */
 };
 
 static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool is_stored)

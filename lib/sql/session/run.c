@@ -37,25 +37,29 @@ static void statement_started(struct sql_session *s, slice text)
     (void)env_set_task(s->server->env, text); /* the message it came in may go during a COPY */
 }
 
-/* Statistics of the statement that has just run: `p`, or `text` when that is NULL. A portal's time
- * before it was suspended comes as `before_us`. */
-static void note_statement(struct sql_session *s, struct prepared *p, slice text, bool failed,
-                           uint64_t before_us)
+/* The statement that has just run. A portal's time before it was suspended comes as `before_us`. */
+static struct statement_run measure(const struct sql_session *s, bool failed, uint64_t before_us)
+{
+    return (struct statement_run){.elapsed_us = before_us + env_mono_us(s->server->env) -
+                                                s->statement_mono_us,
+                                  .rows = s->statement_rows,
+                                  .started_us = s->query_start_us,
+                                  .failed = failed};
+}
+
+/* Add to the statistics of `p`, or of `text` when that is NULL. */
+static void note_statement(struct sql_session *s, struct prepared *p, slice text,
+                           struct statement_run run)
 {
     struct statement_stats *stats = s->server->stats;
     struct statement_entry *e = p != NULL ? p->entry : NULL;
-    struct statement_run    run = {
-           .elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us,
-           .rows = s->statement_rows,
-           .started_us = s->query_start_us,
-           .failed = failed,
-           .plan_reused = p != NULL && p->plan_used && p->planned != NULL,
-    };
 
     if (session_is_departing(s)) /* it counts when its twin has run it */
         return;
-    if (p != NULL)
+    if (p != NULL) {
+        run.plan_reused = p->plan_used && p->planned != NULL;
         p->plan_used = true;
+    }
     if (s->travel.host != NULL) { /* it counts on the client's node */
         handover_note_run(s, p, text, &run);
         return;
@@ -417,7 +421,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
     if (*suspended)
         x->elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us;
     else if (p->node != NULL)
-        note_statement(s, p, p->text, !st_ok(st), before_us);
+        note_statement(s, p, p->text, measure(s, !st_ok(st), before_us));
     if (*suspended || x->cursor != NULL)
         x->references--; /* it goes on in the next call */
     else
@@ -601,28 +605,50 @@ static slice text_behind(const struct parse_result *parsed, size_t position, sli
     return slice_from(text, (size_t)parsed->statements[position + 1].location);
 }
 
+/* The statements before one that may depart. They count when it is known that no twin runs them. */
+struct prelude {
+    size_t               count;
+    struct statement_run runs[PRELUDE_MAX];
+};
+
+static void note_prelude(struct sql_session *s, const struct parse_result *parsed,
+                         struct prelude *prelude)
+{
+    for (size_t i = 0; i < prelude->count; i++)
+        note_statement(s, NULL, parsed->statements[i].text, prelude->runs[i]);
+    prelude->count = 0;
+}
+
 static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
 {
-    size_t first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
+    size_t         first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
+    struct prelude prelude = {0};
 
     for (size_t i = 0; i < parsed->count; i++) {
-        status st;
+        const struct parse_statement *stmt = &parsed->statements[i];
+        status                        st;
 
         s->travel.may_depart = i == first;
-        statement_started(s, parsed->statements[i].text);
+        statement_started(s, stmt->text);
         st = sql_turn(&s->context);
         if (st_ok(st))
-            st = statement_admit(s, parsed->statements[i].text);
+            st = statement_admit(s, stmt->text);
         s->travel.rest = text_behind(parsed, i, text);
         if (st_ok(st))
-            st = run_parsed(s, &parsed->statements[i]);
+            st = run_parsed(s, stmt);
         s->travel.rest = SLICE_EMPTY;
-        note_statement(s, NULL, parsed->statements[i].text, !st_ok(st), 0);
-        audit_statement(s, parsed->statements[i].node, parsed->statements[i].text, st);
+        if (i < first && first < parsed->count && st_ok(st)) {
+            prelude.runs[prelude.count++] = measure(s, false, 0);
+        } else {
+            note_prelude(s, parsed, &prelude);
+            note_statement(s, NULL, stmt->text, measure(s, !st_ok(st), 0));
+        }
+        audit_statement(s, stmt->node, stmt->text, st);
         st = statement_ended(s, st);
         if (st_ok(st) && s->travel.host != NULL && i + 1 < parsed->count)
             st = s->travel.host->between_statements(s->travel.host);
         if (!st_ok(st)) {
+            note_prelude(s, parsed, &prelude);
             st_clear(transaction_end_statement(s, true));
             return st;
         }
@@ -797,7 +823,7 @@ static status simple_query(struct sql_session *s, slice text)
         statement_started(s, text);
         st = run_simple(s, &q);
         if (!q.shape_unfit) {
-            note_statement(s, q.shape, text, !st_ok(st), 0);
+            note_statement(s, q.shape, text, measure(s, !st_ok(st), 0));
             audit_statement(s, q.shape != NULL ? q.shape->node : NULL, text, st);
         }
         prepared_unref(q.shape);
@@ -824,7 +850,7 @@ static status simple_query(struct sql_session *s, slice text)
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);
     s->message = SLICE_EMPTY;
-    note_statement(s, NULL, parsed.statements[0].text, !st_ok(st), 0);
+    note_statement(s, NULL, parsed.statements[0].text, measure(s, !st_ok(st), 0));
     audit_statement(s, parsed.statements[0].node, parsed.statements[0].text, st);
     return statement_ended(s, st);
 }
