@@ -3,9 +3,11 @@
 #include <limits.h>
 #include <pg_query.h>
 
+#include "base/hmap.h"
 #include "base/status_shift.h"
 #include "env/env.h"
 #include "sql/parse/guard.h"
+#include "sql/parse/normalise.h"
 #include "sql/parse/scan.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
@@ -14,6 +16,7 @@
 
 /* A thousand tokens or two, which take some milliseconds. */
 enum { LARGE_TEXT = 4096 };
+enum { REPEAT_SIZE_MAX = 64 << 10 }; /* a longer statement is parsed, whatever came before it */
 
 static void *arena_protobuf_alloc(void *arena, size_t size)
 {
@@ -33,7 +36,9 @@ struct parse_job {
     size_t              depth_max;
     size_t              memory; /* estimate of what parsing takes */
     struct parse_result result;
-    size_t              capacity; /* of result.statements */
+    size_t              capacity;   /* of result.statements */
+    struct normalised  *normalised; /* for parse_apart(), as the next */
+    struct hmap         shapes;     /* of the statements that were parsed */
     status              st;
 };
 
@@ -215,20 +220,39 @@ static int characters_before(const struct parse_job *job, slice part)
     return last->characters_before + parse_position(rest, (int)(part.data - rest.data)) - 1;
 }
 
+static status parse_one(struct arena *a, slice copy, const PgQuery__Node **node)
+{
+    PgQuery__ParseResult *tree;
+
+    TRY_RETURN(make_tree(a, copy, &tree));
+    if (tree->n_stmts > 1)
+        return status_new(ST_INTERNAL, "the end of a statement was not found");
+    *node = tree->n_stmts == 1 ? tree->stmts[0]->stmt : NULL;
+    return STATUS_OK;
+}
+
+/* Most queries have one statement, so the first does not pay for a shape. */
+static bool find_shape(struct parse_job *job, slice text)
+{
+    return job->result.count > 0 && text.size <= REPEAT_SIZE_MAX &&
+           normalise(job->normalised, text, true);
+}
+
 /* Add the statement that this part of job->text holds, unless it has only comments. */
 static status add_statement(struct parse_job *job, slice part)
 {
     struct parse_statement added = {.text = copy_text(job->arena, part),
                                     .location = (int)(part.data - job->text.data),
                                     .characters_before = characters_before(job, part)};
-    PgQuery__ParseResult  *tree;
+    bool                   has_shape = find_shape(job, added.text);
 
-    TRY_RETURN(make_tree(job->arena, added.text, &tree));
-    if (tree->n_stmts == 0)
-        return STATUS_OK;
-    if (tree->n_stmts > 1)
-        return status_new(ST_INTERNAL, "the end of a statement was not found");
-    added.node = tree->stmts[0]->stmt;
+    if (!has_shape || hmap_get(&job->shapes, buf_slice(&job->normalised->key)) == NULL) {
+        TRY_RETURN(parse_one(job->arena, added.text, &added.node));
+        if (added.node == NULL)
+            return STATUS_OK;
+        if (has_shape)
+            hmap_put(&job->shapes, buf_slice(&job->normalised->key), job);
+    }
     ARENA_GROW(job->arena, job->result.statements, job->result.count, job->capacity);
     job->result.statements[job->result.count++] = added;
     return STATUS_OK;
@@ -264,7 +288,7 @@ static size_t size_before_semicolon(slice text)
 }
 
 /* Rules and functions may contain semicolons. The part before such a semicolon does not parse. */
-static status parse_apart(struct parse_job *job)
+static status add_statements(struct parse_job *job)
 {
     slice rest = job->text;
 
@@ -280,6 +304,21 @@ static status parse_apart(struct parse_job *job)
         rest = slice_from(rest, MIN(size + 1, rest.size));
     }
     return STATUS_OK;
+}
+
+static status parse_apart(struct parse_job *job)
+{
+    struct normalised normalised;
+    status            st;
+
+    normalised_init(&normalised, NULL); /* this may be a thread */
+    hmap_init(&job->shapes, NULL);
+    job->normalised = &normalised;
+    st = add_statements(job);
+    job->normalised = NULL;
+    hmap_deinit(&job->shapes);
+    normalised_deinit(&normalised);
+    return st;
 }
 
 static void parse_on_stack(void *arg)

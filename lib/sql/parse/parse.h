@@ -33,7 +33,8 @@ struct parse_result {
 status parse_statements(struct env *env, struct arena *a, slice text, struct parse_result *out)
     MUST_CHECK;
 /* The same for a simple query. Each statement has a text of its own, which ends with a zero byte,
- * and the locations in its tree count from there. */
+ * and the locations in its tree count from there. A statement that differs from an earlier one in
+ * its literals alone (normalise.h) may have no tree: its `node` is NULL. */
 status parse_query(struct env *env, struct arena *a, slice text, struct parse_result *out)
     MUST_CHECK;
 

@@ -80,16 +80,19 @@ status departure_consider_portal(struct sql_session *s, struct portal *x)
 
 static bool is_prelude(const PgQuery__Node *node)
 {
+    if (node == NULL)
+        return false;
     return node->node_case == PG_QUERY__NODE__NODE_VARIABLE_SET_STMT ||
            (node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
             (node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_BEGIN ||
              node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START));
 }
 
-/* Whether the statement may bind the session to its twin. The others can only by a function. */
+/* Whether the statement may bind the session to its twin. The others can only by a function. One
+ * without a tree is like an earlier one. */
 static bool may_bind(const PgQuery__Node *node)
 {
-    return !statement_is_plannable(node) &&
+    return node != NULL && !statement_is_plannable(node) &&
            node->node_case != PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
            node->node_case != PG_QUERY__NODE__NODE_VARIABLE_SET_STMT;
 }

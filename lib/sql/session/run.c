@@ -597,67 +597,6 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
     return status_shift(run_simple(s, &q), stmt->characters_before);
 }
 
-/* The text of the statements behind that one. */
-static slice text_behind(const struct parse_result *parsed, size_t position, slice text)
-{
-    if (position + 1 == parsed->count)
-        return SLICE_EMPTY;
-    return slice_from(text, (size_t)parsed->statements[position + 1].location);
-}
-
-/* The statements before one that may depart. They count when it is known that no twin runs them. */
-struct prelude {
-    size_t               count;
-    struct statement_run runs[PRELUDE_MAX];
-};
-
-static void note_prelude(struct sql_session *s, const struct parse_result *parsed,
-                         struct prelude *prelude)
-{
-    for (size_t i = 0; i < prelude->count; i++)
-        note_statement(s, NULL, parsed->statements[i].text, prelude->runs[i]);
-    prelude->count = 0;
-}
-
-static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
-{
-    size_t         first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
-    struct prelude prelude = {0};
-
-    for (size_t i = 0; i < parsed->count; i++) {
-        const struct parse_statement *stmt = &parsed->statements[i];
-        status                        st;
-
-        s->travel.may_depart = i == first;
-        statement_started(s, stmt->text);
-        st = sql_turn(&s->context);
-        if (st_ok(st))
-            st = statement_admit(s, stmt->text);
-        s->travel.rest = text_behind(parsed, i, text);
-        if (st_ok(st))
-            st = run_parsed(s, stmt);
-        s->travel.rest = SLICE_EMPTY;
-        if (i < first && first < parsed->count && st_ok(st)) {
-            prelude.runs[prelude.count++] = measure(s, false, 0);
-        } else {
-            note_prelude(s, parsed, &prelude);
-            note_statement(s, NULL, stmt->text, measure(s, !st_ok(st), 0));
-        }
-        audit_statement(s, stmt->node, stmt->text, st);
-        st = statement_ended(s, st);
-        if (st_ok(st) && s->travel.host != NULL && i + 1 < parsed->count)
-            st = s->travel.host->between_statements(s->travel.host);
-        if (!st_ok(st)) {
-            note_prelude(s, parsed, &prelude);
-            st_clear(transaction_end_statement(s, true));
-            return st;
-        }
-    }
-    /* All statements of one message are one transaction. */
-    interruptible_begin(s);
-    return interruptible_end(s, committed(s, commit_implicit(s)));
-}
-
 /* ---- statements of a known shape ---- */
 
 /* The literals of the normalised text become the parameters, of the types that the binder chose. */
@@ -780,7 +719,7 @@ static status attempt_shape(struct sql_session *s, struct request *q)
     TRY_RETURN(run_shape_once(s, &q->shape, &q->shape_unfit));
     if (!q->shape_unfit)
         return commit_if_single(s);
-    if (s->block == BLOCK_IMPLICIT)
+    if (s->block == BLOCK_IMPLICIT && !s->several)
         transaction_rollback(s);
     return STATUS_OK;
 }
@@ -806,6 +745,95 @@ status statement_run_text(struct sql_session *s, slice text)
     TRY_RETURN(parse_statements(s->server->env, s->scratch, text, &parsed));
     ASSERT(parsed.count == 1); /* it was one when it was kept */
     return run_one(s, parsed.statements[0].node, parsed.statements[0].text);
+}
+
+/* ---- whole queries ---- */
+
+/* The text of the statements behind that one. */
+static slice text_behind(const struct parse_result *parsed, size_t position, slice text)
+{
+    if (position + 1 == parsed->count)
+        return SLICE_EMPTY;
+    return slice_from(text, (size_t)parsed->statements[position + 1].location);
+}
+
+/* The statements before one that may depart. They count when it is known that no twin runs them. */
+struct prelude {
+    size_t               count;
+    struct statement_run runs[PRELUDE_MAX];
+};
+
+static void note_prelude(struct sql_session *s, const struct parse_result *parsed,
+                         struct prelude *prelude)
+{
+    for (size_t i = 0; i < prelude->count; i++)
+        note_statement(s, NULL, parsed->statements[i].text, prelude->runs[i]);
+    prelude->count = 0;
+}
+
+/* A statement without a tree runs by its shape, and *shape gets a reference to that. If the shape
+ * is unfit, the statement gets its tree. */
+static status run_one_of_several(struct sql_session *s, struct parse_statement *stmt,
+                                 struct prepared **shape)
+{
+    TRY_RETURN(sql_turn(&s->context));
+    TRY_RETURN(statement_admit(s, stmt->text));
+    if (stmt->node == NULL && has_shape(s, stmt->text)) {
+        struct request q = {.attempt = attempt_shape, .text = stmt->text};
+        status         st = run_simple(s, &q);
+
+        if (!q.shape_unfit || !st_ok(st)) {
+            *shape = q.shape;
+            return st;
+        }
+        prepared_unref(q.shape);
+    }
+    if (stmt->node == NULL) {
+        struct parse_result own;
+
+        TRY_RETURN(status_shift(parse_statements(s->server->env, s->scratch, stmt->text, &own),
+                                stmt->characters_before));
+        ASSERT(own.count == 1); /* its shape is that of one statement */
+        stmt->node = own.statements[0].node;
+    }
+    return run_parsed(s, stmt);
+}
+
+static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
+{
+    size_t         first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
+    struct prelude prelude = {0};
+
+    for (size_t i = 0; i < parsed->count; i++) {
+        struct parse_statement *stmt = &parsed->statements[i];
+        struct prepared        *shape = NULL;
+        status                  st;
+
+        s->travel.may_depart = i == first;
+        statement_started(s, stmt->text);
+        s->travel.rest = text_behind(parsed, i, text);
+        st = run_one_of_several(s, stmt, &shape);
+        s->travel.rest = SLICE_EMPTY;
+        if (i < first && first < parsed->count && st_ok(st)) {
+            prelude.runs[prelude.count++] = measure(s, false, 0);
+        } else {
+            note_prelude(s, parsed, &prelude);
+            note_statement(s, shape, stmt->text, measure(s, !st_ok(st), 0));
+        }
+        audit_statement(s, shape != NULL ? shape->node : stmt->node, stmt->text, st);
+        prepared_unref(shape);
+        st = statement_ended(s, st);
+        if (st_ok(st) && s->travel.host != NULL && i + 1 < parsed->count)
+            st = s->travel.host->between_statements(s->travel.host);
+        if (!st_ok(st)) {
+            note_prelude(s, parsed, &prelude);
+            st_clear(transaction_end_statement(s, true));
+            return st;
+        }
+    }
+    /* All statements of one message are one transaction. */
+    interruptible_begin(s);
+    return interruptible_end(s, committed(s, commit_implicit(s)));
 }
 
 static status simple_query(struct sql_session *s, slice text)
