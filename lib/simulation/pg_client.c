@@ -21,6 +21,7 @@ struct pg_client {
     struct buf   out, in;
     size_t       in_at;    /* bytes of `in` that were taken */
     struct hmap  prepared; /* names of statements */
+    slice        copy_rows;
     /* The result. */
     bool         parsed;
     bool         failed;
@@ -143,6 +144,21 @@ static void take_error(struct pg_client *c, slice body)
     }
 }
 
+void pg_set_copy_rows(struct pg_client *c, slice rows)
+{
+    c->copy_rows = rows;
+}
+
+static status send_copy_rows(struct pg_client *c)
+{
+    size_t at = begin(c, 'd');
+
+    buf_append_slice(&c->out, c->copy_rows);
+    end(c, at);
+    end(c, begin(c, 'c'));
+    return send_out(c);
+}
+
 /* Everything up to ReadyForQuery. */
 static status take_result(struct pg_client *c)
 {
@@ -161,6 +177,8 @@ static status take_result(struct pg_client *c)
             take_error(c, body);
         } else if (type == 'A') {
             buf_append_slice(&c->notifications, slice_from(body, 4 + strlen(body.data + 4) + 1));
+        } else if (type == 'G') {
+            TRY_RETURN(send_copy_rows(c));
         } else if (type == '1') {
             c->parsed = true;
         } else if (type == 'K') {

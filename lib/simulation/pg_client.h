@@ -19,7 +19,9 @@ void             pg_close(struct pg_client *c);
 /* Run `sql` by the simple protocol and take everything up to ReadyForQuery. An error of the server
  * is a result, see pg_sqlstate(); a status is the connection's end: only pg_close() makes sense. */
 status MAY_YIELD pg_query(struct pg_client *c, const char *sql) MUST_CHECK;
-/* The same by the extended protocol: Parse, Bind with text values (NULL: null), Execute, Sync. */
+/* What each COPY FROM STDIN gets from now on; borrowed. At first it gets no rows. */
+void             pg_set_copy_rows(struct pg_client *c, slice rows);
+/* As pg_query(), by the extended protocol: Parse, Bind with text values (NULL: null), Execute, Sync. */
 status MAY_YIELD pg_execute(struct pg_client *c, const char *sql, const char *const *values,
                             size_t count) MUST_CHECK;
 /* The same by a named statement, which the connection prepares once. `sql` is also the name, so it

@@ -428,7 +428,8 @@ static void planted(void **state)
 struct relay {
     struct rpc    *rpc;
     uint64_t       to;
-    Ship__Request *first; /* a copy */
+    Ship__Request *first;    /* a copy */
+    char           rest[64]; /* the latest that an answer has named */
 };
 
 static status pass_on(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
@@ -442,7 +443,13 @@ static status pass_on(void *ctx, const struct rpc_peer *from, const ProtobufCMes
 
         r->first = ship__request__unpack(NULL, protobuf_c_message_pack(request, bytes), bytes);
     }
-    return rpc_call(r->rpc, r->to, RPC_SHIP, request, 0, a, &ship__answer__descriptor, answer);
+    TRY_RETURN(rpc_call(r->rpc, r->to, RPC_SHIP, request, 0, a, &ship__answer__descriptor, answer));
+
+    ProtobufCBinaryData rest = ((const Ship__Answer *)*answer)->rest;
+
+    if (rest.len > 0)
+        snprintf(r->rest, sizeof r->rest, "%.*s", (int)rest.len, (const char *)rest.data);
+    return STATUS_OK;
 }
 
 static void relay_main(struct env *env, void *arg)
@@ -463,22 +470,44 @@ static void repeat_main(struct env *env, void *arg)
     must(pass_on(r, NULL, &r->first->base, a, &answer));
 }
 
+/* A scene whose session ships all that it can through the relay. */
+static void open_with_relay(struct scene *s, struct relay *r)
+{
+    scene_open(s, 1, 0);
+    move_lease(s, 1, 1);
+    find_twin(s);
+    hang_up(s);
+    *r = (struct relay){.rpc = node_rpc(s->twin->node),
+                        .to = (uint64_t)(third_node(s) - s->w->nodes)};
+    must(env_spawn(sim_node_env(s->twin->machine), "relay", relay_main, r, NULL));
+    run(s, "SET linera.shipping = always");
+}
+
+/* Home runs that text if the twin is lost. The rows of COPY take the query's place in the buffer. */
+static void rest_behind_copy(void **state)
+{
+    struct scene s;
+    struct relay r;
+
+    (void)state;
+    open_with_relay(&s, &r);
+    pg_set_copy_rows(s.pg,
+                     SLICE_LIT("1000000000\n1000000001\n1000000002\n1000000003\n1000000004\n"));
+    assert_int_equal(run(&s, "BEGIN; COPY b FROM STDIN; COMMIT; SELECT count(*) FROM b"), 5);
+    assert_string_equal(r.rest, "SELECT count(*) FROM b");
+    ship__request__free_unpacked(r.first, NULL);
+    control_world_free(s.w);
+}
+
 /* A copy of the first request arrives when its twin has ended. It runs again, and the client has not
  * seen those results. */
 static void late_first_request(void **state)
 {
     struct scene s;
-    struct relay r = {0};
+    struct relay r;
 
     (void)state;
-    scene_open(&s, 1, 0);
-    move_lease(&s, 1, 1);
-    find_twin(&s);
-    hang_up(&s);
-    r.rpc = node_rpc(s.twin->node);
-    r.to = (uint64_t)(third_node(&s) - s.w->nodes);
-    must(env_spawn(sim_node_env(s.twin->machine), "relay", relay_main, &r, NULL));
-    run(&s, "SET linera.shipping = always");
+    open_with_relay(&s, &r);
     assert_int_equal(run(&s, "BEGIN; UPDATE a SET n = n + 1 WHERE k = 0; " NODE), r.to);
     sim_run_us(s.sim, 4 * SECOND_US); /* the relay passes no notices on */
     must(env_spawn(sim_node_env(s.twin->machine), "repeat", repeat_main, &r, NULL));
@@ -681,6 +710,7 @@ int main(void)
         T("a large first statement runs at the leaseholder of its tables", large_statements),
         T("a transaction that begins so is reported truly, and runs once", large_commits),
         T("a transaction that a late request has run again does not commit", late_first_request),
+        T("a commit behind COPY tells home the rest of its query", rest_behind_copy),
         T("planted bugs are noticed", planted),
     };
 

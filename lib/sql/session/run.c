@@ -804,6 +804,8 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
     size_t         first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
     struct prelude prelude = {0};
 
+    if (s->travel.host != NULL) /* for travel.rest: the rows of a COPY overwrite the message */
+        text = arena_copy(s->scratch, text);
     for (size_t i = 0; i < parsed->count; i++) {
         struct parse_statement *stmt = &parsed->statements[i];
         struct prepared        *shape = NULL;
