@@ -529,13 +529,26 @@ static status judge_failure(struct durable *d, bool dsync, status st)
     return judged;
 }
 
+/* The zeros that complete the last block, if the write is the first to reach it. The system would
+ * read the rest of that block from the disk, unless it is still cached. */
+static size_t padding_size(const struct durable *d)
+{
+    uint64_t end = d->offset + d->encoded.size;
+    uint64_t block = (end - 1) / BLOCK_SIZE * BLOCK_SIZE;
+
+    return block >= d->offset ? (size_t)(MIN(block + BLOCK_SIZE, d->current.size) - end) : 0;
+}
+
 /* Write what is encoded at the place it belongs to. */
 static status flush(struct durable *d, bool dsync)
 {
-    size_t           size = d->encoded.size;
+    size_t           size = d->encoded.size, padding = padding_size(d);
     struct env_file *file = dsync ? d->current.dsync : d->current.file;
-    status st = env_file_write_at(file, d->encoded.data, size, d->offset, lane_for(d, size, dsync));
+    status           st;
 
+    memset(buf_reserve(&d->encoded, padding), 0, padding);
+    st = env_file_write_at(file, d->encoded.data, size + padding, d->offset,
+                           lane_for(d, size, dsync));
     if (!st_ok(st))
         return judge_failure(d, dsync, st);
     metric_add(&d->e->metrics.log_bytes, size);

@@ -9,6 +9,8 @@
 #include "tests/common/storage_model.h"
 #include "tests/common/test.h"
 
+enum { TEST_BLOCK = 4096 };
+
 struct fixture {
     struct env           *env;
     char                  dir[64];
@@ -320,12 +322,59 @@ static void flipped_bits_are_found(void **state)
     run(flip_every_file);
 }
 
+static void commit_bytes(struct engine *e, size_t size)
+{
+    struct engine_batch b;
+    char                value[TEST_BLOCK];
+
+    memset(value, 'v', sizeof value);
+    engine_batch_init(&b, NULL);
+    assert_st_ok(engine_batch_put(&b, SLICE_LIT("key"), 1, slice_make(value, size)));
+    assert_st_ok(engine_commit(e, &b, true));
+    engine_batch_deinit(&b);
+}
+
+static char byte_at(struct env_file *file, uint64_t offset)
+{
+    char   byte = 0;
+    size_t n = 0;
+
+    assert_st_ok(env_file_read_at(file, &byte, 1, offset, ENV_INLINE, &n));
+    assert_int_equal(n, 1);
+    return byte;
+}
+
+static void whole_blocks(struct fixture *f)
+{
+    struct engine   *e = open_store(f);
+    struct env_file *file = NULL;
+    char             path[sizeof f->path + 20];
+
+    commit_bytes(e, 1);
+    snprintf(path, sizeof path, "%s/000000000001.log", f->path);
+    assert_st_ok(env_file_open(f->env, path, ENV_READ | ENV_WRITE, &file));
+    assert_st_ok(env_file_write_at(file, "xx", 2, 2 * TEST_BLOCK - 1, ENV_INLINE));
+    commit_bytes(e, TEST_BLOCK);
+    assert_int_equal(byte_at(file, TEST_BLOCK), 'v');
+    assert_int_equal(byte_at(file, 2 * TEST_BLOCK - 1), 0);
+    assert_int_equal(byte_at(file, 2 * TEST_BLOCK), 'x');
+    env_file_close(file);
+    engine_close(e);
+}
+
+static void new_blocks_are_written_whole(void **state)
+{
+    (void)state;
+    run(whole_blocks);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a reopened store holds what was committed", reopened_store_is_equal),
         T("a batch larger than many segments is one", huge_batch_is_one),
         T("fibers that commit at the same time share one write", many_share_one_sync),
+        T("the log writes a new block whole, and nothing behind it", new_blocks_are_written_whole),
         T("a store is locked, and refuses a foreign owner", store_knows_its_owner),
         T("no flipped bit loses an acknowledged batch in silence", flipped_bits_are_found),
     };
