@@ -24,7 +24,7 @@ static bool guard_covers_key(const struct scan_guard *g, slice key)
 static hlc_ts above_reads_of(const struct evaluator *e, const struct latch_point *p, hlc_ts ts,
                              uint64_t txn_id)
 {
-    ts = tscache_writable(tscache_point(e->tscache, p->key, p->hash), ts, txn_id);
+    ts = tscache_writable(tscache_point(e->tscache, p->key, p->hash, ts), ts, txn_id);
     LIST_FOR_EACH (it, &e->guards) {
         const struct scan_guard *g = CONTAINER_OF(it, struct scan_guard, link);
 

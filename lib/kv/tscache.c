@@ -166,11 +166,11 @@ static struct tscache_entry page_span(const struct page *p, slice start, slice e
     return e;
 }
 
-static struct tscache_entry page_point(const struct page *p, slice key)
+static struct tscache_entry page_point(const struct page *p, slice key, hlc_ts from)
 {
     struct keymap_node *n;
 
-    if (p->map.count == 0)
+    if (p->max < from)
         return (struct tscache_entry){0, 0};
     n = keymap_before(&p->map, key);
     struct keymap_node *next = n == NULL ? keymap_first(&p->map) : keymap_next(n);
@@ -180,15 +180,15 @@ static struct tscache_entry page_point(const struct page *p, slice key)
     return node_get(n);
 }
 
-struct tscache_entry tscache_point(const struct tscache *c, slice key, uint64_t hash)
+struct tscache_entry tscache_point(const struct tscache *c, slice key, uint64_t hash, hlc_ts from)
 {
     struct tscache_entry e = {c->low_water, 0};
 
     e = merge(e, c->points[hash & c->point_mask]);
     if (c->late.slot == (hash & c->point_mask))
         e = merge(e, c->late.entry);
-    e = merge(e, page_point(&c->current, key));
-    return merge(e, page_point(&c->previous, key));
+    e = merge(e, page_point(&c->current, key, from));
+    return merge(e, page_point(&c->previous, key, from));
 }
 
 struct tscache_entry tscache_span(const struct tscache *c, slice start, slice end)

@@ -37,7 +37,8 @@ void tscache_add_span(struct tscache *c, slice start, slice end, hlc_ts ts, uint
 /* Raise the mark for all keys, as a new leaseholder does. */
 void tscache_raise(struct tscache *c, hlc_ts ts);
 
-struct tscache_entry tscache_point(const struct tscache *c, slice key, uint64_t hash);
+/* Reads below `from` may be left out. */
+struct tscache_entry tscache_point(const struct tscache *c, slice key, uint64_t hash, hlc_ts from);
 /* The highest entry of the span; point reads count whatever their key. */
 struct tscache_entry tscache_span(const struct tscache *c, slice start, slice end);
 /* At or above every entry. */

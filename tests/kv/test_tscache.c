@@ -55,7 +55,7 @@ static void run_model(const struct tscache_options *options, bool precise)
             slice  k = key_of(a, key);
             hlc_ts from = 11 + i / 20;
             hlc_ts want = model_writable(reads, i + 1, key, from, owner);
-            hlc_ts got = tscache_writable(tscache_point(c, k, key_hash(k)), from, owner);
+            hlc_ts got = tscache_writable(tscache_point(c, k, key_hash(k), from), from, owner);
 
             assert_true(got >= want);
             /* One entry has one owner: at most the step above an equal timestamp too high. */
@@ -90,12 +90,12 @@ static void equal_timestamps(void **state)
 
     (void)state;
     tscache_add_point(c, h, 5, 1);
-    assert_int_equal(tscache_writable(tscache_point(c, k, h), 5, 1), 5);
-    assert_int_equal(tscache_writable(tscache_point(c, k, h), 5, 2), 6);
+    assert_int_equal(tscache_writable(tscache_point(c, k, h, 5), 5, 1), 5);
+    assert_int_equal(tscache_writable(tscache_point(c, k, h, 5), 5, 2), 6);
     tscache_add_point(c, h, 5, 2);
-    assert_int_equal(tscache_writable(tscache_point(c, k, h), 5, 1), 6);
+    assert_int_equal(tscache_writable(tscache_point(c, k, h, 5), 5, 1), 6);
     tscache_raise(c, 20);
-    assert_int_equal(tscache_writable(tscache_point(c, k, h), 5, 1), 21);
+    assert_int_equal(tscache_writable(tscache_point(c, k, h, 5), 5, 1), 21);
     tscache_free(c);
 }
 
