@@ -38,7 +38,7 @@ LDOPT   := -fsanitize=$(SAN)
 else ifneq ($(filter release training trained,$(BUILD)),)
 PROFILE_training := -fprofile-generate
 # gcc then copies code for likely values, and warns of sizes in copies that cannot be reached.
-PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch \
+PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-coverage-mismatch \
                     -Wno-stringop-overread -Wno-stringop-overflow
 LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections $(PROFILE_$(BUILD))
 OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
@@ -141,16 +141,18 @@ build/release/hot-functions.ld: src/linera-node/hot-functions.txt
 	@mkdir -p $(@D)
 	@{ echo 'SECTIONS { .text.hot : {'; xargs -n 1 <$< | sed 's/.*/*(.text.& .text.&.*)/'; echo '} } INSERT BEFORE .text;'; } >$@
 
-# The profile is taken once, and stays until build/trained is removed.
+# The profile is taken once, and stays until build/training is removed. gcc identifies a static function
+# by the name of its output too, so -dumpbase gives each object the name that it had in training.
 ifeq ($(BUILD),trained)
-$(LIB_OBJ) $(patsubst %.c,$(OUT)/%.o,$(wildcard src/*/*.c)): $(OUT)/profile.done
-$(OUT)/profile.done:
+TRAINED_OBJ := $(LIB_OBJ) $(patsubst %.c,$(OUT)/%.o,$(wildcard src/*/*.c))
+trainee      = $(@:$(OUT)/%.o=build/training/%)
+$(TRAINED_OBJ): CFLAGS_ALL += -dumpbase $(trainee) $(if $(realpath $(trainee).gcda),,-Wno-missing-profile)
+$(TRAINED_OBJ): build/training/profile.done
+build/training/profile.done:
 	@$(MAKE) BUILD=training $(addprefix build/training/bin/linera-,node admin bench cluster)
 	@find build/training -name '*.gcda' -delete
 	@echo "  RUN scripts/train"
 	@scripts/train build/training/bin
-	@mkdir -p $(@D)
-	@cd build/training && find . -name '*.gcda' -exec cp --parents -t ../trained {} +
 	@touch $@
 endif
 
