@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
-#include "base/status_shift.h"
 
 struct status_object {
     enum status_code     code;

@@ -230,6 +230,8 @@ status status_hint(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 status status_context(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 /* Set the position unless the status has one already: the innermost place wins. */
 status status_at(status st, int position) MUST_CHECK;
+/* Add to the position, if there is one: the error was found in a part of a longer text. */
+status status_shift(status st, int characters) MUST_CHECK;
 /* Name what the error concerns; NULL arguments leave their field. Texts are copied. */
 status status_object_names(status st, const char *schema, const char *table, const char *column,
                            const char *type, const char *constraint) MUST_CHECK;

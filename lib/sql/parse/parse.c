@@ -4,7 +4,6 @@
 #include <pg_query.h>
 
 #include "base/hmap.h"
-#include "base/status_shift.h"
 #include "env/env.h"
 #include "sql/parse/guard.h"
 #include "sql/parse/normalise.h"

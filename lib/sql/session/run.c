@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "base/ascii.h"
-#include "base/status_shift.h"
 #include "env/env.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"

@@ -87,9 +87,8 @@ bool handover_has_other_settings(const struct sql_session *s, const struct partn
 
 /* ---- departure.c: only while travel.may_depart ---- */
 
-enum {
-    PRELUDE_MAX = 16
-}; /* statements before one that departs: their answers stay in the buffer */
+/* Statements before one that departs: their answers stay in the buffer. */
+enum { PRELUDE_MAX = 16 };
 
 /* Before the plan gives its first row; `is_stored`: its rows fill a new table. If it is to run
  * elsewhere, the result is an error and session_is_departing(). */
