@@ -65,6 +65,13 @@ void arena_free(struct arena *a)
     heap_free(a);
 }
 
+/* AddressSanitizer would not notice a use of the chunk that is kept. */
+#ifdef LINERA_ASAN
+enum { RESET_KEEPS_CHUNK = false };
+#else
+enum { RESET_KEEPS_CHUNK = true };
+#endif
+
 void arena_reset(struct arena *a)
 {
     struct chunk *kept = NULL;
@@ -73,7 +80,7 @@ void arena_reset(struct arena *a)
         struct chunk *c = a->chunks;
 
         a->chunks = c->next;
-        if (kept == NULL && c->size <= CHUNK_SIZE_MAX)
+        if (RESET_KEEPS_CHUNK && kept == NULL && c->size <= CHUNK_SIZE_MAX)
             kept = c;
         else
             chunk_free(a, c);

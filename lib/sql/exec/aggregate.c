@@ -60,7 +60,7 @@ struct agg_op {
     const struct batch   *input; /* sorted: being read */
     size_t                input_at;
     struct arena         *keys;     /* of the input batch */
-    struct arena         *sorted;   /* groups of the batch being handed out */
+    struct arena         *sorted;   /* groups of the batch being handed out, or the plain one */
     struct arena         *held;     /* rows that the current group holds */
     bool                 *filtered; /* by call: its FILTER leaves the row at hand out */
     /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
@@ -641,7 +641,7 @@ static status build_groups(struct agg_op *o)
 
     o->built = true;
     if (o->op.node->aggregate.strategy == AGG_PLAIN)
-        o->current = group_new(o, o->op.arena);
+        o->current = group_new(o, o->sorted); /* a rewind reads it after op.arena is reset */
     else
         o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
     add_empty_sets(o);
