@@ -79,25 +79,6 @@ static const char *command_name(const struct modify_op *o)
     }
 }
 
-static bool is_volatile(const struct expr *e)
-{
-    return e != NULL && expr_volatility(e) == VOLATILITY_VOLATILE;
-}
-
-/* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and no
- * other call comes between them. A subquery is compiled late, so its effects are not counted yet. */
-static bool input_may_run_ahead(const struct modify_op *o)
-{
-    const struct on_conflict *k = o->plan->on_conflict;
-    bool                      may = o->op.node == o->op.x->plan->root && o->op.x->eval.effects == 1;
-
-    for (size_t i = 0; may && i < o->plan->returning_count; i++)
-        may = !is_volatile(o->plan->returning[i]);
-    for (size_t i = 0; may && k != NULL && i < k->set_count; i++)
-        may = !is_volatile(k->sets[i].value);
-    return may && (k == NULL || !is_volatile(k->where));
-}
-
 static status modify_open(struct op *op)
 {
     struct modify_op         *o = (struct modify_op *)op;
@@ -141,7 +122,9 @@ static status modify_open(struct op *op)
         TRY_RETURN(eval_compile(&x->eval, m->checks[i].condition, &o->checks[i]));
     TRY_RETURN(open_conflict(o));
     o->effects = x->eval.effects - effects;
-    if (op->left->has_effects && input_may_run_ahead(o))
+    /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
+     * no other call comes between them. */
+    if (op->node == x->plan->root && x->eval.effects == 1)
         op->left->has_effects = false;
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);

@@ -207,6 +207,8 @@ status subplan_compile(struct eval_context *ec, const struct expr *e, struct sub
 
     if (ec->execution == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot use subquery here");
+    /* Its own calls are compiled only when it first runs. */
+    ec->effects += ec->execution->plan->subplans[e->subquery.plan_id]->is_volatile;
     site->context = ec;
     site->expr = e;
     site->left = ARENA_ARRAY(ec->arena, struct eval *, e->subquery.left_count);

@@ -113,6 +113,7 @@ struct subplan {
     bool       changes_by_round; /* within a recursive term, and reads what the round before gave */
     bool       uses_outer;       /* depends on values from outside, so it runs again for each row */
     bool       is_unread;        /* a WITH query that runs only for what it writes */
+    bool       is_volatile;      /* of an expression: it calls a volatile function */
     bool       hashed;           /* ANY over '=': rows are kept in a table */
     /* Outer values that alone decide the result, so that it holds until one changes; or none. */
     size_t     input_count;

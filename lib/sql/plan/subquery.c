@@ -151,10 +151,11 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     e->subquery.plan = node;
     e->subquery.plan_id = s->id;
     pass_outer_values(lv, inner, e);
+    s->is_volatile = expr_calls_volatile(e);
     /* It reads only rows of levels further out, so many rows of this level get the same result. */
     if (s->uses_outer && e->subquery.arg_count == 0 && e->subquery.left_count == 0 &&
         !s->changes_by_round && lv->p->outer_scans == inner->outer_scans_before &&
-        !expr_calls_volatile(e)) {
+        !s->is_volatile) {
         s->input_count = inner->used_count;
         s->inputs = inner->used;
     }

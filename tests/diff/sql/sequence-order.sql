@@ -31,3 +31,10 @@ insert into u (k) select generate_series(1, 300, 2);
 insert into u (k) select generate_series(1, 300) on conflict (k) do update set n = nextval('s');
 select * from u order by k;
 select nextval('s'), nextval('u_id_seq');
+
+-- Calls in subqueries.
+create table v (k int primary key, id bigint default nextval('s'), n bigint);
+insert into v (k) values (1), (3), (5) on conflict do nothing returning id, (select currval('s') + 0 * k);
+insert into v (k) select generate_series(1, 6) on conflict (k) do update set n = (select nextval('s') + 0 * excluded.k);
+select * from v order by k;
+select nextval('s'), (select nextval('s') + 0 * i) from generate_series(1, 3) i;
