@@ -60,9 +60,19 @@ static bool to_slots(struct expr **at, void *filter)
     return st_ok(f->error);
 }
 
-/* PostgreSQL computes all defaults before the condition, so a row that fails it uses up values of
- * sequences too. A row that passes gets these defaults from the INSERT. */
-static status add_unread_defaults(struct copy_filter *f)
+static bool reads_only_sent(struct expr **at, void *copy)
+{
+    struct copy *c = copy;
+
+    if ((*at)->kind == EXPR_COLUMN)
+        return position_of(c, (*at)->column.column) < c->column_count;
+    return expr_walk_children(*at, reads_only_sent, c);
+}
+
+/* PostgreSQL computes all defaults in the order of their columns, and then the condition. So a row
+ * that fails it uses up values of sequences too. If the condition cannot notice, a row that passes
+ * gets these defaults from the INSERT, which needs no privilege on their columns then. */
+static status add_volatile_defaults(struct copy_filter *f, bool come_first)
 {
     struct copy *c = f->copy;
 
@@ -72,11 +82,13 @@ static status add_unread_defaults(struct copy_filter *f)
         struct expr              *e;
 
         if (column->dropped || column->generated_stored ||
-            position_of(c, column->number) < c->column_count + c->computed_count)
+            position_of(c, column->number) < c->column_count)
             continue;
         TRY_RETURN(bind_omitted_value(&c->s->context, c->arena, c->table, column, &e));
-        if (expr_volatility(e) == VOLATILITY_VOLATILE)
-            TRY_RETURN(eval_compile(&f->context, e, &f->unread[f->unread_count++]));
+        if (expr_volatility(e) != VOLATILITY_VOLATILE)
+            continue;
+        TRY_RETURN(come_first ? add_default(f, column)
+                              : eval_compile(&f->context, e, &f->unread[f->unread_count++]));
     }
     return STATUS_OK;
 }
@@ -96,10 +108,9 @@ status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
     if (!st_ok(st))
         return status_context(st, "the WHERE of COPY FROM has the limits of a check constraint");
     TRY_RETURN(collate_expression(&c->s->context, c->arena, e));
+    TRY_RETURN(add_volatile_defaults(f, expr_calls_volatile(e) || !reads_only_sent(&e, c)));
     (void)to_slots(&e, f);
-    TRY_RETURN(f->error);
-    TRY_RETURN(eval_compile(&f->context, e, &f->condition));
-    return add_unread_defaults(f);
+    return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;
 }
 
 status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
