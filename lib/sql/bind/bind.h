@@ -34,6 +34,7 @@ struct bind_params {
         *types; /* grows in the binder's arena: known types in, decided types out; 0: to be found */
     size_t                count;
     bool                  fixed;         /* more parameters than count are an error */
+    bool                  are_literals;  /* an error where a literal would mean something else */
     struct bind_literals *literals;      /* NULL: all are read */
     bool                  ignores_rules; /* the INSERT of COPY */
 };

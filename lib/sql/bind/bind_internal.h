@@ -386,7 +386,7 @@ status polymorphic_resolve(struct binder *b, const uint32_t *actual, uint32_t *d
 
 /* ---- params.c ---- */
 status bind_param_ref(struct scope *s, const PgQuery__ParamRef *r, struct expr **out) MUST_CHECK;
-status param_decide(struct binder *b, struct expr *param, uint32_t type, int location) MUST_CHECK;
+status param_decide(struct binder *b, struct expr *param, uint32_t type, int32_t typmod) MUST_CHECK;
 status params_check(struct binder *b) MUST_CHECK;
 
 /* ---- typename.c ---- */

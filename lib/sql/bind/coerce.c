@@ -393,7 +393,7 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     if (e->type == OID_UNKNOWN && e->kind == EXPR_CONST)
         return coerce_literal(b, e, type, typmod, out);
     if (e->type == OID_UNKNOWN && e->kind == EXPR_PARAM)
-        return param_decide(b, e, type, location);
+        return param_decide(b, e, type, typmod);
     if (e->type == OID_UNKNOWN) /* a column of a subquery that nobody decided: by way of its text */
         found = COERCION_IO, def = NULL;
     else

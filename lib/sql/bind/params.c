@@ -48,12 +48,14 @@ status bind_param_ref(struct scope *s, const PgQuery__ParamRef *r, struct expr *
     return STATUS_OK;
 }
 
-status param_decide(struct binder *b, struct expr *param, uint32_t type, int location)
+status param_decide(struct binder *b, struct expr *param, uint32_t type, int32_t typmod)
 {
     uint32_t          *known = type_of(b, param->param.number);
     const struct type *t = type_by_oid(type);
 
-    (void)location;
+    /* For INTERVAL DAY the literal '5' is five days, and the parameter five seconds. */
+    if (b->params->are_literals && type == OID_INTERVAL && typmod >= 0)
+        return status_new(ST_INDETERMINATE_DATATYPE, "no parameter can stand for this interval");
     if (*known != 0 && *known != type)
         return binder_at(b, param->location,
                          status_detail(status_new(ST_AMBIGUOUS_PARAMETER,

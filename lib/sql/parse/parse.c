@@ -237,20 +237,39 @@ static bool find_shape(struct parse_job *job, slice text)
            normalise(job->normalised, text, true);
 }
 
+/* Whether the shape at hand was seen before, and any literals fit it. They do if the grammar takes
+ * parameters in their places: where it takes only literals, it may refuse some. */
+static bool repeats_shape(struct parse_job *job)
+{
+    static char              seen, fits, does_not_fit;
+    const struct normalised *n = job->normalised;
+    char                    *known = hmap_get(&job->shapes, buf_slice(&n->key));
+
+    if (known == NULL) {
+        hmap_put(&job->shapes, buf_slice(&n->key), &seen);
+    } else if (known == &seen) {
+        SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+        PgQuery__ParseResult       *tree;
+        status                      st = make_tree(a, slice_make(n->key.data, n->sql_size), &tree);
+
+        known = st_ok(st) ? &fits : &does_not_fit;
+        hmap_put(&job->shapes, buf_slice(&n->key), known);
+        st_clear(st);
+    }
+    return known == &fits;
+}
+
 /* Add the statement that this part of job->text holds, unless it has only comments. */
 static status add_statement(struct parse_job *job, slice part)
 {
     struct parse_statement added = {.text = copy_text(job->arena, part),
                                     .location = (int)(part.data - job->text.data),
                                     .characters_before = characters_before(job, part)};
-    bool                   has_shape = find_shape(job, added.text);
 
-    if (!has_shape || hmap_get(&job->shapes, buf_slice(&job->normalised->key)) == NULL) {
+    if (!find_shape(job, added.text) || !repeats_shape(job)) {
         TRY_RETURN(parse_one(job->arena, added.text, &added.node));
         if (added.node == NULL)
             return STATUS_OK;
-        if (has_shape)
-            hmap_put(&job->shapes, buf_slice(&job->normalised->key), job);
     }
     ARENA_GROW(job->arena, job->result.statements, job->result.count, job->capacity);
     job->result.statements[job->result.count++] = added;

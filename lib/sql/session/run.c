@@ -21,7 +21,8 @@ void session_show_text(struct sql_session *s, slice text)
 {
     size_t n = MIN(text.size, sizeof s->query_text - 1);
 
-    memcpy(s->query_text, text.data, n);
+    if (n > 0)
+        memcpy(s->query_text, text.data, n);
     s->query_text[n] = '\0';
 }
 
@@ -639,6 +640,7 @@ static status plan_shape(struct sql_session *s, struct prepared **out, struct po
     status                   st;
 
     *out = NULL;
+    p->is_shape = true;
     p->param_count = n->literal_count;
     p->param_types = ARENA_ARRAY(p->arena, uint32_t, n->literal_count + 1);
     for (size_t i = 0; i < n->literal_count; i++)

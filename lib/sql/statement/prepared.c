@@ -104,8 +104,9 @@ static void list_tables(struct planned *planned)
 static status bind_into(struct sql_context *c, struct prepared *p, struct planned *planned)
 {
     struct arena      *a = planned->arena;
-    struct bind_params params = {.count = p->param_count, .ignores_rules = p->ignores_rules};
-    struct query      *q;
+    struct bind_params params = {
+        .count = p->param_count, .are_literals = p->is_shape, .ignores_rules = p->ignores_rules};
+    struct query *q;
 
     if (p->literals.arena != NULL) {
         p->literals.next = 0;

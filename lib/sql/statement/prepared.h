@@ -41,6 +41,7 @@ struct prepared {
     uint32_t            *param_types;
     struct bind_literals literals;       /* without an arena: read anew each time */
     bool                 forbids_params; /* $1 is an error */
+    bool                 is_shape;       /* its parameters stand for literals (normalise.h) */
     bool                 ignores_rules;  /* the INSERT of COPY */
     struct planned      *bound;          /* between prepared_bind() and prepared_plan() */
     struct planned      *planned;        /* NULL: not planned */
