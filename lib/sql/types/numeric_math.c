@@ -561,15 +561,34 @@ static int power_weight(const struct num *x, const struct num *y, double exact)
 {
     double unit = pow(10, 8 - log_weight(x)), ln_x;
 
-    if (unit > 1e15)
+    if (unit > 1e15 || exact == 0)
         return (int)exact;
     ln_x = round(decimal_log(x) * ln_10 * unit);
     return (int)(round(ln_x * to_double_roughly(y)) / unit / ln_10);
 }
 
+/* log10 of |x|^y. Near 1 a double has no digit of log x, and y may be too large for a double. There
+ * ln |x| is |x| - 1, and the product is taken by logarithms. */
+static double power_log(const struct num *x, const struct num *y)
+{
+    struct num off SCOPED(num), one SCOPED(num);
+
+    num_init(&off);
+    num_init(&one);
+    if (fabs(decimal_log(x)) > 1e-8)
+        return decimal_log(x) * to_double_roughly(y);
+    num_pow10(one.m, (unsigned long)x->scale);
+    mpz_abs(off.m, x->m);
+    mpz_sub(off.m, off.m, one.m);
+    off.scale = x->scale;
+    if (mpz_sgn(off.m) == 0)
+        return 0;
+    return mpz_sgn(off.m) * mpz_sgn(y->m) * pow(10, decimal_log(&off) + decimal_log(y)) / ln_10;
+}
+
 static status power_real(struct arena *a, struct num *x, const struct num *y, slice *out)
 {
-    double weight = decimal_log(x) * to_double_roughly(y);
+    double weight = power_log(x, y);
     int    scale;
     bool   negative = mpz_sgn(x->m) < 0 && is_odd(y);
 

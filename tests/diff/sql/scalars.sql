@@ -29,3 +29,8 @@ select s, pg_snapshot_xmin(s), pg_snapshot_xmax(s), array(select pg_snapshot_xip
 select '13:12:'::pg_snapshot;
 select '12:16:14,13'::txid_snapshot;
 select to_regprocedure('abs(numeric)'), to_regprocedure('abs(text)'), to_regoperator('+(int4,int4)'), to_regoper('||/'), to_regcollation('"C"');
+
+-- Powers of numbers next to 1, with exponents beyond a double.
+select round(((1 - 1.25e-1000) ^ 2e1002) * 1e110), round((1 + 1e-30) ^ 1e29, 20), round((1 + 1e-30) ^ -1e30, 20), round((1e-40 - 1) ^ (1e40 + 1), 20);
+select (1 - 1e-1000) ^ 1e5000 = 0, 1.000 ^ 1e400 = 1, 2.5 ^ 1.5;
+select (1 + 1e-1000) ^ 1e5000;
