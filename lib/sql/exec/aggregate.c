@@ -60,7 +60,7 @@ struct agg_op {
     const struct batch   *input; /* sorted: being read */
     size_t                input_at;
     struct arena         *keys;     /* of the input batch */
-    struct arena         *sorted;   /* groups of the batch being handed out, or the plain one */
+    struct arena         *sorted;   /* groups of the batch being handed out */
     struct arena         *held;     /* rows that the current group holds */
     bool                 *filtered; /* by call: its FILTER leaves the row at hand out */
     /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
@@ -238,13 +238,19 @@ static void agg_close(struct op *op)
     arena_free(o->sorted);
 }
 
+static void forget_current(struct op *op)
+{
+    struct agg_op *o = (struct agg_op *)op;
+
+    forget_held(o);
+    o->current = NULL;
+}
+
 static status agg_rewind(struct op *op)
 {
     struct agg_op *o = (struct agg_op *)op;
 
     o->built = o->done = false;
-    forget_held(o);
-    o->current = NULL;
     o->input = NULL;
     o->emit_at = 0;
     forget_parts(o);
@@ -641,7 +647,7 @@ static status build_groups(struct agg_op *o)
 
     o->built = true;
     if (o->op.node->aggregate.strategy == AGG_PLAIN)
-        o->current = group_new(o, o->sorted); /* a rewind reads it after op.arena is reset */
+        o->current = group_new(o, o->op.arena);
     else
         o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
     add_empty_sets(o);
@@ -811,6 +817,7 @@ static status agg_next(struct op *op, const struct batch **out)
 
 const struct op_class op_aggregate = {.size = sizeof(struct agg_op),
                                       .open = agg_open,
+                                      .leave_arena = forget_current,
                                       .rewind = agg_rewind,
                                       .next = agg_next,
                                       .close = agg_close};

@@ -151,6 +151,8 @@ status op_rewind(struct op *op)
     op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
+    if (op->class->leave_arena != NULL)
+        op->class->leave_arena(op);
     arena_reset(op->arena);
     if (op->full_passes >= PASSES_BEFORE_CACHE && !op->cache_tried) {
         op->cache_tried = true;

@@ -16,6 +16,8 @@ struct scan_cache;
 struct op_class {
     size_t size; /* of the operator's own struct, which begins with struct op */
     status (*open)(struct op *op);
+    /* op.arena is about to be reset for a rewind: end what lies in it. NULL: nothing. */
+    void (*leave_arena)(struct op *op);
     /* Forget what was read; the next rows are the first again. op.arena has been reset. */
     status (*rewind)(struct op *op);
     /* Raw rows: NO_DATA behind the last, never an empty batch. */

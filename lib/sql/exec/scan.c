@@ -89,13 +89,23 @@ static status scan_open(struct op *op)
     return STATUS_OK;
 }
 
-static void scan_close(struct op *op)
+static void close_readers(struct op *op)
 {
     struct scan_op *o = (struct scan_op *)op;
 
     txn_cursor_close(o->cursor);
+    o->cursor = NULL;
     shard_merge_close(o->merge);
+    o->merge = NULL;
     term_search_close(o->search);
+    o->search = NULL;
+}
+
+static void scan_close(struct op *op)
+{
+    struct scan_op *o = (struct scan_op *)op;
+
+    close_readers(op);
     for (size_t i = 0; o->finders != NULL && i < op->node->child_count; i++)
         op_close(o->finders[i]);
     table_close(o->table);
@@ -309,13 +319,7 @@ static status scan_rewind(struct op *op)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    txn_cursor_close(o->cursor);
-    o->cursor = NULL;
-    shard_merge_close(o->merge);
-    o->merge = NULL;
     o->shard = 0;
-    term_search_close(o->search);
-    o->search = NULL;
     o->spans = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
@@ -566,8 +570,9 @@ status scan_expect(struct op *op, bool rows)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    TRY_RETURN(scan_rewind(op));
+    close_readers(op);
     arena_reset(op->arena);
+    TRY_RETURN(scan_rewind(op));
     TRY_RETURN(compute_spans(o));
     if (reads_nothing(o) || (rows && !fetches_rows(o)))
         return STATUS_NO_DATA;
@@ -822,6 +827,7 @@ static status scan_next(struct op *op, const struct batch **out)
 
 const struct op_class op_scan = {.size = sizeof(struct scan_op),
                                  .open = scan_open,
+                                 .leave_arena = close_readers,
                                  .rewind = scan_rewind,
                                  .next = scan_next,
                                  .close = scan_close};

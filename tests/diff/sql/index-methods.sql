@@ -71,3 +71,10 @@ insert into u (f) values ('[-0,-0]');
 select m from u where m > 'low';
 select m from u where m in ('low', 'middle') and ms && '{middle,high}' and l @> '{a}';
 select m from u where f @> -0.25::float8 or mr && int4range(3, 7) or mr <@ '{}'::int4multirange;
+
+-- A search of an inverted index, and an aggregate that holds rows, run again for each outer row.
+create table tagged (id int primary key, tags int[]);
+insert into tagged select i, array[i % 500, i % 7 + 1000] from generate_series(1, 3000) i;
+create index on tagged using gin (tags);
+analyze tagged;
+select i, (select md5(string_agg(repeat(id::text, 2000), '' order by id)) from tagged where tags @> array[i]) from generate_series(1, 20) i order by i;
