@@ -146,7 +146,7 @@ void rpc_set_lives(struct rpc *r, const struct rpc_life *lives, size_t count)
 {
     ASSERT(r->self.node_id == 0);
     ASSERT(count > 0 && count <= RPC_LIVES_MAX);
-    r->lives = lives;
+    memcpy(r->lives, lives, count * sizeof *lives);
     r->life_count = count;
     r->recovered = lives[count - 1].found;
 }

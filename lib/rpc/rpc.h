@@ -51,7 +51,7 @@ struct rpc_life {
     hlc_ts   found; /* what the store remembered of the clock when the life began; 0: nothing */
 };
 
-/* The lives that this node's store remembers, in order, the one that begins now last; borrowed. A
+/* The lives that this node's store remembers, in order, the one that begins now last; copied. A
  * peer that has seen a life which is not among them, or a later timestamp than such a life can have
  * given, knows that the store is a copy that has forgotten something, however often it was started
  * since. Before rpc_set_identity(). */

@@ -84,40 +84,40 @@ struct state_listener {
 };
 
 struct rpc {
-    struct env            *env;
-    struct rpc_options     options;
-    char                  *host;
-    struct listener       *listener;
-    struct fiber          *acceptor;
-    struct tls            *tls; /* NULL: this node has no certificates */
-    enum rpc_plain         plain;
-    struct errand_handler  errands;
-    uint8_t                cluster_id[16];
-    struct rpc_peer        self;
-    hlc_ts                 recovered;
-    struct rpc_versions    versions;
-    const struct rpc_life *lives; /* that the store remembers, in order; borrowed */
-    size_t                 life_count;
-    bool                   answers_admissions;
-    uint64_t               foreign_caller, foreign_call_us; /* see rpc_foreign_caller() */
-    rpc_fault_fn          *faults;                          /* NULL but in trials */
-    void                  *faults_ctx;
-    rpc_refused_fn        *on_refused;
-    void                  *on_refused_ctx;
-    struct umap            nodes; /* id to struct node */
-    struct list            guests;
-    size_t                 guest_count;
-    struct list            visits;                 /* calls to addresses */
-    struct channel        *loops[RPC_CLASS_COUNT]; /* to this node itself */
-    struct handler         handlers[RPC_METHOD_MAX];
-    struct list            listeners; /* of rpc_on_state() */
-    struct message_types   types;
-    struct env_cond        changed; /* a guest, a handler, a fiber or a user has ended */
-    size_t                 users;   /* fibers in calls, links, guests and loops */
-    bool                   stopping;
-    struct log_limit       refused_limit, denied_limit, broken_limit;
-    struct metrics        *metrics;
-    struct rpc_metrics     by_class[RPC_CLASS_COUNT];
+    struct env           *env;
+    struct rpc_options    options;
+    char                 *host;
+    struct listener      *listener;
+    struct fiber         *acceptor;
+    struct tls           *tls; /* NULL: this node has no certificates */
+    enum rpc_plain        plain;
+    struct errand_handler errands;
+    uint8_t               cluster_id[16];
+    struct rpc_peer       self;
+    hlc_ts                recovered;
+    struct rpc_versions   versions;
+    struct rpc_life       lives[RPC_LIVES_MAX]; /* that the store remembers, in order */
+    size_t                life_count;
+    bool                  answers_admissions;
+    uint64_t              foreign_caller, foreign_call_us; /* see rpc_foreign_caller() */
+    rpc_fault_fn         *faults;                          /* NULL but in trials */
+    void                 *faults_ctx;
+    rpc_refused_fn       *on_refused;
+    void                 *on_refused_ctx;
+    struct umap           nodes; /* id to struct node */
+    struct list           guests;
+    size_t                guest_count;
+    struct list           visits;                 /* calls to addresses */
+    struct channel       *loops[RPC_CLASS_COUNT]; /* to this node itself */
+    struct handler        handlers[RPC_METHOD_MAX];
+    struct list           listeners; /* of rpc_on_state() */
+    struct message_types  types;
+    struct env_cond       changed; /* a guest, a handler, a fiber or a user has ended */
+    size_t                users;   /* fibers in calls, links, guests and loops */
+    bool                  stopping;
+    struct log_limit      refused_limit, denied_limit, broken_limit;
+    struct metrics       *metrics;
+    struct rpc_metrics    by_class[RPC_CLASS_COUNT];
 };
 
 /* ---- the stream below ---- */
