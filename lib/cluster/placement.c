@@ -497,8 +497,9 @@ void placement_weigh(struct placement *p, struct note *n, const struct range_des
         find_ties(p, d, &n->load);
     /* One large scan can outweigh a window of transactions. */
     if (n->load.is_tied)
-        n->tied_until_us = p->advanced_us + TIE_WINDOWS * p->settings.window_us;
-    n->load.is_tied = p->advanced_us < n->tied_until_us;
+        n->tied_us = p->advanced_us;
+    n->load.is_tied =
+        n->tied_us != 0 && p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
     if (s->cpu_us > quiet_us / 2)
         n->load.client = find_client(p, s, n->load.is_tied);
     if (!is_in_use(p, n)) {

@@ -28,7 +28,7 @@ struct note {
 
     struct load_sum       sum;
     struct allocator_load load;
-    uint64_t              sized_us, weighed_us, tied_until_us;
+    uint64_t              sized_us, weighed_us, tied_us;
 
     /* No attempt before these times. */
     uint64_t move_us, cut_us, halve_us, merge_us, warn_us;

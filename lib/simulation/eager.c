@@ -3,34 +3,36 @@
 #include "base/assert.h"
 #include "cluster/membership.h"
 
-/* Ranges are split by load at the first sign of it, and merge after two quiet seconds. The window stays
- * short: a range rests for up to 64 windows after a move, and that must end before verify_rest() looks. */
+/* Ranges are split by load at the first sign of it, and merge after two quiet seconds. */
 static const struct {
     const char *name, *eager, *calm;
 } settings[] = {
-    {"range.load_window_ms", "100", "150"},  {"range.busy_cpu_us", "1500", "1000000"},
-    {"range.straddle_percent", "100", "30"}, {"range.hold_ms", "500", "600000"},
-    {"range.split_kib", "96", "0"},          {"range.split_table_kib", "64", "0"},
-    {"range.merge_kib", "32", "0"},          {"range.follow_clients", "1", "0"},
+    {"range.busy_cpu_us", "1500", "1000000"}, {"range.straddle_percent", "100", "30"},
+    {"range.hold_ms", "500", "600000"},       {"range.split_kib", "96", "0"},
+    {"range.split_table_kib", "64", "0"},     {"range.merge_kib", "32", "0"},
+    {"range.follow_clients", "1", "0"},
 };
-
-/* These are copies that no range has. The higher version spreads to nodes that start later. */
-static void put_settings(struct member *m, bool is_eager)
-{
-    for (size_t i = 0; i < ARRAY_LEN(settings); i++)
-        cluster_put_setting(node_cluster(m->node), settings[i].name,
-                            is_eager ? settings[i].eager : settings[i].calm, is_eager ? 1 : 2);
-}
 
 static bool is_wanted(const struct simulation *s)
 {
     return hash_u64(s->o.seed) % 3 != 0;
 }
 
+/* These are copies that no range has. The higher version spreads to nodes that start later.
+ *
+ * Every seed ends with a short window. Ties last for 20 windows and rests for up to 64; a lease may
+ * move when they end, and that must be before verify_rest() looks. */
 void eager_begin(struct member *m)
 {
-    if (is_wanted(m->s))
-        put_settings(m, !m->s->load_over);
+    struct cluster *c = node_cluster(m->node);
+    bool            is_over = m->s->load_over;
+    uint64_t        version = is_over ? 2 : 1;
+
+    if (is_over || is_wanted(m->s))
+        cluster_put_setting(c, "range.load_window_ms", is_over ? "150" : "100", version);
+    for (size_t i = 0; i < ARRAY_LEN(settings) && is_wanted(m->s); i++)
+        cluster_put_setting(c, settings[i].name, is_over ? settings[i].calm : settings[i].eager,
+                            version);
 }
 
 static void end_main(struct env *env, void *arg)
@@ -39,12 +41,12 @@ static void end_main(struct env *env, void *arg)
 
     (void)env;
     if (m->node != NULL)
-        put_settings(m, false);
+        eager_begin(m);
 }
 
 void eager_end(struct simulation *s)
 {
-    for (size_t i = 0; i < s->member_count && is_wanted(s); i++) {
+    for (size_t i = 0; i < s->member_count; i++) {
         if (member_serves(&s->members[i]))
             simulation_spawn(sim_node_env(s->members[i].machine), "calm", end_main, &s->members[i]);
     }

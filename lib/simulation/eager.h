@@ -5,7 +5,7 @@
 
 #include "simulation/simulation_internal.h"
 
-/* For a member whose node has just started. Does nothing for a third of the seeds. */
+/* For a member whose node has just started. A third of the seeds keep the defaults under load. */
 void eager_begin(struct member *m);
 /* Turn it off, so that the cluster can come to rest. */
 void eager_end(struct simulation *s);
