@@ -314,13 +314,18 @@ static bool may_rot(const struct member *m, const char *path)
     return !is_last;
 }
 
+/* A node that is down or starting may have begun anew and taken replicas: wiping its disk would be
+ * a second loss. The end of its start tells which store it has. */
 static void replace_flawed(struct sim *sim, void *arg)
 {
     struct member *m = arg;
 
-    (void)sim;
-    if (m->is_flawed && sim_now_us(m->s->sim) >= m->notice_us)
+    if (!m->is_flawed || sim_now_us(sim) < m->notice_us)
+        return;
+    if (member_serves(m))
         store_replace(m);
+    else
+        sim_after_us(sim, ROUND_US, replace_flawed, m);
 }
 
 void store_flaw(struct simulation *s)
@@ -349,8 +354,13 @@ void store_flaw(struct simulation *s)
 void stores_replace_flawed(struct simulation *s)
 {
     for (size_t i = 0; i < s->member_count; i++) {
-        if (s->members[i].is_flawed || s->members[i].is_old)
-            store_replace(&s->members[i]);
+        struct member *m = &s->members[i];
+
+        m->notice_us = 0;
+        if (m->is_old)
+            store_replace(m);
+        else
+            replace_flawed(s->sim, m);
     }
 }
 
