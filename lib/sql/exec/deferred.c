@@ -161,6 +161,7 @@ static status revive(struct write_session *s, const struct deferred *d, struct f
     out->constraint = table_constraint_by_oid(out->child, d->event.constraint->oid);
     *exists = out->constraint != NULL;
     out->is_due = true;
+    out->children = NULL;
     return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
 }
 

@@ -10,10 +10,8 @@
 #include "sql/catalog/facts.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
-#include "sql/exec/key_match.h"
-#include "sql/exec/table_shards.h"
+#include "sql/exec/foreign_key_internal.h"
 #include "sql/exec/table_exclusion.h"
-#include "sql/exec/write_internal.h"
 #include "sql/types/user.h"
 
 enum { EVENTS_KEPT = 1000 };
@@ -27,9 +25,9 @@ struct key_matches {
     struct key_match             *columns;
 };
 
-static status matches_of(struct write_session *s, const struct table_desc *child,
-                         const struct table_desc *parent, const struct constraint_desc *k,
-                         const struct key_match **out)
+status fk_matches(struct write_session *s, const struct table_desc *child,
+                  const struct table_desc *parent, const struct constraint_desc *k,
+                  const struct key_match **out)
 {
     struct key_matches *m = s->matches;
 
@@ -393,7 +391,7 @@ static status parent_values(struct write_session *s, const struct fk_event *e,
 {
     const struct key_match *m;
 
-    TRY_RETURN(matches_of(s, e->child, parent, e->constraint, &m));
+    TRY_RETURN(fk_matches(s, e->child, parent, e->constraint, &m));
     *exist = true;
     for (size_t i = 0; *exist && i < e->constraint->column_count; i++)
         TRY_RETURN(key_match_find_parent(&m[i], s->a, e->new_values[i], &out[i], exist));
@@ -482,197 +480,6 @@ static status check_unchecked(struct write_session *s)
     return STATUS_OK;
 }
 
-/* ---- looking for children ---- */
-
-/* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
-static const struct index_layout *child_index(const struct table_layout    *l,
-                                              const struct constraint_desc *k, const datum *values,
-                                              datum *parts)
-{
-    for (size_t i = 0; i < l->index_count; i++) {
-        const struct index_layout *ix = &l->indexes[i];
-        size_t                     n = 0;
-
-        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL ||
-            index_is_inverted(ix->desc) || ix->part_count < k->column_count)
-            continue;
-        for (; n < k->column_count; n++) {
-            size_t at = 0;
-
-            while (at < k->column_count && k->columns[at] != ix->parts[n].column)
-                at++;
-            if (at == k->column_count)
-                break;
-            parts[n] = values[at];
-        }
-        if (n == k->column_count)
-            return ix;
-    }
-    return NULL;
-}
-
-/* Whether the child's row points at these values of the parent. */
-static status row_points(const struct key_match *m, const struct constraint_desc *k,
-                         const struct table_row *row, const datum *values, struct arena *scratch,
-                         bool *points)
-{
-    *points = true;
-    for (size_t i = 0; *points && i < k->column_count; i++) {
-        size_t at = (size_t)k->columns[i] - 1;
-
-        if (row->nulls[at])
-            *points = false;
-        else
-            TRY_RETURN(key_match_equal(&m[i], scratch, row->values[at], values[i], points));
-    }
-    return STATUS_OK;
-}
-
-struct found_rows {
-    size_t count, capacity;
-    slice *keys;
-};
-
-/* What is looked for: the child's rows that point at values of the parent. */
-struct search {
-    const struct constraint_desc *constraint;
-    const struct key_match       *match;
-    const datum                  *values; /* the parent's */
-    const struct index_layout    *index;  /* of the child */
-};
-
-static status note_found(struct write_session *s, const struct table_layout *l,
-                         const struct search *q, slice key, slice value, struct arena *scratch,
-                         struct found_rows *out)
-{
-    struct table_row row;
-    bool             points;
-
-    table_row_init(l, scratch, &row);
-    TRY_RETURN(table_decode_entry(l, q->index, scratch, key, value, NULL, &row));
-    TRY_RETURN(row_points(q->match, q->constraint, &row, q->values, scratch, &points));
-    if (!points)
-        return STATUS_OK;
-    ARENA_GROW(s->a, out->keys, out->count, out->capacity);
-    out->keys[out->count++] = arena_copy(s->a, row.key);
-    return STATUS_OK;
-}
-
-/* The child's index to look into, and the values to look for in the order of its parts. NULL: the
- * whole table is to be read, or *none: no row can point there. */
-static status search_index(struct write_session *s, const struct table_layout *l,
-                           const struct search *q, datum *parts, const struct index_layout **out,
-                           bool *none)
-{
-    datum values[INDEX_KEY_PARTS_MAX];
-    bool  one_to_many = false;
-
-    *none = false;
-    *out = NULL;
-    for (size_t i = 0; i < q->constraint->column_count; i++)
-        one_to_many |= q->match[i].one_to_many;
-    if (one_to_many)
-        return STATUS_OK;
-    for (size_t i = 0; !*none && i < q->constraint->column_count; i++) {
-        bool exists;
-
-        TRY_RETURN(key_match_find_child(&q->match[i], s->a, q->values[i], &values[i], &exists));
-        *none = !exists;
-    }
-    if (!*none)
-        *out = child_index(l, q->constraint, values, parts);
-    return STATUS_OK;
-}
-
-/* Look at the entries of a cursor, and close it. */
-static status search_entries(struct write_session *s, struct write_target *child,
-                             const struct search *q, struct txn_cursor *cursor, bool first_only,
-                             struct found_rows *out)
-{
-    slice  key, value;
-    status st = STATUS_OK;
-
-    while (st_ok(st) && !(first_only && out->count > 0)) {
-        st = txn_cursor_next(cursor, &key, &value);
-        arena_reset(child->scratch);
-        if (st_ok(st))
-            st = note_found(s, child->plan->layout, q, key, value, child->scratch, out);
-        if (st_ok(st))
-            st = sql_check_interrupts(s->c);
-    }
-    txn_cursor_close(cursor);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
-}
-
-/* Where the rows are that point at the event's old values. */
-struct children {
-    struct search     search;
-    struct table_scan scan;
-    struct buf        start, end; /* of the scan */
-    bool              are_none, has_index, is_in_all_shards;
-};
-
-static void children_deinit(struct children *c)
-{
-    buf_deinit(&c->start);
-    buf_deinit(&c->end);
-}
-
-static status locate_children(struct write_session *s, const struct write_target *child,
-                              const struct fk_event *e, struct children *c)
-{
-    const struct table_layout *l = child->plan->layout;
-    datum                      parts[INDEX_KEY_PARTS_MAX];
-    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false};
-    const struct index_layout *ix;
-
-    c->search = (struct search){.constraint = e->constraint, .values = e->old_values};
-    TRY_RETURN(
-        matches_of(s, e->child, e->target->plan->layout->desc, e->constraint, &c->search.match));
-    TRY_RETURN(search_index(s, l, &c->search, parts, &ix, &c->are_none));
-    c->has_index = ix != NULL;
-    c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
-    if (ix == NULL)
-        return STATUS_OK;
-    table_encode_parts(ix, parts, nulls, e->constraint->column_count, &c->start, NULL);
-    buf_append_slice(&c->end, buf_slice(&c->start));
-    if (!table_key_successor(&c->end))
-        buf_reset(&c->end);
-    c->scan.start = buf_slice(&c->start);
-    c->scan.end = buf_slice(&c->end);
-    c->is_in_all_shards = ix->desc->shard_count > 0 && ix->part_count > e->constraint->column_count;
-    return STATUS_OK;
-}
-
-static status search_children(struct write_session *s, struct write_target *child,
-                              const struct children *c, bool first_only, struct found_rows *out)
-{
-    struct txn_cursor *cursor = NULL;
-
-    if (!c->is_in_all_shards) {
-        TRY_RETURN(table_scan_open(child->table, &c->scan, &cursor));
-        return search_entries(s, child, &c->search, cursor, first_only, out);
-    }
-    for (unsigned shard = 0; shard < c->scan.index->desc->shard_count; shard++) {
-        TRY_RETURN(shard_scan_open(child->table, &c->scan, shard, &cursor));
-        TRY_RETURN(search_entries(s, child, &c->search, cursor, first_only, out));
-    }
-    return STATUS_OK;
-}
-
-/* Rows of the child that point at the event's old values; one is enough where `first_only`. */
-static status find_children(struct write_session *s, struct write_target *child,
-                            const struct fk_event *e, bool first_only, struct found_rows *out)
-{
-    struct children c = {0};
-    status          st = locate_children(s, child, e, &c);
-
-    if (st_ok(st) && !c.are_none)
-        st = search_children(s, child, &c, first_only, out);
-    children_deinit(&c);
-    return st;
-}
-
 /* ---- actions ---- */
 
 static bool sets_column(const struct constraint_desc *k, bool deletes, int16_t column)
@@ -702,7 +509,7 @@ static status set_columns(struct write_session *s, const struct fk_event *e, enu
     const struct constraint_desc *k = e->constraint;
     const struct key_match       *m;
 
-    TRY_RETURN(matches_of(s, e->child, e->target->plan->layout->desc, k, &m));
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, k, &m));
     for (size_t i = 0; i < k->column_count; i++) {
         size_t at = (size_t)k->columns[i] - 1;
 
@@ -740,7 +547,7 @@ static status refuse_gone_default(struct write_session *s, const struct fk_event
 {
     bool points, back = true;
 
-    TRY_RETURN(row_points(m, e->constraint, row, e->old_values, a, &points));
+    TRY_RETURN(fk_row_points(m, e->constraint, row, e->old_values, a, &points));
     if (points)
         TRY_RETURN(key_is_back(e, &back));
     return back ? STATUS_OK : parent_violation(s, e);
@@ -758,9 +565,9 @@ static status act_on_row(struct write_session *s, struct write_target *child,
 
     table_row_init(l, a, &old);
     TRY_RETURN(table_get_for(child->table, key, LOCK_UPDATE, LOCK_WAIT, a, &old, &lock));
-    TRY_RETURN(matches_of(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
     if (lock.found)
-        TRY_RETURN(row_points(m, e->constraint, &old, e->old_values, a, &points));
+        TRY_RETURN(fk_row_points(m, e->constraint, &old, e->old_values, a, &points));
     if (!points)
         return STATUS_OK;
     if (action == FK_CASCADE && e->deletes)
@@ -801,7 +608,7 @@ static void expect_rows(struct write_session *s, struct write_target *child, con
         table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
 }
 
-static status act(struct write_session *s, struct write_target *child, const struct fk_event *e,
+static status act(struct write_session *s, struct write_target *child, struct fk_event *e,
                   enum fk_action action)
 {
     struct found_rows rows = {0};
@@ -811,7 +618,7 @@ static status act(struct write_session *s, struct write_target *child, const str
     if (e->depth >= CASCADE_DEPTH_MAX)
         return status_new(ST_STATEMENT_TOO_COMPLEX,
                           "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
-    TRY_RETURN(find_children(s, child, e, false, &rows));
+    TRY_RETURN(fk_find_children(s, child, e, &rows));
     if (rows.count > 0 && e->constraint->is_unfinished)
         return give_way_to_job(s->c, e);
     if (rows.count > 0)
@@ -827,22 +634,21 @@ static status act(struct write_session *s, struct write_target *child, const str
     return st;
 }
 
-static status run_parent(struct write_session *s, const struct fk_event *e)
+static status run_parent(struct write_session *s, struct fk_event *e)
 {
-    const struct constraint_desc *k = e->constraint;
-    enum fk_action                action = e->deletes ? k->on_delete : k->on_update;
-    struct found_rows             rows = {0};
-    struct write_target          *child;
-    bool                          back = false;
+    enum fk_action       action = fk_action_of(e);
+    struct found_rows    rows = {0};
+    struct write_target *child;
+    bool                 back = false;
 
     TRY_RETURN(write_target_for(s, e->child, &child));
-    if (action != FK_NO_ACTION && action != FK_RESTRICT)
+    if (fk_changes_children(e))
         return act(s, child, e, action);
     if (action == FK_NO_ACTION)
         TRY_RETURN(key_is_back(e, &back));
     if (back)
         return STATUS_OK;
-    TRY_RETURN(find_children(s, child, e, true, &rows));
+    TRY_RETURN(fk_find_children(s, child, e, &rows));
     return rows.count > 0 ? parent_violation(s, e) : STATUS_OK;
 }
 
@@ -858,18 +664,13 @@ status fk_run(struct write_session *s, struct fk_event *e)
 
 static bool may_wait(const struct fk_event *e)
 {
-    enum fk_action action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
-
     return !e->is_due && constraint_is_deferred(e->target->session->c, e->constraint) &&
-           (e->kind != FK_PARENT || action == FK_NO_ACTION);
+           (e->kind != FK_PARENT || fk_action_of(e) == FK_NO_ACTION);
 }
 
 /* ---- rows at other nodes: events say what they will ask for ---- */
 
-/* The locks of rows that are found through a secondary index follow in a second pass. */
-enum pass { PASS_KEYS, PASS_ROWS };
-
-static status expect_parent(struct write_session *s, const struct fk_event *e, enum pass pass)
+static status expect_parent(struct write_session *s, const struct fk_event *e, enum fk_pass pass)
 {
     const struct constraint_desc *k = e->constraint;
     const struct table_desc      *desc;
@@ -885,14 +686,14 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, desc, &parent));
     ix = parent_index(parent->plan->layout, k);
-    if (ix == NULL || (pass == PASS_ROWS && ix->desc->primary) || !table_is_far(parent->table))
+    if (ix == NULL || (pass == FK_PASS_ROWS && ix->desc->primary) || !table_is_far(parent->table))
         return STATUS_OK;
     TRY_RETURN(parent_values(s, e, desc, values, &exists));
     if (!exists || !parts_of_key(ix, k, k->ref_columns, values, parts))
         return STATUS_OK;
     table_encode_parts(ix, parts, nulls, ix->part_count, &key, NULL);
     how = table_row_lock(parent->table, LOCK_KEY_SHARE);
-    if (pass == PASS_ROWS)
+    if (pass == FK_PASS_ROWS)
         return table_expect_rows_at(parent->table, ix, buf_slice(&key), &how);
     how.by_get = true;
     how.keep = LOCK_KEEP_IF_FOUND;
@@ -903,45 +704,18 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
     return STATUS_OK;
 }
 
-static status expect_span(struct write_target *child, const struct table_scan *scan, enum pass pass)
+static status expect_children(struct write_session *s, const struct fk_event *e, enum fk_pass pass)
 {
-    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
-
-    if (pass == PASS_ROWS)
-        return table_expect_rows_at(child->table, scan->index, scan->start, &how);
-    table_expect_scan(child->table, scan);
-    return STATUS_OK;
-}
-
-static status expect_children(struct write_session *s, const struct fk_event *e, enum pass pass)
-{
-    enum fk_action       action = e->deletes ? e->constraint->on_delete : e->constraint->on_update;
     struct write_target *child;
-    struct children      c = {0};
-    status               st;
 
-    if (pass == PASS_ROWS &&
-        (action == FK_NO_ACTION || action == FK_RESTRICT || e->constraint->is_unfinished))
+    if (pass == FK_PASS_ROWS && (!fk_changes_children(e) || e->constraint->is_unfinished))
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, e->child, &child));
-    if (!table_is_far(child->table))
-        return STATUS_OK;
-    st = locate_children(s, child, e, &c);
-    if (st_ok(st) && !c.are_none && (c.has_index || pass == PASS_KEYS) && !c.is_in_all_shards)
-        st = expect_span(child, &c.scan, pass);
-    for (unsigned i = 0; st_ok(st) && c.is_in_all_shards && i < c.scan.index->desc->shard_count;
-         i++) {
-        SCOPED(buf) struct buf start = {0}, end = {0};
-        struct table_scan      part = shard_scan(&c.scan, i, &start, &end);
-
-        st = expect_span(child, &part, pass);
-    }
-    children_deinit(&c);
-    return st;
+    return table_is_far(child->table) ? fk_expect_children(s, child, e, pass) : STATUS_OK;
 }
 
 static status expect_events(struct write_session *s, const struct fk_event *e,
-                            const struct fk_event *end, enum pass pass)
+                            const struct fk_event *end, enum fk_pass pass)
 {
     status st = STATUS_OK;
 
@@ -961,8 +735,8 @@ status fk_expect(struct write_session *s, const struct fk_event *events,
         return STATUS_OK;
     for (size_t i = 1; *rest != NULL && i < EXPECTED_ROWS_MAX; i++)
         *rest = (*rest)->next;
-    TRY_RETURN(expect_events(s, events, *rest, PASS_KEYS));
-    return expect_events(s, events, *rest, PASS_ROWS);
+    TRY_RETURN(expect_events(s, events, *rest, FK_PASS_KEYS));
+    return expect_events(s, events, *rest, FK_PASS_ROWS);
 }
 
 /* ---- the end of the statement ---- */

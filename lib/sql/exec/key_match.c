@@ -1,5 +1,6 @@
 #include "sql/exec/key_match.h"
 
+#include "base/hmap.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/descriptor.h"
 
@@ -159,6 +160,28 @@ static status probe(struct eval *e, struct arena *a, datum in, datum *out, bool 
         return st;
     st_clear(st);
     return STATUS_OK;
+}
+
+static status mix(const struct key_match *m, struct eval *to_type, struct arena *a, datum value,
+                  uint64_t *hash)
+{
+    bool exists;
+
+    TRY_RETURN(probe(to_type, a, value, &value, &exists));
+    if (exists && m->type->hash != NULL)
+        *hash = hash_u64(*hash) ^ m->type->hash(value);
+    return STATUS_OK;
+}
+
+status key_match_hash_child(const struct key_match *m, struct arena *a, datum child, uint64_t *hash)
+{
+    return mix(m, m->child_to_type, a, child, hash);
+}
+
+status key_match_hash_parent(const struct key_match *m, struct arena *a, datum parent,
+                             uint64_t *hash)
+{
+    return mix(m, m->parent_to_type, a, parent, hash);
 }
 
 status key_match_find_parent(const struct key_match *m, struct arena *a, datum child, datum *parent,

@@ -32,6 +32,11 @@ status key_match_new(struct sql_context *c, struct arena *a, const struct table_
 
 status key_match_equal(const struct key_match *m, struct arena *a, datum child, datum parent,
                        bool *equal) MUST_CHECK;
+/* Mix a value of either side into *hash: equal values do so alike. */
+status key_match_hash_child(const struct key_match *m, struct arena *a, datum child, uint64_t *hash)
+    MUST_CHECK;
+status key_match_hash_parent(const struct key_match *m, struct arena *a, datum parent,
+                             uint64_t *hash) MUST_CHECK;
 /* The parent's value that equals the child's; *exists is false when its type has none. */
 status key_match_find_parent(const struct key_match *m, struct arena *a, datum child, datum *parent,
                              bool *exists) MUST_CHECK;

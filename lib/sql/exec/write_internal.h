@@ -25,8 +25,9 @@ struct fk_event {
     bool                          is_due;     /* it was deferred, and waits no longer */
     datum                        *new_values; /* NULL when the row is deleted */
     bool                         *new_nulls;
-    slice row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
-    int   depth;
+    slice              row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int                depth;
+    struct found_rows *children; /* PARENT: found by the scan for an earlier event; else NULL */
 };
 
 struct write_target {

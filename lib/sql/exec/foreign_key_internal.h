@@ -1,0 +1,43 @@
+/* lib/sql/exec/foreign_key_internal.h: between the events of foreign keys and their search for
+ * the rows that point at a parent. */
+#ifndef LINERA_SQL_EXEC_FOREIGN_KEY_INTERNAL_H
+#define LINERA_SQL_EXEC_FOREIGN_KEY_INTERNAL_H
+
+#include "sql/exec/key_match.h"
+#include "sql/exec/write_internal.h"
+
+struct found_rows {
+    size_t count, capacity;
+    slice *keys;
+};
+
+/* The locks of rows that are found through a secondary index follow in a second pass. */
+enum fk_pass { FK_PASS_KEYS, FK_PASS_ROWS };
+
+static inline enum fk_action fk_action_of(const struct fk_event *e)
+{
+    return e->deletes ? e->constraint->on_delete : e->constraint->on_update;
+}
+
+static inline bool fk_changes_children(const struct fk_event *e)
+{
+    return fk_action_of(e) != FK_NO_ACTION && fk_action_of(e) != FK_RESTRICT;
+}
+
+/* How the columns of the key compare; the array lasts as long as the session. */
+status MAY_YIELD fk_matches(struct write_session *s, const struct table_desc *child,
+                            const struct table_desc *parent, const struct constraint_desc *k,
+                            const struct key_match **out) MUST_CHECK;
+/* Whether the child's row points at these values of the parent. */
+status           fk_row_points(const struct key_match *m, const struct constraint_desc *k,
+                               const struct table_row *row, const datum *values, struct arena *scratch,
+                               bool *points) MUST_CHECK;
+/* The rows that point at the event's old values; only the first if its action changes none. It may
+ * find those of the events behind `e` too, so the transaction must not step before these have run. */
+status MAY_YIELD fk_find_children(struct write_session *s, struct write_target *child,
+                                  struct fk_event *e, struct found_rows *out) MUST_CHECK;
+/* Add what that search will ask of other nodes to the transaction's list (ahead.h). */
+status MAY_YIELD fk_expect_children(struct write_session *s, struct write_target *child,
+                                    const struct fk_event *e, enum fk_pass pass) MUST_CHECK;
+
+#endif
