@@ -28,6 +28,8 @@ static void arena_protobuf_free(void *arena, void *p)
     (void)p;
 }
 
+enum shape_state { SHAPE_SEEN, SHAPE_FITS, SHAPE_DOES_NOT_FIT };
+
 struct parse_job {
     status (*parse)(struct parse_job *job);
     slice               text;
@@ -37,7 +39,7 @@ struct parse_job {
     struct parse_result result;
     size_t              capacity;   /* of result.statements */
     struct normalised  *normalised; /* for parse_apart(), as the next */
-    struct hmap         shapes;     /* of the statements that were parsed */
+    struct hmap         shapes;     /* of the statements that were parsed, to enum shape_state */
     status              st;
 };
 
@@ -241,22 +243,22 @@ static bool find_shape(struct parse_job *job, slice text)
  * parameters in their places: where it takes only literals, it may refuse some. */
 static bool repeats_shape(struct parse_job *job)
 {
-    static char              seen, fits, does_not_fit;
     const struct normalised *n = job->normalised;
-    char                    *known = hmap_get(&job->shapes, buf_slice(&n->key));
+    enum shape_state        *state = hmap_get(&job->shapes, buf_slice(&n->key));
 
-    if (known == NULL) {
-        hmap_put(&job->shapes, buf_slice(&n->key), &seen);
-    } else if (known == &seen) {
+    if (state == NULL) {
+        state = ARENA_NEW(job->arena, enum shape_state);
+        *state = SHAPE_SEEN;
+        hmap_put(&job->shapes, buf_slice(&n->key), state);
+    } else if (*state == SHAPE_SEEN) {
         SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
         PgQuery__ParseResult       *tree;
         status                      st = make_tree(a, slice_make(n->key.data, n->sql_size), &tree);
 
-        known = st_ok(st) ? &fits : &does_not_fit;
-        hmap_put(&job->shapes, buf_slice(&n->key), known);
+        *state = st_ok(st) ? SHAPE_FITS : SHAPE_DOES_NOT_FIT;
         st_clear(st);
     }
-    return known == &fits;
+    return *state == SHAPE_FITS;
 }
 
 /* Add the statement that this part of job->text holds, unless it has only comments. */

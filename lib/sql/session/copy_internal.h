@@ -16,7 +16,7 @@ struct copy {
     const char               **names;
     struct copy_options        options;
     struct prepared           *plan;
-    size_t computed_count; /* columns behind `column_count`, whose defaults the WHERE reads */
+    size_t computed_count; /* columns behind `column_count`, whose defaults come before the WHERE */
     const struct encoding *encoding; /* of the option; NULL: the client's */
     struct recoder         recoder;
 };

@@ -572,11 +572,12 @@ static int power_weight(const struct num *x, const struct num *y, double exact)
 static double power_log(const struct num *x, const struct num *y)
 {
     struct num off SCOPED(num), one SCOPED(num);
+    double log_x = decimal_log(x);
 
     num_init(&off);
     num_init(&one);
-    if (fabs(decimal_log(x)) > 1e-8)
-        return decimal_log(x) * to_double_roughly(y);
+    if (fabs(log_x) > 1e-8)
+        return log_x * to_double_roughly(y);
     num_pow10(one.m, (unsigned long)x->scale);
     mpz_abs(off.m, x->m);
     mpz_sub(off.m, off.m, one.m);
