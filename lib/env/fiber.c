@@ -181,13 +181,11 @@ void fiber_suspend(struct env *env)
 
 /* ---- life ---- */
 
-/* At the very top, all fibers would compete for the same few lines of the processor's cache. */
-static struct fiber *fiber_place(struct stack stack, uint64_t id)
+static struct fiber *fiber_place(struct stack stack)
 {
-    enum { PLACES = 16 };
-    size_t line = (stack.size - sizeof(struct fiber)) / CACHE_LINE_SIZE - id % PLACES;
-
-    return memset(stack.low + line * CACHE_LINE_SIZE, 0, sizeof(struct fiber));
+    uintptr_t top = (uintptr_t)stack.low + stack.size - sizeof(struct fiber);
+    void     *at = stack.low + (top - (uintptr_t)stack.low) / 64 * 64;
+    return memset(at, 0, sizeof(struct fiber));
 }
 
 status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struct fiber **out)
@@ -197,13 +195,13 @@ status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struc
 
     env_check_thread(env);
     TRY_RETURN(stack_pool_get(env->stacks, &stack));
-    f = fiber_place(stack, ++env->fiber_id_last);
+    f = fiber_place(stack);
     f->env = env;
     f->name = name;
     f->fn = fn;
     f->arg = arg;
     f->stack = stack;
-    f->id = env->fiber_id_last;
+    f->id = ++env->fiber_id_last;
     f->priority = env->running != NULL ? env->running->priority : ENV_PRIORITY_IO;
     f->detached = out == NULL;
     f->timer_position = TIMER_NONE;
