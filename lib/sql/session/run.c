@@ -533,6 +533,7 @@ static status run_plannable(struct sql_session *s, const PgQuery__Node *node, sl
 
     p->text = text;
     p->node = node;
+    p->forbids_params = true;
     st = prepared_plan(&s->context, p, NULL);
     if (st_ok(st)) {
         struct portal *x = portal_new(s, "", p);

@@ -34,3 +34,6 @@ select to_regprocedure('abs(numeric)'), to_regprocedure('abs(text)'), to_regoper
 select round(((1 - 1.25e-1000) ^ 2e1002) * 1e110), round((1 + 1e-30) ^ 1e29, 20), round((1 + 1e-30) ^ -1e30, 20), round((1e-40 - 1) ^ (1e40 + 1), 20);
 select (1 - 1e-1000) ^ 1e5000 = 0, 1.000 ^ 1e400 = 1, 2.5 ^ 1.5;
 select (1 + 1e-1000) ^ 1e5000;
+-- A simple query has no parameters, even where none would be computed.
+select $1::int where false;
+select $2::int;
