@@ -22,14 +22,17 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
 
+@test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" { agrees foreign-keys --seed 120 --rounds 60; }
+
 @test "random sequences of messages get the answers of PostgreSQL 15" { agrees messages --seed 1 --rounds 400; }
 
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 
-@test "sessions wait for each other alike through a node that holds no lease" {
+@test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {
     three_nodes
     port_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql | split(":") | last'; }
     local holder
     holder=$(curl -s "http://$(cluster_file | jq -r '.nodes[0].http')/api/v1/ranges" | jq '.ranges[0].leaseholder')
     "$ROOT/tests/diff/sessions" --gateway "$(port_of $((holder % 3 + 1)))" --leaseholder "$(port_of "$holder")"
+    agrees foreign-keys --seed 400 --rounds 15 --gateway "$(port_of $((holder % 3 + 1)))"
 }

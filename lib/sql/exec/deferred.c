@@ -171,7 +171,7 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
     SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
     size_t                      end = MIN(d->count, *at + EXPECTED_ROWS_MAX);
     struct fk_event            *events = NULL, **tail = &events;
-    const struct fk_event      *rest;
+    struct fk_event            *rest;
 
     for (; *at < end; ++*at) {
         struct deferred *item = &d->items[*at];

@@ -1,7 +1,10 @@
-/* Foreign keys. A change notes events; when the statement ends, each is looked at with the
- * statement's own writes visible: rows that point somewhere find their parent and lock it FOR KEY
- * SHARE, rows that went away or changed their key find those that point at them.
- * Actions change further rows, whose events join the queue. */
+/* Foreign keys. A change notes events; when the statement ends, they run in order: rows that point
+ * somewhere find their parent and lock it FOR KEY SHARE, rows that went away or changed their key
+ * find those that point at them. Actions change further rows, whose events join the queue.
+ *
+ * As in PostgreSQL, each event takes the work of all earlier ones into account. But the transaction
+ * steps only between rounds, the events that are queued at one time, so that they can share requests
+ * and scans. Within a round, what was read is confirmed under its lock, or after a step. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -133,14 +136,14 @@ static status mixed_nulls(struct sql_context *c, const struct table_desc *t,
 static status has_parent(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *row, bool *found);
 
-/* Whether a row with a new primary key may escape a check that is still to come. A deferred check
- * looks for its row under the old key, and a job validates rows in order of key. */
+/* Whether a row with a new primary key may escape a check that is still to come. A deferred
+ * or queued check looks for its row under the old key, and a job validates rows in order of key. */
 static bool may_escape(const struct write_target *t, const struct constraint_desc *k)
 {
     const struct table_desc      *d = t->plan->layout->desc;
     const struct deferred_checks *waiting = t->session->c->deferred;
 
-    if (!k->validated && d->job != 0 && d->log_key_id == 0)
+    if (t->session->moves_own_row || (!k->validated && d->job != 0 && d->log_key_id == 0))
         return true;
     return k->deferrable && waiting != NULL && deferred_checks_count(waiting) > 0 &&
            (k->validated || deferred_checks_on(waiting, d->oid));
@@ -227,16 +230,13 @@ static status note_parent(struct write_target *t, const struct table_desc *child
     return STATUS_OK;
 }
 
+/* In the order of PostgreSQL's triggers: an action may mend the row before it is checked. */
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
     if (t->session->c->settings.skips_foreign_keys)
         return STATUS_OK;
-    for (size_t i = 0; row != NULL && i < d->constraint_count; i++) {
-        if (d->constraints[i].kind == CONSTRAINT_FOREIGN && !d->constraints[i].is_disabled)
-            TRY_RETURN(note_child(t, &d->constraints[i], old, row));
-    }
     for (size_t i = 0; old != NULL && i < d->inbound_count; i++) {
         const struct table_desc      *child;
         const struct constraint_desc *k;
@@ -245,6 +245,10 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
         k = child != NULL ? table_constraint_by_oid(child, d->inbound[i].constraint_oid) : NULL;
         if (k != NULL && !d->inbound[i].is_disabled)
             TRY_RETURN(note_parent(t, child, k, old, row));
+    }
+    for (size_t i = 0; row != NULL && i < d->constraint_count; i++) {
+        if (d->constraints[i].kind == CONSTRAINT_FOREIGN && !d->constraints[i].is_disabled)
+            TRY_RETURN(note_child(t, &d->constraints[i], old, row));
     }
     return STATUS_OK;
 }
@@ -462,9 +466,9 @@ static void keep_event(struct write_session *s, const struct fk_event *e)
 
 static status check_unchecked(struct write_session *s)
 {
-    const struct fk_event *unexpected = s->unchecked;
+    struct fk_event *unexpected = s->unchecked;
 
-    for (const struct fk_event *e = s->unchecked; e != NULL; e = e->next) {
+    for (struct fk_event *e = s->unchecked; e != NULL; e = e->next) {
         const struct table_desc *parent;
         bool                     found;
 
@@ -540,6 +544,16 @@ static status key_is_back(const struct fk_event *e, bool *back)
     return find_parent(e->target, e->constraint, e->old_values, back);
 }
 
+/* Before a check fails: let reads see what the actions of this round have mended. False: they do. */
+static bool reveal_actions(struct write_session *s)
+{
+    if (!s->has_acted)
+        return false;
+    txn_step_within_statement(s->c->txn);
+    s->has_acted = false;
+    return true;
+}
+
 /* The default may be the very key that has gone. The row then stays as it is, and no check follows. */
 static status refuse_gone_default(struct write_session *s, const struct fk_event *e,
                                   const struct key_match *m, const struct table_row *row,
@@ -550,37 +564,74 @@ static status refuse_gone_default(struct write_session *s, const struct fk_event
     TRY_RETURN(fk_row_points(m, e->constraint, row, e->old_values, a, &points));
     if (points)
         TRY_RETURN(key_is_back(e, &back));
+    if (!back && reveal_actions(s))
+        TRY_RETURN(key_is_back(e, &back));
     return back ? STATUS_OK : parent_violation(s, e);
 }
 
-static status act_on_row(struct write_session *s, struct write_target *child,
-                         const struct fk_event *e, enum fk_action action, slice key,
-                         struct arena *a)
+static status note_revised(struct write_target *child, const struct table_row *old,
+                           const struct table_row *row, struct arena *a)
 {
     const struct table_layout *l = child->plan->layout;
-    const struct key_match    *m;
-    struct table_row           old, row;
-    struct txn_row             lock;
-    bool                       points = false;
 
-    table_row_init(l, a, &old);
-    TRY_RETURN(table_get_for(child->table, key, LOCK_UPDATE, LOCK_WAIT, a, &old, &lock));
-    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
-    if (lock.found)
-        TRY_RETURN(fk_row_points(m, e->constraint, &old, e->old_values, a, &points));
-    if (!points)
-        return STATUS_OK;
-    if (action == FK_CASCADE && e->deletes)
-        return write_delete(child, &old);
+    for (size_t i = 0; i < l->desc->constraint_count; i++) {
+        const struct constraint_desc *k = &l->desc->constraints[i];
+
+        if (k->kind == CONSTRAINT_FOREIGN &&
+            (!slice_eq(old->key, row->key) ||
+             key_changed(l, old, row, k->columns, k->column_count)))
+            TRY_RETURN(fk_note_revised(child, k, row, a));
+    }
+    return STATUS_OK;
+}
+
+static status revise_row(struct write_session *s, struct write_target *child,
+                         const struct fk_event *e, const struct key_match *m,
+                         const struct table_row *old, struct arena *a)
+{
+    const struct table_layout *l = child->plan->layout;
+    struct table_row           row;
+    status                     st;
+
     table_row_init(l, a, &row);
-    memcpy(row.values, old.values, l->column_count * sizeof *row.values);
-    memcpy(row.nulls, old.nulls, l->column_count);
-    TRY_RETURN(set_columns(s, e, action, l, a, &row));
-    if (action == FK_SET_DEFAULT)
+    memcpy(row.values, old->values, l->column_count * sizeof *row.values);
+    memcpy(row.nulls, old->nulls, l->column_count);
+    TRY_RETURN(set_columns(s, e, fk_action_of(e), l, a, &row));
+    if (fk_action_of(e) == FK_SET_DEFAULT)
         TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
     TRY_RETURN(write_generate(child, a, &row));
     TRY_RETURN(write_check_row(child, a, &row, NULL));
-    return write_update(child, &old, &row);
+    TRY_RETURN(table_was_written(child->table, old->key, a, &s->moves_own_row));
+    st = write_update(child, old, &row);
+    s->moves_own_row = false;
+    return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
+}
+
+/* Lock a row that may point at the parent. If it does, change it or fail. *has_vanished is set if
+ * it is gone, and not by this round. */
+static status visit_row(struct write_session *s, struct write_target *child,
+                        const struct fk_event *e, slice key, struct arena *a, bool *has_vanished)
+{
+    enum lock_strength      strength = fk_changes_children(e) ? LOCK_UPDATE : LOCK_KEY_SHARE;
+    const struct key_match *m;
+    struct table_row        row;
+    struct txn_row          lock;
+    bool                    points = false;
+
+    table_row_init(child->plan->layout, a, &row);
+    TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
+    *has_vanished |= !lock.found && !lock.own_command;
+    if (lock.found)
+        TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));
+    if (!points)
+        return STATUS_OK;
+    if (!fk_changes_children(e))
+        return parent_violation(s, e);
+    TRY_RETURN(fk_action_of(e) == FK_CASCADE && e->deletes ? write_delete(child, &row)
+                                                           : revise_row(s, child, e, m, &row, a));
+    s->has_acted = true;
+    return STATUS_OK;
 }
 
 /* The job that adds the foreign key may fail, and could not undo an action. The transaction cannot
@@ -608,51 +659,74 @@ static void expect_rows(struct write_session *s, struct write_target *child, con
         table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
 }
 
-static status act(struct write_session *s, struct write_target *child, struct fk_event *e,
-                  enum fk_action action)
+static status visit_rows(struct write_session *s, struct write_target *child,
+                         const struct fk_event *e, const struct found_rows *rows,
+                         bool *has_vanished)
 {
-    struct found_rows rows = {0};
-    struct arena     *a;
-    status            st = STATUS_OK;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
 
-    if (e->depth >= CASCADE_DEPTH_MAX)
-        return status_new(ST_STATEMENT_TOO_COMPLEX,
-                          "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
-    TRY_RETURN(fk_find_children(s, child, e, &rows));
-    if (rows.count > 0 && e->constraint->is_unfinished)
+    if (fk_changes_children(e) && e->constraint->is_unfinished)
         return give_way_to_job(s->c, e);
-    if (rows.count > 0)
+    if (fk_changes_children(e))
         facts_note_relation(s->c, e->child->oid, true);
-    a = arena_new(arena_heap(s->a), NULL);
-    for (size_t i = 0; st_ok(st) && i < rows.count; i++) {
+    for (size_t i = 0; i < rows->count; i++) {
         arena_reset(a);
-        if (i % EXPECTED_ROWS_MAX == 0)
-            expect_rows(s, child, rows.keys + i, rows.count - i);
-        st = act_on_row(s, child, e, action, rows.keys[i], a);
+        if (i % EXPECTED_ROWS_MAX == 0 && fk_changes_children(e))
+            expect_rows(s, child, rows->keys + i, rows->count - i);
+        TRY_RETURN(visit_row(s, child, e, rows->keys[i], a, has_vanished));
     }
-    arena_free(a);
-    return st;
+    return STATUS_OK;
+}
+
+/* Let reads see all that was written so far; under READ COMMITTED also by those who have committed
+ * while this statement waited. */
+static void renew_view(struct write_session *s)
+{
+    if (txn_isolation(s->c->txn) == TXN_READ_COMMITTED)
+        txn_step(s->c->txn);
+    else
+        txn_step_within_statement(s->c->txn);
+    s->view++;
+    s->has_acted = false;
+    umap_deinit(&s->revised);
+}
+
+/* A check looks at one row, and at all only if that has ceased to point at the parent. A row that
+ * has vanished may live on under another primary key, which only a fresh snapshot shows. At the
+ * other levels of isolation its lock has failed. */
+static status visit_children(struct write_session *s, struct write_target *child,
+                             struct fk_event *e)
+{
+    for (bool all = fk_changes_children(e);; all = true) {
+        struct found_rows rows = {0};
+        bool              has_vanished = false;
+
+        TRY_RETURN(fk_find_children(s, child, e, all, &rows));
+        if (rows.count == 0)
+            return STATUS_OK;
+        TRY_RETURN(visit_rows(s, child, e, &rows, &has_vanished));
+        if (has_vanished && txn_isolation(s->c->txn) == TXN_READ_COMMITTED)
+            renew_view(s);
+        else if (all)
+            return STATUS_OK;
+    }
 }
 
 static status run_parent(struct write_session *s, struct fk_event *e)
 {
-    enum fk_action       action = fk_action_of(e);
-    struct found_rows    rows = {0};
     struct write_target *child;
     bool                 back = false;
 
     TRY_RETURN(write_target_for(s, e->child, &child));
-    if (fk_changes_children(e))
-        return act(s, child, e, action);
-    if (action == FK_NO_ACTION)
+    if (fk_changes_children(e) && e->depth >= CASCADE_DEPTH_MAX)
+        return status_new(ST_STATEMENT_TOO_COMPLEX,
+                          "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
+    if (fk_action_of(e) == FK_NO_ACTION)
         TRY_RETURN(key_is_back(e, &back));
-    if (back)
-        return STATUS_OK;
-    TRY_RETURN(fk_find_children(s, child, e, &rows));
-    return rows.count > 0 ? parent_violation(s, e) : STATUS_OK;
+    return back ? STATUS_OK : visit_children(s, child, e);
 }
 
-status fk_run(struct write_session *s, struct fk_event *e)
+static status run_event(struct write_session *s, struct fk_event *e)
 {
     if (e->kind == FK_RIVAL)
         return exclusion_decide(
@@ -660,6 +734,17 @@ status fk_run(struct write_session *s, struct fk_event *e)
             table_index_position(e->target->plan->layout->desc, e->constraint->index_oid),
             e->row_key);
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
+}
+
+status fk_run(struct write_session *s, struct fk_event *e)
+{
+    status st = run_event(s, e);
+
+    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION ||
+        (e->kind == FK_PARENT && fk_changes_children(e)) || !reveal_actions(s))
+        return st;
+    st_clear(st);
+    return run_event(s, e);
 }
 
 static bool may_wait(const struct fk_event *e)
@@ -704,7 +789,7 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
     return STATUS_OK;
 }
 
-static status expect_children(struct write_session *s, const struct fk_event *e, enum fk_pass pass)
+static status expect_children(struct write_session *s, struct fk_event *e, enum fk_pass pass)
 {
     struct write_target *child;
 
@@ -714,8 +799,8 @@ static status expect_children(struct write_session *s, const struct fk_event *e,
     return table_is_far(child->table) ? fk_expect_children(s, child, e, pass) : STATUS_OK;
 }
 
-static status expect_events(struct write_session *s, const struct fk_event *e,
-                            const struct fk_event *end, enum fk_pass pass)
+static status expect_events(struct write_session *s, struct fk_event *e, const struct fk_event *end,
+                            enum fk_pass pass)
 {
     status st = STATUS_OK;
 
@@ -727,8 +812,7 @@ static status expect_events(struct write_session *s, const struct fk_event *e,
     return list_has_ended(st);
 }
 
-status fk_expect(struct write_session *s, const struct fk_event *events,
-                 const struct fk_event **rest)
+status fk_expect(struct write_session *s, struct fk_event *events, struct fk_event **rest)
 {
     *rest = events->next;
     if (!txn_has_travelled(s->c->txn))
@@ -746,15 +830,10 @@ status write_session_finish(struct write_session *s)
     if (s->unchecked != NULL)
         TRY_RETURN(check_unchecked(s));
     while (s->events != NULL) {
-        struct fk_event       *e = s->events;
-        const struct fk_event *unexpected = e;
+        struct fk_event *e = s->events;
+        struct fk_event *unexpected = e;
 
-        /* All that is queued now sees all that was written so far; what it sets off is seen by the
-         * next round. */
-        if (txn_isolation(s->c->txn) == TXN_READ_COMMITTED)
-            txn_step(s->c->txn); /* rows that were committed while this one waited count too */
-        else
-            txn_step_within_statement(s->c->txn);
+        renew_view(s);
         s->events = NULL;
         s->events_tail = &s->events;
         for (; e != NULL; e = e->next) {

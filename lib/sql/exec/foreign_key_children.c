@@ -1,6 +1,10 @@
-/* Finding the rows that point at a parent. With an index on the foreign key, each event looks into
- * it. Without one, a single scan of the table serves all events of a round: they see the same rows. */
+/* Finding the rows that may point at a parent. With an index on the foreign key, each event looks
+ * into it. Without one, a single scan of the table serves all events of a round.
+ *
+ * Both see the table as it was when the round began. So the rows that actions have revised since are
+ * kept by a hash of their foreign keys, and added. The caller reads each row again under its lock. */
 #include "base/hmap.h"
+#include "sql/catalog/catalog.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/foreign_key_internal.h"
 #include "sql/exec/table_shards.h"
@@ -57,11 +61,24 @@ struct search {
     struct umap                  *seekers; /* by hash, in place of `values`; else NULL */
 };
 
+/* What a scan of the whole table has found for one event. */
+struct scanned_rows {
+    struct found_rows rows;
+    bool              are_all; /* else only the first */
+    uint64_t          view;    /* the session's at that time */
+};
+
 /* An event among those whose values hash alike. */
 struct seeker {
     struct seeker   *next;
     struct fk_event *event;
 };
+
+static void add_key(struct write_session *s, struct found_rows *rows, slice key)
+{
+    ARENA_GROW(s->a, rows->keys, rows->count, rows->capacity);
+    rows->keys[rows->count++] = key;
+}
 
 static status note_if_points(struct write_session *s, const struct search *q, const datum *values,
                              const struct table_row *row, struct arena *scratch,
@@ -70,30 +87,48 @@ static status note_if_points(struct write_session *s, const struct search *q, co
     bool points;
 
     TRY_RETURN(fk_row_points(q->match, q->constraint, row, values, scratch, &points));
-    if (!points)
-        return STATUS_OK;
-    ARENA_GROW(s->a, out->keys, out->count, out->capacity);
-    out->keys[out->count++] = arena_copy(s->a, row->key);
+    if (points)
+        add_key(s, out, arena_copy(s->a, row->key));
+    return STATUS_OK;
+}
+
+/* NO_DATA: the row points nowhere. */
+static status hash_child(const struct key_match *m, const struct constraint_desc *k,
+                         const struct table_row *row, struct arena *a, uint64_t *hash)
+{
+    *hash = k->oid;
+    for (size_t i = 0; i < k->column_count; i++) {
+        size_t at = (size_t)k->columns[i] - 1;
+
+        if (row->nulls[at])
+            return STATUS_NO_DATA;
+        TRY_RETURN(key_match_hash_child(&m[i], a, row->values[at], hash));
+    }
+    return STATUS_OK;
+}
+
+static status hash_parent(const struct key_match *m, const struct fk_event *e, struct arena *a,
+                          uint64_t *hash)
+{
+    *hash = e->constraint->oid;
+    for (size_t i = 0; i < e->constraint->column_count; i++)
+        TRY_RETURN(key_match_hash_parent(&m[i], a, e->old_values[i], hash));
     return STATUS_OK;
 }
 
 static status tell_seekers(struct write_session *s, const struct search *q,
                            const struct table_row *row, struct arena *scratch)
 {
-    uint64_t hash = 0;
+    uint64_t hash;
+    status   st = hash_child(q->match, q->constraint, row, scratch, &hash);
 
-    for (size_t i = 0; i < q->constraint->column_count; i++) {
-        size_t at = (size_t)q->constraint->columns[i] - 1;
-
-        if (row->nulls[at])
-            return STATUS_OK;
-        TRY_RETURN(key_match_hash_child(&q->match[i], scratch, row->values[at], &hash));
-    }
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
     for (const struct seeker *k = umap_get(q->seekers, hash); k != NULL; k = k->next) {
-        const struct fk_event *e = k->event;
+        struct scanned_rows *found = k->event->children;
 
-        if (e->children->count == 0 || fk_changes_children(e))
-            TRY_RETURN(note_if_points(s, q, e->old_values, row, scratch, e->children));
+        if (found->rows.count == 0 || found->are_all)
+            TRY_RETURN(note_if_points(s, q, k->event->old_values, row, scratch, &found->rows));
     }
     return STATUS_OK;
 }
@@ -214,27 +249,25 @@ static status search_children(struct write_session *s, struct write_target *chil
 
 /* ---- without an index ---- */
 
-static status hash_parent(const struct search *q, struct arena *a, const datum *values,
-                          uint64_t *hash)
+/* The first event from `e` on that looks for children of this foreign key; NULL: none. */
+static struct fk_event *next_alike(struct fk_event *e, const struct constraint_desc *k)
 {
-    *hash = 0;
-    for (size_t i = 0; i < q->constraint->column_count; i++)
-        TRY_RETURN(key_match_hash_parent(&q->match[i], a, values[i], hash));
-    return STATUS_OK;
+    while (e != NULL && (e->kind != FK_PARENT || e->constraint != k))
+        e = e->next;
+    return e;
 }
 
 static status add_seekers(struct write_session *s, const struct search *q, struct fk_event *first,
-                          struct arena *a)
+                          bool all, struct arena *a)
 {
-    for (struct fk_event *e = first; e != NULL; e = e->next) {
-        struct seeker *seeker;
+    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, q->constraint)) {
+        struct seeker *seeker = ARENA_NEW(a, struct seeker);
         uint64_t       hash;
 
-        if (e->kind != FK_PARENT || e->constraint != q->constraint)
-            continue;
-        TRY_RETURN(hash_parent(q, a, e->old_values, &hash));
-        e->children = ARENA_NEW(s->a, struct found_rows);
-        seeker = ARENA_NEW(a, struct seeker);
+        TRY_RETURN(hash_parent(q->match, e, a, &hash));
+        e->children = ARENA_NEW(s->a, struct scanned_rows);
+        e->children->are_all = all || fk_changes_children(e);
+        e->children->view = s->view;
         seeker->event = e;
         seeker->next = umap_put(q->seekers, hash, seeker);
     }
@@ -242,7 +275,7 @@ static status add_seekers(struct write_session *s, const struct search *q, struc
 }
 
 static status search_table(struct write_session *s, struct write_target *child, struct children *c,
-                           struct fk_event *first)
+                           struct fk_event *first, bool all)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
     struct umap                 seekers;
@@ -250,28 +283,93 @@ static status search_table(struct write_session *s, struct write_target *child, 
 
     umap_init(&seekers, arena_heap(s->a));
     c->search.seekers = &seekers;
-    st = add_seekers(s, &c->search, first, a);
+    st = add_seekers(s, &c->search, first, all, a);
     if (st_ok(st))
         st = search_children(s, child, c, false, NULL);
+    if (!st_ok(st))
+        s->view++; /* what was found is incomplete */
     c->search.seekers = NULL;
     umap_deinit(&seekers);
     return st;
 }
 
+static bool was_scanned(const struct write_session *s, const struct fk_event *e, bool all)
+{
+    return e->children != NULL && e->children->view == s->view && (e->children->are_all || !all);
+}
+
+static bool shares_scan(const struct children *c, const struct fk_event *e)
+{
+    return !c->are_none && !c->has_index && next_alike(e->next, e->constraint) != NULL;
+}
+
+/* ---- rows that actions have revised ---- */
+
+struct revised_row {
+    struct revised_row *next; /* with the same hash */
+    uint32_t            constraint_oid;
+    slice               key;
+};
+
+status fk_note_revised(struct write_target *child, const struct constraint_desc *k,
+                       const struct table_row *row, struct arena *scratch)
+{
+    struct write_session    *s = child->session;
+    const struct table_desc *parent;
+    const struct key_match  *m;
+    struct revised_row      *r;
+    uint64_t                 hash;
+    status                   st;
+
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, k->ref_table_oid, &parent));
+    if (parent == NULL)
+        return STATUS_OK;
+    TRY_RETURN(fk_matches(s, child->plan->layout->desc, parent, k, &m));
+    st = hash_child(m, k, row, scratch, &hash);
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    r = ARENA_NEW(s->a, struct revised_row);
+    r->constraint_oid = k->oid;
+    r->key = arena_copy(s->a, row->key);
+    r->next = umap_put(&s->revised, hash, r);
+    return STATUS_OK;
+}
+
+static status add_revised(struct write_session *s, const struct fk_event *e, struct found_rows *out)
+{
+    const struct key_match *m;
+    uint64_t                hash;
+
+    if (umap_count(&s->revised) == 0)
+        return STATUS_OK;
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
+    TRY_RETURN(hash_parent(m, e, s->a, &hash));
+    for (const struct revised_row *r = umap_get(&s->revised, hash); r != NULL; r = r->next) {
+        if (r->constraint_oid == e->constraint->oid)
+            add_key(s, out, r->key);
+    }
+    return STATUS_OK;
+}
+
+/* ---- all together ---- */
+
 status fk_find_children(struct write_session *s, struct write_target *child, struct fk_event *e,
-                        struct found_rows *out)
+                        bool all, struct found_rows *out)
 {
     struct children c = {0};
-    status          st = e->children == NULL ? locate_children(s, child, e, &c) : STATUS_OK;
+    status          st = STATUS_OK;
 
-    if (st_ok(st) && e->children == NULL && !c.are_none)
-        st = c.has_index || e->next == NULL
-                 ? search_children(s, child, &c, !fk_changes_children(e), out)
-                 : search_table(s, child, &c, e);
-    if (e->children != NULL)
-        *out = *e->children;
-    children_deinit(&c);
-    return st;
+    if (!was_scanned(s, e, all)) {
+        st = locate_children(s, child, e, &c);
+        if (st_ok(st) && shares_scan(&c, e))
+            st = search_table(s, child, &c, e, all && !fk_changes_children(e));
+        else if (st_ok(st) && !c.are_none)
+            st = search_children(s, child, &c, !all, out);
+        children_deinit(&c);
+    }
+    if (st_ok(st) && was_scanned(s, e, all))
+        *out = e->children->rows;
+    return st_ok(st) ? add_revised(s, e, out) : st;
 }
 
 /* ---- rows at other nodes ---- */
@@ -287,22 +385,43 @@ static status expect_span(struct write_target *child, const struct table_scan *s
     return STATUS_OK;
 }
 
-status fk_expect_children(struct write_session *s, struct write_target *child,
-                          const struct fk_event *e, enum fk_pass pass)
+static status expect_shards(struct write_target *child, const struct table_scan *scan,
+                            enum fk_pass pass)
+{
+    for (unsigned i = 0; i < scan->index->desc->shard_count; i++) {
+        SCOPED(buf) struct buf start = {0}, end = {0};
+        struct table_scan      part = shard_scan(scan, i, &start, &end);
+
+        TRY_RETURN(expect_span(child, &part, pass));
+    }
+    return STATUS_OK;
+}
+
+/* As many as an index would show. The event lists further ones when it runs. */
+static void expect_scanned(struct write_target *child, const struct found_rows *rows)
+{
+    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
+
+    for (size_t i = 0; i < MIN(rows->count, (size_t)TXN_PREVIEW_ROWS_MAX); i++)
+        table_expect_lock(child->table, &child->plan->layout->indexes[0], rows->keys[i], &how);
+}
+
+status fk_expect_children(struct write_session *s, struct write_target *child, struct fk_event *e,
+                          enum fk_pass pass)
 {
     struct children c = {0};
-    status          st;
+    status          st = STATUS_OK;
 
-    st = locate_children(s, child, e, &c);
-    if (st_ok(st) && c.has_index && !c.is_in_all_shards)
-        st = expect_span(child, &c.scan, pass);
-    for (unsigned i = 0; st_ok(st) && c.is_in_all_shards && i < c.scan.index->desc->shard_count;
-         i++) {
-        SCOPED(buf) struct buf start = {0}, end = {0};
-        struct table_scan      part = shard_scan(&c.scan, i, &start, &end);
-
-        st = expect_span(child, &part, pass);
+    if (!was_scanned(s, e, false)) {
+        st = locate_children(s, child, e, &c);
+        if (st_ok(st) && shares_scan(&c, e))
+            st = pass == FK_PASS_ROWS ? search_table(s, child, &c, e, false) : STATUS_OK;
+        else if (st_ok(st) && c.has_index)
+            st = c.is_in_all_shards ? expect_shards(child, &c.scan, pass)
+                                    : expect_span(child, &c.scan, pass);
+        children_deinit(&c);
     }
-    children_deinit(&c);
+    if (st_ok(st) && pass == FK_PASS_ROWS && was_scanned(s, e, true))
+        expect_scanned(child, &e->children->rows);
     return st;
 }

@@ -32,12 +32,15 @@ status MAY_YIELD fk_matches(struct write_session *s, const struct table_desc *ch
 status           fk_row_points(const struct key_match *m, const struct constraint_desc *k,
                                const struct table_row *row, const datum *values, struct arena *scratch,
                                bool *points) MUST_CHECK;
-/* The rows that point at the event's old values; only the first if its action changes none. It may
- * find those of the events behind `e` too, so the transaction must not step before these have run. */
+/* The keys of rows that may point at the event's old values. Without `all`, of those that the round
+ * has not revised only the first. */
 status MAY_YIELD fk_find_children(struct write_session *s, struct write_target *child,
-                                  struct fk_event *e, struct found_rows *out) MUST_CHECK;
-/* Add what that search will ask of other nodes to the transaction's list (ahead.h). */
+                                  struct fk_event *e, bool all, struct found_rows *out) MUST_CHECK;
+/* An action has given the row another key, or other values in the columns of `k`. */
+status MAY_YIELD fk_note_revised(struct write_target *child, const struct constraint_desc *k,
+                                 const struct table_row *row, struct arena *scratch) MUST_CHECK;
+/* Add what the search will ask of other nodes to the transaction's list (ahead.h). */
 status MAY_YIELD fk_expect_children(struct write_session *s, struct write_target *child,
-                                    const struct fk_event *e, enum fk_pass pass) MUST_CHECK;
+                                    struct fk_event *e, enum fk_pass pass) MUST_CHECK;
 
 #endif

@@ -52,6 +52,15 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     return STATUS_OK;
 }
 
+status table_was_written(struct table *t, slice row_key, struct arena *a, bool *out)
+{
+    slice  value;
+    status st = txn_get_written(t->txn, row_full_key(t, row_key), a, &value);
+
+    *out = st_ok(st);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)
 {
     size_t count = batch_live_count(b);

@@ -84,6 +84,7 @@ struct write_session *write_session_new(struct sql_context *c, struct arena *a)
     s->c = c;
     s->a = a;
     s->events_tail = &s->events;
+    umap_init(&s->revised, arena_heap(a));
     return s;
 }
 
@@ -96,6 +97,7 @@ void write_session_close(struct write_session *s)
         arena_free(t->scratch);
     }
     s->targets = NULL;
+    umap_deinit(&s->revised);
     arena_free(s->unchecked_arena);
     s->unchecked_arena = NULL;
 }

@@ -2,6 +2,7 @@
 #ifndef LINERA_SQL_EXEC_WRITE_INTERNAL_H
 #define LINERA_SQL_EXEC_WRITE_INTERNAL_H
 
+#include "base/hmap.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/write.h"
 
@@ -25,9 +26,9 @@ struct fk_event {
     bool                          is_due;     /* it was deferred, and waits no longer */
     datum                        *new_values; /* NULL when the row is deleted */
     bool                         *new_nulls;
-    slice              row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
-    int                depth;
-    struct found_rows *children; /* PARENT: found by the scan for an earlier event; else NULL */
+    slice                row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int                  depth;
+    struct scanned_rows *children; /* PARENT: found by a scan for several events; else NULL */
 };
 
 struct write_target {
@@ -53,6 +54,10 @@ struct write_session {
     struct arena        *unchecked_arena; /* NULL before the first */
     struct key_matches  *matches;         /* of the foreign keys looked at */
     int                  depth;           /* of the cascade being done */
+    uint64_t             view; /* counts the steps that have let foreign keys see other rows */
+    struct umap revised;   /* rows that actions have changed since, by a hash of a foreign key */
+    bool        has_acted; /* an action has written what reads do not see yet */
+    bool moves_own_row;    /* the running action changes a row that the transaction has written */
 };
 
 /* The target for a table that a cascade reaches. */
@@ -65,8 +70,8 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
 status           fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
 /* Expect the requests of the first events of the list (txn/batch.h), and return the event behind
  * them in *rest. */
-status MAY_YIELD fk_expect(struct write_session *s, const struct fk_event *events,
-                           const struct fk_event **rest) MUST_CHECK;
+status MAY_YIELD fk_expect(struct write_session *s, struct fk_event *events, struct fk_event **rest)
+    MUST_CHECK;
 /* Queue an event for the end of the statement. */
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
 /* Whether the constraint is checked at the commit, as things stand. */

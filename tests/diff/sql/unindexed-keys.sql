@@ -40,3 +40,13 @@ insert into n select i, i, i from generate_series(0, 50) i;
 insert into m select i, (i % 50)::numeric(8, 3), (i + 7) % 50 || repeat(' ', i % 3), (i + 11) % 50 from generate_series(1, 200) i;
 delete from n where k < 20;
 select count(*), sum(k), count(c), count(f) from m;
+-- Two actions move one row, and a third table follows it.
+create table person (id int primary key);
+create table knows (a int references person on update cascade, b int references person on update cascade, primary key (a, b));
+create table since (a int, b int, year int, foreign key (a, b) references knows on update cascade);
+insert into person select generate_series(1, 50);
+insert into knows select i, i * 7 % 50 + 1 from generate_series(1, 50) i;
+insert into since select a, b, a + 1970 from knows;
+update person set id = id + 100;
+select sum(a), sum(b), sum(a * b) from knows;
+select sum(a), sum(b), sum(a * year) from since;
