@@ -363,6 +363,7 @@ static status find_parent(struct write_target *parent, const struct constraint_d
     TRY_RETURN(
         table_get_for(parent->table, key, LOCK_KEY_SHARE, LOCK_WAIT, parent->scratch, &row, &lock));
     *found = lock.found;
+    parent->session->has_vanished |= !lock.found && !lock.own_command;
     /* READ COMMITTED: the row is newer than the look-up; its key may have changed since. */
     for (size_t i = 0; *found && i < k->column_count; i++) {
         size_t at = (size_t)k->ref_columns[i] - 1;
@@ -607,10 +608,9 @@ static status revise_row(struct write_session *s, struct write_target *child,
     return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
 }
 
-/* Lock a row that may point at the parent. If it does, change it or fail. *has_vanished is set if
- * it is gone, and not by this round. */
+/* Lock a row that may point at the parent. If it does, change it or fail. */
 static status visit_row(struct write_session *s, struct write_target *child,
-                        const struct fk_event *e, slice key, struct arena *a, bool *has_vanished)
+                        const struct fk_event *e, slice key, struct arena *a)
 {
     enum lock_strength      strength = fk_changes_children(e) ? LOCK_UPDATE : LOCK_KEY_SHARE;
     const struct key_match *m;
@@ -621,7 +621,7 @@ static status visit_row(struct write_session *s, struct write_target *child,
     table_row_init(child->plan->layout, a, &row);
     TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
-    *has_vanished |= !lock.found && !lock.own_command;
+    s->has_vanished |= !lock.found && !lock.own_command;
     if (lock.found)
         TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));
     if (!points)
@@ -660,8 +660,7 @@ static void expect_rows(struct write_session *s, struct write_target *child, con
 }
 
 static status visit_rows(struct write_session *s, struct write_target *child,
-                         const struct fk_event *e, const struct found_rows *rows,
-                         bool *has_vanished)
+                         const struct fk_event *e, const struct found_rows *rows)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
 
@@ -673,7 +672,7 @@ static status visit_rows(struct write_session *s, struct write_target *child,
         arena_reset(a);
         if (i % EXPECTED_ROWS_MAX == 0 && fk_changes_children(e))
             expect_rows(s, child, rows->keys + i, rows->count - i);
-        TRY_RETURN(visit_row(s, child, e, rows->keys[i], a, has_vanished));
+        TRY_RETURN(visit_row(s, child, e, rows->keys[i], a));
     }
     return STATUS_OK;
 }
@@ -687,27 +686,32 @@ static void renew_view(struct write_session *s)
     else
         txn_step_within_statement(s->c->txn);
     s->view++;
-    s->has_acted = false;
+    s->has_acted = s->has_vanished = false;
     umap_deinit(&s->revised);
 }
 
-/* A check looks at one row, and at all only if that has ceased to point at the parent. A row that
- * has vanished may live on under another primary key, which only a fresh snapshot shows. At the
- * other levels of isolation its lock has failed. */
+/* A row that has vanished may live on under another primary key, which only a fresh snapshot shows.
+ * At the other levels of isolation its lock has failed. False: there is nothing new to see. */
+static bool reveal_vanished(struct write_session *s)
+{
+    if (!s->has_vanished || txn_isolation(s->c->txn) != TXN_READ_COMMITTED)
+        return false;
+    renew_view(s);
+    return true;
+}
+
+/* A check looks at one row, and at all only if that has ceased to point at the parent. */
 static status visit_children(struct write_session *s, struct write_target *child,
                              struct fk_event *e)
 {
     for (bool all = fk_changes_children(e);; all = true) {
         struct found_rows rows = {0};
-        bool              has_vanished = false;
 
         TRY_RETURN(fk_find_children(s, child, e, all, &rows));
         if (rows.count == 0)
             return STATUS_OK;
-        TRY_RETURN(visit_rows(s, child, e, &rows, &has_vanished));
-        if (has_vanished && txn_isolation(s->c->txn) == TXN_READ_COMMITTED)
-            renew_view(s);
-        else if (all)
+        TRY_RETURN(visit_rows(s, child, e, &rows));
+        if (!reveal_vanished(s) && all)
             return STATUS_OK;
     }
 }
@@ -736,15 +740,20 @@ static status run_event(struct write_session *s, struct fk_event *e)
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
 }
 
+/* A check fails only on a current view. */
 status fk_run(struct write_session *s, struct fk_event *e)
 {
-    status st = run_event(s, e);
+    for (;;) {
+        status st;
 
-    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION ||
-        (e->kind == FK_PARENT && fk_changes_children(e)) || !reveal_actions(s))
-        return st;
-    st_clear(st);
-    return run_event(s, e);
+        s->has_vanished = false;
+        st = run_event(s, e);
+        if (status_code(st) != ST_FOREIGN_KEY_VIOLATION ||
+            (e->kind == FK_PARENT && fk_changes_children(e)) ||
+            !(reveal_vanished(s) || reveal_actions(s)))
+            return st;
+        st_clear(st);
+    }
 }
 
 static bool may_wait(const struct fk_event *e)
