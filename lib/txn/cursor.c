@@ -115,6 +115,17 @@ static bool all_private(const struct txn *t, slice start, slice end)
     return false;
 }
 
+static void share_moment(struct txn_cursor *c, struct txn_moment *m)
+{
+    c->moment = m;
+    if (m == NULL)
+        return;
+    if (m->ts == 0)
+        *m = (struct txn_moment){.ts = c->ts, .limit = c->limit};
+    c->ts = m->ts;
+    c->limit = m->limit;
+}
+
 status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_cursor **out)
 {
     struct txn_cursor *c;
@@ -146,6 +157,7 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
         c->seq = UINT32_MAX;
         c->ts = now;
         c->limit = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, now) : now;
+        share_moment(c, scan->moment);
     }
     c->batch_rows =
         scan->limit_hint != 0 ? MIN(scan->limit_hint, (uint64_t)BATCH_ROWS_MAX) : BATCH_ROWS_FIRST;
@@ -277,6 +289,8 @@ static status scan_current(struct txn_cursor *c)
         if (c->scan.ended != KV_SCAN_UNCERTAIN)
             break;
         c->ts = c->scan.uncertain_ts;
+        if (c->moment != NULL)
+            *c->moment = (struct txn_moment){.ts = c->ts, .limit = c->limit, .has_moved = true};
     }
     t->floor_ts = MAX(t->floor_ts, c->ts + 1);
     return STATUS_OK;

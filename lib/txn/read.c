@@ -209,6 +209,7 @@ static status get_for_in_snapshot(struct txn *t, const struct kv_lock *l, struct
     if (v.found && !v.tombstone)
         return txn_fail(t, txn_concurrent_update(!txn_lock_found(l)));
     out->found = false;
+    out->is_unseen = true;
     return STATUS_OK;
 }
 

@@ -195,6 +195,8 @@ struct txn_row {
      * conditions must be evaluated anew, as PostgreSQL does. Never set otherwise: SNAPSHOT fails
      * with 40001, SERIALIZABLE moves its snapshot up when its reads allow. */
     bool  changed;
+    /* SNAPSHOT: not found, because all that the key has held is newer than the snapshot. */
+    bool  is_unseen;
     /* The running statement itself has written the key; `found` and `value` are what it wrote. */
     bool  own_command;
 };
@@ -234,6 +236,13 @@ status MAY_YIELD txn_lock_read(struct txn *t, slice key, enum lock_strength stre
                                enum lock_wait wait, struct arena *a, struct txn_stored *out)
     MUST_CHECK;
 
+/* The time of current scans that must agree with each other; zero before the first. Clock uncertainty
+ * may move it: what they have given until then belongs to an earlier time. */
+struct txn_moment {
+    hlc_ts ts, limit;
+    bool   has_moved;
+};
+
 /* The keys of [start, end), in order or in reverse. `end` empty: to the end of the key space. */
 struct txn_scan {
     slice    start, end; /* copied */
@@ -245,6 +254,7 @@ struct txn_scan {
      * running statement. For a caller whose lock keeps others from adding what it looks for. It does
      * not count as a read, but the transaction commits after it. No write while it is open. */
     bool               is_current;
+    struct txn_moment *moment; /* with is_current, or NULL; outlives the cursor */
 };
 
 /* On success *out is the caller's; it sees what precedes the running statement, for as long as it

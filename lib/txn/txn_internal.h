@@ -128,6 +128,7 @@ struct txn_cursor {
     struct arena       *rows;   /* the batch at hand */
     slice               start, end;
     bool                reverse, untracked, is_current;
+    struct txn_moment  *moment; /* as in txn_scan */
     enum lock_strength  lock;
     enum lock_wait      wait;
     uint32_t            seq;   /* sees writes of earlier statements */

@@ -24,6 +24,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" { agrees foreign-keys --seed 120 --rounds 60; }
 
+@test "concurrent writers leave no child without its parent" { agrees orphans; }
+
 @test "random sequences of messages get the answers of PostgreSQL 15" { agrees messages --seed 1 --rounds 400; }
 
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }

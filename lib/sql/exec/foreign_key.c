@@ -341,6 +341,12 @@ static const struct index_layout *parent_index(const struct table_layout    *l,
     return NULL;
 }
 
+/* If another transaction has removed the row or put a different one under its key, it may have moved. */
+static void note_lock(struct write_session *s, const struct txn_row *lock, bool matches)
+{
+    s->has_vanished |= !matches && !lock->own_command && (!lock->found || lock->changed);
+}
+
 /* Is there a row with this key? It is locked FOR KEY SHARE, so that it stays until the end. */
 static status find_parent(struct write_target *parent, const struct constraint_desc *k,
                           const datum *values, bool *found)
@@ -363,13 +369,13 @@ static status find_parent(struct write_target *parent, const struct constraint_d
     TRY_RETURN(
         table_get_for(parent->table, key, LOCK_KEY_SHARE, LOCK_WAIT, parent->scratch, &row, &lock));
     *found = lock.found;
-    parent->session->has_vanished |= !lock.found && !lock.own_command;
     /* READ COMMITTED: the row is newer than the look-up; its key may have changed since. */
     for (size_t i = 0; *found && i < k->column_count; i++) {
         size_t at = (size_t)k->ref_columns[i] - 1;
 
         *found = !row.nulls[at] && l->types[at]->compare(row.values[at], values[i]) == 0;
     }
+    note_lock(parent->session, &lock, *found);
     return STATUS_OK;
 }
 
@@ -620,10 +626,12 @@ static status visit_row(struct write_session *s, struct write_target *child,
 
     table_row_init(child->plan->layout, a, &row);
     TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
+    if (lock.is_unseen)
+        return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent update");
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
-    s->has_vanished |= !lock.found && !lock.own_command;
     if (lock.found)
         TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));
+    note_lock(s, &lock, points);
     if (!points)
         return STATUS_OK;
     if (!fk_changes_children(e))
@@ -690,11 +698,11 @@ static void renew_view(struct write_session *s)
     umap_deinit(&s->revised);
 }
 
-/* A row that has vanished may live on under another primary key, which only a fresh snapshot shows.
- * At the other levels of isolation its lock has failed. False: there is nothing new to see. */
+/* A row that has vanished may live on under another primary key, which only a new search shows.
+ * SERIALIZABLE would have failed for its earlier one. False: there is nothing new to see. */
 static bool reveal_vanished(struct write_session *s)
 {
-    if (!s->has_vanished || txn_isolation(s->c->txn) != TXN_READ_COMMITTED)
+    if (!s->has_vanished || txn_isolation(s->c->txn) == TXN_SERIALIZABLE)
         return false;
     renew_view(s);
     return true;

@@ -231,8 +231,8 @@ static status locate_children(struct write_session *s, const struct write_target
     return STATUS_OK;
 }
 
-static status search_children(struct write_session *s, struct write_target *child,
-                              const struct children *c, bool first_only, struct found_rows *out)
+static status search_spans(struct write_session *s, struct write_target *child,
+                           const struct children *c, bool first_only, struct found_rows *out)
 {
     struct txn_cursor *cursor = NULL;
 
@@ -245,6 +245,25 @@ static status search_children(struct write_session *s, struct write_target *chil
         TRY_RETURN(search_entries(s, child, &c->search, cursor, first_only, out));
     }
     return STATUS_OK;
+}
+
+/* SNAPSHOT would miss children that were added since its snapshot, and nothing at its commit would
+ * notice. So it looks at what is committed now; such a child is a conflict. One moment serves
+ * the whole search, or a child could escape it by a new primary key. */
+static status search_children(struct write_session *s, struct write_target *child,
+                              struct children *c, bool first_only, struct found_rows *out)
+{
+    struct txn_moment moment = {0};
+    status            st;
+
+    c->scan.is_current = txn_isolation(s->c->txn) == TXN_SNAPSHOT;
+    c->scan.moment = &moment;
+    do {
+        moment.has_moved = false;
+        st = search_spans(s, child, c, first_only, out);
+    } while (st_ok(st) && moment.has_moved);
+    c->scan.moment = NULL;
+    return st;
 }
 
 /* ---- without an index ---- */

@@ -165,6 +165,7 @@ struct table_scan {
     bool                       reverse;
     uint64_t                   limit_hint;
     bool                       is_current; /* as in struct txn_scan */
+    struct txn_moment         *moment;     /* as in txn_scan */
 };
 status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
     MUST_CHECK;

@@ -115,8 +115,10 @@ status table_find_unique(struct table *t, const struct index_layout *ix, const d
 
 struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s)
 {
-    struct txn_scan scan = {
-        .reverse = s->reverse, .limit_hint = s->limit_hint, .is_current = s->is_current};
+    struct txn_scan scan = {.reverse = s->reverse,
+                            .limit_hint = s->limit_hint,
+                            .is_current = s->is_current,
+                            .moment = s->moment};
 
     buf_reset(&t->key);
     buf_append_slice(&t->key, s->index->prefix);

@@ -57,7 +57,8 @@ struct write_session {
     uint64_t             view; /* counts the steps that have let foreign keys see other rows */
     struct umap revised;   /* rows that actions have changed since, by a hash of a foreign key */
     bool        has_acted; /* an action has written what reads do not see yet */
-    bool has_vanished;  /* the running event has locked a row that the view shows, and found none */
+    bool
+        has_vanished; /* the running event has locked a row that the view shows, and not found it */
     bool moves_own_row; /* the running action changes a row that the transaction has written */
 };
 
