@@ -3,8 +3,8 @@
  * find those that point at them. Actions change further rows, whose events join the queue.
  *
  * As in PostgreSQL, each event takes the work of all earlier ones into account. But the transaction
- * steps only between rounds, the events that are queued at one time, so that they can share requests
- * and scans. Within a round, what was read is confirmed under its lock, or after a step. */
+ * seldom steps within a round, the events that are queued at one time, so that they can share requests
+ * and scans. Instead, what was read is confirmed under its lock. */
 #include <string.h>
 
 #include "base/assert.h"

@@ -254,7 +254,7 @@ static status search_children(struct write_session *s, struct write_target *chil
                               struct children *c, bool first_only, struct found_rows *out)
 {
     struct txn_moment moment = {0};
-    status            st;
+    status            st = STATUS_OK;
 
     c->scan.is_current = txn_isolation(s->c->txn) == TXN_SNAPSHOT;
     c->scan.moment = &moment;

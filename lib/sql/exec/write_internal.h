@@ -54,12 +54,13 @@ struct write_session {
     struct arena        *unchecked_arena; /* NULL before the first */
     struct key_matches  *matches;         /* of the foreign keys looked at */
     int                  depth;           /* of the cascade being done */
-    uint64_t             view; /* counts the steps that have let foreign keys see other rows */
-    struct umap revised;   /* rows that actions have changed since, by a hash of a foreign key */
-    bool        has_acted; /* an action has written what reads do not see yet */
-    bool
-        has_vanished; /* the running event has locked a row that the view shows, and not found it */
-    bool moves_own_row; /* the running action changes a row that the transaction has written */
+
+    /* How the tables differ from what the events of a round see (foreign_key.c). */
+    uint64_t    view;          /* grows whenever what searches have found becomes void */
+    struct umap revised;       /* rows that actions have changed, by a hash of a foreign key */
+    bool        has_acted;     /* an action has written what reads do not see yet */
+    bool        has_vanished;  /* the running event has missed a row that the view shows */
+    bool        moves_own_row; /* the running action changes a row of this transaction */
 };
 
 /* The target for a table that a cascade reaches. */
