@@ -9,15 +9,21 @@
  *
  * A session has one owner for each advisory lock, so no table sees a cycle over these. Here an edge
  * leads to whichever owner of the blocker's session waits. A wait for an advisory lock is the victim
- * before all others, since only its end makes a client give up its other advisory locks. */
+ * before all others, since only its end makes a client give up its other advisory locks.
+ *
+ * A store that has broken a cycle is *alert* for a while: it searches after a short wait. It is not
+ * always so, because a lock that is being given back could then close a cycle over a slow link. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/fan_out.h"
 #include "kv/kv_internal.h"
 
 enum {
     LONG_US = 500 * 1000, /* a wait worth a question */
+    SHORT_US = 10 * 1000, /* the same while the store is alert; at least NODE_US for each node */
+    NODE_US = 1000,
+    ALERT_US = 30 * 1000 * 1000,
     ASK_US = 500 * 1000,
-    NODES_MAX = 64,
 };
 
 struct graph {
@@ -44,29 +50,38 @@ static void add_edge(struct graph *g, struct lock_edge e)
     g->edges[g->count++] = e;
 }
 
-static void add_own(struct kv *kv, struct graph *g)
+static void add_own(struct kv *kv, uint64_t age_us, struct graph *g)
 {
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_edges(eval_locks(kv->evaluator), LONG_US, g->arena, &count);
+        lock_table_edges(eval_locks(kv->evaluator), age_us, g->arena, &count);
 
     for (size_t i = 0; i < count; i++)
         add_edge(g, edges[i]);
 }
 
-/* Treat a node that does not answer as one without waiters. */
-static void add_others(struct kv *kv, uint64_t node, struct graph *g)
-{
-    struct ask       q;
-    Kv__Waits        m;
-    const Kv__Edges *edges;
-    status           st;
+struct question {
+    struct kv    *kv;
+    uint64_t      node;
+    struct graph *graph;
+};
 
+/* Treat a node that does not answer as one without waiters. */
+static void add_others(struct env *env, void *arg)
+{
+    const struct question *question = arg;
+    struct graph          *g = question->graph;
+    struct ask             q;
+    Kv__Waits              m;
+    const Kv__Edges       *edges;
+    status                 st;
+
+    (void)env;
     ask_init(&q, SLICE_EMPTY, g->arena);
     kv__waits__init(&m);
     q.request.of_case = KV__REQUEST__OF_WAITS;
     q.request.waits = &m;
-    st = ask_node(kv, NULL, &q, node, ASK_US);
+    st = ask_node(question->kv, NULL, &q, question->node, ASK_US);
     if (!st_ok(st) || q.answer->of_case != KV__ANSWER__OF_EDGES) {
         st_clear(st);
         return;
@@ -86,16 +101,24 @@ static void add_others(struct kv *kv, uint64_t node, struct graph *g)
     }
 }
 
-static void collect(struct kv *kv, struct graph *g)
-{
-    uint64_t nodes[NODES_MAX];
-    size_t   count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, NODES_MAX) : 0;
+/* What one search asks. */
+struct search {
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   node_count;
+    uint64_t age_us; /* of this store's waits that count */
+};
 
-    for (size_t i = 0; i < count; i++) {
-        if (nodes[i] != kv->options.node_id)
-            add_others(kv, nodes[i], g);
+static void collect(struct kv *kv, const struct search *s, struct graph *g)
+{
+    struct question *questions = ARENA_ARRAY(g->arena, struct question, s->node_count + 1);
+    size_t           count = 0;
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i] != kv->options.node_id)
+            questions[count++] = (struct question){kv, s->nodes[i], g};
     }
-    add_own(kv, g);
+    fan_out(kv->env, "kv waits", add_others, questions, count, sizeof *questions);
+    add_own(kv, s->age_us, g);
     sort_stable(env_heap(kv->env), g->edges, g->count, sizeof *g->edges, compare_edges, NULL);
 }
 
@@ -191,31 +214,53 @@ static bool is_highest_of_cycle(struct kv *kv, const struct graph *g, uint64_t v
     return found;
 }
 
-static void break_cycles(struct kv *kv, const struct graph *g)
+/* Whether this store had a victim. */
+static bool break_cycles(struct kv *kv, const struct graph *g)
 {
     struct lock_table *locks = eval_locks(kv->evaluator);
+    bool               found = false;
 
     for (size_t i = 0; i < g->count; i++) {
         const struct lock_edge *e = &g->edges[i];
 
         if ((i == 0 || e[-1].waiter != e->waiter) && lock_is_waiting(locks, e->waiter, e->wait) &&
-            is_highest_of_cycle(kv, g, e->waiter))
+            is_highest_of_cycle(kv, g, e->waiter)) {
             lock_make_victim(locks, e->waiter);
+            found = true;
+        }
     }
+    return found;
+}
+
+static bool search_once(struct kv *kv, const struct search *s)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct graph                first = {.arena = a}, second = {.arena = a};
+
+    collect(kv, s, &first);
+    collect(kv, s, &second);
+    intersect(&second, &first);
+    follow_sessions(kv, &second);
+    return break_cycles(kv, &second);
 }
 
 static void search_main(struct env *env, void *arg)
 {
-    struct kv   *kv = arg;
-    struct graph first = {.arena = arena_new(env_heap(env), NULL)};
-    struct graph second = {.arena = first.arena};
+    struct kv    *kv = arg;
+    struct search s = {.age_us = LONG_US};
+    uint64_t      alert_until_us = 0;
 
-    collect(kv, &first);
-    collect(kv, &second);
-    intersect(&second, &first);
-    follow_sessions(kv, &second);
-    break_cycles(kv, &second);
-    arena_free(first.arena);
+    while (!kv->stopping) {
+        if (lock_has_waited(eval_locks(kv->evaluator), s.age_us)) {
+            s.node_count = kv->options.rpc != NULL ? kv_nodes(kv, s.nodes, KV_NODES_MAX) : 0;
+            if (search_once(kv, &s))
+                alert_until_us = env_deadline(env, ALERT_US);
+        }
+        if (kv->stopping || env_mono_us(env) >= alert_until_us)
+            break;
+        s.age_us = MIN(MAX((uint64_t)SHORT_US, s.node_count * NODE_US), (uint64_t)LONG_US);
+        st_clear(env_wait(env, &kv->stop, env_deadline(env, s.age_us)));
+    }
     kv->searching = false;
     background_end(kv);
 }

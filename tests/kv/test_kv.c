@@ -416,31 +416,44 @@ static void private_reads_wait(void **state)
     scene_close(&s);
 }
 
+/* How long it takes until one of two transactions that wait for each other is told. */
+static uint64_t deadlock_us(struct scene *s)
+{
+    struct order a = {.n = &s->w.nodes[1], .value = "a"}, b = {.n = &s->w.nodes[3], .value = "b"};
+    uint64_t     began_us, took_us;
+
+    assert_int_equal(run(s, &a, begin, NULL, NULL), ST_SUCCESS);
+    assert_int_equal(run(s, &b, begin, NULL, NULL), ST_SUCCESS);
+    assert_int_equal(run(s, &a, put, "here", "a"), ST_SUCCESS);
+    assert_int_equal(run(s, &b, put, "there", "b"), ST_SUCCESS);
+    a.key = "there";
+    b.key = "here";
+    began_us = sim_now_us(s->sim);
+    start(&a);
+    start(&b);
+    finish(s, &b, 5 * (uint64_t)SECOND_US);
+    finish(s, &a, 5 * (uint64_t)SECOND_US);
+    took_us = sim_now_us(s->sim) - began_us;
+    assert_int_equal(MIN(a.code, b.code), ST_SUCCESS);
+    assert_int_equal(MAX(a.code, b.code), ST_DEADLOCK);
+    assert_int_equal(run(s, a.code == ST_SUCCESS ? &a : &b, commit, NULL, NULL), ST_SUCCESS);
+    return took_us;
+}
+
+/* Each of the two stores may be slow once. */
 static void distributed_deadlock(void **state)
 {
     static const char *const bounds[] = {"m"};
     struct scene             s;
-    struct order             a, b;
+    int                      slow_count = 0;
 
     (void)state;
     scene_open(&s, bounds, 1);
     lease_world_move(&s.w, 1, 2);
     sim_run_us(s.sim, 20 * MS);
-    a = (struct order){.n = &s.w.nodes[1], .value = "a"};
-    b = (struct order){.n = &s.w.nodes[3], .value = "b"};
-    assert_int_equal(run(&s, &a, begin, NULL, NULL), ST_SUCCESS);
-    assert_int_equal(run(&s, &b, begin, NULL, NULL), ST_SUCCESS);
-    assert_int_equal(run(&s, &a, put, "here", "a"), ST_SUCCESS);
-    assert_int_equal(run(&s, &b, put, "there", "b"), ST_SUCCESS);
-    a.key = "there";
-    b.key = "here";
-    start(&a);
-    start(&b);
-    finish(&s, &b, 5 * (uint64_t)SECOND_US);
-    finish(&s, &a, 5 * (uint64_t)SECOND_US);
-    assert_int_equal(MIN(a.code, b.code), ST_SUCCESS);
-    assert_int_equal(MAX(a.code, b.code), ST_DEADLOCK);
-    assert_int_equal(run(&s, a.code == ST_SUCCESS ? &a : &b, commit, NULL, NULL), ST_SUCCESS);
+    for (int i = 0; i < 20; i++)
+        slow_count += deadlock_us(&s) > 50 * MS;
+    assert_in_range(slow_count, 1, 2);
     scene_close(&s);
 }
 
@@ -1032,7 +1045,8 @@ int main(void)
         T("a commit that was given up keeps its keys until it is applied", abandoned_commit),
         T("a node that stops right after it got a lease passes the locks on",
           stop_with_a_new_lease),
-        T("of two that wait for each other on two stores one is told", distributed_deadlock),
+        T("of two that wait for each other on two stores one is told, the next time soon",
+          distributed_deadlock),
         T("counters count on wherever the lease is", counters),
         T("without a leaseholder there is an error in the end, and none before", nobody_leads),
         T("stores hear of others' writes to system keys, and of no others", system_writes),
