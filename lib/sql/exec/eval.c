@@ -88,8 +88,8 @@ status eval_call_two(struct eval *e, datum x, datum y, struct arena *a, datum *o
 
 /* ---- logic ---- */
 
-static status and_or_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
-                         bool *null)
+status eval_and_or_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
+                       bool *null)
 {
     bool decisive = e->expr->kind == EXPR_OR, seen_null = false;
 
@@ -493,8 +493,11 @@ static status compile_kind(struct eval *e)
         e->one = eval_cast_one;
         return compile_args(e, &e->expr->cast.arg, 1);
     case EXPR_AND:
+        return compile_list(e, eval_and_or_one);
     case EXPR_OR:
-        return compile_list(e, and_or_one);
+        TRY_RETURN(compile_list(e, eval_and_or_one));
+        eval_hash_or(e);
+        return STATUS_OK;
     case EXPR_NOT:
         return compile_unary(e, not_one);
     case EXPR_CASE:

@@ -244,6 +244,8 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
         return batch_call(e, columns, selected, count, a, out);
     case EXPR_AND:
     case EXPR_OR:
+        if (e->arms != NULL)
+            return batch_by_rows(e, columns, selected, count, a, out);
         return batch_and_or(e, columns, selected, count, a, out);
     case EXPR_NOT:
         return batch_not(e, columns, selected, count, a, out);

@@ -63,11 +63,8 @@ static const struct type *element_type(const struct expr *right)
     return array != NULL ? type_by_oid(array->element_oid) : NULL;
 }
 
-/* Equal values must have equal hashes, also between the two types. */
-static bool types_hash_alike(const struct expr *x)
+bool eval_hash_alike(const struct type *l, const struct type *r)
 {
-    const struct type *l = type_by_oid(x->binary.left->type), *r = element_type(x->binary.right);
-
     return l != NULL && r != NULL && l->hash != NULL && l->hash == r->hash &&
            l->compare == r->compare;
 }
@@ -78,7 +75,8 @@ bool eval_in_is_hashed(const struct eval_context *ec, const struct expr *x)
     const struct expr         *right = x->binary.right;
 
     if (equal == NULL || equal->order != '=' || !equal->can_hash ||
-        (x->binary.all && equal == x->binary.op) || !types_hash_alike(x))
+        (x->binary.all && equal == x->binary.op) ||
+        !eval_hash_alike(type_by_oid(x->binary.left->type), element_type(right)))
         return false;
     if (right->kind != EXPR_ARRAY)
         return is_fixed_array(ec, right);
