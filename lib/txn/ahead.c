@@ -33,6 +33,7 @@ struct wish {
     /* The snapshot of the answer to a read. */
     uint32_t          snapshot;
     hlc_ts            read_ts;
+    hlc_ts current_ts, current_limit; /* of a current scan, which has no snapshot; else 0 */
 };
 
 /* ---- memory ---- */
@@ -142,6 +143,8 @@ static bool answers(const struct txn *t, const struct wish *w)
 {
     if (w->item.kind == KV_ITEM_LOCK)
         return lock_answers(t, w);
+    if (w->current_ts != 0)
+        return w->item.outcome == KV_ITEM_SERVED;
     return w->item.outcome == KV_ITEM_SERVED &&
            ((w->read_ts == t->read_ts && w->snapshot == t->kv.snapshot) ||
             (is_stale_ok(t) && w->item.version.ts <= w->read_ts && w->item.kind == KV_ITEM_GET));
@@ -208,24 +211,43 @@ void txn_expect_get(struct txn *t, slice key)
     const struct wish        *w = find_useful(t, key, hash);
     const struct keymap_node *n;
 
-    if ((w != NULL && w->item.kind != KV_ITEM_SCAN) || txn_is_fresh(t, key))
+    if ((w != NULL && w->item.kind != KV_ITEM_SCAN) || txn_is_unstored(t, key, key))
         return;
     n = written_node(t, key);
     if (n == NULL || buffer_visible(n, txn_read_seq(t)) == NULL)
         (void)expect(t, KV_ITEM_GET, key, hash);
 }
 
-void txn_expect_scan(struct txn *t, slice start, slice end)
+static void expect_scan(struct txn *t, slice start, slice end, const struct txn_moment *m)
 {
     uint64_t           hash = key_hash(start);
     const struct wish *known = find_useful(t, start, hash);
     struct wish       *w;
 
-    if ((end.size > 0 && slice_cmp(start, end) >= 0) ||
-        (known != NULL && (known->item.kind != KV_ITEM_SCAN || slice_eq(known->item.end, end))))
+    if ((end.size > 0 && slice_cmp(start, end) >= 0) || txn_is_unstored(t, start, end))
+        return;
+    if (known != NULL && (known->item.kind != KV_ITEM_SCAN ||
+                          (slice_eq(known->item.end, end) && known->current_ts == m->ts)))
         return;
     w = expect(t, KV_ITEM_SCAN, start, hash);
     w->item.end = arena_copy(w->list->arena, end);
+    w->current_ts = m->ts;
+    w->current_limit = m->limit;
+}
+
+void txn_expect_scan(struct txn *t, slice start, slice end)
+{
+    expect_scan(t, start, end, &(struct txn_moment){0});
+}
+
+/* If the clock fails, the scan itself reports that. */
+void txn_expect_current_scan(struct txn *t, slice start, slice end, struct txn_moment *m)
+{
+    status st = txn_moment_begin(t, m);
+
+    if (st_ok(st))
+        expect_scan(t, start, end, m);
+    st_clear(st);
 }
 
 void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *how)
@@ -270,6 +292,18 @@ static void only_read(struct wish *w)
     }
 }
 
+/* A batch reads at one time, so current scans travel without the deferred locks. */
+static status send_items(struct txn *t, const struct wish *first, struct kv_item *const *items,
+                         size_t count)
+{
+    struct kv_read read = {.ts = first->current_ts, .limit = first->current_limit};
+
+    if (read.ts == 0)
+        return defer_send(t, items, count, first->list->arena);
+    return txn_fail(t,
+                    kv_try_batch(t->system->kv, &t->kv, &read, items, count, first->list->arena));
+}
+
 /* Send the wish, and those behind it that have no answer. One alone is left to the caller, whose
  * request can wait for a lock, unless the answer may save a second request. */
 static status fetch(struct txn *t, struct wish *first)
@@ -282,7 +316,7 @@ static status fetch(struct txn *t, struct wish *first)
 
     for (struct wish *w = first; w != NULL && count < list->window && size < WINDOW_SIZE;
          w = w->next) {
-        if (answers(t, w))
+        if (answers(t, w) || w->current_ts != first->current_ts)
             continue;
         ARENA_GROW(a, items, count, capacity);
         items[count++] = &w->item;
@@ -303,7 +337,7 @@ static status fetch(struct txn *t, struct wish *first)
         w->read_ts = t->read_ts;
         w->snapshot = t->kv.snapshot;
     }
-    status st = defer_send(t, items, count, list->arena);
+    status st = send_items(t, first, items, count);
 
     if (has_locks)
         t->batches->newest_lock = t->kv.owner.stage;
@@ -405,13 +439,13 @@ status ahead_get(struct txn *t, slice key, uint64_t hash, struct arena *a, struc
     return STATUS_OK;
 }
 
-status ahead_scan(struct txn *t, struct kv_scan *scan, bool *is_known)
+status ahead_scan(struct txn *t, struct kv_scan *scan, hlc_ts current_ts, bool *is_known)
 {
     struct wish          *w = find(t, scan->start, key_hash(scan->start));
     const struct kv_scan *got;
 
     *is_known = false;
-    if (w == NULL || w->item.kind != KV_ITEM_SCAN || scan->reverse ||
+    if (w == NULL || w->item.kind != KV_ITEM_SCAN || scan->reverse || w->current_ts != current_ts ||
         !slice_eq(w->item.end, scan->end))
         return STATUS_OK;
     TRY_RETURN(resolve(t, w, is_known));

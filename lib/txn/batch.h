@@ -27,6 +27,8 @@ void txn_expect_list(struct txn *t);
 void txn_expect_get(struct txn *t, slice key);
 /* A forward cursor without locks will probably be opened for [start, end). */
 void txn_expect_scan(struct txn *t, slice start, slice end);
+/* The same for a current scan with this moment, which begins now if it has no time. */
+void txn_expect_current_scan(struct txn *t, slice start, slice end, struct txn_moment *m);
 
 struct txn_expected_lock {
     enum lock_strength strength;
@@ -56,11 +58,19 @@ status MAY_YIELD txn_preview(struct txn *t, slice key, struct txn_preview *rows,
  * has not fetched so many. Own writes are ignored. */
 bool txn_cursor_preview(const struct txn_cursor *c, size_t ahead, struct txn_preview *out);
 
+/* A cursor without locks will give at least so many more rows. */
+size_t txn_cursor_rows_to_come(const struct txn_cursor *c);
+
 /* As txn_get_for(), for a caller that gives the lock back unless the row is as `keep` says. In the
  * other case the lock may have been given back already. */
 status MAY_YIELD txn_get_for_if(struct txn *t, slice key, enum lock_strength strength,
                                 enum lock_wait wait, enum lock_keep keep, struct arena *a,
                                 struct txn_row *out) MUST_CHECK;
+
+/* txn_lock() with LOCK_UPDATE for a key that never has a value. Another store is asked for it once,
+ * and it may be expected. In private storage it does nothing. */
+status MAY_YIELD txn_lock_mutex(struct txn *t, slice key, enum lock_wait wait, bool *skipped)
+    MUST_CHECK;
 
 /* ---- deferred locks ---- */
 

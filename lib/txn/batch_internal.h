@@ -37,9 +37,11 @@ status MAY_YIELD ahead_lock(struct txn *t, const struct txn_lock_request *q, str
                             bool *is_known) MUST_CHECK;
 status MAY_YIELD ahead_get(struct txn *t, slice key, uint64_t hash, struct arena *a,
                            struct engine_value *out, bool *is_known) MUST_CHECK;
-status MAY_YIELD ahead_scan(struct txn *t, struct kv_scan *scan, bool *is_known) MUST_CHECK;
+/* `current_ts`: the time of a current scan; 0: it reads the snapshot. */
+status MAY_YIELD ahead_scan(struct txn *t, struct kv_scan *scan, hlc_ts current_ts, bool *is_known)
+    MUST_CHECK;
 /* Whether ahead_lock() would find the lock held or expected. */
-bool             ahead_has_lock(struct txn *t, slice key, enum lock_strength strength);
+bool ahead_has_lock(struct txn *t, slice key, enum lock_strength strength);
 
 /* Remember what another store has answered to a single request. */
 void ahead_keep_lock(struct txn *t, const struct kv_lock *l);
@@ -76,10 +78,15 @@ status MAY_YIELD defer_send(struct txn *t, struct kv_item *const *more, size_t c
 /* After a rollback to a savepoint. */
 void             defer_forget(struct txn *t);
 
+/* ---- cursor.c ---- */
+
+/* Make it the present, unless it has a time. */
+status txn_moment_begin(struct txn *t, struct txn_moment *m) MUST_CHECK;
+
 /* ---- read.c ---- */
 
-/* Whether no store can have a version of the key: see fresh.h. */
-bool txn_is_fresh(const struct txn *t, slice key);
+/* Whether no store can have a version of `start`, or of a key from there up to `end`: see fresh.h. */
+bool txn_is_unstored(const struct txn *t, slice start, slice end);
 
 /* ---- write.c ---- */
 

@@ -115,21 +115,19 @@ static bool all_private(const struct txn *t, slice start, slice end)
     return false;
 }
 
-static void share_moment(struct txn_cursor *c, struct txn_moment *m)
+status txn_moment_begin(struct txn *t, struct txn_moment *m)
 {
-    c->moment = m;
-    if (m == NULL)
-        return;
-    if (m->ts == 0)
-        *m = (struct txn_moment){.ts = c->ts, .limit = c->limit};
-    c->ts = m->ts;
-    c->limit = m->limit;
+    if (m->ts != 0)
+        return STATUS_OK;
+    TRY_RETURN(hlc_now(t->system->clock, &m->ts));
+    m->limit = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, m->ts) : m->ts;
+    return STATUS_OK;
 }
 
 status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_cursor **out)
 {
     struct txn_cursor *c;
-    hlc_ts             now = 0;
+    struct txn_moment  now = {0}, *moment = scan->moment != NULL ? scan->moment : &now;
 
     TRY_RETURN(txn_enter(t));
     if (scan->lock != LOCK_NONE && t->as_of)
@@ -137,7 +135,7 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
                           "row locks are not supported in a historical transaction");
     TRY_RETURN(txn_ensure_read_ts(t, 0));
     if (scan->is_current)
-        TRY_RETURN(hlc_now(t->system->clock, &now));
+        TRY_RETURN(txn_moment_begin(t, moment));
     c = cursor_new(t->system);
     if (c == NULL)
         return STATUS_OOM;
@@ -155,9 +153,9 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     if (scan->is_current) {
         c->is_current = true;
         c->seq = UINT32_MAX;
-        c->ts = now;
-        c->limit = t->system->uncertainty ? hlc_uncertainty_limit(t->system->clock, now) : now;
-        share_moment(c, scan->moment);
+        c->ts = moment->ts;
+        c->limit = moment->limit;
+        c->moment = scan->moment;
     }
     c->batch_rows =
         scan->limit_hint != 0 ? MIN(scan->limit_hint, (uint64_t)BATCH_ROWS_MAX) : BATCH_ROWS_FIRST;
@@ -165,7 +163,8 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     if (UNLIKELY(t->spilled != NULL))
         spill_from(c, c->reverse ? c->end : c->start);
     /* An empty span has nothing to fetch; the engine is not asked. */
-    c->done = c->end.size > 0 && slice_cmp(c->start, c->end) >= 0;
+    c->done = (c->end.size > 0 && slice_cmp(c->start, c->end) >= 0) ||
+              (c->untracked && txn_is_unstored(t, c->start, c->end));
     set_buf(&c->from, c->reverse ? c->end : c->start);
     set_buf(&c->read_upto, buf_slice(&c->from));
     list_push_back(&t->cursors, &c->link);
@@ -263,7 +262,7 @@ static status scan_at_read_ts(struct txn_cursor *c)
         bool moves = c->ts == 0 || c->ts == t->read_ts, is_known = false;
 
         if (UNLIKELY(t->batches != NULL) && moves)
-            TRY_RETURN(ahead_scan(t, &c->scan, &is_known));
+            TRY_RETURN(ahead_scan(t, &c->scan, 0, &is_known));
         read.ts = cursor_ts(c);
         read.limit = moves ? t->limit_ts : c->limit;
         if (!is_known)
@@ -284,8 +283,12 @@ static status scan_current(struct txn_cursor *c)
 
     for (;;) {
         struct kv_read read = {.untracked = c->untracked, .ts = c->ts, .limit = c->limit};
+        bool           is_known = false;
 
-        TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
+        if (UNLIKELY(t->batches != NULL) && c->moment != NULL)
+            TRY_RETURN(ahead_scan(t, &c->scan, c->ts, &is_known));
+        if (!is_known)
+            TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
         if (c->scan.ended != KV_SCAN_UNCERTAIN)
             break;
         c->ts = c->scan.uncertain_ts;
@@ -719,6 +722,14 @@ bool txn_cursor_keeps_rows(const struct txn_cursor *c, size_t *count)
     *count = c->scan.row_count - c->at;
     return c->lock == LOCK_NONE && c->own == NULL && c->txn->buffer.bulk == NULL &&
            c->txn->buffer.range_deletes == NULL && !c->gave_own;
+}
+
+size_t txn_cursor_rows_to_come(const struct txn_cursor *c)
+{
+    bool may_hide = c->own != NULL || c->spill_waits || (c->spill != NULL && c->spill->valid) ||
+                    c->txn->buffer.range_deletes != NULL;
+
+    return may_hide ? 0 : c->scan.row_count - c->at;
 }
 
 bool txn_cursor_preview(const struct txn_cursor *c, size_t ahead, struct txn_preview *out)

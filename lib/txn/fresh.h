@@ -4,10 +4,13 @@
 
 #include "txn/txn.h"
 
-/* txn_mark_private() for a span that has never had a version, and that nobody will ever use unless
- * the transaction commits: the storage of an id that it has just drawn. A large transaction may
- * write there before its commit, with an earlier timestamp, and the span is cleared if the commit
- * fails. So a reader must not use the span with a snapshot from before the commit. */
+/* txn_mark_private() for a span that has never had a version. Reads there ask no store. */
+status txn_mark_empty(struct txn *t, slice start, slice end) MUST_CHECK;
+
+/* txn_mark_empty() for a span that nobody will ever use unless the transaction commits: the storage
+ * of an id that it has just drawn. A large transaction may write there before its commit, with an
+ * earlier timestamp, and the span is cleared if the commit fails. So a reader must not use the span
+ * with a snapshot from before the commit. */
 status txn_mark_fresh(struct txn *t, slice start, slice end) MUST_CHECK;
 
 #endif

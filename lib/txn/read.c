@@ -126,10 +126,11 @@ static void give_own_value(const struct own_write *own, struct arena *a, slice *
         *value = arena_copy(a, own->value);
 }
 
-bool txn_is_fresh(const struct txn *t, slice key)
+bool txn_is_unstored(const struct txn *t, slice start, slice end)
 {
     for (const struct private_span *p = t->privates; p != NULL; p = p->next) {
-        if (p->is_fresh && slice_cmp(key, p->start) >= 0 && slice_cmp(key, p->end) < 0)
+        if (p->is_empty && slice_cmp(start, p->start) >= 0 && slice_cmp(start, p->end) < 0 &&
+            end.size > 0 && slice_cmp(end, p->end) <= 0)
             return true;
     }
     return false;
@@ -141,7 +142,7 @@ static status get_version(struct txn *t, struct kv_read *read, slice key, uint64
     uint64_t trips;
     bool     is_known = false;
 
-    if (UNLIKELY(read->untracked) && txn_is_fresh(t, key)) {
+    if (UNLIKELY(read->untracked) && txn_is_unstored(t, key, key)) {
         *out = (struct engine_value){0};
         return STATUS_OK;
     }

@@ -615,10 +615,17 @@ status txn_mark_private(struct txn *t, slice start, slice end)
     return txn_charge(t);
 }
 
-status txn_mark_fresh(struct txn *t, slice start, slice end)
+status txn_mark_empty(struct txn *t, slice start, slice end)
 {
     ASSERT(end.size > 0);
     TRY_RETURN(txn_mark_private(t, start, end));
+    t->privates->is_empty = true;
+    return STATUS_OK;
+}
+
+status txn_mark_fresh(struct txn *t, slice start, slice end)
+{
+    TRY_RETURN(txn_mark_empty(t, start, end));
     t->privates->is_fresh = true;
     return STATUS_OK;
 }

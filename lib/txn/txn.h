@@ -313,6 +313,9 @@ status MAY_YIELD txn_delete(struct txn *t, slice key) MUST_CHECK;
  * reader that has lost its lock gets SERIALIZATION, never fewer rows. Own reads see it at once. */
 status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CHECK;
 
+/* The SERIALIZATION error for a row that another transaction has changed or deleted. */
+status txn_concurrent_update(bool deleted) MUST_CHECK;
+
 /* Declare [start, end) invisible to every other transaction until this one commits: storage that it
  * has itself created (a new table, a truncated one, a new index). Reads and writes there skip
  * locks, the timestamp cache and read tracking. Slices are copied. */

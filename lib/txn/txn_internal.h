@@ -57,7 +57,7 @@ struct hook {
 struct private_span {
     struct private_span *next;
     slice                start, end;
-    bool                 is_fresh; /* fresh.h */
+    bool                 is_empty, is_fresh; /* fresh.h */
 };
 
 enum { TXN_GUARDS_MAX = 32 };
@@ -215,7 +215,6 @@ status MAY_YIELD txn_advance_if_unchanged(struct txn *t, bool *has_changed) MUST
 /* Whether reads must be remembered for a refresh. */
 bool             txn_tracks_reads(const struct txn *t);
 void             txn_note_point(struct txn *t, struct readset *reads, slice key);
-status           txn_concurrent_update(bool deleted) MUST_CHECK;
 
 /* Give back the locks from `stage` on, for a rollback to a savepoint. */
 void MAY_YIELD txn_undo_locks(struct txn *t, uint32_t stage);

@@ -103,6 +103,21 @@ status txn_lock(struct txn *t, slice key, enum lock_strength strength, enum lock
     return STATUS_OK;
 }
 
+/* Only answers with a noted read are kept. */
+status txn_lock_mutex(struct txn *t, slice key, enum lock_wait wait, bool *skipped)
+{
+    struct txn_lock_request q = {
+        .key = key, .hash = key_hash(key), .strength = LOCK_UPDATE, .wait = wait};
+    struct kv_lock l = {.granted = true};
+
+    q.read = q.note = txn_has_travelled(t);
+    TRY_RETURN(txn_enter(t));
+    if (!txn_is_private(t, key))
+        TRY_RETURN(txn_take_lock(t, &q, &l));
+    *skipped = !l.granted;
+    return STATUS_OK;
+}
+
 /* SNAPSHOT: the first committer has won when a version newer than the snapshot is there. As long as
  * nothing was read at the snapshot, a later one does as well. */
 status txn_check_first_committer(struct txn *t, const struct kv_lock *l)

@@ -31,7 +31,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     run_at far 2
     diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/far.out"
     grep -q 'COPY odd, line 1500$' "$BATS_TEST_TMPDIR/far.out"
-    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 8 ]
+    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 12 ]
     awk 'NR > 1 { print $1 - last } { last = $1 }' "$BATS_TEST_TMPDIR/far.calls" | paste -d ' ' - <(statements) |
         awk '$1 !~ /^[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
 }
@@ -58,4 +58,30 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     send a 'insert into t values (150)'
     say b commit
     expect a 23505
+}
+
+@test "deferrable keys and children that are checked together see what others commit, and wait for it" {
+    three_nodes
+    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
+    on 1 'create table u (k int primary key, at int unique deferrable); create table c (k int references t); create index on c (k)'
+    connect a 1
+    connect b 2
+    say b 'set linera.shipping = off'
+    say a 'begin; insert into u values (-1, 70)'
+    send b 'insert into u select i, i from generate_series(1, 100) i'
+    until_true 10 is_waiting
+    say a commit
+    expect b 23505
+    say b 'begin isolation level repeatable read; select count(*) from u' 1
+    say a 'insert into u values (-2, 170)'
+    say b 'insert into u select i, i from generate_series(101, 200) i' 23505
+    say b 'rollback; begin; insert into u select i, i from generate_series(201, 300) i'
+    send a 'insert into u values (-3, 270)'
+    until_true 10 is_waiting
+    say b commit
+    expect a 23505
+    say b 'begin isolation level repeatable read; select count(*) from c' 0
+    say a 'insert into c values (60)'
+    say b 'delete from t' 40001
 }

@@ -48,6 +48,24 @@ alter table heap drop constraint heap_a_fkey
 update heap set a = nextval('child_id_seq'); select sum(a) from heap
 begin; set constraints all deferred; insert into coded (code) select 'c' || i from generate_series(1, 2000) i; commit
 begin; savepoint s; insert into odd select -i, -i from generate_series(1, 2000) i; rollback to s; insert into odd select -i, -i from generate_series(1, 2000) i; commit
+create table ranked (k int primary key, at int unique deferrable, late int unique deferrable initially deferred)
+insert into ranked select i, i, i from generate_series(1, 3000) i
+update ranked set at = at + 1
+update ranked set at = 4000 - at, late = 3001 - late
+update ranked set at = 7 where k in (5, 2500) or k between 100 and 120
+update ranked set at = case k when 2999 then 3990 else at end + 5000
+begin; update ranked set late = late + 1500 where late <= 1500; update ranked set late = late + 9000 where k <= 1500; commit
+insert into ranked select i, i + 10000, case i when 4800 then 2000 else i end from generate_series(3001, 5000) i
+select count(distinct at), sum(at), count(distinct late), sum(late) from ranked
+create table booked (k int primary key, at int4range); insert into booked select i, int4range(i, i + 1) from generate_series(1, 2000) i
+alter table booked add exclude using gist (at with &&)
+alter table booked add n serial unique, add m int generated always as identity (start 7)
+select count(*) filter (where n = k and m = k + 6), nextval('booked_n_seq'), nextval('booked_m_seq') from booked
+create table owner (k int primary key); create table pet (k int primary key, o int default -1 references owner on delete set default); create index on pet (o)
+insert into owner select generate_series(1, 3000); insert into pet values (1, 2000)
+delete from owner
+begin isolation level repeatable read; delete from pet; insert into pet values (1, 1); delete from owner where k > 1; commit
+select count(*), (select o from pet) from owner
 delete from spread where v > 5
 delete from parent where id <= 2000
 delete from coded

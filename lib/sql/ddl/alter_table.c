@@ -8,6 +8,7 @@
 #include "sql/ddl/policy.h"
 
 #include "range/keys.h"
+#include "txn/fresh.h"
 
 /* ---- constraints ---- */
 
@@ -440,7 +441,8 @@ status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
     return alter(d, t, s);
 }
 
-status index_is_new(const struct ddl *d, const struct table_desc *t, size_t position)
+static status mark_index(const struct ddl *d, const struct table_desc *t, size_t position,
+                         status (*mark)(struct txn *txn, slice start, slice end))
 {
     SCOPED(buf) struct buf start = {0}, end = {0};
 
@@ -448,5 +450,15 @@ status index_is_new(const struct ddl *d, const struct table_desc *t, size_t posi
     buf_init(&end, NULL);
     key_append_index(&start, t->storage_id, t->indexes[position].key_id);
     key_append_prefix_end(&end, buf_slice(&start));
-    return txn_mark_private(d->c->txn, buf_slice(&start), buf_slice(&end));
+    return mark(d->c->txn, buf_slice(&start), buf_slice(&end));
+}
+
+status index_is_new(const struct ddl *d, const struct table_desc *t, size_t position)
+{
+    return mark_index(d, t, position, txn_mark_empty);
+}
+
+status index_is_private(const struct ddl *d, const struct table_desc *t, size_t position)
+{
+    return mark_index(d, t, position, txn_mark_private);
 }

@@ -230,11 +230,14 @@ status foreign_key_unlink(const struct ddl *d, struct table_desc *t, uint32_t re
 
 /* Give a table without a primary key its hidden one. */
 void   index_add_row_id(const struct ddl *d, struct table_desc *t);
-/* Declare an index's span private to the transaction, before it is filled. */
+/* Declare an index's span private to the transaction, before it is filled. A new one has a key_id
+ * that this transaction has drawn; the other may have entries from earlier steps of a job. */
 status index_is_new(const struct ddl *d, const struct table_desc *t, size_t position) MUST_CHECK;
+status index_is_private(const struct ddl *d, const struct table_desc *t, size_t position)
+    MUST_CHECK;
 /* Fill a part from its column: *part. */
-status index_column_part(const struct table_desc *t, const char *column, const char *what,
-                         struct index_part *part) MUST_CHECK;
+status      index_column_part(const struct table_desc *t, const char *column, const char *what,
+                              struct index_part *part) MUST_CHECK;
 /* Give the parts of a new index their names; returns them in one, for the index's own. */
 const char *index_name_parts(const struct ddl *d, const struct table_desc *t, struct index_desc *x);
 /* What a key of an index must be: of a type with an order, and the same for ever. `what`:

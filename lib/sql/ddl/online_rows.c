@@ -94,7 +94,7 @@ static status fill(struct work *w)
     if (o->copy != NULL) {
         TRY_RETURN(table_fill_copy(w->table, &w->copy, size, &w->piece));
     } else {
-        TRY_RETURN(index_is_new(&o->d, o->table, o->index));
+        TRY_RETURN(index_is_private(&o->d, o->table, o->index));
         TRY_RETURN(table_fill_index(w->table, o->index, size, &w->piece));
     }
     if (o->change->pieces++ == 0 && w->piece.next.size > 0)

@@ -4,7 +4,9 @@
  * what they give is stored in the row and all its index entries by the one insert. */
 #include "sql/ddl/internal.h"
 
+#include "sql/catalog/sequence.h"
 #include "sql/collation/apply.h"
+#include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
@@ -18,20 +20,27 @@ status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct ta
     return table_open(d->c, d->a, layout, out);
 }
 
+/* `catches_up`: include the rows that were committed after the snapshot. */
+static status read_piece(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
+                         bool catches_up, table_row_fn *fn, void *arg)
+{
+    struct table *table;
+    status        st;
+
+    TRY_RETURN(ddl_open_table(d, t, &table));
+    st = catches_up ? table_catch_up(table) : STATUS_OK;
+    if (st_ok(st))
+        st = table_read_piece(table, piece, NULL, fn, arg);
+    table_close(table);
+    return st;
+}
+
 /* `piece` NULL: all rows, also those that were committed after the snapshot. */
 static status for_rows(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
                        table_row_fn *fn, void *arg)
 {
-    struct table_piece all = {0};
-    struct table      *table;
-    status             st;
-
-    TRY_RETURN(ddl_open_table(d, t, &table));
-    st = piece == NULL ? table_catch_up(table) : STATUS_OK;
-    if (st_ok(st))
-        st = table_read_piece(table, piece != NULL ? piece : &all, NULL, fn, arg);
-    table_close(table);
-    return st;
+    return read_piece(d, t, piece != NULL ? piece : &(struct table_piece){0}, piece == NULL, fn,
+                      arg);
 }
 
 static status compile(struct eval_context *ec, const struct table_desc *t, struct expr *e,
@@ -354,6 +363,8 @@ struct writer {
     struct eval            **computed;  /* by column number - 1; NULL: copied */
     struct eval            **generated; /* likewise, over the new row; NULL: not computed here */
     struct checks            checks;
+    bool                    *takes_values; /* likewise: `computed` is a call of nextval() */
+    struct table_piece       piece;        /* of rewrite_table() */
 };
 
 static status writer_open(const struct ddl *d, const struct table_desc *before,
@@ -367,9 +378,13 @@ static status writer_open(const struct ddl *d, const struct table_desc *before,
     checks_init(d, d->a, after->constraint_count, &w->checks);
     TRY_RETURN(table_layout_new(d->c, d->a, after, &layout));
     w->computed = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
-    for (size_t i = 0; i < after->column_count; i++)
-        if (computed != NULL && computed[i] != NULL)
-            TRY_RETURN(compile(&w->checks.ec, before, computed[i], &w->computed[i]));
+    w->takes_values = ARENA_ARRAY(d->a, bool, after->column_count + 1);
+    for (size_t i = 0; computed != NULL && i < after->column_count; i++) {
+        if (computed[i] == NULL)
+            continue;
+        TRY_RETURN(compile(&w->checks.ec, before, computed[i], &w->computed[i]));
+        w->takes_values[i] = expr_takes_value(computed[i]);
+    }
     w->generated = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
     for (size_t i = before->column_count; i < after->column_count; i++) {
         const struct column_desc *c = &after->columns[i];
@@ -409,6 +424,22 @@ static status as_index_build(status st)
     return built;
 }
 
+static status compute(const struct writer *w, size_t column, const struct eval_row *in,
+                      struct arena *a, struct table_row *out)
+{
+    struct sequence_session *sequences = w->checks.ec.c->sequences;
+    bool   expects = w->takes_values[column] && w->piece.rows_to_come > 0 && sequences != NULL;
+    status st;
+
+    if (expects)
+        sequence_expect(sequences, w->piece.rows_to_come + 1);
+    out->nulls[column] = false;
+    st = eval_one(w->computed[column], in, a, &out->values[column], &out->nulls[column]);
+    if (expects)
+        (void)sequence_expect_no_more(sequences);
+    return st;
+}
+
 static status convert_row(void *arg, const struct table_row *row, struct arena *a,
                           struct table_row *out)
 {
@@ -420,8 +451,7 @@ static status convert_row(void *arg, const struct table_row *row, struct arena *
         if (w->desc->columns[i].dropped)
             continue;
         if (w->computed[i] != NULL) {
-            out->nulls[i] = false;
-            TRY_RETURN(eval_one(w->computed[i], &in, a, &out->values[i], &out->nulls[i]));
+            TRY_RETURN(compute(w, i, &in, a, out));
         } else if (i < w->old_column_count) {
             out->values[i] = row->values[i];
             out->nulls[i] = row->nulls[i];
@@ -464,7 +494,9 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
     TRY_RETURN(writer_open(d, before, after, computed, &w));
-    st = for_rows(d, before, NULL, write_row, &w);
+    st = read_piece(d, before, &w.piece, true, write_row, &w);
+    if (d->c->sequences != NULL)
+        sequence_drop_unused(d->c->sequences);
     table_close(w.table);
     TRY_RETURN(st);
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));

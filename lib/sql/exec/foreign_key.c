@@ -2,9 +2,9 @@
  * somewhere find their parent and lock it FOR KEY SHARE, rows that went away or changed their key
  * find those that point at them. Actions change further rows, whose events join the queue.
  *
- * As in PostgreSQL, each event takes the work of all earlier ones into account. But the transaction
- * seldom steps within a round, the events that are queued at one time, so that they can share requests
- * and scans. Instead, what was read is confirmed under its lock. */
+ * The events that are queued at one time make a *round*. They read one view of the tables, so that they
+ * can share requests and scans. Each must still see the work of the earlier ones, as in PostgreSQL. So
+ * a row that was found is read again under its lock, and a check fails only on a new view. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -14,7 +14,6 @@
 #include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/foreign_key_internal.h"
-#include "sql/exec/table_exclusion.h"
 #include "sql/types/user.h"
 
 enum { EVENTS_KEPT = 1000 };
@@ -608,7 +607,7 @@ static status revise_row(struct write_session *s, struct write_target *child,
         TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
     TRY_RETURN(write_generate(child, a, &row));
     TRY_RETURN(write_check_row(child, a, &row, NULL));
-    TRY_RETURN(table_was_written(child->table, old->key, a, &s->moves_own_row));
+    TRY_RETURN(table_get_written(child->table, old->key, a, NULL, &s->moves_own_row));
     st = write_update(child, old, &row);
     s->moves_own_row = false;
     return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
@@ -627,7 +626,7 @@ static status visit_row(struct write_session *s, struct write_target *child,
     table_row_init(child->plan->layout, a, &row);
     TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
     if (lock.is_unseen)
-        return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent update");
+        return txn_concurrent_update(false);
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
     if (lock.found)
         TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));
@@ -658,13 +657,10 @@ static status give_way_to_job(struct sql_context *c, const struct fk_event *e)
 static void expect_rows(struct write_session *s, struct write_target *child, const slice *keys,
                         size_t count)
 {
-    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
-
     if (count < 2 || !table_is_far(child->table))
         return;
     txn_expect_list(s->c->txn);
-    for (size_t i = 0; i < MIN(count, (size_t)EXPECTED_ROWS_MAX); i++)
-        table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
+    fk_expect_rows(child, keys, MIN(count, (size_t)EXPECTED_ROWS_MAX));
 }
 
 static status visit_rows(struct write_session *s, struct write_target *child,
@@ -694,6 +690,7 @@ static void renew_view(struct write_session *s)
     else
         txn_step_within_statement(s->c->txn);
     s->view++;
+    s->moment = (struct txn_moment){0};
     s->has_acted = s->has_vanished = false;
     umap_deinit(&s->revised);
 }
@@ -741,10 +738,7 @@ static status run_parent(struct write_session *s, struct fk_event *e)
 static status run_event(struct write_session *s, struct fk_event *e)
 {
     if (e->kind == FK_RIVAL)
-        return exclusion_decide(
-            e->target->table,
-            table_index_position(e->target->plan->layout->desc, e->constraint->index_oid),
-            e->row_key);
+        return rivals_decide(e);
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
 }
 
@@ -764,7 +758,7 @@ status fk_run(struct write_session *s, struct fk_event *e)
     }
 }
 
-static bool may_wait(const struct fk_event *e)
+bool fk_may_wait(const struct fk_event *e)
 {
     return !e->is_due && constraint_is_deferred(e->target->session->c, e->constraint) &&
            (e->kind != FK_PARENT || fk_action_of(e) == FK_NO_ACTION);
@@ -823,7 +817,7 @@ static status expect_events(struct write_session *s, struct fk_event *e, const s
 
     txn_expect_list(s->c->txn);
     for (; st_ok(st) && e != end; e = e->next) {
-        if (e->kind != FK_RIVAL && !may_wait(e))
+        if (e->kind != FK_RIVAL && !fk_may_wait(e))
             st = e->kind == FK_CHILD ? expect_parent(s, e, pass) : expect_children(s, e, pass);
     }
     return list_has_ended(st);
@@ -836,32 +830,47 @@ status fk_expect(struct write_session *s, struct fk_event *events, struct fk_eve
         return STATUS_OK;
     for (size_t i = 1; *rest != NULL && i < EXPECTED_ROWS_MAX; i++)
         *rest = (*rest)->next;
+    for (struct write_target *t = s->targets; t != NULL; t = t->next) {
+        if (t->has_exclusions && table_is_far(t->table))
+            TRY_RETURN(rivals_sift_events(t, events, *rest));
+    }
+    s->moment = (struct txn_moment){0};
     TRY_RETURN(expect_events(s, events, *rest, FK_PASS_KEYS));
     return expect_events(s, events, *rest, FK_PASS_ROWS);
 }
 
 /* ---- the end of the statement ---- */
 
-status write_session_finish(struct write_session *s)
+/* Checks that were gathered become events, or are done. Actions gather them too. */
+static status check_gathered(struct write_session *s)
 {
-    if (s->unchecked != NULL)
-        TRY_RETURN(check_unchecked(s));
-    while (s->events != NULL) {
-        struct fk_event *e = s->events;
-        struct fk_event *unexpected = e;
+    for (struct write_target *t = s->targets; t != NULL; t = t->next)
+        TRY_RETURN(rivals_sift(t));
+    return s->unchecked != NULL ? check_unchecked(s) : STATUS_OK;
+}
 
-        renew_view(s);
-        s->events = NULL;
-        s->events_tail = &s->events;
-        for (; e != NULL; e = e->next) {
-            s->depth = e->depth + 1;
-            if (e == unexpected)
-                TRY_RETURN(fk_expect(s, e, &unexpected));
-            if (may_wait(e))
-                TRY_RETURN(deferred_add(s->c->deferred, e));
-            else
-                TRY_RETURN(fk_run(s, e));
-        }
+static status run_round(struct write_session *s)
+{
+    struct fk_event *e = s->events, *unexpected = e;
+
+    renew_view(s);
+    s->events = NULL;
+    s->events_tail = &s->events;
+    for (; e != NULL; e = e->next) {
+        s->depth = e->depth + 1;
+        if (e == unexpected)
+            TRY_RETURN(fk_expect(s, e, &unexpected));
+        TRY_RETURN(fk_may_wait(e) ? deferred_add(s->c->deferred, e) : fk_run(s, e));
     }
     return STATUS_OK;
+}
+
+status write_session_finish(struct write_session *s)
+{
+    for (;;) {
+        TRY_RETURN(check_gathered(s));
+        if (s->events == NULL)
+            return STATUS_OK;
+        TRY_RETURN(run_round(s));
+    }
 }

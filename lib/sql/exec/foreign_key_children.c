@@ -218,6 +218,8 @@ static status locate_children(struct write_session *s, const struct write_target
         fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &c->search.match));
     TRY_RETURN(search_index(s, l, &c->search, parts, &ix, &c->are_none));
     c->has_index = ix != NULL;
+    c->scan.is_current = txn_isolation(s->c->txn) == TXN_SNAPSHOT;
+    c->scan.moment = &s->moment;
     c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
     if (ix == NULL)
         return STATUS_OK;
@@ -248,15 +250,14 @@ static status search_spans(struct write_session *s, struct write_target *child,
 }
 
 /* SNAPSHOT would miss children that were added since its snapshot, and nothing at its commit would
- * notice. So it looks at what is committed now; such a child is a conflict. One moment serves
- * the whole search, or a child could escape it by a new primary key. */
+ * notice. So it looks at what is committed at a moment after the parent was locked; such a child is a
+ * conflict. One moment serves the whole search, or a child could escape it by a new primary key. */
 static status search_children(struct write_session *s, struct write_target *child,
                               struct children *c, bool first_only, struct found_rows *out)
 {
-    struct txn_moment moment = {0};
+    struct txn_moment moment = s->moment;
     status            st = STATUS_OK;
 
-    c->scan.is_current = txn_isolation(s->c->txn) == TXN_SNAPSHOT;
     c->scan.moment = &moment;
     do {
         moment.has_moved = false;
@@ -416,13 +417,12 @@ static status expect_shards(struct write_target *child, const struct table_scan 
     return STATUS_OK;
 }
 
-/* As many as an index would show. The event lists further ones when it runs. */
-static void expect_scanned(struct write_target *child, const struct found_rows *rows)
+void fk_expect_rows(struct write_target *child, const slice *keys, size_t count)
 {
     struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
 
-    for (size_t i = 0; i < MIN(rows->count, (size_t)TXN_PREVIEW_ROWS_MAX); i++)
-        table_expect_lock(child->table, &child->plan->layout->indexes[0], rows->keys[i], &how);
+    for (size_t i = 0; i < count; i++)
+        table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
 }
 
 status fk_expect_children(struct write_session *s, struct write_target *child, struct fk_event *e,
@@ -440,7 +440,9 @@ status fk_expect_children(struct write_session *s, struct write_target *child, s
                                     : expect_span(child, &c.scan, pass);
         children_deinit(&c);
     }
+    /* As many as an index would show. The event lists further ones when it runs. */
     if (st_ok(st) && pass == FK_PASS_ROWS && was_scanned(s, e, true))
-        expect_scanned(child, &e->children->rows);
+        fk_expect_rows(child, e->children->rows.keys,
+                       MIN(e->children->rows.count, (size_t)TXN_PREVIEW_ROWS_MAX));
     return st;
 }

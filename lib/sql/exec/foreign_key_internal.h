@@ -32,8 +32,8 @@ status MAY_YIELD fk_matches(struct write_session *s, const struct table_desc *ch
 status           fk_row_points(const struct key_match *m, const struct constraint_desc *k,
                                const struct table_row *row, const datum *values, struct arena *scratch,
                                bool *points) MUST_CHECK;
-/* The keys of rows that may point at the event's old values. Without `all`, of those that the round
- * has not revised only the first. */
+/* The keys of rows that may point at the event's old values. Without `all` the search stops at the
+ * first. Rows that actions of this round have revised are always added. */
 status MAY_YIELD fk_find_children(struct write_session *s, struct write_target *child,
                                   struct fk_event *e, bool all, struct found_rows *out) MUST_CHECK;
 /* An action has given the row another key, or other values in the columns of `k`. */
@@ -42,5 +42,7 @@ status MAY_YIELD fk_note_revised(struct write_target *child, const struct constr
 /* Add what the search will ask of other nodes to the transaction's list (ahead.h). */
 status MAY_YIELD fk_expect_children(struct write_session *s, struct write_target *child,
                                     struct fk_event *e, enum fk_pass pass) MUST_CHECK;
+/* Add the locks of children that an action will change. */
+void             fk_expect_rows(struct write_target *child, const slice *keys, size_t count);
 
 #endif

@@ -32,7 +32,7 @@ status key_match_new(struct sql_context *c, struct arena *a, const struct table_
 
 status key_match_equal(const struct key_match *m, struct arena *a, datum child, datum parent,
                        bool *equal) MUST_CHECK;
-/* Mix a value of either side into *hash: equal values do so alike. */
+/* Mix a value of either side into *hash. Values that compare equal give the same hash. */
 status key_match_hash_child(const struct key_match *m, struct arena *a, datum child, uint64_t *hash)
     MUST_CHECK;
 status key_match_hash_parent(const struct key_match *m, struct arena *a, datum parent,

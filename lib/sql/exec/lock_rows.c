@@ -134,7 +134,7 @@ static status look_again(struct lock_op *o, size_t at, bool *take)
     struct eval_row         row = {.values = o->rows[0].values, .nulls = o->rows[0].nulls};
 
     if (!n->lock.single)
-        return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent update");
+        return txn_concurrent_update(false);
     if (o->recheck != NULL)
         TRY_RETURN(eval_condition(o->recheck, &row, o->op.rows, take));
     for (size_t i = 0; i < n->lock.column_count; i++) {

@@ -141,9 +141,10 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
 status           table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                                enum lock_wait wait, struct arena *a, struct table_row *row,
                                struct txn_row *lock) MUST_CHECK;
-/* Whether the transaction has inserted or updated the row, also in the running statement. */
-status MAY_YIELD table_was_written(struct table *t, slice row_key, struct arena *a, bool *out)
-    MUST_CHECK;
+/* The row as the transaction has last inserted or updated it, also in the running statement. `row`
+ * may be NULL. */
+status MAY_YIELD table_get_written(struct table *t, slice row_key, struct arena *a,
+                                   struct table_row *row, bool *found) MUST_CHECK;
 /* Before table_lock_seen() of the rows of a batch, whose keys are in `keys`: see
  * txn_lock_seen_span(). */
 status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)

@@ -40,7 +40,11 @@ void table_expect_scan(struct table *t, const struct table_scan *s)
 {
     struct txn_scan scan = table_scan_bounds(t, s);
 
-    if (!s->reverse)
+    if (s->reverse)
+        return;
+    if (s->is_current)
+        txn_expect_current_scan(t->txn, scan.start, scan.end, s->moment);
+    else
         txn_expect_scan(t->txn, scan.start, scan.end);
 }
 

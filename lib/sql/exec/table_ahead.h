@@ -15,7 +15,7 @@ bool table_is_far(struct table *t);
 void table_expect_get(struct table *t, const struct index_layout *ix, slice key);
 void table_expect_lock(struct table *t, const struct index_layout *ix, slice key,
                        const struct txn_expected_lock *how);
-/* Does nothing for a scan in reverse. */
+/* Does nothing for a scan in reverse. A current one needs a moment. */
 void table_expect_scan(struct table *t, const struct table_scan *s);
 /* What table_get_for() and table_lock_seen() will ask for. */
 struct txn_expected_lock table_row_lock(const struct table *t, enum lock_strength strength);

@@ -16,8 +16,9 @@
 /* ---- reading a table in pieces ---- */
 
 struct table_piece {
-    slice    from;     /* the key of the first row; empty: the first of the table */
-    uint64_t rows_max; /* 0: no limit */
+    slice    from;         /* the key of the first row; empty: the first of the table */
+    uint64_t rows_max;     /* 0: no limit */
+    size_t   rows_to_come; /* while a row is visited: the table has at least so many behind it */
     /* Results. */
     uint64_t rows;
     slice    next; /* `from` of the next piece, in the table's arena; empty: there is none */

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "range/keys.h"
 #include "sql/exec/disclose.h"
+#include "sql/exec/table_ahead.h"
 #include "sql/exec/table_build.h"
 #include "sql/exec/table_internal.h"
 #include "sql/exec/term_search.h"
@@ -18,6 +19,7 @@ struct probe {
     const struct index_layout *ix;
     slice                      own_key; /* empty: the row is not written */
     struct entry               own;
+    struct txn_moment         *moment; /* of an ordered search; NULL: the present */
     /* Results, in table->scratch. */
     bool                       found;
     slice                      other_key;
@@ -50,13 +52,14 @@ static status probe_init(struct probe *p, struct table *t, size_t index,
     p->index = index;
     p->ix = &t->layout->indexes[index];
     p->own_key = row != NULL ? row->key : SLICE_EMPTY;
+    p->moment = NULL;
     p->found = false;
     TRY_RETURN(entry_compute(t, index, row, &p->own));
     p->own.exists &= !p->own.has_null || p->ix->desc->nulls_not_distinct;
     return STATUS_OK;
 }
 
-static status lock_bucket(const struct probe *p, enum lock_wait wait, bool *skipped)
+static uint64_t bucket_of(const struct probe *p)
 {
     struct table *t = p->table;
 
@@ -65,11 +68,27 @@ static status lock_bucket(const struct probe *p, enum lock_wait wait, bool *skip
         if (needs_equal(p, i))
             table_encode_part(&p->ix->parts[i], false, p->own.values[i], p->own.nulls[i], &t->value,
                               NULL);
-    buf_reset(&t->key);
-    buf_append_slice(&t->key, p->ix->prefix);
+    return XXH3_64bits(t->value.data, t->value.size);
+}
+
+/* In t->key. */
+static slice bucket_key(struct table *t, const struct index_layout *ix, uint64_t bucket)
+{
+    buf_set(&t->key, ix->prefix);
     buf_put_u8(&t->key, BUCKET_MARK);
-    buf_put_ordered_u64(&t->key, XXH3_64bits(t->value.data, t->value.size));
-    return txn_lock(t->txn, buf_slice(&t->key), LOCK_UPDATE, wait, skipped);
+    buf_put_ordered_u64(&t->key, bucket);
+    return buf_slice(&t->key);
+}
+
+static status lock_bucket(const struct probe *p, enum lock_wait wait, bool *skipped)
+{
+    return txn_lock_mutex(p->table->txn, bucket_key(p->table, p->ix, bucket_of(p)), wait, skipped);
+}
+
+/* Whether the change leaves the row's key and its entry as they were. */
+static bool stays_alike(const struct probe *gone, const struct probe *p)
+{
+    return slice_eq(gone->own_key, p->own_key) && entries_are_same(p->ix, &gone->own, &p->own);
 }
 
 /* ---- one candidate ---- */
@@ -85,14 +104,16 @@ static status get_current(struct table *t, slice row_key, struct table_row *row,
     slice              key, value;
     status             st;
 
+    table_row_init(t->layout, t->scratch, row);
+    TRY_RETURN(table_get_written(t, row_key, t->scratch, row, found));
+    if (*found)
+        return STATUS_OK;
     TRY_RETURN(table_scan_open(t, &scan, &cursor));
     st = txn_cursor_next(cursor, &key, &value);
     *found = st_ok(st);
-    if (*found) {
-        table_row_init(t->layout, t->scratch, row);
+    if (*found)
         st = table_decode_entry(t->layout, scan.index, t->scratch, arena_copy(t->scratch, key),
                                 arena_copy(t->scratch, value), NULL, row);
-    }
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
@@ -167,19 +188,28 @@ static status try_candidate(struct probe *p, slice row_key)
 
 /* ---- finding candidates ---- */
 
+/* The entries that begin with `start`. The end is in `a`. */
+static struct table_scan span_of(const struct index_layout *ix, slice start,
+                                 struct txn_moment *moment, struct arena *a)
+{
+    return (struct table_scan){.index = ix,
+                               .start = start,
+                               .end = start.size > 0 ? key_prefix_end(a, start) : SLICE_EMPTY,
+                               .is_current = true,
+                               .moment = moment};
+}
+
 /* Try the rows of the entries that begin with `start`. */
 static status search_span(struct probe *p, const struct index_layout *ix, slice start)
 {
     struct table      *t = p->table;
-    struct table_scan  scan = {.index = ix, .start = start, .is_current = true};
+    struct table_scan  scan = span_of(ix, start, p->moment, t->scratch);
     const bool        *wanted = ARENA_ARRAY(t->scratch, bool, t->layout->column_count + 1);
     struct txn_cursor *cursor;
     struct table_row   row;
     slice              key, value;
     status             st;
 
-    if (start.size > 0)
-        scan.end = key_prefix_end(t->scratch, start);
     table_row_init(t->layout, t->scratch, &row);
     TRY_RETURN(table_scan_open(t, &scan, &cursor));
     do {
@@ -192,7 +222,8 @@ done:
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static status search_ordered(struct probe *p)
+/* With what the entries of all candidates begin in an ordered index; in `a`. */
+static slice common_start(const struct probe *p, struct arena *a)
 {
     struct table *t = p->table;
     size_t        count = 0;
@@ -201,7 +232,7 @@ static status search_ordered(struct probe *p)
         count++;
     buf_reset(&t->value);
     table_encode_parts(p->ix, p->own.values, p->own.nulls, count, &t->value, NULL);
-    return search_span(p, p->ix, arena_copy(t->scratch, buf_slice(&t->value)));
+    return arena_copy(a, buf_slice(&t->value));
 }
 
 static status search_inverted(struct probe *p)
@@ -236,7 +267,9 @@ static status search_inverted(struct probe *p)
 
 static status search(struct probe *p)
 {
-    return index_is_inverted(p->ix->desc) ? search_inverted(p) : search_ordered(p);
+    if (index_is_inverted(p->ix->desc))
+        return search_inverted(p);
+    return search_span(p, p->ix, common_start(p, p->table->scratch));
 }
 
 /* ---- verdicts ---- */
@@ -263,10 +296,12 @@ static status exclusion_violation(const struct probe *p, bool in_build)
 
 static status refuse_conflict(struct probe *p, bool in_build)
 {
+    bool skipped;
+
     if (!p->own.exists)
         return STATUS_OK;
     if (!in_build)
-        TRY_RETURN(lock_bucket(p, LOCK_WAIT, NULL));
+        TRY_RETURN(lock_bucket(p, LOCK_WAIT, &skipped));
     TRY_RETURN(search(p));
     if (!p->found)
         return STATUS_OK;
@@ -286,7 +321,7 @@ status exclusion_check(struct table *t, size_t index, const struct table_row *ol
         *is_open = false;
     TRY_RETURN(probe_init(&gone, t, index, old));
     TRY_RETURN(probe_init(&p, t, index, row));
-    if (slice_eq(gone.own_key, p.own_key) && entries_are_same(p.ix, &gone.own, &p.own))
+    if (stays_alike(&gone, &p))
         return STATUS_OK;
     /* This lets a later writer wait and see whether the old row goes. Without the lock it fails for
      * that row, which is right too. */
@@ -301,15 +336,23 @@ status exclusion_check(struct table *t, size_t index, const struct table_row *ol
     return STATUS_OK;
 }
 
-status exclusion_decide(struct table *t, size_t index, slice row_key)
+/* For the row as it is now. Resets t->scratch. */
+static status probe_current(struct probe *p, struct table *t, size_t index, slice row_key)
 {
     struct table_row row;
-    struct probe     p;
-    bool             found;
+    bool             found = false;
 
     arena_reset(t->scratch);
-    TRY_RETURN(get_current(t, row_key, &row, &found));
-    TRY_RETURN(probe_init(&p, t, index, found ? &row : NULL));
+    if (row_key.size > 0)
+        TRY_RETURN(get_current(t, row_key, &row, &found));
+    return probe_init(p, t, index, found ? &row : NULL);
+}
+
+status exclusion_decide(struct table *t, size_t index, slice row_key)
+{
+    struct probe p;
+
+    TRY_RETURN(probe_current(&p, t, index, row_key));
     return refuse_conflict(&p, false);
 }
 
@@ -318,12 +361,13 @@ status exclusion_probe(struct table *t, size_t index, const struct table_row *ro
 {
     struct probe   p;
     struct txn_row lock;
+    bool           skipped;
 
     TRY_RETURN(probe_init(&p, t, index, row));
     p.own_key = SLICE_EMPTY;
     if (!p.own.exists)
         return STATUS_OK;
-    TRY_RETURN(lock_bucket(&p, LOCK_WAIT, NULL));
+    TRY_RETURN(lock_bucket(&p, LOCK_WAIT, &skipped));
     TRY_RETURN(search(&p));
     if (!p.found)
         return STATUS_OK;
@@ -332,9 +376,7 @@ status exclusion_probe(struct table *t, size_t index, const struct table_row *ro
         return STATUS_OK;
     /* The transaction continues with what it has learned, so the row must be in its snapshot. */
     TRY_RETURN(table_get_for(t, out->row_key, LOCK_KEY_SHARE, LOCK_WAIT, a, NULL, &lock));
-    return lock.found ? STATUS_OK
-                      : status_new(ST_SERIALIZATION,
-                                   "could not serialize access due to concurrent update");
+    return lock.found ? STATUS_OK : txn_concurrent_update(false);
 }
 
 static status prove_row(void *arg, const struct table_row *row, struct arena *a)
@@ -353,4 +395,124 @@ status exclusion_prove(struct table *t, size_t index)
 
     TRY_RETURN(table_catch_up(t));
     return table_read_piece(t, &(struct table_piece){0}, NULL, prove_row, &p);
+}
+
+/* ---- many changes at once ---- */
+
+status exclusion_describe(struct table *t, const struct constraint_desc *k,
+                          const struct table_row *old, const struct table_row *row, struct arena *a,
+                          struct exclusion_case *out)
+{
+    size_t       index = table_index_position(t->layout->desc, k->index_oid);
+    struct probe gone, p;
+
+    TRY_RETURN(probe_init(&gone, t, index, old));
+    TRY_RETURN(probe_init(&p, t, index, row));
+    if (stays_alike(&gone, &p) || (!gone.own.exists && !p.own.exists))
+        return STATUS_NO_DATA;
+    *out = (struct exclusion_case){.constraint = k,
+                                   .row_key = p.own.exists ? arena_copy(a, p.own_key) : SLICE_EMPTY,
+                                   .old_bucket = gone.own.exists ? bucket_of(&gone) : 0,
+                                   .has_old_bucket = gone.own.exists};
+    return STATUS_OK;
+}
+
+/* What the steps of exclusion_sift() know of a case. */
+struct suspect {
+    struct exclusion_case     *of;
+    size_t                     index;
+    const struct index_layout *ix;
+    bool                       needs_search;
+    uint64_t                   bucket;
+    slice                      start; /* in an ordered index */
+};
+
+static status expect_buckets(struct table *t, struct suspect *s, struct arena *a)
+{
+    const struct txn_expected_lock how = {
+        .strength = LOCK_UPDATE, .may_skip = true, .is_insert = true};
+    struct probe p;
+
+    s->index = table_index_position(t->layout->desc, s->of->constraint->index_oid);
+    s->ix = &t->layout->indexes[s->index];
+    if (s->of->has_old_bucket)
+        txn_expect_lock(t->txn, bucket_key(t, s->ix, s->of->old_bucket), &how);
+    TRY_RETURN(probe_current(&p, t, s->index, s->of->row_key));
+    s->needs_search = p.own.exists;
+    if (!s->needs_search)
+        return STATUS_OK;
+    s->bucket = bucket_of(&p);
+    if (!index_is_inverted(s->ix->desc))
+        s->start = common_start(&p, a);
+    txn_expect_lock(t->txn, bucket_key(t, s->ix, s->bucket), &how);
+    return sql_turn(t->c);
+}
+
+static status lock_buckets(struct table *t, struct suspect *s)
+{
+    bool skipped;
+
+    if (s->of->has_old_bucket)
+        TRY_RETURN(
+            txn_lock_mutex(t->txn, bucket_key(t, s->ix, s->of->old_bucket), LOCK_SKIP, &skipped));
+    s->of->is_open = false;
+    if (s->needs_search)
+        TRY_RETURN(
+            txn_lock_mutex(t->txn, bucket_key(t, s->ix, s->bucket), LOCK_SKIP, &s->of->is_open));
+    s->needs_search &= !s->of->is_open;
+    return STATUS_OK;
+}
+
+/* All searches share one moment, which begins when the last bucket is locked. */
+static status search_suspects(struct table *t, const struct suspect *suspects, size_t count,
+                              struct arena *a)
+{
+    struct txn_moment moment = {0};
+    struct probe      p;
+
+    txn_expect_list(t->txn);
+    for (const struct suspect *s = suspects; s < suspects + count; s++) {
+        struct table_scan scan = span_of(s->ix, s->start, &moment, a);
+
+        if (s->needs_search && !index_is_inverted(s->ix->desc))
+            table_expect_scan(t, &scan);
+    }
+    for (const struct suspect *s = suspects; s < suspects + count; s++) {
+        if (!s->needs_search)
+            continue;
+        TRY_RETURN(probe_current(&p, t, s->index, s->of->row_key));
+        p.moment = &moment;
+        if (p.own.exists)
+            TRY_RETURN(search(&p));
+        s->of->is_open = p.found;
+    }
+    return STATUS_OK;
+}
+
+static status sift(struct table *t, struct exclusion_case *cases, size_t count)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), NULL);
+    struct suspect             *suspects = ARENA_ARRAY(a, struct suspect, count);
+
+    txn_expect_list(t->txn);
+    for (size_t i = 0; i < count; i++) {
+        suspects[i].of = &cases[i];
+        TRY_RETURN(expect_buckets(t, &suspects[i], a));
+    }
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(lock_buckets(t, &suspects[i]));
+    return search_suspects(t, suspects, count, a);
+}
+
+/* The table's scratch has the key of the row that was written last, which its writer still needs. */
+status exclusion_sift(struct table *t, struct exclusion_case *cases, size_t count)
+{
+    SCOPED(arena) struct arena *scratch = arena_new(arena_heap(t->arena), NULL);
+    struct arena               *kept = t->scratch;
+    status                      st;
+
+    t->scratch = scratch;
+    st = sift(t, cases, count);
+    t->scratch = kept;
+    return st;
 }

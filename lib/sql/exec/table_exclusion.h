@@ -14,6 +14,23 @@
  * exclusion_decide() must follow. */
 status MAY_YIELD exclusion_check(struct table *t, size_t index, const struct table_row *old,
                                  const struct table_row *row, bool *is_open) MUST_CHECK;
+
+/* exclusion_check() with `is_open` for many changes at once, in few round trips. */
+struct exclusion_case {
+    const struct constraint_desc *constraint;
+    slice                         row_key; /* empty: the row has gone, or can conflict with none */
+    uint64_t                      old_bucket;
+    bool                          has_old_bucket;
+    bool                          is_open; /* the result */
+};
+/* Describe a change, in `a`. NO_DATA: it needs no check. */
+status           exclusion_describe(struct table *t, const struct constraint_desc *k,
+                                    const struct table_row *old, const struct table_row *row, struct arena *a,
+                                    struct exclusion_case *out) MUST_CHECK;
+/* The rows count as they are now. */
+status MAY_YIELD exclusion_sift(struct table *t, struct exclusion_case *cases, size_t count)
+    MUST_CHECK;
+
 /* Check the row of that key as it is now, if there is one. */
 status MAY_YIELD exclusion_decide(struct table *t, size_t index, slice row_key) MUST_CHECK;
 /* Whether a row that is not written yet would conflict. out->row_key lives in `a`. */

@@ -172,7 +172,7 @@ static status find_owner(struct table *t, const struct stored_entry *e, slice *o
                           t->layout->desc->name);
     /* The snapshot cannot tell whether a row that it does not see has the key. */
     if (existing.newer && !slice_eq(existing.value, e->value))
-        return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent update");
+        return txn_concurrent_update(false);
     return STATUS_OK;
 }
 

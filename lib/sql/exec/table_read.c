@@ -52,12 +52,15 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     return STATUS_OK;
 }
 
-status table_was_written(struct table *t, slice row_key, struct arena *a, bool *out)
+status table_get_written(struct table *t, slice row_key, struct arena *a, struct table_row *row,
+                         bool *found)
 {
-    slice  value;
-    status st = txn_get_written(t->txn, row_full_key(t, row_key), a, &value);
+    slice  key = row_full_key(t, row_key), value;
+    status st = txn_get_written(t->txn, key, a, &value);
 
-    *out = st_ok(st);
+    *found = st_ok(st);
+    if (*found && row != NULL)
+        return decode_row(t, a, key, value, NULL, row);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 

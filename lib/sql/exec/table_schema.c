@@ -36,6 +36,7 @@ static status read_rows(struct table *t, struct txn_cursor *cursor, struct table
     while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
         TRY_RETURN(
             table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, wanted, &row));
+        p->rows_to_come = txn_cursor_rows_to_come(cursor);
         st = p->rows_max != 0 && p->rows == p->rows_max ? STATUS_NO_DATA : fn(arg, &row, a);
         if (st == STATUS_NO_DATA) {
             p->next = arena_copy(t->arena, row.key);

@@ -6,7 +6,6 @@
 #include "sql/bind/bind.h"
 #include "sql/collation/apply.h"
 #include "sql/exec/disclose.h"
-#include "sql/exec/table_exclusion.h"
 #include "sql/exec/write_internal.h"
 
 /* ---- plans ---- */
@@ -95,6 +94,7 @@ void write_session_close(struct write_session *s)
     for (struct write_target *t = s->targets; t != NULL; t = t->next) {
         table_close(t->table);
         arena_free(t->scratch);
+        arena_free(t->case_arena);
     }
     s->targets = NULL;
     umap_deinit(&s->revised);
@@ -221,36 +221,12 @@ status write_generate(struct write_target *t, struct arena *scratch, struct tabl
 
 /* ---- writing ---- */
 
-static status check_exclusions(struct write_target *t, const struct table_row *old,
-                               const struct table_row *row)
-{
-    const struct table_desc *d = t->plan->layout->desc;
-
-    for (size_t i = 0; i < d->constraint_count; i++) {
-        const struct constraint_desc *k = &d->constraints[i];
-        bool                          is_open = false;
-        struct fk_event              *e;
-
-        if (k->kind != CONSTRAINT_EXCLUSION && !(constraint_owns_index(k->kind) && k->deferrable))
-            continue;
-        TRY_RETURN(exclusion_check(t->table, table_index_position(d, k->index_oid), old, row,
-                                   k->deferrable ? &is_open : NULL));
-        if (!is_open)
-            continue;
-        e = fk_event_new(t, FK_RIVAL);
-        e->child = d;
-        e->constraint = k;
-        e->row_key = arena_copy(t->session->a, row->key);
-    }
-    return STATUS_OK;
-}
-
 /* What follows each change of a row. */
 static status note_change(struct write_target *t, const struct table_row *old,
                           const struct table_row *row)
 {
     if (t->has_exclusions)
-        TRY_RETURN(check_exclusions(t, old, row));
+        TRY_RETURN(rivals_note(t, old, row));
     return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
 }
 

@@ -1,4 +1,4 @@
-/* lib/sql/exec/write_internal.h: shared by write.c, foreign_key.c and deferred.c. */
+/* lib/sql/exec/write_internal.h: shared by write.c, foreign_key.c, rivals.c and deferred.c. */
 #ifndef LINERA_SQL_EXEC_WRITE_INTERNAL_H
 #define LINERA_SQL_EXEC_WRITE_INTERNAL_H
 
@@ -23,9 +23,10 @@ struct fk_event {
     struct write_target          *target;     /* the table that changed */
     datum                        *old_values; /* of the constraint's columns; PARENT */
     bool                          deletes;
-    bool                          is_due;     /* it was deferred, and waits no longer */
-    datum                        *new_values; /* NULL when the row is deleted */
-    bool                         *new_nulls;
+    bool                          is_due; /* it was deferred, and waits no longer */
+    bool                 is_cleared;      /* RIVAL: a check of many rows has found no conflict */
+    datum               *new_values;      /* NULL when the row is deleted */
+    bool                *new_nulls;
     slice                row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
     int                  depth;
     struct scanned_rows *children; /* PARENT: found by a scan for several events; else NULL */
@@ -40,6 +41,10 @@ struct write_target {
     bool                     has_fks, has_exclusions;
     struct write_target     *next;
     struct arena            *scratch;
+    /* rivals.c: changes that wait for their check. */
+    struct exclusion_case   *cases;
+    size_t                   case_count, case_capacity, change_count;
+    struct arena            *case_arena; /* NULL before the first */
 };
 
 struct write_session {
@@ -61,6 +66,9 @@ struct write_session {
     bool        has_acted;     /* an action has written what reads do not see yet */
     bool        has_vanished;  /* the running event has missed a row that the view shows */
     bool        moves_own_row; /* the running action changes a row of this transaction */
+
+    struct txn_moment
+        moment; /* SNAPSHOT: of the searches for children that were expected, or zero */
 };
 
 /* The target for a table that a cascade reaches. */
@@ -77,9 +85,23 @@ status MAY_YIELD fk_expect(struct write_session *s, struct fk_event *events, str
     MUST_CHECK;
 /* Queue an event for the end of the statement. */
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
+/* Whether the event waits for the end of the transaction. */
+bool             fk_may_wait(const struct fk_event *e);
 /* Whether the constraint is checked at the commit, as things stand. */
 bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
+
+/* ---- rivals.c ---- */
+
+/* After each change of a row, as fk_note(). */
+status MAY_YIELD rivals_note(struct write_target *t, const struct table_row *old,
+                             const struct table_row *row) MUST_CHECK;
+/* Check the changes that wait. */
+status MAY_YIELD rivals_sift(struct write_target *t) MUST_CHECK;
+/* Check the target's events from `first` to before `end` together, so that few remain to decide. */
+status MAY_YIELD rivals_sift_events(struct write_target *t, struct fk_event *first,
+                                    const struct fk_event *end) MUST_CHECK;
+status MAY_YIELD rivals_decide(const struct fk_event *e) MUST_CHECK;
 
 #endif
