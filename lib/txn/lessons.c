@@ -43,12 +43,21 @@ static void pay(struct lesson *n, uint64_t runs)
     n->debt -= (int32_t)MIN((uint64_t)(n->debt + CREDIT_MAX), runs);
 }
 
+/* Whether a shape that has never lost may have the slot. */
+static bool is_vacant(const struct lesson *n)
+{
+    return n->level == GUARD_NONE && n->debt <= 0 && n->until_us == 0;
+}
+
+/* Runs earn credit from the first on, and not only after a loss. */
 enum guard_level lessons_count_run(struct lessons *l, struct env *env, uint64_t shape)
 {
     struct lesson *n = slot_of(l, shape);
 
-    if (n->shape != shape)
+    if (n->shape != shape && !is_vacant(n))
         return GUARD_NONE;
+    if (n->shape != shape)
+        *n = (struct lesson){.shape = shape};
     pay(n, 1);
     n->runs++;
     if (n->level != GUARD_NONE && env_mono_us(env) >= n->until_us)
@@ -69,7 +78,8 @@ static struct lesson *count_loss(struct lessons *l, const struct loss *loss, uin
     struct lesson *n = slot_of(l, loss->shape);
 
     if (n->shape != loss->shape)
-        *n = (struct lesson){.shape = loss->shape, .table = (uint32_t)loss->table};
+        *n = (struct lesson){.shape = loss->shape};
+    n->table = (uint32_t)loss->table;
     if (n->level == GUARD_NONE && now_us < n->until_us)
         return n;
     if (loss->reached > n->level) {

@@ -1,0 +1,99 @@
+/* When losses make a read take guards. */
+#include "tests/common/test.h"
+
+#include "env/env.h"
+#include "txn/lessons.h"
+
+enum { SHAPE = 7, RIVAL = SHAPE + LESSONS_MAX, TABLE = 100 };
+
+/* A node, and another one that hears of its losses. */
+struct pair {
+    struct env    *env;
+    struct lessons here, there;
+};
+
+static int pair_open(void **state)
+{
+    struct pair *p = calloc(1, sizeof *p);
+
+    assert_non_null(p);
+    assert_st_ok(env_new(&(struct env_options){0}, &p->env));
+    *state = p;
+    return 0;
+}
+
+static int pair_close(void **state)
+{
+    struct pair *p = *state;
+
+    env_free(p->env);
+    free(p);
+    return 0;
+}
+
+static void win(struct pair *p, uint64_t shape, int times)
+{
+    for (int i = 0; i < times; i++)
+        (void)lessons_count_run(&p->here, p->env, shape);
+}
+
+static void lose(struct pair *p, int times)
+{
+    for (int i = 0; i < times; i++) {
+        SCOPED(buf) struct buf news = {0};
+        struct traced_read     read = {SHAPE, TABLE, lessons_count_run(&p->here, p->env, SHAPE)};
+
+        lessons_count_loss(&p->here, p->env, &read, &news);
+        lessons_hear(&p->there, p->env, buf_slice(&news));
+    }
+}
+
+static void assert_level(struct pair *p, enum guard_level level)
+{
+    assert_int_equal(lessons_table_level(&p->here, p->env, TABLE), level);
+    assert_int_equal(lessons_table_level(&p->there, p->env, TABLE), level);
+}
+
+static void learns_at_once(void **state)
+{
+    lose(*state, 2);
+    assert_level(*state, GUARD_NONE);
+    lose(*state, 1);
+    assert_level(*state, GUARD_KEYS);
+}
+
+static void has_credit(void **state)
+{
+    win(*state, SHAPE, 5000);
+    lose(*state, 10);
+    assert_level(*state, GUARD_NONE);
+    lose(*state, 3);
+    assert_level(*state, GUARD_KEYS);
+}
+
+static void keeps_its_slot(void **state)
+{
+    struct pair *p = *state;
+
+    for (int i = 0; i < 3; i++) {
+        lose(p, 1);
+        win(p, RIVAL, 500);
+    }
+    assert_int_equal(lessons_count_run(&p->here, p->env, SHAPE), GUARD_KEYS);
+}
+
+#define LESSON(name, fn)                                                                           \
+    {                                                                                              \
+        name, fn, pair_open, pair_close, NULL                                                      \
+    }
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        LESSON("a new read takes guards after three losses, on all nodes", learns_at_once),
+        LESSON("runs before the first loss pay for ten losses", has_credit),
+        LESSON("a read that never loses does not displace one that does", keeps_its_slot),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
