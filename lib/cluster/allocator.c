@@ -299,7 +299,7 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
     return true;
 }
 
-static bool has_absent_replica(const struct allocator_input *in)
+bool allocator_has_absent_replica(const struct allocator_input *in)
 {
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
@@ -315,7 +315,7 @@ static const char *name_shortage(const struct allocator_input *in)
 {
     if (sound_replicas(in) < allocator_voters(in->replicas_wanted, SIZE_MAX))
         return "the range has too few replicas, and too few nodes can take one";
-    if (has_absent_replica(in))
+    if (allocator_has_absent_replica(in))
         return "a replica's node is silent; it is replaced after node.dead_after_ms";
     return NULL;
 }

@@ -18,7 +18,8 @@
  *  8. An overloaded node gives up leases, then replicas.
  *  9. Replicas leave nodes whose disks are fuller, or that write more, than others.
  * 10. Replicas, then leases, move from nodes with many to nodes with few.
- * A rule from 9 on makes no move that would give an earlier rule a reason to act. */
+ * A rule from 9 on makes no move that would give an earlier rule a reason to act. No improvement
+ * copies a range that has a replica on a silent node: the range would depend on the new one at once. */
 #ifndef LINERA_CLUSTER_ALLOCATOR_H
 #define LINERA_CLUSTER_ALLOCATOR_H
 

@@ -26,6 +26,7 @@ static inline bool is_active(const struct allocator_node *n)
 /* How much of its disk the node would use with `more` bytes. */
 uint64_t allocator_fill_percent(const struct allocator_node *n, uint64_t more);
 bool     allocator_can_take(const struct allocator_input *in, const struct allocator_node *n);
+bool     allocator_has_absent_replica(const struct allocator_input *in);
 /* How much of its locality the node shares with the other replicas, but for that on `leaving`. */
 size_t   allocator_crowd(const struct allocator_input *in, const struct allocator_node *n,
                          uint64_t leaving);

@@ -247,7 +247,7 @@ static bool suits(const struct allocator_input *in, const struct allocator_move 
         return false;
     if (!m->replica)
         return range_desc_on_node(in->range, to->id) != NULL;
-    if (!allocator_can_take(in, to))
+    if (!allocator_can_take(in, to) || allocator_has_absent_replica(in))
         return false;
     return m->lease ? in->range->replica_count == 1 || make_way(in, to) != NULL
                     : keeps_domains(in, from, to);
@@ -334,6 +334,8 @@ static bool spread_domains(const struct allocator_input *in, struct allocator_de
 {
     struct allocator_move m = move_of(in, MOTIVE_DOMAINS, true, false);
 
+    if (allocator_has_absent_replica(in))
+        return false;
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = follower_at(in, i), *to;
         size_t                       crowd = n != NULL ? allocator_crowd(in, n, n->id) : 0;

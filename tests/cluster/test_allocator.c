@@ -67,6 +67,19 @@ static void replaces_dead(void **state)
     expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 4);
 }
 
+static void waits_for_silent(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_init(&s, 4, "123");
+    s.nodes[2].ranges = 30;
+    s.nodes[3].ranges = 0;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
+    s.nodes[1].live = false;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
 static void keeps_without_substitute(void **state)
 {
     struct scene s;
@@ -634,6 +647,7 @@ int main(void)
         T("the replica of a dead node is replaced, that of an absent one is not", replaces_dead),
         T("without another node for it, the replica of a dead node stays while it costs nothing",
           keeps_dead_without_substitute),
+        T("no replica moves for balance while another is silent", waits_for_silent),
         T("replicas stay when nobody could take their place", keeps_without_substitute),
         T("a node that is to leave gives up its leases, then its replicas", empties_leaving),
         T("a node that drains gives up its leases and keeps its replicas", drains),
