@@ -158,7 +158,7 @@ static status seal_right(struct merge *m)
 {
     struct replica        *r = m->right.r;
     struct range_desc      sealed = *r->desc;
-    SCOPED(buf) struct buf data = {0};
+    SCOPED(buf) struct buf data = {.heap = env_heap(m->s->env)};
     status                 st;
 
     sealed.generation++;
@@ -180,7 +180,7 @@ static status seal_right(struct merge *m)
 static status propose_merge(const struct merge *m)
 {
     const struct range_desc *right = m->right.r->desc;
-    SCOPED(buf) struct buf   data = {0};
+    SCOPED(buf) struct buf   data = {.heap = env_heap(m->s->env)};
 
     if (right->sealed_for != m->left.r->desc->generation)
         return status_new(ST_OBJECT_IN_USE, "one of them has changed meanwhile");
