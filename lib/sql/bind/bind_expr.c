@@ -222,10 +222,9 @@ static status bind_collate(struct scope *s, const PgQuery__CollateClause *n, str
 
     TRY_RETURN(bind_expr(s, n->arg, &arg));
     TRY_RETURN(bind_collation(s->b, n->collname, n->n_collname, n->location, &collation));
-    if (arg->type == OID_UNKNOWN)
-        TRY_RETURN(coerce_type(s->b, arg, OID_TEXT, -1, CAST_IMPLICIT, true, arg->location, &arg));
     t = type_by_oid(arg->type);
-    if (t == NULL || !t->collatable)
+    if (arg->type != OID_UNKNOWN &&
+        (t == NULL || !t->collatable)) /* else coerce_type() sees to it */
         return binder_at(s->b, n->location,
                          status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
                                     type_text(s->b, arg->type)));

@@ -369,6 +369,23 @@ static status coerce_record(struct binder *b, struct expr *e, uint32_t type,
 
 /* ---- any conversion ---- */
 
+/* A literal under COLLATE gets its type as any other does. A type without collations drops the clause. */
+static status coerce_collated(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
+                              enum cast_context context, bool implicit, int location,
+                              struct expr **out)
+{
+    struct expr       *arg;
+    const struct type *t;
+
+    TRY_RETURN(coerce_type(b, e->cast.arg, type, typmod, context, implicit, location, &arg));
+    t = type_by_oid(arg->type);
+    e->cast.arg = arg;
+    e->type = arg->type;
+    e->typmod = arg->typmod;
+    *out = t != NULL && t->collatable ? e : arg;
+    return STATUS_OK;
+}
+
 status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                    enum cast_context context, bool implicit, int location, struct expr **out)
 {
@@ -376,6 +393,9 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     enum coercion          found;
 
     *out = e;
+    if (type == OID_ANY && e->type == OID_UNKNOWN &&
+        expr_is_collate(e)) /* or it loses its collation */
+        type = OID_TEXT;
     if (e->type == type || type == OID_ANY)
         return STATUS_OK;
     if ((type_is_polymorphic(type) && e->type != OID_UNKNOWN) || passes_as_record(type, e->type))
@@ -392,6 +412,8 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     }
     if (e->type == OID_UNKNOWN && e->kind == EXPR_CONST)
         return coerce_literal(b, e, type, typmod, out);
+    if (e->type == OID_UNKNOWN && expr_is_collate(e))
+        return coerce_collated(b, e, type, typmod, context, implicit, location, out);
     if (e->type == OID_UNKNOWN && e->kind == EXPR_PARAM)
         return param_decide(b, e, type, typmod);
     if (e->type == OID_UNKNOWN) /* a column of a subquery that nobody decided: by way of its text */

@@ -102,3 +102,22 @@ select array_remove(a, 'ab'), array_remove(a, null), array_replace(a, 'ab', 'Q')
 select a @> '{AB}', '{X}' <@ a, a && '{X,y}', v @> '{AB}', 'AB' = any (a), array_remove(a, 'X') @> '{AB}' from tagged;
 select array_position('{a,B}'::text[], 'b' collate any_case), array_position(array_remove('{a,B}'::text[], 'A' collate any_case), 'b');
 select width_bucket('b'::text, '{A,C}'::text[] collate "und-x-icu"), width_bucket(5, 0, 10, 2);
+-- A literal under COLLATE has no type yet.
+create table padded (a char(4), r text[], n int);
+insert into padded values ('a', '{a}' collate "C", '7' collate "C");
+select a = 'a ' collate "C", r = '{a}' collate "C", n = '7' collate "C", a in ('a ' collate "C", 'b') from padded;
+select 'a' collate "C", ('a' collate "POSIX") collate "C" < 'B', null collate "C", concat('a' collate "C", 1), row('a' collate "C");
+select pg_collation_for('a' collate "C"), concat('a' collate "en-x-icu") < 'B', ('12' collate "C")::int, ('abc' collate "C")::varchar(2);
+select coalesce('a' collate "C", 'b'), array['a' collate "C"], case when true then 'a' collate "C" end < 'B', greatest('a' collate "C", 'B');
+select x < 'B' from (select 'a' collate "C" union select 'b') s (x) order by x;
+select x < 'B', pg_collation_for(x) from (values ('a' collate "en-x-icu")) s (x);
+select x < 'B', pg_collation_for(x) from (select 'a' collate "en-x-icu" group by 1 order by 1) s (x);
+select format('%s', 'a' collate "C"), json_build_object('a' collate "C", 'b' collate "C"), upper('a' collate "C"), 'a' collate "C" is null;
+select 'a' collate "C" < 'b' collate "POSIX";
+select row('a' collate "en-x-icu") < row('B'), ('a' collate "en-x-icu", 1) < ('B', 1), 'a' collate "en-x-icu" between 'a' and 'B';
+select min('a' collate "en-x-icu") < 'B', nullif('a' collate "en-x-icu", 'b') < 'B', 'a' collate "en-x-icu" < any (select 'B');
+select to_json('a' collate "C");
+create view collated as select 'a' collate "en-x-icu" < 'B' as less, 'a' collate "C" as letter, concat('a' collate "C") as joined;
+select * from collated;
+prepare collated_param as select $1 collate "en-x-icu" < 'B', $2 collate "C" from padded where a = $3 collate "C";
+execute collated_param ('a', 'b', 'a ');
