@@ -17,6 +17,7 @@
 #include "base/sort.h"
 #include "kv/fan_out.h"
 #include "kv/kv_internal.h"
+#include "kv/outside.h"
 
 enum {
     LONG_US = 500 * 1000, /* a wait worth a question */
@@ -54,7 +55,7 @@ static void add_own(struct kv *kv, uint64_t age_us, struct graph *g)
 {
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_edges(eval_locks(kv->evaluator), age_us, g->arena, &count);
+        lock_table_cycle_edges(eval_locks(kv->evaluator), age_us, g->arena, &count);
 
     for (size_t i = 0; i < count; i++)
         add_edge(g, edges[i]);
@@ -64,17 +65,18 @@ struct question {
     struct kv    *kv;
     uint64_t      node;
     struct graph *graph;
+    bool          has_waiters; /* the answer */
 };
 
 /* Treat a node that does not answer as one without waiters. */
 static void add_others(struct env *env, void *arg)
 {
-    const struct question *question = arg;
-    struct graph          *g = question->graph;
-    struct ask             q;
-    Kv__Waits              m;
-    const Kv__Edges       *edges;
-    status                 st;
+    struct question *question = arg;
+    struct graph    *g = question->graph;
+    struct ask       q;
+    Kv__Waits        m;
+    const Kv__Edges *edges;
+    status           st;
 
     (void)env;
     ask_init(&q, SLICE_EMPTY, g->arena);
@@ -87,6 +89,7 @@ static void add_others(struct env *env, void *arg)
         return;
     }
     edges = q.answer->edges;
+    question->has_waiters = edges->n_waiters > 0;
     for (size_t i = 0; i < MIN(edges->n_waiters, MIN(edges->n_waits, edges->n_blockers)); i++) {
         struct lock_edge e = {
             .waiter = edges->waiters[i], .wait = edges->waits[i], .blocker = edges->blockers[i]};
@@ -101,24 +104,24 @@ static void add_others(struct env *env, void *arg)
     }
 }
 
-/* What one search asks. */
-struct search {
-    uint64_t nodes[KV_NODES_MAX];
-    size_t   node_count;
-    uint64_t age_us; /* of this store's waits that count */
-};
-
-static void collect(struct kv *kv, const struct search *s, struct graph *g)
+/* Ask the nodes, and keep those of them that have waiters. Own waits count from `age_us` on. */
+static void collect(struct kv *kv, uint64_t *nodes, size_t *node_count, uint64_t age_us,
+                    struct graph *g)
 {
-    struct question *questions = ARENA_ARRAY(g->arena, struct question, s->node_count + 1);
+    struct question *questions = ARENA_ARRAY(g->arena, struct question, *node_count + 1);
     size_t           count = 0;
 
-    for (size_t i = 0; i < s->node_count; i++) {
-        if (s->nodes[i] != kv->options.node_id)
-            questions[count++] = (struct question){kv, s->nodes[i], g};
+    for (size_t i = 0; i < *node_count; i++) {
+        if (nodes[i] != kv->options.node_id && kv_health(kv, nodes[i]) != PEER_SILENT)
+            questions[count++] = (struct question){.kv = kv, .node = nodes[i], .graph = g};
     }
     fan_out(kv->env, "kv waits", add_others, questions, count, sizeof *questions);
-    add_own(kv, s->age_us, g);
+    *node_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (questions[i].has_waiters)
+            nodes[(*node_count)++] = questions[i].node;
+    }
+    add_own(kv, age_us, g);
     sort_stable(env_heap(kv->env), g->edges, g->count, sizeof *g->edges, compare_edges, NULL);
 }
 
@@ -232,13 +235,13 @@ static bool break_cycles(struct kv *kv, const struct graph *g)
     return found;
 }
 
-static bool search_once(struct kv *kv, const struct search *s)
+static bool search_once(struct kv *kv, uint64_t *nodes, size_t count, uint64_t age_us)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct graph                first = {.arena = a}, second = {.arena = a};
 
-    collect(kv, s, &first);
-    collect(kv, s, &second);
+    collect(kv, nodes, &count, age_us, &first);
+    collect(kv, nodes, &count, age_us, &second);
     intersect(&second, &first);
     follow_sessions(kv, &second);
     return break_cycles(kv, &second);
@@ -246,20 +249,19 @@ static bool search_once(struct kv *kv, const struct search *s)
 
 static void search_main(struct env *env, void *arg)
 {
-    struct kv    *kv = arg;
-    struct search s = {.age_us = LONG_US};
-    uint64_t      alert_until_us = 0;
+    struct kv *kv = arg;
+    uint64_t   nodes[KV_NODES_MAX], age_us = LONG_US, alert_until_us = 0;
 
     while (!kv->stopping) {
-        if (lock_has_waited(eval_locks(kv->evaluator), s.age_us)) {
-            s.node_count = kv->options.rpc != NULL ? kv_nodes(kv, s.nodes, KV_NODES_MAX) : 0;
-            if (search_once(kv, &s))
-                alert_until_us = env_deadline(env, ALERT_US);
-        }
+        size_t count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, KV_NODES_MAX) : 0;
+
+        if (lock_has_waited(eval_locks(kv->evaluator), age_us) &&
+            search_once(kv, nodes, count, age_us))
+            alert_until_us = env_deadline(env, ALERT_US);
         if (kv->stopping || env_mono_us(env) >= alert_until_us)
             break;
-        s.age_us = MIN(MAX((uint64_t)SHORT_US, s.node_count * NODE_US), (uint64_t)LONG_US);
-        st_clear(env_wait(env, &kv->stop, env_deadline(env, s.age_us)));
+        age_us = MIN(MAX((uint64_t)SHORT_US, count * NODE_US), (uint64_t)LONG_US);
+        st_clear(env_wait(env, &kv->stop, env_deadline(env, age_us)));
     }
     kv->searching = false;
     background_end(kv);

@@ -654,7 +654,7 @@ static status serve_waits(struct served *s)
     Kv__Edges              *out = ARENA_NEW(s->arena, Kv__Edges);
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_edges(eval_locks(s->kv->evaluator), 0, s->arena, &count);
+        lock_table_cycle_edges(eval_locks(s->kv->evaluator), 0, s->arena, &count);
 
     kv__edges__init(out);
     out->waiters = ARENA_ARRAY(s->arena, uint64_t, count + 1);

@@ -488,31 +488,88 @@ static struct lock_edge edge_of(const struct lock_waiter *w, const struct lock_o
                               .is_advisory = advisory_key_take(lock_key(w->lock), NULL)};
 }
 
-struct lock_edge *lock_table_edges(const struct lock_table *t, uint64_t age_us, struct arena *a,
-                                   size_t *count)
+struct edges {
+    struct lock_edge *items;
+    size_t            count;
+};
+
+static void add_edge(struct edges *e, const struct lock_waiter *w, const struct lock_owner *blocker)
 {
-    struct lock_edge *edges = arena_alloc(a, LOCK_EDGES_MAX * sizeof *edges);
-    size_t            n = 0;
+    if (e->count < LOCK_EDGES_MAX)
+        e->items[e->count++] = edge_of(w, blocker);
+}
+
+/* Whether the waiter, or its session, is among the holders. */
+static bool add_holders(struct edges *e, const struct lock_waiter *w)
+{
+    bool is_among = false;
+
+    for (const struct lock_hold *h = w->lock->holders; h != NULL; h = h->lock_next) {
+        if (is_same_holder(w->lock, h->owner, w->owner))
+            is_among = true;
+        else if (lock_conflicts(h->strength, w->strength))
+            add_edge(e, w, h->owner);
+    }
+    return is_among;
+}
+
+static void add_queue(struct edges *e, const struct lock_waiter *w)
+{
+    for (const struct lock_waiter *o = w->lock->waiters; o != w && e->count < LOCK_EDGES_MAX;
+         o = o->next) {
+        if (lock_conflicts(o->strength, w->strength))
+            add_edge(e, w, o->owner);
+    }
+}
+
+struct lock_edge *lock_table_edges(const struct lock_table *t, struct arena *a, size_t *count)
+{
+    struct edges e = {.items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
 
     LIST_FOR_EACH (it, &t->waiters) {
         const struct lock_waiter *w = CONTAINER_OF(it, struct lock_waiter, link);
 
+        (void)add_holders(&e, w);
+        add_queue(&e, w);
+    }
+    *count = e.count;
+    return e.items;
+}
+
+/* A waiter in front that is not stronger waits for nothing that this one does not wait for itself,
+ * unless this one is a holder. Of the stronger ones, the last of each strength stands for the others. */
+static void add_cycle_edges(struct edges *e, const struct lock_table *t, const struct lock *l,
+                            uint64_t age_us)
+{
+    const struct lock_waiter *last[LOCK_STRENGTH_COUNT] = {NULL};
+
+    for (const struct lock_waiter *w = l->waiters; w != NULL; last[w->strength] = w, w = w->next) {
         if (!is_old(t, w, age_us))
-            break;
-        for (const struct lock_hold *h = w->lock->holders; h != NULL && n < LOCK_EDGES_MAX;
-             h = h->lock_next) {
-            if (lock_conflicts(h->strength, w->strength) &&
-                !is_same_holder(w->lock, h->owner, w->owner))
-                edges[n++] = edge_of(w, h->owner);
+            continue;
+        if (add_holders(e, w)) {
+            add_queue(e, w);
+            continue;
         }
-        for (const struct lock_waiter *o = w->lock->waiters; o != w && n < LOCK_EDGES_MAX;
-             o = o->next) {
-            if (lock_conflicts(o->strength, w->strength))
-                edges[n++] = edge_of(w, o->owner);
+        for (int s = (int)w->strength + 1; s < LOCK_STRENGTH_COUNT; s++) {
+            if (last[s] != NULL && lock_conflicts((enum lock_strength)s, w->strength))
+                add_edge(e, w, last[s]->owner);
         }
     }
-    *count = n;
-    return edges;
+}
+
+struct lock_edge *lock_table_cycle_edges(const struct lock_table *t, uint64_t age_us,
+                                         struct arena *a, size_t *count)
+{
+    struct edges e = {.items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
+
+    LIST_FOR_EACH (it, &t->waiters) {
+        const struct lock_waiter *w = CONTAINER_OF(it, struct lock_waiter, link);
+
+        if (w == w->lock->waiters)
+            add_cycle_edges(&e, t, w->lock, age_us);
+    }
+    *count = e.count;
+    return e.items;
 }
 
 static struct lock_waiter *waiter_find(const struct lock_table *t, uint64_t owner_id)

@@ -117,8 +117,7 @@ struct lock_info {
 };
 struct lock_info *lock_table_list(const struct lock_table *t, struct arena *a, size_t *count);
 
-/* For deadlocks with waits in other tables: who waits, for at least `age_us`, for whom. At most
- * LOCK_EDGES_MAX; in `a`. */
+/* Who waits for whom. At most LOCK_EDGES_MAX; in `a`. */
 enum { LOCK_EDGES_MAX = 10000 };
 struct lock_edge {
     uint64_t waiter, wait; /* transaction, and the table's number for this wait of it */
@@ -126,8 +125,11 @@ struct lock_edge {
     uint32_t waiter_process, blocker_process;
     bool     is_advisory; /* the key: see advisory.h */
 };
-struct lock_edge *lock_table_edges(const struct lock_table *t, uint64_t age_us, struct arena *a,
-                                   size_t *count);
+struct lock_edge *lock_table_edges(const struct lock_table *t, struct arena *a, size_t *count);
+/* For deadlocks with waits in other tables: those of waits that have lasted `age_us`, without most
+ * edges within queues. If all edges have a cycle, so have these. */
+struct lock_edge *lock_table_cycle_edges(const struct lock_table *t, uint64_t age_us,
+                                         struct arena *a, size_t *count);
 bool              lock_has_waited(const struct lock_table *t, uint64_t age_us);
 bool              lock_is_waiting(const struct lock_table *t, uint64_t owner_id, uint64_t wait);
 /* Its wait ends with DEADLOCK. */

@@ -457,6 +457,48 @@ static void distributed_deadlock(void **state)
     scene_close(&s);
 }
 
+static void put_and_commit(struct order *o)
+{
+    put(o);
+    if (o->code == ST_SUCCESS)
+        commit(o);
+}
+
+/* They begin last, so each would be the victim of a cycle that leads through the queue. */
+static void deadlock_behind_queue(void **state)
+{
+    enum { QUEUED = 200 };
+    static const char *const bounds[] = {"m"};
+    struct scene             s;
+    struct order             o[2 + QUEUED];
+    int                      victims = 0;
+
+    (void)state;
+    scene_open(&s, bounds, 1);
+    lease_world_move(&s.w, 1, 2);
+    sim_run_us(s.sim, 20 * MS);
+    for (size_t i = 0; i < ARRAY_LEN(o); i++) {
+        o[i] = (struct order){.n = &s.w.nodes[1]};
+        assert_int_equal(run(&s, &o[i], begin, NULL, NULL), ST_SUCCESS);
+    }
+    assert_int_equal(run(&s, &o[0], put, "here", "a"), ST_SUCCESS);
+    assert_int_equal(run(&s, &o[1], put, "there", "b"), ST_SUCCESS);
+    for (size_t i = ARRAY_LEN(o); i-- > 0;) {
+        o[i].key = i == 0 ? "there" : "here";
+        o[i].value = "v";
+        o[i].fn = put_and_commit;
+        start(&o[i]);
+        sim_run_us(s.sim, MS);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(o); i++) {
+        finish(&s, &o[i], 5 * (uint64_t)SECOND_US);
+        assert_true(o[i].code == ST_SUCCESS || (o[i].code == ST_DEADLOCK && i < 2));
+        victims += o[i].code == ST_DEADLOCK;
+    }
+    assert_int_equal(victims, 1);
+    scene_close(&s);
+}
+
 /* Whoever waits until the new leaseholder remembers far enough waits for ever. */
 static void forgotten_commit(void **state)
 {
@@ -1045,6 +1087,8 @@ int main(void)
         T("a commit that was given up keeps its keys until it is applied", abandoned_commit),
         T("a node that stops right after it got a lease passes the locks on",
           stop_with_a_new_lease),
+        T("those that only queue for a row neither hide its deadlock nor are its victims",
+          deadlock_behind_queue),
         T("of two that wait for each other on two stores one is told, the next time soon",
           distributed_deadlock),
         T("counters count on wherever the lease is", counters),

@@ -99,7 +99,7 @@ static size_t describe_locks(struct arena *a, struct sql_server *server, size_t 
 static void describe_waits(struct arena *a, const struct lock_table *table, Sessions__Answer *m)
 {
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), NULL);
-    const struct lock_edge     *edges = lock_table_edges(table, 0, scratch, &m->n_waits);
+    const struct lock_edge     *edges = lock_table_edges(table, scratch, &m->n_waits);
 
     m->waits = ARENA_ARRAY(a, Sessions__Wait *, m->n_waits);
     for (size_t i = 0; i < m->n_waits; i++) {
