@@ -140,14 +140,14 @@ static const struct batch *batch_of_rows(struct arena *a, const struct kept_row 
     return b;
 }
 
-void op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
+status op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
 {
     struct kept_row *rows = NULL;
     size_t           count = 0, capacity = 0;
 
     *rest = STATUS_OK;
     if (batch_live_count(*b) >= GATHERED_ROWS)
-        return;
+        return STATUS_OK;
     if (op->gathered.types == NULL)
         row_shape_of(op->x, op->node, &op->gathered);
     do {
@@ -157,5 +157,12 @@ void op_gather(struct op *op, struct arena *a, const struct batch **b, status *r
         }
     } while (count < GATHERED_ROWS && arena_size(a) < GATHERED_SIZE &&
              st_ok(*rest = op_next(op, b)));
+    if (status_code(*rest) == ST_SERIALIZATION || status_code(*rest) == ST_DEADLOCK) {
+        status st = *rest;
+
+        *rest = STATUS_OK;
+        return st;
+    }
     *b = batch_of_rows(a, rows, count, op->gathered.count);
+    return STATUS_OK;
 }

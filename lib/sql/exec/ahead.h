@@ -52,7 +52,9 @@ void lock_expect_limit(struct op *op, uint64_t rows);
 /* ---- gathering ---- */
 
 /* Join the small batch *b and those that follow it in `op` into one, in `a`. *rest is what op_next()
- * has returned last, and belongs to the caller: OK if more rows may follow. */
-void MAY_YIELD op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest);
+ * has returned last, and belongs to the caller: OK if more rows may follow. An error that has ended
+ * the transaction cannot wait for the rows before it, and is the result instead. */
+status MAY_YIELD op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
+    MUST_CHECK;
 
 #endif

@@ -693,7 +693,7 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
 static status modify_far_batch(struct modify_op *o, const struct batch *b, status *rest)
 {
     if (o->effects == 0 || o->effects == o->op.x->eval.effects)
-        op_gather(o->op.left, o->op.rows, &b, rest);
+        TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, rest));
     if (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT)
         TRY_RETURN(expect_locks(o, b));
     return modify_batch(o, b);
