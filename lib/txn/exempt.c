@@ -24,6 +24,14 @@ bool txn_set_loose(struct txn *t, bool is_loose)
     return was_loose;
 }
 
+bool txn_may_miss_commits(const struct txn *t)
+{
+    uint64_t nodes[2];
+
+    return t->isolation == TXN_READ_COMMITTED && t->system->uncertainty &&
+           kv_nodes(t->system->kv, nodes, ARRAY_LEN(nodes)) > 1;
+}
+
 status txn_take_lasting_snapshot(struct txn *t)
 {
     if (t->isolation != TXN_READ_COMMITTED || t->as_of || !t->system->uncertainty)

@@ -17,6 +17,8 @@ bool             txn_set_loose(struct txn *t, bool is_loose);
 
 /* If there is no snapshot yet, take one as TXN_ASK_CLOCKS does: a long read must not have to move. */
 status MAY_YIELD txn_take_certain_snapshot(struct txn *t) MUST_CHECK;
+/* Whether a read of READ COMMITTED can fail because the clocks of other nodes differ. */
+bool             txn_may_miss_commits(const struct txn *t);
 /* READ COMMITTED, before a query reads its first row: replace its snapshot by such a one. A query
  * that outlives its statement cannot move, because its reads are forgotten. */
 status MAY_YIELD txn_take_lasting_snapshot(struct txn *t) MUST_CHECK;

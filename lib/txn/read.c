@@ -17,10 +17,17 @@ void txn_note_point(struct txn *t, struct readset *reads, slice key)
         readset_add_point(reads, key);
 }
 
+static const char concurrent[] = "could not serialize access due to concurrent";
+
 status txn_concurrent_update(bool deleted)
 {
-    return status_new(ST_SERIALIZATION, "could not serialize access due to concurrent %s",
-                      deleted ? "delete" : "update");
+    return status_new(ST_SERIALIZATION, "%s %s", concurrent, deleted ? "delete" : "update");
+}
+
+bool txn_is_concurrent_update(status st)
+{
+    return status_code(st) == ST_SERIALIZATION &&
+           strncmp(status_message(st), concurrent, sizeof concurrent - 1) == 0;
 }
 
 static status prove_reads_unchanged(struct txn *t, hlc_ts ts)

@@ -530,7 +530,8 @@ status txn_savepoint(struct txn *t, txn_savepoint_id *out)
 
     TRY_RETURN(txn_check(t));
     next_command(t);
-    s = ARENA_NEW(t->arena, struct savepoint);
+    s = t->released != NULL ? t->released : ARENA_NEW(t->arena, struct savepoint);
+    t->released = NULL;
     *s = (struct savepoint){
         .outer = t->savepoint,
         .id = ++t->kv.owner.stage,
@@ -597,6 +598,7 @@ status txn_release(struct txn *t, txn_savepoint_id savepoint)
     if (s == NULL)
         return status_new(ST_INVALID_SAVEPOINT, "savepoint does not exist");
     t->savepoint = s->outer;
+    t->released = s;
     return STATUS_OK;
 }
 

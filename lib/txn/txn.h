@@ -315,6 +315,7 @@ status MAY_YIELD txn_delete_range(struct txn *t, slice start, slice end) MUST_CH
 
 /* The SERIALIZATION error for a row that another transaction has changed or deleted. */
 status txn_concurrent_update(bool deleted) MUST_CHECK;
+bool   txn_is_concurrent_update(status st);
 
 /* Declare [start, end) invisible to every other transaction until this one commits: storage that it
  * has itself created (a new table, a truncated one, a new index). Reads and writes there skip

@@ -84,6 +84,7 @@ struct txn {
     uint32_t           seq;          /* of the running statement, from 1 */
     uint32_t           undone_stage; /* of locks, begun when some were last given back */
     struct savepoint  *savepoint;    /* innermost */
+    struct savepoint  *released;     /* the last such one, whose memory the next takes; or NULL */
     struct kv_txn      kv;
     struct arena      *arena; /* buffer, savepoints, hooks */
     struct mem_account  *account;

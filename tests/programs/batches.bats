@@ -85,3 +85,22 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     say a 'insert into c values (60)'
     say b 'delete from t' 40001
 }
+
+@test "concurrent statements over three leaseholders never fail at READ COMMITTED, and take effect once" {
+    three_nodes
+    on 1 'create table n (k int primary key, v int); insert into n select generate_series(1, 90), 0; create table log (k int)'
+    for node in 2 3; do
+        range=$(admin range split n $((30 * node - 30)) -F json | jq .range.id)
+        until_true 30 admin range lease "$range" --to "$node"
+    done
+    script=$BATS_TEST_TMPDIR/script.sql
+    echo 'begin; insert into log values (0);
+          with u as (update n set v = v + 1 where k % 30 = 1 returning k) insert into log select k from u;
+          update n set v = v + 1 where k % 30 = 1; select sum(v) from n; commit;
+          update n set v = v + 1 where k % 30 = 1;' | sed 's/; */;\n/g' >"$script"
+    for mode in simple prepared; do
+        PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 run -0 pgbench -n -M "$mode" -c 4 -t 25 -f "$script"
+        [[ $output == *'processed: 100/100'* ]]
+    done
+    [ "$(on 3 'select sum(v), (select count(*) from log) from n')" = '1800|800' ]
+}

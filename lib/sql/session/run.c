@@ -165,6 +165,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
     struct retry retry = {0};
 
     s->is_final = false;
+    s->is_alone = q->is_alone;
     for (;; q->is_retry = true) {
         size_t mark = 0;
         status st;
@@ -351,7 +352,7 @@ status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bo
             return portal_cannot_run(x);
         return s->sink->complete(s->sink, command_tag(x->run.arena, node, 0));
     }
-    return run_planned(s, x, rows_max, suspended);
+    return repeat_run(s, x, run_planned, rows_max, suspended);
 }
 
 static status attempt_portal(struct sql_session *s, struct request *q)
@@ -499,12 +500,10 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
     return st;
 }
 
-/* Send the columns, rows and tag of a simple query's portal. */
-static status describe_and_run(struct sql_session *s, struct portal *x)
+static status run_described(struct sql_session *s, struct portal *x, uint32_t rows_max,
+                            bool *suspended)
 {
     const struct prepared *p = x->run.statement;
-    size_t                 mark = s->sink->mark(s->sink);
-    bool                   suspended;
     status                 st = runner_open(&x->run); /* a refusal comes before the columns */
 
     if (!st_ok(st))
@@ -517,8 +516,17 @@ static status describe_and_run(struct sql_session *s, struct portal *x)
 
         st = s->sink->describe(s->sink, columns, count, NULL);
     }
-    if (st_ok(st))
-        st = run_planned(s, x, 0, &suspended);
+    return st_ok(st) ? run_planned(s, x, rows_max, suspended) : st;
+}
+
+/* Send the columns, rows and tag of a simple query's portal. */
+static status describe_and_run(struct sql_session *s, struct portal *x)
+{
+    const struct prepared *p = x->run.statement;
+    size_t                 mark = s->sink->mark(s->sink);
+    bool                   suspended;
+    status                 st = repeat_run(s, x, run_described, 0, &suspended);
+
     if (st_ok(st))
         return st;
     if (p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)

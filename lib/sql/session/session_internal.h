@@ -222,6 +222,7 @@ struct sql_session {
     struct notifying         *notifying;  /* notify.c; NULL before its first use */
     status                    end_reason; /* of session_end(); owned */
     bool                      is_final;   /* the running statement must not be attempted again */
+    bool                      is_alone;   /* it is a whole transaction, which can begin again */
     bool                      shares_snapshot; /* the transaction has exported or imported it */
     struct travel             travel;
 };
@@ -506,6 +507,15 @@ void   replay_note(struct sql_session *s, const PgQuery__Node *node, slice text,
  * Otherwise the error for the client. MAY_YIELD. */
 status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node, struct portal *x)
     MUST_CHECK;
+
+/* ---- repeat.c ---- */
+
+/* Opens the portal's plan unless it is open, and sends its rows. */
+typedef status MAY_YIELD portal_attempt_fn(struct sql_session *s, struct portal *x,
+                                           uint32_t rows_max, bool *suspended);
+/* Call `attempt`; at READ COMMITTED in a cluster again, if it has met a concurrent update. */
+status MAY_YIELD repeat_run(struct sql_session *s, struct portal *x, portal_attempt_fn *attempt,
+                            uint32_t rows_max, bool *suspended) MUST_CHECK;
 
 /* ---- utility.c ---- */
 
