@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
@@ -212,6 +213,22 @@ static void tell(struct refusals *r, struct refusal *x)
 
 /* ---- what happens ---- */
 
+/* What such a statement does depends on its transaction, and all clients need it. */
+static bool controls_transaction(const char *text)
+{
+    static const char *const verbs[] = {"begin",    "start", "commit",    "end",
+                                        "rollback", "abort", "savepoint", "release"};
+    slice                    word = slice_make(text, 0);
+
+    while (ascii_is_letter(text[word.size]))
+        word.size++;
+    for (size_t i = 0; i < ARRAY_LEN(verbs); i++) {
+        if (ascii_eq_any_case(word, verbs[i]))
+            return true;
+    }
+    return false;
+}
+
 void refusals_add(struct refusals *r, const struct refusal *given)
 {
     struct refusal        x = *given;
@@ -228,6 +245,8 @@ void refusals_add(struct refusals *r, const struct refusal *given)
         return;
     if (old != NULL && x.state == REFUSAL_SUSPECTED && old->state == REFUSAL_SUSPECTED)
         x.state = REFUSAL_REFUSED;
+    if (x.state == REFUSAL_REFUSED && controls_transaction(x.text))
+        x.state = REFUSAL_SUSPECTED;
     log_warn(env_log(r->env), "a statement has cost a node", kv_str("id", x.id),
              kv_str("state", refusal_state_name(x.state)), kv_u64("of_node", x.node_id),
              kv_str("statement", x.text));

@@ -87,6 +87,18 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     [[ "$output" == *"no such crash"* ]]
 }
 
+@test "a COMMIT that crashes a node is suspected, and never refused" {
+    for _ in 1 2; do
+        start_node "$STORE"
+        run q "begin; declare c cursor with hold for select linera_crash('segv'); commit"
+        [ "$status" -eq 2 ]
+        wait "$NODE_PID" || true
+    done
+    start_node "$STORE"
+    [ "$(curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/refusals" | jq -r '.refusals[].state')" = suspected ]
+    q 'begin; select 1; commit'
+}
+
 @test "who ends a node from outside blames no statement" {
     local signal
     for signal in KILL SEGV; do
