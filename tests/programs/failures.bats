@@ -86,6 +86,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     ${CC:-cc} -shared -fPIC -o "$BATS_TEST_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
     local place
     place=$(place_of 2)
+    export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 # the library comes before it
     BAD_DISK_LEFT=200000000 LD_PRELOAD=$BATS_TEST_TMPDIR/bad-disk.so linera-cluster restart "${place#n}" --dir "$LINERA_CLUSTER" 3>&-
     until_true 15 finds disk-nearly-full
     [[ "$(says disk-nearly-full)" == 'store 2 of node 2 has 190 MiB left on its disk and uses '*': make room on the disk, or add a node' ]]
