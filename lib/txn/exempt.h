@@ -20,7 +20,7 @@ status MAY_YIELD txn_take_certain_snapshot(struct txn *t) MUST_CHECK;
 /* Whether a read of READ COMMITTED can fail because the clocks of other nodes differ. */
 bool             txn_may_miss_commits(const struct txn *t);
 /* READ COMMITTED, before a query reads its first row: replace its snapshot by such a one. A query
- * that outlives its statement cannot move, because its reads are forgotten. */
+ * that outlives its statement cannot move, because its reads are forgotten; an export cannot run again. */
 status MAY_YIELD txn_take_lasting_snapshot(struct txn *t) MUST_CHECK;
 /* SERIALIZABLE: move a snapshot that has been used up to now, if all that was read is unchanged. */
 status MAY_YIELD txn_freshen_snapshot(struct txn *t) MUST_CHECK;

@@ -120,6 +120,7 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
         TRY(st, take_arguments(d, query->execute_stmt, &r), out);
     else if (with_parameters(d) != NULL)
         take_parameters(with_parameters(d), &r);
+    r.is_lasting = true;
     TRY(st, runner_open(&r), out);
     if (d->hooks != NULL && d->hooks->before_filling != NULL)
         TRY(st, d->hooks->before_filling(d->c, r.planned), out);

@@ -242,6 +242,7 @@ static status copy_to(struct copy *c, uint64_t *rows)
     runner_init(&r, &c->s->context, c->plan, &c->s->account);
     buf_init_in(&line, c->arena);
     buf_init_in(&cell, c->arena);
+    r.is_lasting = true;
     TRY(st, runner_open(&r), out);
     TRY(st, c->s->sink->copy_out_begin(c->s->sink, copy_format_of(c), count), out);
     if (c->options.binary)

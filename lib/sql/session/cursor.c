@@ -152,7 +152,7 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     audit_plan(s, p);
     x->has_rows = p->has_rows;
     session_inherit_params(s, &x->run);
-    x->run.is_cursor = true;
+    x->run.is_lasting = true;
     TRY_RETURN(runner_open_planned(&x->run));
     TRY_RETURN(execution_keep_view(x->run.execution));
     describe_columns(x);
@@ -396,7 +396,7 @@ static status make_ready(struct sql_session *s, struct portal *x)
     TRY_RETURN(statement_admit(s, x->run.statement->text));
     if (x->run.execution == NULL && !x->done) { /* one of the protocol that has not run yet */
         audit_plan(s, x->run.statement);
-        x->run.is_cursor = true;
+        x->run.is_lasting = true;
         TRY_RETURN(runner_open(&x->run));
     }
     (void)cursor_of(x);

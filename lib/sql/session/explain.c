@@ -135,6 +135,7 @@ static status run_instrumented(struct sql_session *s, struct runner *r, struct e
 
     session_inherit_params(s, r);
     r->instrument = true;
+    r->is_lasting = true;
     TRY_RETURN(runner_run(r, NULL, NULL, &rows));
     o->execution_us = env_mono_us(s->context.env) - start;
     return STATUS_OK;

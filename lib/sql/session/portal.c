@@ -2,7 +2,10 @@
  * Cursors are portals that DECLARE has made.
  *
  * A portal ends with its transaction, unless it is held. An error takes away what runs, not the names: within a failed
- * block a portal is still known, and one from before the savepoint runs on after ROLLBACK TO. */
+ * block a portal is still known, and one from before the savepoint runs on after ROLLBACK TO.
+ *
+ * Statements that are replayed leave portals alone: those that exist were made after them, or have
+ * survived them. */
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/session/held_rows.h"
@@ -28,7 +31,7 @@ struct portal *portal_new(struct sql_session *s, const char *name, struct prepar
     x->references = 1;
     memcpy(x->name, name, name_size);
     x->created_us = s->context.statement_start_us;
-    x->savepoint = s->savepoints != NULL ? s->savepoints->txn_savepoint : 0;
+    x->depth = s->savepoints != NULL ? s->savepoints->depth : 0;
     x->has_rows = p->has_rows;
     runner_init(&x->run, &s->context, p, &s->account);
     return x;
@@ -120,7 +123,7 @@ void portals_close_others(struct sql_session *s)
     }
 }
 
-void portals_close_since(struct sql_session *s, txn_savepoint_id savepoint)
+void portals_close_since(struct sql_session *s, size_t depth)
 {
     size_t at = 0;
     slice  name;
@@ -129,14 +132,14 @@ void portals_close_since(struct sql_session *s, txn_savepoint_id savepoint)
     while (hmap_next(&s->portals, &at, &name, &value)) {
         struct portal *x = value;
 
-        if (x->savepoint < savepoint || x->is_held)
+        if (x->depth < depth || x->is_held)
             continue;
         hmap_remove(&s->portals, name);
         portal_free(s, x);
     }
 }
 
-void portals_fail_since(struct sql_session *s, txn_savepoint_id savepoint)
+void portals_fail_since(struct sql_session *s, size_t depth)
 {
     size_t at = 0;
     slice  name;
@@ -145,14 +148,14 @@ void portals_fail_since(struct sql_session *s, txn_savepoint_id savepoint)
     while (hmap_next(&s->portals, &at, &name, &value)) {
         struct portal *x = value;
 
-        if (x->savepoint < savepoint || x->is_held)
+        if (x->depth < depth || x->is_held)
             continue;
         portal_stop(x);
         x->failed = true;
     }
 }
 
-void portals_release(struct sql_session *s, txn_savepoint_id savepoint, txn_savepoint_id outer)
+void portals_release(struct sql_session *s, size_t depth)
 {
     size_t at = 0;
     slice  name;
@@ -161,13 +164,13 @@ void portals_release(struct sql_session *s, txn_savepoint_id savepoint, txn_save
     while (hmap_next(&s->portals, &at, &name, &value)) {
         struct portal *x = value;
 
-        x->savepoint = x->savepoint >= savepoint ? outer : x->savepoint;
+        x->depth = MIN(x->depth, depth - 1);
     }
 }
 
 void session_close_portal(struct sql_session *s, const char *name)
 {
-    if (hmap_count(&s->portals) > 0)
+    if (hmap_count(&s->portals) > 0 && !replay_is_running(s))
         portal_free(s, hmap_remove(&s->portals, slice_cstr(name)));
 }
 

@@ -31,6 +31,7 @@ struct replay {
     struct txn_trace trace; /* for adaptive locks, which learn from what no replay has saved */
     bool             off;   /* this transaction is not run again */
     bool             has_opening;
+    bool             has_undone; /* a step is ROLLBACK TO */
     bool             running;
     bool             retrying; /* the statement that had failed runs again */
 };
@@ -72,7 +73,7 @@ void replay_reset(struct sql_session *s)
     ASSERT(!r->running);
     drop_steps(s);
     r->retry = (struct retry){0};
-    r->off = r->retrying = r->has_opening = false;
+    r->off = r->retrying = r->has_opening = r->has_undone = false;
 }
 
 void replay_new_transaction(struct sql_session *s)
@@ -150,10 +151,10 @@ static bool is_repeatable(const PgQuery__Node *node)
     }
 }
 
-static bool is_commit(const PgQuery__Node *node)
+static bool is_command(const PgQuery__Node *node, PgQuery__TransactionStmtKind kind)
 {
-    return node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
-           node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT;
+    return node != NULL && node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
+           node->transaction_stmt->kind == kind;
 }
 
 static bool has_room(struct replay *r, size_t bytes)
@@ -191,6 +192,7 @@ void replay_note(struct sql_session *s, const PgQuery__Node *node, slice text, s
     }
     if (r->off)
         return;
+    r->has_undone |= is_command(node, PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO);
     if (s->block == BLOCK_FAILED || txn_isolation(s->txn) == TXN_READ_COMMITTED ||
         s->context.touched_outside || (node != NULL && !is_repeatable(node)) ||
         !has_room(r, x != NULL ? arena_size(x->run.arena) : text.size))
@@ -304,11 +306,17 @@ static status run_until_done(struct sql_session *s)
     return retry_run(&s->replay->retry, s->server->env, attempt, s);
 }
 
-static bool may_replay(const struct sql_session *s, status st)
+static bool may_replay(const struct sql_session *s, status st, const PgQuery__Node *node)
 {
     const struct replay *r = s->replay;
+    bool is_commit = is_command(node, PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT);
 
     if (!retry_allows(&r->retry, st) || r->off || r->running)
+        return false;
+    if (node != NULL && !is_repeatable(node) && !is_commit)
+        return false;
+    /* Others may have changed the rows of undone steps, so restore() could lose the savepoints. */
+    if (r->has_undone && s->savepoints != NULL && !is_commit)
         return false;
     if (r->count > 0 && txn_is_lock_loss(st))
         return false; /* the client may have relied on the locks of earlier statements */
@@ -357,8 +365,7 @@ static status try_replay(struct sql_session *s, status st, const PgQuery__Node *
     status         again;
 
     s->replay->retrying = false;
-    if (!may_replay(s, st) || (node != NULL && !is_repeatable(node) && !is_commit(node)) ||
-        !s->sink->rewind(s->sink, s->replay->mark)) {
+    if (!may_replay(s, st, node) || !s->sink->rewind(s->sink, s->replay->mark)) {
         replay_off(s);
         return st;
     }

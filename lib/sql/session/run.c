@@ -266,7 +266,7 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
     status st;
 
     /* Drivers limit the unnamed portal to get a first row, and should not pay a round trip for it. */
-    x->run.is_cursor = rows_max > 0 && x->name[0] != '\0';
+    x->run.is_lasting = rows_max > 0 && x->name[0] != '\0';
     st = runner_open(&x->run);
     audit_plan(s, x->run.statement);
     TRY_RETURN(st);
@@ -495,7 +495,8 @@ void portal_leave_spent(struct sql_session *s, const PgQuery__Node *node, bool h
 static status leave_portal(struct sql_session *s, const PgQuery__Node *node, status st,
                            bool has_rows)
 {
-    if (!st_ok(st) && (s->block == BLOCK_EXPLICIT || s->block == BLOCK_FAILED))
+    if (!st_ok(st) && (s->block == BLOCK_EXPLICIT || s->block == BLOCK_FAILED) &&
+        !replay_is_running(s))
         portal_leave_spent(s, node, has_rows);
     return st;
 }

@@ -124,8 +124,8 @@ enum txn_block {
 struct portal {
     int                         references; /* of the session by name, of a replay */
     struct runner               run;        /* its arena holds the formats, too */
-    txn_savepoint_id            savepoint;  /* the innermost one when it was made; 0: none */
-    const int16_t              *formats;    /* one per result column; NULL: text */
+    size_t                      depth;    /* of the innermost savepoint when it was made; 0: none */
+    const int16_t              *formats;  /* one per result column; NULL: text */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
     size_t                      column_count; /* of a utility statement's rows */
     const struct result_column *columns;
@@ -149,11 +149,12 @@ struct portal {
 struct savepoint {
     struct savepoint *outer;
     char             *name;
-    size_t            settings_mark;
-    txn_savepoint_id  txn_savepoint;
-    size_t            deferred_count; /* foreign-key checks put off before it */
-    size_t            notify_mark;
-    bool              read_only; /* the transaction, when it was made */
+    size_t depth; /* 1: the outermost. Unlike the id below, a replay gives it the same again */
+    size_t settings_mark;
+    txn_savepoint_id txn_savepoint;
+    size_t           deferred_count; /* foreign-key checks put off before it */
+    size_t           notify_mark;
+    bool             read_only; /* the transaction, when it was made */
 };
 
 struct sql_session {
@@ -458,12 +459,12 @@ void                        portals_mark_held(struct sql_session *s);
 void                        portals_close_all(struct sql_session *s);
 /* CLOSE ALL: all but the one that runs. */
 void                        portals_close_others(struct sql_session *s);
-/* Those made since the savepoint, for ROLLBACK TO ... */
-void                        portals_close_since(struct sql_session *s, txn_savepoint_id savepoint);
+/* Those made since the savepoint of this depth, for ROLLBACK TO ... */
+void                        portals_close_since(struct sql_session *s, size_t depth);
 /* ... and for an error behind it: they keep their names and run no more. */
-void                        portals_fail_since(struct sql_session *s, txn_savepoint_id savepoint);
+void                        portals_fail_since(struct sql_session *s, size_t depth);
 /* RELEASE: they belong to what is outside of the savepoint. */
-void portals_release(struct sql_session *s, txn_savepoint_id savepoint, txn_savepoint_id outer);
+void                        portals_release(struct sql_session *s, size_t depth);
 
 /* ---- run.c ---- */
 

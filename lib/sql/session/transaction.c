@@ -261,7 +261,7 @@ status transaction_end_statement(struct sql_session *s, bool failed)
         if (failed) {
             s->block = BLOCK_FAILED;
             replay_off(s);
-            portals_fail_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
+            portals_fail_since(s, s->savepoints != NULL ? s->savepoints->depth : 0);
             /* If these have filled the account, there must be room again to parse a ROLLBACK. */
             deferred_checks_cut(s->context.deferred,
                                 s->savepoints != NULL ? s->savepoints->deferred_count : 0);
@@ -520,6 +520,7 @@ static status savepoint_set(struct sql_session *s, const char *name)
     p->notify_mark = notify_mark(s);
     p->read_only = txn_is_read_only(s->txn);
     p->outer = s->savepoints;
+    p->depth = p->outer != NULL ? p->outer->depth + 1 : 1;
     s->savepoints = p;
     return STATUS_OK;
 }
@@ -539,7 +540,8 @@ static status savepoint_release(struct sql_session *s, const char *name)
     if (p == NULL)
         return savepoint_missing(name);
     TRY_RETURN(txn_release(s->txn, p->txn_savepoint));
-    portals_release(s, p->txn_savepoint, p->outer != NULL ? p->outer->txn_savepoint : 0);
+    if (!replay_is_running(s))
+        portals_release(s, p->depth);
     if (!p->read_only && txn_is_read_only(s->txn)) { /* READ ONLY ends with its savepoint */
         txn_restore_read_only(s->txn, false);
         settings_force(s->settings, SETTING_TRANSACTION_READ_ONLY, "off");
@@ -560,7 +562,8 @@ static status savepoint_rollback(struct sql_session *s, const char *name)
     p = savepoint_find(s, name);
     if (p == NULL)
         return savepoint_missing(name);
-    portals_close_since(s, p->txn_savepoint);
+    if (!replay_is_running(s))
+        portals_close_since(s, p->depth);
     TRY_RETURN(txn_rollback_to(s->txn, p->txn_savepoint));
     deferred_checks_cut(s->context.deferred, p->deferred_count);
     notify_rollback_to(s, p->notify_mark);

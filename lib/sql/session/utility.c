@@ -253,6 +253,14 @@ static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *
     return STATUS_OK;
 }
 
+static status run_executed(struct sql_session *s, struct portal *x, uint32_t rows_max,
+                           bool *suspended)
+{
+    (void)s;
+    TRY_RETURN(runner_open(&x->run));
+    return portal_send_rows(x, rows_max, suspended);
+}
+
 static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
                       bool describe, const char **tag)
 {
@@ -280,8 +288,7 @@ static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, s
     x->formats = utility_formats(s, count);
     if (describe && p->has_rows)
         TRY(st, s->sink->describe(s->sink, columns, count, NULL), out);
-    TRY(st, runner_open(&x->run), out);
-    TRY(st, portal_send_rows(x, 0, &suspended), out);
+    TRY(st, repeat_run(s, x, run_executed, 0, &suspended), out);
     *tag = command_tag(s->scratch, p->node, execution_row_count(x->run.execution));
 
 out:

@@ -88,7 +88,7 @@ status runner_open(struct runner *r)
 status runner_open_planned(struct runner *r)
 {
     take_plan(r);
-    if (UNLIKELY(r->is_cursor))
+    if (UNLIKELY(r->is_lasting))
         TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
     if (r->feed != NULL)
         return execution_open_fed(r->context, r->planned->plan, r->params, r->param_nulls,

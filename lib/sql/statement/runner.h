@@ -28,7 +28,7 @@ struct runner {
     bool            *param_nulls;
     size_t           param_count;
     bool             instrument; /* count rows and time for EXPLAIN ANALYZE */
-    bool             is_cursor;  /* later statements may take its rows */
+    bool             is_lasting; /* its snapshot must not have to move: a cursor, an export */
     struct row_feed *feed;       /* changes the parameters for each row: see execution_open_fed() */
 };
 
