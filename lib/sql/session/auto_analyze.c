@@ -18,7 +18,10 @@ static status analyze_table(struct sql_context *c, struct arena *a, void *arg)
     if (step->job->state == JOB_RUNNING)
         TRY_RETURN(catalog_hold_by_oid(c->catalog, step->job->table_oid, HOLD_READ, &t));
     if (t != NULL) {
+        /* Whoever has locked the statistics may want the table next, and be the victim of a deadlock. */
+        txn_set_lock_timeout(c->txn, TXN_NO_WAIT_US);
         TRY_RETURN(ddl_analyze(c, a, t));
+        txn_set_lock_timeout(c->txn, 0);
         const struct table_statistics *found = catalog_statistics(c->catalog, t->oid);
 
         step->job->done = step->job->total = found != NULL ? (uint64_t)found->rows : 0;
