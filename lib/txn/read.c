@@ -222,14 +222,15 @@ static status get_for_in_snapshot(struct txn *t, const struct kv_lock *l, struct
 }
 
 /* The stored row under its lock, its version measured against the snapshot. */
-static status give_locked(struct txn *t, const struct kv_lock *l, struct txn_row *out)
+static status give_locked(struct txn *t, const struct kv_lock *l, bool takes_newer,
+                          struct txn_row *out)
 {
     /* Now at the earliest, so at or above the version if there was no timestamp yet. */
     TRY_RETURN(txn_ensure_read_ts(t, l->noted_ts));
     out->found = txn_lock_found(l);
     out->value = l->newest.value;
     if (l->newest.ts > t->read_ts) {
-        if (t->isolation == TXN_READ_COMMITTED)
+        if (t->isolation == TXN_READ_COMMITTED || (t->isolation == TXN_SNAPSHOT && takes_newer))
             out->changed = true;
         else if (t->isolation == TXN_SERIALIZABLE || !t->snapshot_used)
             TRY_RETURN(txn_advance(t, l->noted_ts));
@@ -311,7 +312,7 @@ static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct tx
         if (out->skipped)
             return STATUS_OK;
         if (stored)
-            return give_locked(t, &l, out);
+            return give_locked(t, &l, q->takes_newer, out);
     }
     if (!stored)
         give_own(t, &own, a, out);
@@ -329,6 +330,14 @@ status txn_get_for_if(struct txn *t, slice key, enum lock_strength strength, enu
 {
     struct txn_lock_request q = {
         .key = key, .strength = strength, .wait = wait, .arena = a, .keep = keep};
+
+    return lock_and_give(t, &q, out);
+}
+
+status txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *out)
+{
+    struct txn_lock_request q = {
+        .key = key, .strength = LOCK_KEY_SHARE, .wait = LOCK_WAIT, .arena = a, .takes_newer = true};
 
     return lock_and_give(t, &q, out);
 }

@@ -192,7 +192,7 @@ struct txn_row {
     /* LOCK_SKIP and somebody else holds the lock: nothing was locked or read. */
     bool  skipped;
     /* READ COMMITTED: the row is newer than the statement's snapshot, so that the statement's
-     * conditions must be evaluated anew, as PostgreSQL does. Never set otherwise: SNAPSHOT fails
+     * conditions must be evaluated anew, as PostgreSQL does. Otherwise SNAPSHOT fails
      * with 40001, SERIALIZABLE moves its snapshot up when its reads allow. */
     bool  changed;
     /* SNAPSHOT: not found, because all that the key has held is newer than the snapshot. */
@@ -202,6 +202,10 @@ struct txn_row {
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;
+/* The same with LOCK_KEY_SHARE, for a caller that cares only for the row's key. SNAPSHOT too gives a
+ * newer version as `changed`. */
+status MAY_YIELD txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *out)
+    MUST_CHECK;
 /* The same with LOCK_UPDATE, for a row that the running statement has read. It costs less, and
  * gives the value only if the row has `changed`. */
 status MAY_YIELD txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)

@@ -232,9 +232,10 @@ struct txn_lock_request {
     bool               read;  /* the newest version too, for validation and the commit timestamp */
     struct arena      *arena; /* for its value; NULL: it is not wanted */
     bool               note;  /* txn_note_locked() may follow */
-    bool               was_seen;  /* see txn_lock_seen() */
-    bool               only_here; /* as in struct kv_lock */
-    enum lock_keep     keep;      /* see txn_get_for_if() */
+    bool               was_seen;    /* see txn_lock_seen() */
+    bool               takes_newer; /* see txn_lock_key() */
+    bool               only_here;   /* as in struct kv_lock */
+    enum lock_keep     keep;        /* see txn_get_for_if() */
 };
 /* Take the lock; out->granted is false when it was skipped. */
 status MAY_YIELD txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)

@@ -365,15 +365,16 @@ static status find_parent(struct write_target *parent, const struct constraint_d
     if (!*found)
         return STATUS_OK;
     table_row_init(l, parent->scratch, &row);
-    TRY_RETURN(
-        table_get_for(parent->table, key, LOCK_KEY_SHARE, LOCK_WAIT, parent->scratch, &row, &lock));
+    TRY_RETURN(table_lock_key(parent->table, key, parent->scratch, &row, &lock));
     *found = lock.found;
-    /* READ COMMITTED: the row is newer than the look-up; its key may have changed since. */
+    /* The row may be newer than the look-up, and have another key. */
     for (size_t i = 0; *found && i < k->column_count; i++) {
         size_t at = (size_t)k->ref_columns[i] - 1;
 
         *found = !row.nulls[at] && l->types[at]->compare(row.values[at], values[i]) == 0;
     }
+    if (!*found && lock.changed && txn_isolation(parent->session->c->txn) == TXN_SNAPSHOT)
+        return txn_concurrent_update(!lock.found);
     note_lock(parent->session, &lock, *found);
     return STATUS_OK;
 }

@@ -141,6 +141,9 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
 status           table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                                enum lock_wait wait, struct arena *a, struct table_row *row,
                                struct txn_row *lock) MUST_CHECK;
+/* table_get_for() with LOCK_KEY_SHARE; at SNAPSHOT as txn_lock_key(). */
+status MAY_YIELD table_lock_key(struct table *t, slice row_key, struct arena *a,
+                                struct table_row *row, struct txn_row *lock) MUST_CHECK;
 /* The row as the transaction has last inserted or updated it, also in the running statement. `row`
  * may be NULL. */
 status MAY_YIELD table_get_written(struct table *t, slice row_key, struct arena *a,

@@ -52,6 +52,17 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     return STATUS_OK;
 }
 
+status table_lock_key(struct table *t, slice row_key, struct arena *a, struct table_row *row,
+                      struct txn_row *lock)
+{
+    if (txn_isolation(t->txn) != TXN_SNAPSHOT)
+        return table_get_for(t, row_key, LOCK_KEY_SHARE, LOCK_WAIT, a, row, lock);
+    slice key = row_full_key(t, row_key);
+
+    TRY_RETURN(txn_lock_key(t->txn, key, a, lock));
+    return lock->found ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+}
+
 status table_get_written(struct table *t, slice row_key, struct arena *a, struct table_row *row,
                          bool *found)
 {
