@@ -218,6 +218,7 @@ static status get_for_in_snapshot(struct txn *t, const struct kv_lock *l, struct
         return txn_fail(t, txn_concurrent_update(!txn_lock_found(l)));
     out->found = false;
     out->is_unseen = true;
+    out->value = txn_lock_found(l) ? l->newest.value : SLICE_EMPTY;
     return STATUS_OK;
 }
 

@@ -195,7 +195,8 @@ struct txn_row {
      * conditions must be evaluated anew, as PostgreSQL does. Otherwise SNAPSHOT fails
      * with 40001, SERIALIZABLE moves its snapshot up when its reads allow. */
     bool  changed;
-    /* SNAPSHOT: not found, because all that the key has held is newer than the snapshot. */
+    /* SNAPSHOT: not found, because all that the key has held is newer than the snapshot. `value` is
+     * then the newest one, or empty if the key has been deleted again. */
     bool  is_unseen;
     /* The running statement itself has written the key; `found` and `value` are what it wrote. */
     bool  own_command;

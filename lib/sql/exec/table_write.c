@@ -251,7 +251,7 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     table_encode_parts(ix, e.values, e.nulls, ix->part_count, &t->key, NULL);
     memset(&lock, 0, sizeof lock);
     TRY_RETURN(txn_get_for_if(t->txn, buf_slice(&t->key), LOCK_UPDATE, LOCK_WAIT, keep, a, &lock));
-    if (lock.is_unseen)
+    if (lock.is_unseen && lock.value.size > 0)
         return txn_concurrent_update(false);
     if (!lock.found)
         return STATUS_OK;
