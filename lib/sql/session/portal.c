@@ -123,6 +123,19 @@ void portals_close_others(struct sql_session *s)
     }
 }
 
+bool portals_await_execute(const struct sql_session *s)
+{
+    size_t at = 0;
+    slice  name;
+    void  *x;
+
+    while (hmap_next(&s->portals, &at, &name, &x)) {
+        if (((const struct portal *)x)->due_as != 0)
+            return true;
+    }
+    return false;
+}
+
 void portals_close_since(struct sql_session *s, size_t depth)
 {
     size_t at = 0;
@@ -349,6 +362,7 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     hmap_put(&s->portals, slice_cstr(x->name), x);
     st = fill_portal(s, x, v);
     s->travel.may_depart = false;
+    x->due_as = s->request_count + 1;
     x->failed = x->unbound = !st_ok(st);
     return st;
 }

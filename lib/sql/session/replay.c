@@ -315,6 +315,8 @@ static bool may_replay(const struct sql_session *s, status st, const PgQuery__No
         return false;
     if (node != NULL && !is_repeatable(node) && !is_commit)
         return false;
+    if (portals_await_execute(s))
+        return false; /* their tables would be free for a moment */
     /* Others may have changed the rows of undone steps, so restore() could lose the savepoints. */
     if (r->has_undone && s->savepoints != NULL && !is_commit)
         return false;
@@ -346,6 +348,7 @@ static void restore(struct sql_session *s, struct txn *kept)
     s->resume = NULL;
     if (!st_ok(st))
         start_over(s);
+    s->has_lost_savepoints = !st_ok(st);
     st_clear(st);
     txn_free(kept);
 }

@@ -4,6 +4,8 @@
 #include "base/assert.h"
 #include "base/ascii.h"
 #include "env/env.h"
+#include "sql/bind/authorize.h"
+#include "sql/plan/node.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
@@ -166,6 +168,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
 
     s->is_final = false;
     s->is_alone = q->is_alone;
+    s->request_count++;
     for (;; q->is_retry = true) {
         size_t mark = 0;
         status st;
@@ -355,9 +358,23 @@ status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bo
     return repeat_run(s, x, run_planned, rows_max, suspended);
 }
 
+static bool only_reads(const struct portal *x)
+{
+    const struct query_access *access =
+        x->run.planned != NULL ? x->run.planned->plan->query->access : NULL;
+
+    return access != NULL && !access->writes;
+}
+
+/* Bind has begun the statement. If others have run since, a write begins again, or it would take their
+ * writes for its own. A query belongs before them, as in PostgreSQL. */
 static status attempt_portal(struct sql_session *s, struct request *q)
 {
-    if (q->is_retry && !statement_ends_transaction(q->node)) /* Bind began the first attempt */
+    bool is_overtaken =
+        q->portal->due_as != 0 && q->portal->due_as != s->request_count && !only_reads(q->portal);
+
+    q->portal->due_as = 0;
+    if ((q->is_retry || is_overtaken) && q->node != NULL && !statement_ends_transaction(q->node))
         TRY_RETURN(transaction_begin_statement(s));
     return portal_run(s, q->portal, q->rows_max, &q->suspended);
 }

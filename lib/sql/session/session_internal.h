@@ -122,9 +122,10 @@ enum txn_block {
 };
 
 struct portal {
-    int                         references; /* of the session by name, of a replay */
-    struct runner               run;        /* its arena holds the formats, too */
-    size_t                      depth;    /* of the innermost savepoint when it was made; 0: none */
+    int           references; /* of the session by name, of a replay */
+    struct runner run;        /* its arena holds the formats, too */
+    size_t        depth;      /* of the innermost savepoint when it was made; 0: none */
+    uint64_t due_as; /* after Bind: the number of the next request. 0 from the first Execute on */
     const int16_t              *formats;  /* one per result column; NULL: text */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
     size_t                      column_count; /* of a utility statement's rows */
@@ -224,8 +225,10 @@ struct sql_session {
     status                    end_reason; /* of session_end(); owned */
     bool                      is_final;   /* the running statement must not be attempted again */
     bool                      is_alone;   /* it is a whole transaction, which can begin again */
-    bool                      shares_snapshot; /* the transaction has exported or imported it */
-    struct travel             travel;
+    bool                      has_lost_savepoints; /* by a replay that has failed */
+    uint64_t      request_count;   /* statements and commits that the client has asked for */
+    bool          shares_snapshot; /* the transaction has exported or imported it */
+    struct travel travel;
 };
 
 /* session.c: a session that has not logged in. Errors as session_open(). */
@@ -459,6 +462,8 @@ void                        portals_mark_held(struct sql_session *s);
 void                        portals_close_all(struct sql_session *s);
 /* CLOSE ALL: all but the one that runs. */
 void                        portals_close_others(struct sql_session *s);
+/* Whether one has been bound and not executed yet. */
+bool                        portals_await_execute(const struct sql_session *s);
 /* Those made since the savepoint of this depth, for ROLLBACK TO ... */
 void                        portals_close_since(struct sql_session *s, size_t depth);
 /* ... and for an error behind it: they keep their names and run no more. */

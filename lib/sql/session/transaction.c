@@ -140,7 +140,7 @@ static void forget(struct sql_session *s)
     s->context.catalog = NULL;
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
-    s->shares_snapshot = s->advisory.has_acquired = false;
+    s->shares_snapshot = s->advisory.has_acquired = s->has_lost_savepoints = false;
     s->travel.is_lost = s->travel.is_untouched = false;
 }
 
@@ -559,6 +559,11 @@ static status savepoint_rollback(struct sql_session *s, const char *name)
     TRY_RETURN(need_block(s, "ROLLBACK TO SAVEPOINT"));
     if (s->travel.is_lost)
         return session_lost_error();
+    if (s->has_lost_savepoints)
+        return status_hint(
+            status_new(ST_SERIALIZATION,
+                       "could not serialize access: the whole transaction has been rolled back"),
+            "Send ROLLBACK, and run the transaction again.");
     p = savepoint_find(s, name);
     if (p == NULL)
         return savepoint_missing(name);
