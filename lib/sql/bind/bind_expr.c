@@ -223,8 +223,8 @@ static status bind_collate(struct scope *s, const PgQuery__CollateClause *n, str
     TRY_RETURN(bind_expr(s, n->arg, &arg));
     TRY_RETURN(bind_collation(s->b, n->collname, n->n_collname, n->location, &collation));
     t = type_by_oid(arg->type);
-    if (arg->type != OID_UNKNOWN &&
-        (t == NULL || !t->collatable)) /* else coerce_type() sees to it */
+    /* A literal stays without a type until coerce_type() gives it one. */
+    if (arg->type != OID_UNKNOWN && (t == NULL || !t->collatable))
         return binder_at(s->b, n->location,
                          status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
                                     type_text(s->b, arg->type)));

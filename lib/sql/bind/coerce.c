@@ -393,9 +393,8 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     enum coercion          found;
 
     *out = e;
-    if (type == OID_ANY && e->type == OID_UNKNOWN &&
-        expr_is_collate(e)) /* or it loses its collation */
-        type = OID_TEXT;
+    if (type == OID_ANY && e->type == OID_UNKNOWN && expr_is_collate(e))
+        type = OID_TEXT; /* without a type it would lose its collation */
     if (e->type == type || type == OID_ANY)
         return STATUS_OK;
     if ((type_is_polymorphic(type) && e->type != OID_UNKNOWN) || passes_as_record(type, e->type))
