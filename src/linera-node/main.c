@@ -64,7 +64,8 @@ struct server {
     struct env          *env;
     uint8_t              store_key[STORE_KEY_BYTES], old_store_key[STORE_KEY_BYTES];
     char               **argv;
-    unsigned             restarts; /* in a row, after crashes */
+    unsigned             restarts;   /* in a row, after crashes */
+    char                *ready_line; /* owned: the loop may end while it waits for a full pipe */
     bool                 stopping;
     int                  exit;
 };
@@ -167,9 +168,12 @@ static bool print_if_taken(const char *line)
 
 static status announce(struct server *s)
 {
-    char  *line = ready_line(s);
-    status st = write_addresses(s, line);
+    const char *line;
+    status      st;
 
+    free(s->ready_line);
+    line = s->ready_line = ready_line(s);
+    st = write_addresses(s, line);
     if (st_ok(st))
         st = write_pid_file(s);
     if (st_ok(st)) {
@@ -186,7 +190,6 @@ static status announce(struct server *s)
             is_printed = print_if_taken(line);
         }
     }
-    free(line);
     return st;
 }
 
@@ -462,6 +465,7 @@ static int serve(struct server *s)
     log_free(log);
     env_free(s->env);
     log_output_deinit(&output);
+    free(s->ready_line);
     return cli_finish(PROGRAM, s->exit);
 }
 
