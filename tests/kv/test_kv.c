@@ -492,7 +492,7 @@ static void deadlock_behind_queue(void **state)
     }
     for (size_t i = 0; i < ARRAY_LEN(o); i++) {
         finish(&s, &o[i], 5 * (uint64_t)SECOND_US);
-        assert_true(o[i].code == ST_SUCCESS || (o[i].code == ST_DEADLOCK && i < 2));
+        assert_true((i < 2 && o[i].code == ST_DEADLOCK) || o[i].code == ST_SUCCESS);
         victims += o[i].code == ST_DEADLOCK;
     }
     assert_int_equal(victims, 1);
