@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/net.h"
+#include "pgwire/bind.h"
 #include "pgwire/ship.h"
 #include "sql/session/travel.h"
 #include "sql/types/encoding.h"
@@ -134,58 +135,14 @@ static status on_parse(struct connection *c, slice body)
     return STATUS_OK;
 }
 
-static status take_formats(struct connection *c, slice *body, const int16_t **formats,
-                           size_t *count)
-{
-    int16_t  n;
-    int16_t *out;
-
-    TRY_RETURN(wire_take_i16(body, &n));
-    out = ARENA_ARRAY(c->scratch, int16_t, (uint16_t)n);
-    for (int i = 0; i < (uint16_t)n; i++)
-        TRY_RETURN(wire_take_i16(body, &out[i])); /* any code: it counts where a value has it */
-    *formats = out;
-    *count = (uint16_t)n;
-    return STATUS_OK;
-}
-
-static status take_values(struct connection *c, slice *body, struct bind_values *v)
-{
-    int16_t n;
-    slice  *values;
-    bool   *nulls;
-
-    TRY_RETURN(wire_take_i16(body, &n));
-    v->count = (uint16_t)n;
-    values = ARENA_ARRAY(c->scratch, slice, v->count);
-    nulls = ARENA_ARRAY(c->scratch, bool, v->count);
-    for (size_t i = 0; i < v->count; i++) {
-        int32_t size;
-
-        TRY_RETURN(wire_take_i32(body, &size));
-        if (size < -1)
-            return status_new(ST_PROTOCOL_VIOLATION, "invalid parameter length %d in Bind message",
-                              size);
-        nulls[i] = size == -1;
-        if (!nulls[i])
-            TRY_RETURN(wire_take_bytes(body, (size_t)size, &values[i]));
-    }
-    v->values = values;
-    v->nulls = nulls;
-    return STATUS_OK;
-}
-
 static status on_bind(struct connection *c, slice body)
 {
     const char        *portal, *statement;
-    struct bind_values v = {0};
+    struct bind_values v;
 
     TRY_RETURN(take_text(c, &body, &portal));
     TRY_RETURN(take_text(c, &body, &statement));
-    TRY_RETURN(take_formats(c, &body, &v.formats, &v.format_count));
-    TRY_RETURN(take_values(c, &body, &v));
-    TRY_RETURN(take_formats(c, &body, &v.result_formats, &v.result_format_count));
-    TRY_RETURN(wire_take_end(body));
+    TRY_RETURN(bind_take_values(c->scratch, body, &v));
     TRY_RETURN(session_bind(c->session, portal, statement, &v));
     wire_begin(&c->wire, '2');
     wire_end(&c->wire);

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "pgwire/bind.h"
 #include "sql/types/encoding.h"
 #include "sql/types/type.h"
 
@@ -173,6 +174,12 @@ static bool sink_sync_follows(struct result_sink *k)
     const struct wire *w = sink_of(k)->wire;
 
     return wire_has_input(w) && w->in.data[w->in_at] == 'S';
+}
+
+static bool sink_peek_run(struct result_sink *k, struct arena *a, size_t *offset,
+                          struct waiting_run *out)
+{
+    return bind_peek_run(sink_of(k)->wire, a, offset, out);
 }
 
 static void sink_retract_complete(struct result_sink *k)
@@ -388,6 +395,7 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .complete = sink_complete,
                  .retract_complete = sink_retract_complete,
                  .sync_follows = sink_sync_follows,
+                 .peek_run = sink_peek_run,
                  .empty = sink_empty,
                  .notice = sink_notice,
                  .parameter_status = sink_parameter_status,

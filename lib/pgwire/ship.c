@@ -227,16 +227,6 @@ static bool is_among(char type, const char *types)
 }
 
 /* False: it has not arrived whole. */
-static bool take_message(slice *rest, char *type, slice *body)
-{
-    slice header;
-
-    if (!take_bytes(rest, HEADER_SIZE, &header))
-        return false;
-    *type = header.data[0];
-    return take_bytes(rest, (size_t)get_u32be(header.data + 1) - 4, body);
-}
-
 /* The message at hand, and the complete ones behind it up to one after which the client may wait. */
 static struct batch_of_messages gather(struct connection *c, char type, slice body)
 {
@@ -249,7 +239,7 @@ static struct batch_of_messages gather(struct connection *c, char type, slice bo
     while (is_among(type, "PBDECd")) {
         slice rest = slice_from(buf_slice(in), b.start + b.size), text;
 
-        if (!take_message(&rest, &type, &body) || !is_among(type, "PBDECdcfQSH") ||
+        if (!wire_take_message(&rest, &type, &body) || !is_among(type, "PBDECdcfQSH") ||
             b.size + body.size > BATCH_SIZE)
             break;
         b.size += HEADER_SIZE + body.size;
@@ -579,11 +569,11 @@ static bool is_away(const struct connection *c)
 /* Behind a Bind: whether the client does not wait for the result of its Execute. */
 static bool is_pipeline(const struct connection *c)
 {
-    slice rest = slice_from(buf_slice(&c->wire.in), c->wire.in_at), body;
+    slice rest = wire_waiting(&c->wire), body;
     char  type;
 
     do {
-        if (!take_message(&rest, &type, &body))
+        if (!wire_take_message(&rest, &type, &body))
             return false;
     } while (type == 'D');
     return type == 'E' && (rest.size == 0 || is_among(rest.data[0], "PB"));

@@ -52,6 +52,21 @@ bool wire_has_input(const struct wire *w)
     return available(w) > 0;
 }
 
+slice wire_waiting(const struct wire *w)
+{
+    return slice_from(buf_slice(&w->in), w->in_at);
+}
+
+bool wire_take_message(slice *rest, char *type, slice *body)
+{
+    slice header;
+
+    if (!take_bytes(rest, HEADER_SIZE, &header))
+        return false;
+    *type = header.data[0];
+    return take_bytes(rest, (size_t)get_u32be(header.data + 1) - 4, body);
+}
+
 /* Move what is left to the front, so that the buffer grows only as far as the largest message; give
  * a large one back once its message is consumed. */
 static void compact(struct wire *w)

@@ -63,6 +63,10 @@ status wire_read_password(struct wire *w, uint64_t deadline_us, slice *body) MUS
 /* Bytes have arrived that no read has consumed (none may be there before a TLS
  * handshake). */
 bool   wire_has_input(const struct wire *w);
+/* These bytes; borrowed until the next read. */
+slice  wire_waiting(const struct wire *w);
+/* Take a message off the front of such bytes. False: it is not complete. */
+bool   wire_take_message(slice *rest, char *type, slice *body);
 
 /* Take fields off the front of a body; PROTOCOL_VIOLATION (08P01) with PostgreSQL's words when it
  * is too short. */

@@ -68,7 +68,7 @@ static status take_lock(struct txn *t, const struct deferred *d)
         .key = d->item.key, .newest = d->item.version, .noted_ts = d->item.noted_ts};
 
     if (d->objector != NULL &&
-        (txn_lock_found(&l) || (t->savepoint != NULL && l.noted_ts < t->read_ts)))
+        (txn_lock_found(&l) || (savepoint_shows_undone(t->savepoint) && l.noted_ts < t->read_ts)))
         return wait_for_lock(t, d);
     return finish_write(t, d, &l);
 }
@@ -106,7 +106,7 @@ static status send_window(struct txn *t, size_t window, struct kv_item *const *m
     for (size_t i = 0; i < window; i++) {
         struct deferred *d = &b->queue[b->first + i];
 
-        d->item.note = d->objector != NULL && t->savepoint != NULL;
+        d->item.note = d->objector != NULL && savepoint_shows_undone(t->savepoint);
         items[i] = &d->item;
     }
     for (size_t i = 0; i < count; i++)

@@ -524,7 +524,7 @@ status txn_charge_for(struct txn *t, size_t size)
 
 /* ---- savepoints ---- */
 
-status txn_savepoint(struct txn *t, txn_savepoint_id *out)
+static status set_savepoint(struct txn *t, bool is_seen, txn_savepoint_id *out)
 {
     struct savepoint *s;
 
@@ -539,10 +539,21 @@ status txn_savepoint(struct txn *t, txn_savepoint_id *out)
         .mark = buffer_mark(&t->buffer),
         .privates = t->privates,
         .has_shared_writes = t->has_shared_writes,
+        .shows_undone = is_seen || savepoint_shows_undone(t->savepoint),
     };
     t->savepoint = s;
     *out = s->id;
     return txn_charge(t);
+}
+
+status txn_savepoint(struct txn *t, txn_savepoint_id *out)
+{
+    return set_savepoint(t, true, out);
+}
+
+status txn_unseen_savepoint(struct txn *t, txn_savepoint_id *out)
+{
+    return set_savepoint(t, false, out);
 }
 
 txn_savepoint_id txn_innermost_savepoint(const struct txn *t)

@@ -339,6 +339,9 @@ status txn_charge_for(struct txn *t, size_t size) MUST_CHECK;
 /* A savepoint is a number that grows; names are the session's. */
 typedef uint32_t txn_savepoint_id;
 status           txn_savepoint(struct txn *t, txn_savepoint_id *out) MUST_CHECK;
+/* The same for work whose results nobody learns if it is undone. So the keys that it inserts need
+ * not count as read. */
+status           txn_unseen_savepoint(struct txn *t, txn_savepoint_id *out) MUST_CHECK;
 /* The savepoint that was set last and still exists; 0: none. */
 txn_savepoint_id txn_innermost_savepoint(const struct txn *t);
 /* Undo all writes, locks and private spans since; later savepoints are gone, this one stays.

@@ -46,7 +46,13 @@ struct savepoint {
     struct buffer_mark   mark;
     struct private_span *privates;
     bool                 has_shared_writes;
+    bool shows_undone; /* the client may rely on what it, or an outer one, has undone */
 };
+
+static inline bool savepoint_shows_undone(const struct savepoint *s)
+{
+    return s != NULL && s->shows_undone;
+}
 
 struct hook {
     struct hook *earlier, *later;

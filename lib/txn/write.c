@@ -298,7 +298,7 @@ status txn_note_insert_read(struct txn *t, const struct kv_lock *l)
     TRY_RETURN(txn_ensure_read_ts(t, l->noted_ts));
     if (found && l->newest.ts > t->read_ts && t->isolation == TXN_SERIALIZABLE)
         TRY_RETURN(txn_advance(t, l->noted_ts));
-    if (!found && t->savepoint == NULL)
+    if (!found && !savepoint_shows_undone(t->savepoint))
         return STATUS_OK;
     if (l->newest.ts <= t->read_ts)
         return txn_note_locked(t, l);

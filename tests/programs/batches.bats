@@ -26,7 +26,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
 
 @test "bulk statements give the same answers and errors through any gateway, in few calls" {
     three_nodes
-    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    lead_from 1
     run_at near 1
     run_at far 2
     diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/far.out"
@@ -38,7 +38,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
 
 @test "a batch keeps no lock behind one that it waits for, and none that the statement does not need" {
     three_nodes
-    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    lead_from 1
     free() { on 1 "select count(*) from (select from t for update skip locked) s"; }
     has_free() { [ "$(free)" = "$1" ]; }
     connect a 1
@@ -62,7 +62,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
 
 @test "deferrable keys and children that are checked together see what others commit, and wait for it" {
     three_nodes
-    for range in $(admin range list -F tsv --no-header | cut -f 1); do until_true 30 admin range lease "$range" --to 1; done
+    lead_from 1
     is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
     on 1 'create table u (k int primary key, at int unique deferrable); create table c (k int references t); create index on c (k)'
     connect a 1

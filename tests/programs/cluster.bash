@@ -20,6 +20,16 @@ three_nodes() {
     await_replicas
 }
 
+# lead_from NODE: it gets all leases, and keeps them wherever the clients are.
+lead_from() {
+    local http range
+    http=http://$(cluster_file | jq -r '.nodes[0].http')
+    linera-admin settings set range.pin_leases "$1" --http "$http"
+    for range in $(linera-admin range list -F tsv --no-header --http "$http" | cut -f 1); do
+        until_true 30 linera-admin range lease "$range" --to "$1" --http "$http"
+    done
+}
+
 # Until every range has a voter on every node, and nothing else: a learner does not help a quorum.
 await_replicas() {
     local http ids

@@ -38,3 +38,9 @@ agrees() { # PROGRAM ARGUMENT...
     "$ROOT/tests/diff/sessions" --gateway "$(port_of $((holder % 3 + 1)))" --leaseholder "$(port_of "$holder")"
     agrees foreign-keys --seed 400 --rounds 15 --gateway "$(port_of $((holder % 3 + 1)))"
 }
+
+@test "statements that come in series through such a node get the answers of PostgreSQL 15" {
+    three_nodes
+    lead_from 1
+    agrees series --gateway "$(cluster_file | jq -r '.nodes[] | select(.id == 2) | .sql | split(":") | last')"
+}

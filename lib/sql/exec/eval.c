@@ -333,6 +333,7 @@ static void note_effect(struct eval_context *ec, const struct function *fn)
         if (strcmp(fn->name, harmless[i]) == 0)
             return;
     ec->effects++;
+    ec->has_other_effects |= strcmp(fn->name, "nextval") != 0;
     ec->changes_settings |= strcmp(fn->name, "set_config") == 0;
 }
 

@@ -32,7 +32,8 @@ struct eval_context {
     size_t              batch_rows; /* capacity of batches */
     size_t              computed;   /* in long lists, since others had their turn */
     size_t              effects;    /* compiled calls whose number and order can be observed */
-    bool                changes_settings; /* set_config() is among them */
+    bool                has_other_effects; /* not all of them are nextval() */
+    bool                changes_settings;  /* set_config() is among them */
     struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 

@@ -24,11 +24,26 @@ struct row_feed {
     /* Once `must_count` is set, `next` reads ahead and says how many rows follow at least. */
     bool     must_count;
     size_t   rows_to_come;
+    /* Not NULL: each row is a statement of its own. `recall` puts the values of an earlier row back,
+     * counted from 0. `has_written` gets for each row whether it was inserted or has updated one. */
+    void (*recall)(struct row_feed *f, size_t row);
+    bool *has_written;
 };
-/* As execution_open(), for the plan of such an INSERT, without RETURNING. MAY_YIELD in `next`. */
+/* As execution_open(), for such an INSERT, or for execution_lock_series(). MAY_YIELD in `next`. */
 status execution_open_fed(struct sql_context *c, const struct plan *p, const datum *params,
                           const bool *param_nulls, size_t param_count, struct mem_account *account,
                           struct row_feed *feed, struct execution **out) MUST_CHECK;
+
+/* What an open statement can share with its next runs, if other nodes lead its table. */
+enum series_kind {
+    SERIES_NONE,
+    SERIES_JOINED, /* an INSERT of one row: fed with all, it gives the same unless it fails */
+    SERIES_LOCKED, /* an UPDATE or DELETE by a unique key */
+};
+enum series_kind execution_series_kind(struct execution *x);
+/* SERIES_LOCKED, in place of a run: lock the rows that `count` runs would change, up to the first that
+ * is not free. Their parameters come from row_feed.recall. */
+status MAY_YIELD execution_lock_series(struct execution *x, size_t count) MUST_CHECK;
 
 /* The next rows (visible target columns only, or RETURNING's); STATUS_NO_DATA behind the last. At
  * most `rows_max` rows (0: a batch as it comes), so that a portal can stop in between. The batch is

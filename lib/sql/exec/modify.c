@@ -32,6 +32,7 @@ struct modify_op {
     struct table_arbiters     arbiters;
     size_t                    effects; /* among its own expressions: see struct eval_context */
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
+    size_t                    series_row;     /* the next one */
     bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
@@ -265,8 +266,23 @@ static status write_locked(struct modify_op *o, struct table_row *row)
 
 /* ---- INSERT ---- */
 
-static status cannot_affect_twice(void)
+static bool is_series(const struct modify_op *o)
 {
+    return o->op.x->feed != NULL && o->op.x->feed->recall != NULL;
+}
+
+/* DO UPDATE has met a row that this execution has written. *again: the row belongs to an earlier
+ * statement of a series, which has now ended. */
+static status meet_own_row(struct modify_op *o, bool *again)
+{
+    struct execution *x = o->op.x;
+
+    *again = is_series(o);
+    if (*again) {
+        TRY_RETURN(write_session_finish(x->writes));
+        txn_step_within_statement(x->c->txn);
+        return STATUS_OK;
+    }
     return status_hint(status_new(ST_CARDINALITY_VIOLATION,
                                   "ON CONFLICT DO UPDATE command cannot affect row a second time"),
                        "Ensure that no rows proposed for insertion within the same command have "
@@ -300,7 +316,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
     if (!lock.found)
         return STATUS_OK;
     if (lock.own_command)
-        return cannot_affect_twice();
+        return meet_own_row(o, again);
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     wide_target(o, &o->old);
     memcpy(o->wide + o->columns, proposed.values, o->columns * sizeof *o->wide);
@@ -342,9 +358,8 @@ static status insert_or_resolve(struct modify_op *o)
             txn_unlock_since(o->op.x->c->txn, mark); /* the row that was there stays free */
             return STATUS_OK;
         }
-        if (conflict.own_command)
-            return cannot_affect_twice();
-        TRY_RETURN(conflict_update(o, conflict.row_key, &again));
+        TRY_RETURN(conflict.own_command ? meet_own_row(o, &again)
+                                        : conflict_update(o, conflict.row_key, &again));
     } while (again);
     return STATUS_OK;
 }
@@ -519,18 +534,36 @@ static const struct index_layout *primary_of(const struct modify_op *o)
     return &o->plan->layout->indexes[0];
 }
 
+bool modify_is_far(struct op *op)
+{
+    return table_is_far(write_target_table(((struct modify_op *)op)->target));
+}
+
+struct txn_expected_lock modify_row_lock(const struct op *op)
+{
+    const struct modify_op *o = (const struct modify_op *)op;
+
+    return table_row_lock(write_target_table(o->target), change_strength(o));
+}
+
+void modify_expect_lock(struct op *op, slice key, const struct txn_expected_lock *how)
+{
+    struct modify_op *o = (struct modify_op *)op;
+
+    table_expect_lock(write_target_table(o->target), primary_of(o), key, how);
+}
+
 static void expect_changes(struct modify_op *o, const struct batch *b)
 {
-    struct table            *table = write_target_table(o->target);
     const struct column     *keys = &b->columns[o->plan->key_position];
-    struct txn_expected_lock how = table_row_lock(table, change_strength(o));
+    struct txn_expected_lock how = modify_row_lock(&o->op);
 
     how.was_seen = o->has_seen_rows && !o->needs_columns;
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t at = batch_live_row(b, i);
 
         if (!keys->nulls[at])
-            table_expect_lock(table, primary_of(o), keys->values[at].s, &how);
+            modify_expect_lock(&o->op, keys->values[at].s, &how);
     }
 }
 
@@ -614,8 +647,7 @@ static status expect_locks(struct modify_op *o, const struct batch *b)
 /* A plain INSERT defers its locks instead. */
 static bool locks_far_ahead(struct modify_op *o)
 {
-    return (o->plan->kind != QUERY_INSERT || o->plan->on_conflict != NULL) &&
-           table_is_far(write_target_table(o->target));
+    return (o->plan->kind != QUERY_INSERT || o->plan->on_conflict != NULL) && modify_is_far(&o->op);
 }
 
 /* Whether the row gets the assignments that rows_to_assign counts: those of an UPDATE, or those of a
@@ -640,6 +672,18 @@ static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     if (o->plan->kind == QUERY_INSERT)
         return insert_row(o, 0, o->plan->assignment_count);
     return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : change_row(o, b, at);
+}
+
+/* The input may have run ahead, but ON CONFLICT and RETURNING need this row's parameters. */
+static status modify_series_row(struct modify_op *o, const struct batch *b, size_t at)
+{
+    struct row_feed *feed = o->op.x->feed;
+    uint64_t         before = o->row_count;
+
+    feed->recall(feed, o->series_row);
+    TRY_RETURN(modify_row(o, b, at));
+    feed->has_written[o->series_row++] = o->row_count > before;
+    return STATUS_OK;
 }
 
 /* Roughly: what ON CONFLICT and MERGE do is not told apart. */
@@ -680,7 +724,8 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
         assigned += is_assigned(o, b, batch_live_row(b, i));
     for (size_t i = 0; i < batch_live_count(b); i++) {
         o->rows_to_assign = counts && is_assigned(o, b, batch_live_row(b, i)) ? assigned-- : 0;
-        TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
+        TRY_RETURN(UNLIKELY(is_series(o)) ? modify_series_row(o, b, batch_live_row(b, i))
+                                          : modify_row(o, b, batch_live_row(b, i)));
         TRY_RETURN(sql_turn(x->c));
     }
     TRY_RETURN(mem_account_check(&x->account));
@@ -725,7 +770,7 @@ static status modify_all(struct modify_op *o)
 
     if (o->op.left->node->kind == PLAN_SCAN &&
         (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_DELETE)) {
-        struct txn_expected_lock how = table_row_lock(table, change_strength(o));
+        struct txn_expected_lock how = modify_row_lock(&o->op);
 
         scan_expect_locks(o->op.left, &how);
     }

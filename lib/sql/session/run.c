@@ -266,6 +266,7 @@ static uint64_t tag_rows(const struct portal *x)
 static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows_max,
                           bool *suspended)
 {
+    bool   is_done;
     status st;
 
     /* Drivers limit the unnamed portal to get a first row, and should not pay a round trip for it. */
@@ -273,10 +274,14 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
     st = runner_open(&x->run);
     audit_plan(s, x->run.statement);
     TRY_RETURN(st);
-    TRY_RETURN(portal_send_rows(x, rows_max, suspended));
-    if (*suspended)
-        return STATUS_OK;
-    x->row_count = execution_row_count(x->run.execution);
+    *suspended = false;
+    TRY_RETURN(series_run(s, x, rows_max, &is_done));
+    if (!is_done) {
+        TRY_RETURN(portal_send_rows(x, rows_max, suspended));
+        if (*suspended)
+            return STATUS_OK;
+        x->row_count = execution_row_count(x->run.execution);
+    }
     s->server->rows_total += s->travel.host == NULL ? x->row_count : 0;
     s->statement_rows = x->row_count;
     runner_stop(&x->run);
@@ -626,22 +631,27 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
 
 /* ---- statements of a known shape ---- */
 
-/* The literals of the normalised text become the parameters, of the types that the binder chose. */
-static status portal_bind_literals(struct sql_session *s, struct portal *x)
+struct bind_values literals_as_values(struct arena *a, const struct normalised *n)
 {
-    const struct normalised *n = &s->normalised;
-    struct bind_values       v = {.count = n->literal_count, .is_utf8 = true};
-    slice                   *values = ARENA_ARRAY(x->run.arena, slice, n->literal_count);
+    slice *values = ARENA_ARRAY(a, slice, n->literal_count);
 
     for (size_t i = 0; i < n->literal_count; i++)
         values[i] = n->literals[i].text;
-    v.values = values;
-    v.nulls = ARENA_ARRAY(x->run.arena, bool, n->literal_count);
+    return (struct bind_values){.values = values,
+                                .nulls = ARENA_ARRAY(a, bool, n->literal_count),
+                                .count = n->literal_count,
+                                .is_utf8 = true};
+}
+
+/* The literals of the normalised text become the parameters, of the types that the binder chose. */
+static status portal_bind_literals(struct sql_session *s, struct portal *x)
+{
+    struct bind_values v = literals_as_values(x->run.arena, &s->normalised);
+
     return portal_decode_params(s, x, &v);
 }
 
-/* Errors that planning the text as it stands would not cure, or not give a second time. */
-static bool is_final(status st)
+bool statement_error_is_final(status st)
 {
     switch (status_code(st)) {
     case ST_SERIALIZATION:
@@ -688,7 +698,7 @@ static status plan_shape(struct sql_session *s, struct prepared **out, struct po
 fail:
     portal_free(s, x);
     prepared_unref(p);
-    if (is_final(st))
+    if (statement_error_is_final(st))
         return st;
     st_clear(st);
     return STATUS_OK;
@@ -719,7 +729,8 @@ static status run_shape_once(struct sql_session *s, struct prepared **ran, bool 
     st = x->run.params == NULL ? portal_bind_literals(s, x) : STATUS_OK;
     if (st_ok(st)) {
         st = describe_and_run(s, x);
-    } else if (!is_final(st)) { /* plan the text itself, so that the error has the right position */
+    } else if (!statement_error_is_final(
+                   st)) { /* plan the text itself, so that the error has the right position */
         *unknown = true;
         st_clear(st);
         st = STATUS_OK;
@@ -729,18 +740,19 @@ static status run_shape_once(struct sql_session *s, struct prepared **ran, bool 
 }
 
 /* Each role has its own entries in the cache, so that SET ROLE evicts nothing. */
-static bool find_shape(struct sql_session *s, slice text)
+bool statement_find_shape(const struct sql_session *s, struct normalised *n, slice text)
 {
-    if (!normalise(&s->normalised, text, true))
+    if (text.size > SHAPE_TEXT_MAX || !normalise(n, text, true))
         return false;
-    buf_put_u32le(&s->normalised.key, s->context.user_oid);
+    buf_put_u32le(&n->key, s->context.user_oid);
     return true;
 }
 
 static status attempt_shape(struct sql_session *s, struct request *q)
 {
     if (q->is_retry) {
-        (void)find_shape(s, q->text); /* a replay normalises other texts */
+        (void)statement_find_shape(s, &s->normalised,
+                                   q->text); /* a replay normalises other texts */
         prepared_unref(q->shape);
         q->shape = NULL;
     }
@@ -754,7 +766,7 @@ static status attempt_shape(struct sql_session *s, struct request *q)
 
 static bool has_shape(struct sql_session *s, slice text)
 {
-    return s->block != BLOCK_FAILED && text.size <= SHAPE_TEXT_MAX && find_shape(s, text);
+    return s->block != BLOCK_FAILED && statement_find_shape(s, &s->normalised, text);
 }
 
 status statement_run_text(struct sql_session *s, slice text)
@@ -842,7 +854,9 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         s->travel.may_depart = i == first;
         statement_started(s, stmt->text);
         s->travel.rest = text_behind(parsed, i, text);
+        s->behind = (struct parse_result){parsed->count - i - 1, stmt + 1};
         st = run_one_of_several(s, stmt, &shape);
+        s->behind = (struct parse_result){0};
         s->travel.rest = SLICE_EMPTY;
         if (i < first && first < parsed->count && st_ok(st)) {
             prelude.runs[prelude.count++] = measure(s, false, 0);

@@ -17,6 +17,7 @@ struct recoder;
 struct sql_server;
 struct sql_session;
 struct txn_system;
+struct waiting_run;
 
 /* ---- the node's part ---- */
 
@@ -116,6 +117,10 @@ struct result_sink {
     bool (*is_gone)(struct result_sink *k);
     /* Whether the next message has arrived, and is Sync. NULL: never. */
     bool (*sync_follows)(struct result_sink *k);
+    /* Whether Bind and Execute of the unnamed portal have arrived, *offset bytes behind the message at
+     * hand, with at most Describe between them. Moves *offset behind them. NULL: never. */
+    bool (*peek_run)(struct result_sink *k, struct arena *a, size_t *offset,
+                     struct waiting_run *out);
     /* tcp_keepalives_* and tcp_user_timeout. NULL: it has no such connection. */
     void (*keep_alive)(struct result_sink *k, int idle_s, int interval_s, int count, int unsent_ms);
     /* A digest of all that is written between the two calls. */
@@ -188,6 +193,13 @@ struct bind_values {
 };
 status session_bind(struct sql_session *s, const char *portal, const char *statement,
                     const struct bind_values *v) MUST_CHECK;
+
+/* What result_sink.peek_run() has found; borrowed until the next message is read. */
+struct waiting_run {
+    const char        *statement;
+    struct bind_values values;
+    bool               has_limit; /* of rows */
+};
 
 /* Describe 'S' statement: parameter types, then columns; *column_count 0 with *has_rows false means
  * NoData. */

@@ -226,9 +226,11 @@ struct sql_session {
     bool                      is_final;   /* the running statement must not be attempted again */
     bool                      is_alone;   /* it is a whole transaction, which can begin again */
     bool                      has_lost_savepoints; /* by a replay that has failed */
-    uint64_t      request_count;   /* statements and commits that the client has asked for */
-    bool          shares_snapshot; /* the transaction has exported or imported it */
-    struct travel travel;
+    uint64_t            request_count;   /* statements and commits that the client has asked for */
+    bool                shares_snapshot; /* the transaction has exported or imported it */
+    struct travel       travel;
+    struct parse_result behind; /* the statements of the simple query that follow the running one */
+    struct series      *series; /* series.c; NULL: none has begun */
 };
 
 /* session.c: a session that has not logged in. Errors as session_open(). */
@@ -238,6 +240,13 @@ status session_create(struct sql_server *server, const struct session_start *sta
 void   session_tell_setting(struct sql_session *s, int id, const char *value);
 /* run.c: for pg_stat_activity. */
 void   session_show_text(struct sql_session *s, slice text);
+
+/* run.c: errors that another way to run the statement would not cure, or not give a second time. */
+bool statement_error_is_final(status st);
+/* run.c: false if the text is to be planned as it stands. */
+bool statement_find_shape(const struct sql_session *s, struct normalised *n, slice text);
+/* run.c: the arrays are in `a`. */
+struct bind_values literals_as_values(struct arena *a, const struct normalised *n);
 
 /* session.c: by process id. */
 void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);
@@ -522,6 +531,15 @@ typedef status MAY_YIELD portal_attempt_fn(struct sql_session *s, struct portal 
 /* Call `attempt`; at READ COMMITTED in a cluster again, if it has met a concurrent update. */
 status MAY_YIELD repeat_run(struct sql_session *s, struct portal *x, portal_attempt_fn *attempt,
                             uint32_t rows_max, bool *suspended) MUST_CHECK;
+
+/* ---- series.c ---- */
+
+/* For each run of a plan, when it is open. *is_done: an earlier run has done its work; its rows are
+ * sent and counted. Otherwise the caller runs it. */
+status MAY_YIELD series_run(struct sql_session *s, struct portal *x, uint32_t rows_max,
+                            bool *is_done) MUST_CHECK;
+/* The work that was done for later statements has been rolled back. */
+void             series_end(struct sql_session *s);
 
 /* ---- utility.c ---- */
 

@@ -129,6 +129,7 @@ static void forget(struct sql_session *s)
     while (s->savepoints != NULL)
         savepoint_pop(s);
     deferred_checks_cut(s->context.deferred, 0);
+    series_end(s);
     advisory_end_since(s, 0);
     snapshots_end(s);
     notify_rollback_to(s, 0);
@@ -217,6 +218,7 @@ void transaction_rollback(struct sql_session *s)
 
 static status commit(struct sql_session *s)
 {
+    ASSERT(s->series == NULL); /* or rows of statements that have not had their turn would commit */
     TRY_RETURN(portals_hold(s));
     TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
     TRY_RETURN(ddl_on_commit(&s->context));
@@ -261,6 +263,7 @@ status transaction_end_statement(struct sql_session *s, bool failed)
         if (failed) {
             s->block = BLOCK_FAILED;
             replay_off(s);
+            series_end(s);
             portals_fail_since(s, s->savepoints != NULL ? s->savepoints->depth : 0);
             /* If these have filled the account, there must be room again to parse a ROLLBACK. */
             deferred_checks_cut(s->context.deferred,

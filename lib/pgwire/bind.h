@@ -1,0 +1,14 @@
+/* lib/pgwire/bind.h: the values of Bind messages: of the one at hand, and of those that wait behind it. */
+#ifndef LINERA_PGWIRE_BIND_H
+#define LINERA_PGWIRE_BIND_H
+
+#include "pgwire/wire.h"
+#include "sql/session/session.h"
+
+/* `body`: all that follows the two names. *out is in `a`, and points into `body`. */
+status bind_take_values(struct arena *a, slice body, struct bind_values *out) MUST_CHECK;
+
+/* As result_sink.peek_run. */
+bool bind_peek_run(const struct wire *w, struct arena *a, size_t *offset, struct waiting_run *out);
+
+#endif

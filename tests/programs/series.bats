@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# One statement, sent many times without a wait, through a gateway without leases. tests/diff/series compares the answers.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() {
+    export LINERA_CLUSTER
+    three_nodes
+    lead_from 1
+    on 1 'create table s (k int primary key, n serial unique, v int references t)'
+    connect a 1
+    connect b 2
+    say b 'set linera.shipping = off'
+}
+teardown() { end_all; }
+
+# series TEXT NUMBER...: one query with the statement for each number, which takes the place of "#". psql sends "\;" as a semicolon.
+series() {
+    local text=$1 number out=()
+    for number in "${@:2}"; do out+=("${text//#/$number}"); done
+    printf '%s\\; ' "${out[@]}"
+}
+metric() { curl -s "http://$(field_of 2 http)/metrics" | awk "/^[a-z_]*$1/ { print \$2 }" | grep .; }
+calls() { metric 'rpc_call_us_count.*"kv"'; }
+are_few_since() { [ "$(calls)" -lt $(($1 + 200)) ]; } # with the node's own work
+is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
+free() { on 1 'select count(*) from (select from s for update skip locked) s'; }
+
+@test "a thousand writes of one row cost few calls, in a query and in a pipeline" {
+    mapfile -t keys < <(seq 1000)
+    on 1 'create table d (k int primary key); insert into d select generate_series(1, 1000)'
+    for text in 'insert into s (k, v) values (#, 1 + # % 100)' 'insert into s values (#) on conflict (k) do update set v = null' \
+        'update s set v = null where k = #' 'update s set v = null where k = # and v is null' 'delete from d where k = #'; do
+        say b 'begin; select count(*) from t' 100
+        before=$(calls)
+        say b "$(series "$text" "${keys[@]}") commit"
+        are_few_since "$before"
+    done
+    [ "$(on 1 'select count(*), count(v), max(n), (select count(*) from d) from s')" = '1000|0|1000|0' ]
+    before=$(calls)
+    client_of 2 /usr/bin/python3 -c "import psycopg
+with psycopg.connect(options='-c linera.shipping=off') as c:
+    c.cursor().executemany('insert into s (k, v) values (%s, 1) returning n', [(100000 + k,) for k in range(1000)], returning=True)"
+    are_few_since "$before"
+    [ "$(on 1 'select count(*), max(n) - min(n) from s where k >= 100000')" = '1000|999' ]
+}
+
+@test "a series keeps no lock behind one that it waits for, and none on a row that it does not change" {
+    on 1 'insert into s (k, v) select k, k from t'
+    say a 'begin; select k from s where k = 5 for update' 5
+    send b "begin; select count(*) from t; $(series 'update s set v = v where k = #' 1 2 3 4 5 6 7 8) select 0"
+    until_true 10 is_waiting
+    [ "$(free)" = 95 ]
+    say a rollback
+    expect b 0
+    say b "$(series 'update s set v = v where k = # and v % 2 = 0' 11 12 13 14 15 16) select 0" 0
+    [ "$(free)" = 89 ]
+}
+
+@test "a series that is cancelled, or meets a key that another one commits, leaves none of its rows" {
+    say a 'begin; insert into s (k) values (5)'
+    say b 'begin; insert into s (k) values (0); savepoint p'
+    send b "$(series 'insert into s (k) values (#)' 1 2 3 4 5 6) select 0"
+    until_true 10 is_waiting
+    on 1 'select pg_cancel_backend(pid) from pg_locks where not granted'
+    expect b 57014
+    send b "rollback to p; $(series 'insert into s (k) values (#)' 1 2 3 4 5 6) select 0"
+    until_true 10 is_waiting
+    say a commit
+    expect b 23505
+    say b 'rollback to p; insert into s (k) values (7); commit; select array_agg(k order by k) from s' '{0,5,7}'
+}
+
+@test "a transaction with a series runs again after a conflict, and writes each row once" {
+    say b "begin; update t set k = k where k = 2 and (select count(*) from t) > 0; $(series 'insert into s (k, n) values (#, #)' 1 2 3 4) select 0" 0
+    say a 'insert into t values (101); select count(*) from s' 0
+    say b 'commit; select count(*) from s' 4
+    [ "$(metric 'sql_replays.*succeeded')" = 1 ]
+}
+
+@test "inserts of others between those of a long series are no conflict" {
+    mapfile -t keys < <(seq 2 2 12000)
+    say b "begin; insert into s (k, n) values (0, 0); $(series 'insert into s (k, n) values (#, #)' "${keys[@]}") select 0" 0
+    say a 'insert into s (k, n) select i, i from generate_series(1, 12000, 2) i; select count(*) from s' 6000
+    say b 'commit; select count(*) from s' 12001
+}
