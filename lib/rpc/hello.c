@@ -162,6 +162,9 @@ static status check_addressee(const struct rpc *r, const Rpc__Hello *h)
     }
     if (h->to_node == 0 || h->to_node == r->self.node_id)
         return STATUS_OK;
+    if (r->self.node_id == 0)
+        return status_new(ST_INVALID_AUTHORIZATION, "this node has no id yet, and is not node %llu",
+                          (unsigned long long)h->to_node);
     return status_new(ST_INVALID_AUTHORIZATION, "this is node %llu, not node %llu",
                       (unsigned long long)r->self.node_id, (unsigned long long)h->to_node);
 }
