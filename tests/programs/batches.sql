@@ -46,6 +46,9 @@ alter table heap add foreign key (a) references odd
 alter table heap add foreign key (a) references tagged
 alter table heap drop constraint heap_a_fkey
 update heap set a = nextval('child_id_seq'); select sum(a) from heap
+create sequence numbers; create table invoice (no text primary key default 'I-' || lpad(nextval('numbers')::text, 6, '0'), n bigint)
+insert into invoice (n) select generate_series(1, 2000); update invoice set n = 2 * nextval('numbers') - n; select max(no), min(n), max(n), nextval('numbers') from invoice
+insert into invoice select i || '.', coalesce(nullif(i % 30, 0), nextval('numbers')) from generate_series(1, 300) i; select nextval('numbers')
 begin; set constraints all deferred; insert into coded (code) select 'c' || i from generate_series(1, 2000) i; commit
 begin; savepoint s; insert into odd select -i, -i from generate_series(1, 2000) i; rollback to s; insert into odd select -i, -i from generate_series(1, 2000) i; commit
 create table ranked (k int primary key, at int unique deferrable, late int unique deferrable initially deferred)

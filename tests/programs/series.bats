@@ -47,6 +47,12 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     [ "$(on 1 'select count(*), max(n) - min(n) from s where k >= 100000')" = '1000|999' ]
 }
 
+@test "runs that name different sequences skip no values" {
+    on 1 'create sequence q1; create sequence q2'
+    say b "begin; insert into t values (0); $(series "insert into s (k) values (200 * # + nextval('q#'))" 1 1 1 2 2 1 2) commit"
+    [ "$(on 1 "select nextval('q1'), nextval('q2')")" = '5|4' ]
+}
+
 @test "a series keeps no lock behind one that it waits for, and none on a row that it does not change" {
     on 1 'insert into s (k, v) select k, k from t'
     say a 'begin; select k from s where k = 5 for update' 5

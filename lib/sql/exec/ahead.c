@@ -91,17 +91,29 @@ static bool is_plain_argument(const struct expr *e)
            (e->kind == EXPR_CALL && e->call.is_cast && is_plain_argument(e->call.args[0]));
 }
 
+/* Adds the calls of nextval() that are sure to be made. False: something else is volatile. */
+static bool count_takers(const struct expr *e, size_t *count)
+{
+    if (e->kind == EXPR_CAST)
+        return count_takers(e->cast.arg, count);
+    if (e->kind != EXPR_CALL)
+        return expr_volatility(e) != VOLATILITY_VOLATILE;
+    if (e->call.fn->volatility == VOLATILITY_VOLATILE) {
+        ++*count;
+        return strcmp(e->call.fn->name, "nextval") == 0 && is_plain_argument(e->call.args[0]);
+    }
+    for (size_t i = 0; i < e->call.arg_count; i++) {
+        if (!count_takers(e->call.args[i], count))
+            return false;
+    }
+    return true;
+}
+
 bool expr_takes_value(const struct expr *e)
 {
-    for (;;) {
-        if (e->kind == EXPR_CAST)
-            e = e->cast.arg;
-        else if (e->kind == EXPR_CALL && e->call.is_cast)
-            e = e->call.args[0];
-        else
-            return e->kind == EXPR_CALL && strcmp(e->call.fn->name, "nextval") == 0 &&
-                   is_plain_argument(e->call.args[0]);
-    }
+    size_t count = 0;
+
+    return count_takers(e, &count) && count == 1;
 }
 
 void values_will_be_taken(struct execution *x, size_t count)

@@ -25,7 +25,7 @@ status MAY_YIELD op_expect_runs(struct op *op, const struct outer_rows *rows) MU
 
 /* ---- sequences ---- */
 
-/* Whether the expression calls nextval() of one sequence whenever it is computed. */
+/* Whether the expression calls nextval() of one sequence, once, whenever it is computed. */
 bool   expr_takes_value(const struct expr *e);
 /* The next nextval() will be called `count` times. To be ended with values_were_taken(). */
 void   values_will_be_taken(struct execution *x, size_t count);

@@ -5,6 +5,7 @@
 #include "sql/exec/write.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
+#include "sql/types/type.h"
 #include "txn/batch.h"
 
 enum { RUNS_MAX = 256, BYTES_MAX = 1 << 20 };
@@ -35,13 +36,24 @@ void series_end(struct sql_session *s)
 
 /* ---- finding the runs ---- */
 
+/* Joined runs take their values of a sequence together, so they must name the same one. */
+static bool name_same_relations(const struct runner *a, const struct runner *b)
+{
+    for (size_t i = 0; i < a->param_count; i++) {
+        if (a->statement->param_types[i] == OID_REGCLASS &&
+            (a->param_nulls[i] || b->param_nulls[i] || a->params[i].i != b->params[i].i))
+            return false;
+    }
+    return true;
+}
+
 /* NO_DATA: the series ends here. A run whose parameters are wrong fails in its own turn. */
 static status add_run(struct sql_session *s, struct runs *r, const struct bind_values *v)
 {
     struct portal *x = portal_new(s, "", r->runner.statement);
     status         st = portal_decode_params(s, x, v);
 
-    if (st_ok(st)) {
+    if (st_ok(st) && name_same_relations(&r->portals[0]->run, &x->run)) {
         r->portals[r->count++] = x;
         r->bytes += arena_size(x->run.arena);
         return r->count < RUNS_MAX && r->bytes < BYTES_MAX ? STATUS_OK : STATUS_NO_DATA;
