@@ -22,7 +22,7 @@ series() {
     for number in "${@:2}"; do out+=("${text//#/$number}"); done
     printf '%s\\; ' "${out[@]}"
 }
-metric() { curl -s "http://$(field_of 2 http)/metrics" | awk "/^[a-z_]*$1/ { print \$2 }" | grep .; }
+metric() { curl -s "http://$(field_of 2 http)/metrics" | awk "/^$1/ { print \$2 }" | grep .; }
 calls() { metric 'rpc_call_us_count.*"kv"'; }
 are_few_since() { [ "$(calls)" -lt $(($1 + 200)) ]; } # with the node's own work
 is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
@@ -47,7 +47,9 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     [ "$(on 1 'select count(*), max(n) - min(n) from s where k >= 100000')" = '1000|999' ]
 }
 
-@test "runs that name different sequences skip no values" {
+@test "runs have times of their own, and skip no values if they name different sequences" {
+    on 1 'create table log (k int, at timestamptz default statement_timestamp())'
+    say b "begin; insert into t values (-1); $(series 'insert into log values (#)' 1 2 3 4) commit; select count(distinct at) from log" 4
     on 1 'create sequence q1; create sequence q2'
     say b "begin; insert into t values (0); $(series "insert into s (k) values (200 * # + nextval('q#'))" 1 1 1 2 2 1 2) commit"
     [ "$(on 1 "select nextval('q1'), nextval('q2')")" = '5|4' ]
@@ -63,6 +65,23 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     expect b 0
     say b "$(series 'update s set v = v where k = # and v % 2 = 0' 11 12 13 14 15 16) select 0" 0
     [ "$(free)" = 89 ]
+}
+
+@test "a run that waits for a parent, a child or a unique value holds no row of a later one" {
+    on 1 'insert into s (k, v) select k, k from t; insert into t select generate_series(101, 105)'
+    waits() { # WHAT THE OTHER HOLDS, THE STATEMENT, WHAT THE OTHER DOES THEN
+        say a "begin; $1"
+        send b "begin; select count(*) from t; $(series "$2" 105 101 102 103 104) select 0"
+        until_true 10 is_waiting
+        say a "set local lock_timeout = '1s'; $3; rollback"
+        expect b 0
+        say b rollback
+    }
+    waits 'delete from t where k = 101' 'insert into s (k, n, v) values (#, #, #)' 'insert into s (k, n) values (103, 0)'
+    on 1 'insert into s (k) select generate_series(101, 105)'
+    waits 'insert into s (k, n) values (0, -101)' 'update s set n = -# where k = #' 'delete from s where k = 103'
+    on 1 'create table c (k int references t on delete cascade); insert into c values (101); delete from s'
+    waits 'delete from c' 'delete from t where k = #' 'delete from t where k = 103'
 }
 
 @test "a series that is cancelled, or meets a key that another one commits, leaves none of its rows" {
@@ -83,7 +102,7 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     say b "begin; update t set k = k where k = 2 and (select count(*) from t) > 0; $(series 'insert into s (k, n) values (#, #)' 1 2 3 4) select 0" 0
     say a 'insert into t values (101); select count(*) from s' 0
     say b 'commit; select count(*) from s' 4
-    [ "$(metric 'sql_replays.*succeeded')" = 1 ]
+    [ "$(metric sql_replays_succeeded)" = 1 ]
 }
 
 @test "inserts of others between those of a long series are no conflict" {

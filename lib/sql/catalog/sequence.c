@@ -1,5 +1,6 @@
 #include "sql/catalog/sequence.h"
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "sql/access/access.h"
 #include "sql/catalog/facts.h"
@@ -35,13 +36,23 @@ struct taken {
     bool                 is_for_statement; /* they are cached by sequence_expect() alone */
 };
 
+/* Values that the store has given since sequence_remember(). */
+struct drawn {
+    uint64_t            storage_id;
+    struct sequence_run run;
+};
+
 struct sequence_session {
-    struct heap *heap;
-    struct umap  taken; /* OID -> struct taken * */
-    uint32_t     last_oid;
-    uint64_t     version;
-    size_t       expected; /* sequence_expect() */
-    bool         took_ahead;
+    struct heap  *heap;
+    struct umap   taken; /* OID -> struct taken * */
+    uint32_t      last_oid;
+    uint64_t      version;
+    size_t        expected; /* sequence_expect() */
+    bool          took_ahead;
+    bool          remembers;
+    struct buf    before; /* the session, as sequence_remember() has saved it */
+    struct drawn *drawn;
+    size_t        drawn_count, drawn_capacity;
 };
 
 struct sequence_session *sequence_session_new(struct heap *heap)
@@ -50,6 +61,7 @@ struct sequence_session *sequence_session_new(struct heap *heap)
 
     s->heap = heap;
     umap_init(&s->taken, heap);
+    buf_init(&s->before, heap);
     return s;
 }
 
@@ -72,6 +84,8 @@ void sequence_session_free(struct sequence_session *s)
         return;
     sequence_session_reset(s);
     umap_deinit(&s->taken);
+    buf_deinit(&s->before);
+    heap_free(s->drawn);
     heap_free(s);
 }
 
@@ -196,6 +210,64 @@ void sequence_drop_unused(struct sequence_session *s)
     }
 }
 
+void sequence_remember(struct sequence_session *s)
+{
+    ASSERT(s->drawn_count == 0);
+    buf_reset(&s->before);
+    sequence_session_save(s, &s->before);
+    s->remembers = true;
+}
+
+void sequence_go_back(struct sequence_session *s)
+{
+    bool is_loaded = sequence_session_load(s, buf_slice(&s->before));
+
+    ASSERT(s->remembers && is_loaded);
+    s->remembers = false;
+}
+
+void sequence_forget(struct sequence_session *s)
+{
+    s->remembers = false;
+    s->drawn_count = 0;
+}
+
+/* As sequence_ask_next(), from the values that undone work had taken. False: it has left none. */
+static bool draw_again(struct sequence_session *s, const struct table_desc *d, uint32_t takes,
+                       struct sequence_run *out)
+{
+    uint64_t cache = (uint64_t)d->sequence.cache, step = (uint64_t)d->sequence.increment;
+
+    for (size_t i = 0; i < s->drawn_count; i++) {
+        struct sequence_run *left = &s->drawn[i].run;
+
+        if (s->drawn[i].storage_id != d->storage_id || left->count == 0)
+            continue;
+        *out = *left;
+        out->count = left->count / takes < cache ? left->count : takes * cache;
+        out->last = (int64_t)((uint64_t)out->first + (out->count - 1) * step);
+        left->first = (int64_t)((uint64_t)out->last + step);
+        left->count -= out->count;
+        return true;
+    }
+    return false;
+}
+
+static status draw(struct sql_context *c, const struct table_desc *d, uint32_t takes,
+                   struct sequence_run *out)
+{
+    struct sequence_session *s = c->sequences;
+
+    if (!s->remembers && draw_again(s, d, takes, out))
+        return STATUS_OK;
+    TRY_RETURN(sequence_ask_next(catalog_view_catalog(c->catalog), d, takes, out));
+    if (s->remembers) {
+        HEAP_GROW(s->heap, s->drawn, s->drawn_count, s->drawn_capacity);
+        s->drawn[s->drawn_count++] = (struct drawn){d->storage_id, *out};
+    }
+    return STATUS_OK;
+}
+
 /* How many runs of `cache` values to ask for. Those of a cycle would not follow each other. */
 static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
 {
@@ -211,7 +283,6 @@ static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
 
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
 {
-    struct catalog          *catalog = catalog_view_catalog(c->catalog);
     const struct table_desc *d;
     struct taken            *t;
     struct sequence_run      run;
@@ -228,7 +299,7 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
         *out = t->current;
         return STATUS_OK;
     }
-    TRY_RETURN(sequence_ask_next(catalog, d, takes_of(c, d), &run));
+    TRY_RETURN(draw(c, d, takes_of(c, d), &run));
     c->sequences->expected -= c->sequences->expected > 0;
     *taken_of(c->sequences, oid) = (struct taken){.storage_id = d->storage_id,
                                                   .current = run.first,

@@ -31,6 +31,12 @@ bool sequence_expect_no_more(struct sequence_session *s);
 /* At the end of that statement: values that it has not used are skipped. */
 void sequence_drop_unused(struct sequence_session *s);
 
+/* For work that may be undone and done again, and must then get the same values. Remember those that
+ * are taken from now on; give them out once more; skip those that are left. */
+void sequence_remember(struct sequence_session *s);
+void sequence_go_back(struct sequence_session *s);
+void sequence_forget(struct sequence_session *s);
+
 struct function;
 /* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL
  * cannot name it. */

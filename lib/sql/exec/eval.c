@@ -327,13 +327,15 @@ static void note_effect(struct eval_context *ec, const struct function *fn)
 {
     static const char *const harmless[] = {"random", "gen_random_uuid", "clock_timestamp"};
 
+    if (fn->volatility == VOLATILITY_STABLE)
+        ec->needs_own_turn |= strcmp(fn->name, "statement_timestamp") == 0;
     if (fn->volatility != VOLATILITY_VOLATILE)
         return;
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
         if (strcmp(fn->name, harmless[i]) == 0)
             return;
     ec->effects++;
-    ec->has_other_effects |= strcmp(fn->name, "nextval") != 0;
+    ec->needs_own_turn |= strcmp(fn->name, "nextval") != 0;
     ec->changes_settings |= strcmp(fn->name, "set_config") == 0;
 }
 

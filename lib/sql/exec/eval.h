@@ -27,13 +27,13 @@ struct eval_context {
     size_t              param_count;
     datum              *outer; /* values handed in from outer rows, by EXPR_OUTER position */
     bool               *outer_nulls;
-    struct execution   *execution;  /* runs subqueries; NULL where there can be none */
-    struct footprint   *footprint;  /* notes what is read of the plan; usually NULL */
-    size_t              batch_rows; /* capacity of batches */
-    size_t              computed;   /* in long lists, since others had their turn */
-    size_t              effects;    /* compiled calls whose number and order can be observed */
-    bool                has_other_effects; /* not all of them are nextval() */
-    bool                changes_settings;  /* set_config() is among them */
+    struct execution   *execution;      /* runs subqueries; NULL where there can be none */
+    struct footprint   *footprint;      /* notes what is read of the plan; usually NULL */
+    size_t              batch_rows;     /* capacity of batches */
+    size_t              computed;       /* in long lists, since others had their turn */
+    size_t              effects;        /* compiled calls whose number and order can be observed */
+    bool                needs_own_turn; /* one is not nextval(), or a call tells statements apart */
+    bool                changes_settings; /* set_config() is among them */
     struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 

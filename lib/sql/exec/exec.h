@@ -25,9 +25,9 @@ struct row_feed {
     bool     must_count;
     size_t   rows_to_come;
     /* Not NULL: each row is a statement of its own. `recall` puts the values of an earlier row back,
-     * counted from 0. `has_written` gets for each row whether it was inserted or has updated one. */
+     * counted from 0. `row_counts` gets what each has inserted or updated. */
     void (*recall)(struct row_feed *f, size_t row);
-    bool *has_written;
+    uint64_t *row_counts;
 };
 /* As execution_open(), for such an INSERT, or for execution_lock_series(). MAY_YIELD in `next`. */
 status execution_open_fed(struct sql_context *c, const struct plan *p, const datum *params,
@@ -37,11 +37,11 @@ status execution_open_fed(struct sql_context *c, const struct plan *p, const dat
 /* What an open statement can share with its next runs, if other nodes lead its table. */
 enum series_kind {
     SERIES_NONE,
-    SERIES_JOINED, /* an INSERT of one row: fed with all, it gives the same unless it fails */
-    SERIES_LOCKED, /* an UPDATE or DELETE by a unique key */
+    SERIES_INSERTS, /* an INSERT of one row: fed with all, it gives the same unless it fails */
+    SERIES_CHANGES, /* an UPDATE or DELETE by a unique key */
 };
 enum series_kind execution_series_kind(struct execution *x);
-/* SERIES_LOCKED, in place of a run: lock the rows that `count` runs would change, up to the first that
+/* SERIES_CHANGES, in place of a run: lock the rows that `count` runs would change, up to the first that
  * is not free. Their parameters come from row_feed.recall. */
 status MAY_YIELD execution_lock_series(struct execution *x, size_t count) MUST_CHECK;
 

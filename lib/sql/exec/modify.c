@@ -682,7 +682,7 @@ static status modify_series_row(struct modify_op *o, const struct batch *b, size
 
     feed->recall(feed, o->series_row);
     TRY_RETURN(modify_row(o, b, at));
-    feed->has_written[o->series_row++] = o->row_count > before;
+    feed->row_counts[o->series_row++] = o->row_count - before;
     return STATUS_OK;
 }
 
@@ -704,7 +704,7 @@ static status finish(struct modify_op *o)
         TRY_RETURN(execution_finish_writes(x));
     }
     catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count, growth_of(o));
-    if (o->plan->kind == QUERY_INSERT)
+    if (o->plan->kind == QUERY_INSERT && !is_series(o)) /* a notice would undo it, and be lost */
         hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;
 }

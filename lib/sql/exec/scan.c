@@ -594,11 +594,13 @@ bool scan_names_rows(const struct op *op)
 
 status scan_expect_row(struct op *op, const struct txn_expected_lock *how)
 {
-    struct scan_op *o = (struct scan_op *)op;
+    struct scan_op          *o = (struct scan_op *)op;
+    struct txn_expected_lock lock = *how;
 
+    lock.keep = reads_nothing(o) ? how->keep : LOCK_KEEP_IF_FOUND;
     TRY_RETURN(compute_spans_anew(o));
     if (o->span_count == 1)
-        table_expect_lock(o->table, o->index, o->spans[0].start, how);
+        table_expect_lock(o->table, o->index, o->spans[0].start, &lock);
     return o->span_count <= 1 ? STATUS_OK : STATUS_NO_DATA;
 }
 

@@ -26,7 +26,7 @@ static bool may_change_parent(const struct table_desc *d, const struct on_confli
     return false;
 }
 
-/* Joined rows are checked behind the last one. So no row must be able to mend an earlier one's fault. */
+/* The rows of a feed are checked behind the last one. So no row must be able to mend an earlier one's fault. */
 static bool may_mend(const struct table_desc *d, const struct on_conflict *k)
 {
     for (size_t i = 0; i < d->constraint_count; i++) {
@@ -52,17 +52,18 @@ enum series_kind execution_series_kind(struct execution *x)
     const struct table_desc *d;
 
     if (root->kind != PLAN_MODIFY || x->plan->subplan_count > 0 ||
-        x->plan->query->companion_count > 0 || x->eval.has_other_effects || !modify_is_far(x->root))
+        x->plan->query->companion_count > 0 || x->eval.needs_own_turn || !modify_is_far(x->root))
         return SERIES_NONE;
     d = root->modify->layout->desc;
-    if (root->modify->kind == QUERY_INSERT)
-        return is_one_row(root->left) && !may_mend(d, root->modify->on_conflict) ? SERIES_JOINED
-                                                                                 : SERIES_NONE;
-    if (root->modify->kind == QUERY_MERGE || root->left->kind != PLAN_SCAN ||
-        !root->left->scan.unique_point || !scan_can_expect(x->root->left))
+    if (txn_note_locked_row(x->c->txn, d->oid).level != GUARD_NONE) /* its writers must queue */
         return SERIES_NONE;
-    /* A guard comes before the lock of its row. */
-    return txn_note_locked_row(x->c->txn, d->oid).level == GUARD_NONE ? SERIES_LOCKED : SERIES_NONE;
+    if (root->modify->kind == QUERY_INSERT)
+        return is_one_row(root->left) && !may_mend(d, root->modify->on_conflict) ? SERIES_INSERTS
+                                                                                 : SERIES_NONE;
+    return root->modify->kind != QUERY_MERGE && root->left->kind == PLAN_SCAN &&
+                   root->left->scan.unique_point && scan_can_expect(x->root->left)
+               ? SERIES_CHANGES
+               : SERIES_NONE;
 }
 
 /* ---- locks ---- */
@@ -128,7 +129,6 @@ status execution_lock_series(struct execution *x, size_t count)
     struct txn_expected_lock how = modify_row_lock(x->root);
 
     ASSERT(x->feed != NULL && x->root->left->node->kind == PLAN_SCAN);
-    how.keep = LOCK_KEEP_IF_FOUND;
     TRY_RETURN(list_has_ended(scan_names_rows(x->root->left) ? expect_named(x, count, &how)
                                                              : expect_found(x, count, &how)));
     return txn_fetch_list(x->c->txn);

@@ -278,10 +278,12 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
     TRY_RETURN(series_run(s, x, rows_max, &is_done));
     if (!is_done) {
         TRY_RETURN(portal_send_rows(x, rows_max, suspended));
+        x->was_suspended |= *suspended;
         if (*suspended)
             return STATUS_OK;
         x->row_count = execution_row_count(x->run.execution);
     }
+    series_advance(s);
     s->server->rows_total += s->travel.host == NULL ? x->row_count : 0;
     s->statement_rows = x->row_count;
     runner_stop(&x->run);

@@ -1,7 +1,8 @@
 /* A series: one statement that writes, sent several times without a wait for the answers. Where the
- * leases are elsewhere, its first run does the work of the others, or takes their locks
+ * leases are elsewhere, its first run does the work of the others
  * (docs/design/45-batches.md). Each still passes through the session as a statement of its own. */
 #include "base/assert.h"
+#include "sql/catalog/sequence.h"
 #include "sql/exec/write.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
@@ -12,9 +13,9 @@ enum { RUNS_MAX = 256, BYTES_MAX = 1 << 20 };
 
 struct series {
     size_t            count, at; /* its runs, and those that have had their turn */
-    bool              is_joined; /* their rows are written */
-    bool              has_written[RUNS_MAX];
-    struct held_rows *returned; /* one row for each that has written */
+    bool              is_done;   /* their work; else each does its own */
+    uint64_t          row_counts[RUNS_MAX];
+    struct held_rows *returned;
 };
 
 /* The parameters of all runs, while the first one does their work. */
@@ -29,6 +30,7 @@ void series_end(struct sql_session *s)
 {
     if (s->series == NULL)
         return;
+    sequence_forget(s->context.sequences);
     held_rows_free(s->series->returned);
     heap_free(s->series);
     s->series = NULL;
@@ -36,7 +38,7 @@ void series_end(struct sql_session *s)
 
 /* ---- finding the runs ---- */
 
-/* Joined runs take their values of a sequence together, so they must name the same one. */
+/* Inserts take their values of a sequence together, so they must name the same one. */
 static bool name_same_relations(const struct runner *a, const struct runner *b)
 {
     for (size_t i = 0; i < a->param_count; i++) {
@@ -130,43 +132,66 @@ static status hold_rows(void *held, const struct batch *b)
     return held_rows_add(held, b);
 }
 
-static status MAY_YIELD insert_all(struct sql_session *s, struct runs *r, struct series *z)
+static status MAY_YIELD run_plan(struct runner *r, struct series *z, uint64_t *row_count)
 {
-    status st;
+    status st = runner_run(r, hold_rows, z->returned, row_count);
 
-    r->feed.has_written = z->has_written;
-    z->returned = held_rows_new(s->heap, &s->account);
-    st = runner_open_planned(&r->runner);
-    if (st_ok(st))
-        st = runner_drain(&r->runner, 0, hold_rows, z->returned);
-    runner_stop(&r->runner);
+    runner_stop(r);
     return st;
 }
 
-/* If a row fails, all run by themselves: so the right statement gets the error. */
-static status MAY_YIELD join(struct sql_session *s, struct runs *r, struct series *z)
+static status MAY_YIELD insert_all(struct runs *r, struct series *z)
 {
+    uint64_t sum;
+
+    r->feed.row_counts = z->row_counts;
+    return run_plan(&r->runner, z, &sum);
+}
+
+static status MAY_YIELD change_all(struct sql_session *s, struct runs *r, struct series *z)
+{
+    status st = runner_open(&r->runner);
+
+    if (st_ok(st))
+        st = execution_lock_series(r->runner.execution, r->count);
+    runner_stop(&r->runner);
+    for (size_t i = 0; st_ok(st) && i < r->count; i++) {
+        txn_step_within_statement(s->txn); /* all had arrived when the snapshot was taken */
+        st = run_plan(&r->portals[i]->run, z, &z->row_counts[i]);
+    }
+    return st;
+}
+
+/* Locks are not taken in the order of the runs, so nothing may wait for one: that could deadlock. After
+ * a busy lock, an error or a notice all is undone, and each run does its own work. */
+static status MAY_YIELD try_all(struct sql_session *s, struct runs *r, enum series_kind kind)
+{
+    struct series   *z = s->series;
     size_t           deferred_count = deferred_checks_count(s->context.deferred);
+    uint64_t         timeout_us = txn_lock_timeout(s->txn);
+    size_t           mark = s->sink->mark(s->sink);
     txn_savepoint_id savepoint;
     status           st;
 
     TRY_RETURN(txn_unseen_savepoint(s->txn, &savepoint));
-    st = insert_all(s, r, z);
-    if (statement_error_is_final(st) && status_code(st) != ST_DEADLOCK)
+    sequence_remember(s->context.sequences);
+    txn_set_lock_timeout(s->txn, TXN_NO_WAIT_US);
+    st = kind == SERIES_INSERTS ? insert_all(r, z) : change_all(s, r, z);
+    txn_set_lock_timeout(s->txn, timeout_us);
+    if (statement_error_is_final(st) && status_code(st) != ST_LOCK_NOT_AVAILABLE &&
+        status_code(st) != ST_OUT_OF_MEMORY)
         return st;
-    z->is_joined = st_ok(st);
+    z->is_done = st_ok(st) && s->sink->mark(s->sink) == mark;
     st_clear(st);
-    if (!z->is_joined) {
+    if (!z->is_done) {
+        held_rows_free(z->returned);
+        z->returned = NULL;
+        (void)s->sink->rewind(s->sink, mark);
+        sequence_go_back(s->context.sequences);
         TRY_RETURN(txn_rollback_to(s->txn, savepoint));
         deferred_checks_cut(s->context.deferred, deferred_count);
     }
     return txn_release(s->txn, savepoint);
-}
-
-static status MAY_YIELD lock_all(struct runs *r)
-{
-    TRY_RETURN(runner_open_planned(&r->runner));
-    return execution_lock_series(r->runner.execution, r->count);
 }
 
 static status MAY_YIELD work(struct sql_session *s, struct runs *r, enum series_kind kind)
@@ -179,7 +204,11 @@ static status MAY_YIELD work(struct sql_session *s, struct runs *r, enum series_
         return STATUS_OK;
     s->series = heap_must_alloc(s->heap, 1, sizeof *s->series);
     s->series->count = r->count;
-    st = kind == SERIES_JOINED ? join(s, r, s->series) : lock_all(r);
+    s->series->returned = held_rows_new(s->heap, &s->account);
+    runner_stop(&r->portals[0]->run);
+    st = try_all(s, r, kind);
+    if (st_ok(st) && !s->series->is_done)
+        st = runner_open(&r->portals[0]->run);
     if (!st_ok(st))
         series_end(s);
     return st;
@@ -209,8 +238,8 @@ static bool may_have_followers(struct sql_session *s, const struct portal *x, ui
 {
     const struct prepared *p = x->run.statement;
 
-    if (!txn_has_travelled(s->txn) || s->utility != NULL || replay_is_running(s) ||
-        s->audit.classes != 0 || (p->has_rows && rows_max > 0))
+    if (!txn_has_travelled(s->txn) || x->was_suspended || s->utility != NULL ||
+        replay_is_running(s) || s->audit.classes != 0 || (p->has_rows && rows_max > 0))
         return false;
     if (s->several)
         return p->is_shape && s->behind.count > 0;
@@ -224,37 +253,32 @@ static status MAY_YIELD consider(struct sql_session *s, struct portal *x, uint32
     if (LIKELY(!may_have_followers(s, x, rows_max)))
         return STATUS_OK;
     kind = execution_series_kind(x->run.execution);
-    if (kind == SERIES_NONE)
-        return STATUS_OK;
-    TRY_RETURN(begin(s, x, kind));
-    if (s->series == NULL || s->series->is_joined)
-        return STATUS_OK;
-    runner_stop(&x->run); /* it was opened for a view of the transaction that may have ended */
-    return runner_open_planned(&x->run);
+    return kind != SERIES_NONE ? begin(s, x, kind) : STATUS_OK;
 }
 
 static status answer(struct sql_session *s, struct portal *x, const struct series *z)
 {
-    struct batch row;
+    struct batch b;
 
-    x->row_count = x->run.drained = z->has_written[z->at];
-    if (x->row_count == 0 || !x->run.statement->has_rows)
-        return STATUS_OK;
-    if (!held_rows_take(z->returned, 1, &row))
-        UNREACHABLE();
-    return session_send_rows(s, &row, x->formats);
+    x->row_count = x->run.drained = z->row_counts[z->at];
+    for (uint64_t left = x->run.statement->has_rows ? x->row_count : 0; left > 0; left -= b.rows) {
+        if (!held_rows_take(z->returned, left, &b))
+            UNREACHABLE();
+        TRY_RETURN(session_send_rows(s, &b, x->formats));
+    }
+    return STATUS_OK;
 }
 
 status series_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *is_done)
 {
-    status st = s->series == NULL ? consider(s, x, rows_max) : STATUS_OK;
+    if (s->series == NULL)
+        TRY_RETURN(consider(s, x, rows_max));
+    *is_done = s->series != NULL && s->series->is_done;
+    return *is_done ? answer(s, x, s->series) : STATUS_OK;
+}
 
-    *is_done = s->series != NULL && s->series->is_joined;
-    if (LIKELY(s->series == NULL))
-        return st;
-    if (*is_done)
-        st = answer(s, x, s->series);
-    if (++s->series->at == s->series->count)
+void series_advance(struct sql_session *s)
+{
+    if (UNLIKELY(s->series != NULL) && ++s->series->at == s->series->count)
         series_end(s);
-    return st;
 }

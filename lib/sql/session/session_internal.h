@@ -133,6 +133,7 @@ struct portal {
     bool                        unbound; /* its Bind has failed */
     bool              failed; /* an error has ended it, or what its transaction did so far */
     bool              done;
+    bool              was_suspended;
     bool              is_audited; /* its first run has been recorded */
     const char       *tag;        /* of a utility statement with rows that has run */
     struct held_rows *held;       /* ... and those that its client has not asked for yet */
@@ -538,6 +539,8 @@ status MAY_YIELD repeat_run(struct sql_session *s, struct portal *x, portal_atte
  * sent and counted. Otherwise the caller runs it. */
 status MAY_YIELD series_run(struct sql_session *s, struct portal *x, uint32_t rows_max,
                             bool *is_done) MUST_CHECK;
+/* That run has succeeded. */
+void             series_advance(struct sql_session *s);
 /* The work that was done for later statements has been rolled back. */
 void             series_end(struct sql_session *s);
 
