@@ -17,6 +17,7 @@ setup() {
 teardown() { end_all; }
 
 # series TEXT NUMBER...: one query with the statement for each number, which takes the place of "#". psql sends "\;" as a semicolon.
+# In a query, a series begins with the third statement of a shape.
 series() {
     local text=$1 number out=()
     for number in "${@:2}"; do out+=("${text//#/$number}"); done
@@ -68,17 +69,17 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
 }
 
 @test "a run that waits for a parent, a child or a unique value holds no row of a later one" {
-    on 1 'insert into s (k, v) select k, k from t; insert into t select generate_series(101, 105)'
+    on 1 'insert into s (k, v) select k, k from t; insert into t select generate_series(101, 106)'
     waits() { # WHAT THE OTHER HOLDS, THE STATEMENT, WHAT THE OTHER DOES THEN
-        say a "begin; $1"
-        send b "begin; select count(*) from t; $(series "$2" 105 101 102 103 104) select 0"
+        say a "begin isolation level read committed; $1" # where no replay hides a deadlock
+        send b "begin; select count(*) from t; $(series "$2" 105 106 101 102 103 104) select 0"
         until_true 10 is_waiting
         say a "set local lock_timeout = '1s'; $3; rollback"
         expect b 0
         say b rollback
     }
     waits 'delete from t where k = 101' 'insert into s (k, n, v) values (#, #, #)' 'insert into s (k, n) values (103, 0)'
-    on 1 'insert into s (k) select generate_series(101, 105)'
+    on 1 'insert into s (k) select generate_series(101, 106)'
     waits 'insert into s (k, n) values (0, -101)' 'update s set n = -# where k = #' 'delete from s where k = 103'
     on 1 'create table c (k int references t on delete cascade); insert into c values (101); delete from s'
     waits 'delete from c' 'delete from t where k = #' 'delete from t where k = 103'
