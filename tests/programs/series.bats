@@ -85,6 +85,33 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     waits 'delete from c' 'delete from t where k = #' 'delete from t where k = 103'
 }
 
+@test "a version from a sequence is taken under the lock of its row" {
+    on 1 'insert into s (k) select k from t'
+    say a 'begin; select k from t where k = 3 for update' 3
+    upsert="insert into s values (#, 0, #) on conflict (k) do update set v = excluded.v, n = nextval('s_n_seq')"
+    send b "begin isolation level read committed; select count(*) from t; $(series "$upsert" 1 2 3 4 5) commit"
+    until_true 10 is_waiting
+    say a "select nextval('s_n_seq'); commit" 104
+    expect b 100
+    [ "$(on 1 'select array_agg(n order by k) from s where k <= 5')" = '{101,102,103,105,106}' ]
+}
+
+@test "at READ COMMITTED a run sees what was committed before an earlier run got its lock" {
+    on 1 'create table m (k int primary key, v int, n int); insert into m values (0, 0, 0), (1, 0, 0)'
+    printf '%s\n' 'begin isolation level read committed;' 'update m set n = n where k = 0;' 'update m set v = 1 - v where k = 1;' 'commit;' \
+        >"$BATS_TEST_TMPDIR/flip.sql"
+    client_of 1 pgbench -n -t 400 -R 200 -f "$BATS_TEST_TMPDIR/flip.sql" >/dev/null 3>&- &
+    client_of 2 /usr/bin/python3 -c "import psycopg
+with psycopg.connect(options='-c linera.shipping=off') as c:
+    c.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
+    for _ in range(300):
+        c.execute('select from t where k = 1 for share')
+        c.cursor().executemany('update m set n = n + 1 where k = %s and v = %s', [(0, 0), (0, 0), (1, 0), (1, 1)])
+        c.commit()"
+    wait $!
+    [ "$(on 1 'select array_agg(n order by k) from m')" = '{600,300}' ]
+}
+
 @test "a series that is cancelled, or meets a key that another one commits, leaves none of its rows" {
     say a 'begin; insert into s (k) values (5)'
     say b 'begin; insert into s (k) values (0); savepoint p'

@@ -53,6 +53,8 @@ status scan_expect_row(struct op *op, const struct txn_expected_lock *how) MUST_
 /* ---- modify.c ---- */
 
 bool                     modify_is_far(struct op *op);
+/* In its own expressions, not in those of its input. */
+bool                     modify_has_effects(const struct op *op);
 /* What UPDATE or DELETE asks for each row. */
 struct txn_expected_lock modify_row_lock(const struct op *op);
 void modify_expect_lock(struct op *op, slice key, const struct txn_expected_lock *how);

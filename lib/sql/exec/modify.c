@@ -539,6 +539,11 @@ bool modify_is_far(struct op *op)
     return table_is_far(write_target_table(((struct modify_op *)op)->target));
 }
 
+bool modify_has_effects(const struct op *op)
+{
+    return ((const struct modify_op *)op)->effects > 0;
+}
+
 struct txn_expected_lock modify_row_lock(const struct op *op)
 {
     const struct modify_op *o = (const struct modify_op *)op;

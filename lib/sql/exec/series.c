@@ -57,6 +57,9 @@ enum series_kind execution_series_kind(struct execution *x)
     d = root->modify->layout->desc;
     if (txn_note_locked_row(x->c->txn, d->oid).level != GUARD_NONE) /* its writers must queue */
         return SERIES_NONE;
+    /* A value of a sequence that is taken under a row's lock could not be used again without it. */
+    if (root->modify->kind == QUERY_INSERT ? modify_has_effects(x->root) : x->eval.effects > 0)
+        return SERIES_NONE;
     if (root->modify->kind == QUERY_INSERT)
         return is_one_row(root->left) && !may_mend(d, root->modify->on_conflict) ? SERIES_INSERTS
                                                                                  : SERIES_NONE;

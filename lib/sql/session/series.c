@@ -156,7 +156,8 @@ static status MAY_YIELD change_all(struct sql_session *s, struct runs *r, struct
         st = execution_lock_series(r->runner.execution, r->count);
     runner_stop(&r->runner);
     for (size_t i = 0; st_ok(st) && i < r->count; i++) {
-        txn_step_within_statement(s->txn); /* all had arrived when the snapshot was taken */
+        txn_step(
+            s->txn); /* at READ COMMITTED it must see what preceded the locks of earlier runs */
         st = run_plan(&r->portals[i]->run, z, &z->row_counts[i]);
     }
     return st;
