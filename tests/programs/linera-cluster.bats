@@ -161,6 +161,14 @@ has_replicas() {
     [ "$(linera-cluster status | grep -c ' up ')" = 5 ]
 }
 
+@test "a link to its directory names the same cluster" {
+    start 1
+    ln -s "$LINERA_CLUSTER" "$BATS_TEST_TMPDIR/link"
+    at 1 'select 1'
+    linera-cluster stop --dir "$BATS_TEST_TMPDIR/link"
+    run -2 at 1 'select 1'
+}
+
 @test "env is for eval: the other programs find the cluster" {
     start 1
     eval "$(cat "$BATS_TEST_TMPDIR/env")"
