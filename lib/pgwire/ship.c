@@ -226,7 +226,6 @@ static bool is_among(char type, const char *types)
     return type != '\0' && strchr(types, type) != NULL;
 }
 
-/* False: it has not arrived whole. */
 /* The message at hand, and the complete ones behind it up to one after which the client may wait. */
 static struct batch_of_messages gather(struct connection *c, char type, slice body)
 {
