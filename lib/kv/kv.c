@@ -158,6 +158,10 @@ void kv_close(struct kv *kv)
     if (kv->options.rpc != NULL)
         serve_stop(kv);
     loans_stop(kv);
+    if (kv->registry != NULL) {
+        metrics_remove(kv->registry, &kv->loan_metrics);
+        metrics_remove(kv->registry, &kv->lock_metrics);
+    }
     visitors_stop(kv);
     while (kv->background > 0)
         env_wait_uncancelled(kv->env, &kv->background_ended);
@@ -671,4 +675,18 @@ status kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size)
             return STATUS_OK;
         start = resume;
     }
+}
+
+void kv_register_metrics(struct kv *kv, struct metrics *m)
+{
+#define X(...) METRIC_DESC(struct loan_metrics, __VA_ARGS__)
+    static const struct metric_desc loans[] = {LOAN_METRICS(X)};
+#undef X
+#define X(...) METRIC_DESC(struct lock_metrics, __VA_ARGS__)
+    static const struct metric_desc locks[] = {LOCK_METRICS(X)};
+#undef X
+
+    kv->registry = m;
+    metrics_add(m, loans, ARRAY_LEN(loans), &kv->loan_metrics, NULL);
+    metrics_add(m, locks, ARRAY_LEN(locks), &kv->lock_metrics, NULL);
 }

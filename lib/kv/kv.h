@@ -91,6 +91,8 @@ bool     kv_is_alone(const struct kv *kv);
 /*  kind       field     name                   help */
 #define LOAN_METRICS(X)                                                                            \
     X(COUNTER, reads, "loan_reads_total", "Reads that this node has served as a follower.")        \
+    X(COUNTER, renewals, "loan_renewals_total",                                                    \
+      "Calls that have asked for a loan, or renewed it.")                                          \
     X(COUNTER, warnings, "loan_warnings_total", "Writes that were announced to such followers.")   \
     X(COUNTER, waits, "loan_waits_total", "Writes that waited for a loan to run out.")
 

@@ -125,6 +125,7 @@ status ask_to_confirm(struct kv *kv, uint64_t node, uint64_t txn_id, Kv__Confirm
     q.request.txn_id = txn_id;
     q.request.of_case = KV__REQUEST__OF_CONFIRM;
     q.request.confirm = m;
+    metric_add(&kv->lock_metrics.confirmations, 1);
     TRY_RETURN(ask_node(kv, NULL, &q, node, CONFIRM_US));
     if (q.answer->of_case != KV__ANSWER__OF_CONFIRMED || q.answer->confirmed->n_held != m->n_stamps)
         return ask_malformed(&q);

@@ -60,6 +60,14 @@ struct gateway {
     bool            is_old;       /* of the previous release */
 };
 
+#define LOCK_METRICS(X)                                                                            \
+    X(COUNTER, confirmations, "lock_confirmations_total",                                          \
+      "Calls that have asked another node whether its locks still hold.")
+
+struct lock_metrics {
+    LOCK_METRICS(METRIC_FIELD)
+};
+
 struct kv {
     struct env          *env;
     struct kv_options    options;
@@ -116,6 +124,7 @@ struct kv {
     struct list         presumed; /* loans of leases that have just begun, oldest first */
     struct borrower    *borrower; /* NULL: this node has never asked for one */
     struct loan_metrics loan_metrics;
+    struct lock_metrics lock_metrics;
     struct metrics     *registry; /* that shows them; may be NULL */
 };
 

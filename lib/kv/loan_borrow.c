@@ -175,6 +175,7 @@ static void MAY_YIELD renew(struct kv *kv, struct borrowed *b)
     q.borrow = &m;
     b->asked_us = env_mono_us(kv->env);
     b->calls++;
+    metric_add(&kv->loan_metrics.renewals, 1);
     st_clear(rpc_call(kv->options.rpc, b->lender, RPC_LOAN, &q.base, b->asked_us + CALL_US, a,
                       &linera__loan__answer__descriptor, &answer));
     if ((b = loan_by_id(kv, q.id)) == NULL)

@@ -321,21 +321,9 @@ void loans_stop(struct kv *kv)
 {
     if (!kv_is_alone(kv))
         rpc_off(kv->options.rpc, RPC_LOAN);
-    if (kv->registry != NULL)
-        metrics_remove(kv->registry, &kv->loan_metrics);
 }
 
 const struct loan_metrics *kv_loan_metrics(const struct kv *kv)
 {
     return &kv->loan_metrics;
-}
-
-void kv_register_metrics(struct kv *kv, struct metrics *m)
-{
-#define X(...) METRIC_DESC(struct loan_metrics, __VA_ARGS__)
-    static const struct metric_desc descs[] = {LOAN_METRICS(X)};
-#undef X
-
-    kv->registry = m;
-    metrics_add(m, descs, ARRAY_LEN(descs), &kv->loan_metrics, NULL);
 }

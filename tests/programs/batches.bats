@@ -13,7 +13,7 @@ statements() { grep -v '^--' "$BATS_TEST_DIRNAME/batches.sql"; }
 
 # script SCHEMA NODE: the statements, each followed by a note of how many calls the node has made.
 script() {
-    local calls="curl -s http://$(field_of "$2" http)/metrics | awk '/rpc_call_us_count.*\"kv\"/ { print \$2 }' >>$BATS_TEST_TMPDIR/$1.calls"
+    local calls="curl -s http://$(field_of "$2" http)/metrics | awk '$CALLS' >>$BATS_TEST_TMPDIR/$1.calls"
     echo "set linera.shipping = off; create schema $1; set search_path = $1;"
     printf '\\! %s\n' "$calls"
     statements | while read -r statement; do
@@ -33,7 +33,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     grep -q 'COPY odd, line 1500$' "$BATS_TEST_TMPDIR/far.out"
     [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/far.out")" -eq 12 ]
     awk 'NR > 1 { print $1 - last } { last = $1 }' "$BATS_TEST_TMPDIR/far.calls" | paste -d ' ' - <(statements) |
-        awk '$1 !~ /^[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
+        awk '$1 !~ /^-?[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
 }
 
 @test "a batch keeps no lock behind one that it waits for, and none that the statement does not need" {

@@ -24,7 +24,7 @@ series() {
     printf '%s\\; ' "${out[@]}"
 }
 metric() { curl -s "http://$(field_of 2 http)/metrics" | awk "/^$1/ { print \$2 }" | grep .; }
-calls() { metric 'rpc_call_us_count.*"kv"'; }
+calls() { curl -s "http://$(field_of 2 http)/metrics" | awk "$CALLS" | grep .; }
 are_few_since() { [ "$(calls)" -lt $(($1 + 200)) ]; } # with the node's own work
 is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
 free() { on 1 'select count(*) from (select from s for update skip locked) s'; }
