@@ -264,8 +264,8 @@ void report_print(const struct result *r, const cJSON *earlier, const struct ass
         print_per_minute(r, eyes ? stdout : stderr);
         print_errors(r, eyes ? stdout : stderr);
     }
-    /* Beyond this the numbers are the generator's, not the server's. */
-    if (r->generator_cpu > 0.9)
+    /* Beyond this the numbers are the generator's, not the server's. One stall can fill a short run. */
+    if (r->generator_cpu > 0.9 && r->measured_s >= 1)
         fprintf(stderr, "%s: the generator itself used %.0f %% of a core: it may be the limit\n",
                 PROGRAM, r->generator_cpu * 100);
 }

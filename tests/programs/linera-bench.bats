@@ -348,7 +348,7 @@ end_of_background() {
     run_json kv --operations 200 --assert 'p99<100s' --assert 'write.p99.9<1us'
     [ "$status" -eq 5 ]
     [ "$(total count)" -eq 200 ]
-    [[ "$stderr" == 'linera-bench: violated: write.p99.9<1us: it was '*' ms' ]]
+    [[ "$stderr" == 'linera-bench: violated: write.p99.9<1us: it was '*' ms' ]] || { echo "$stderr"; return 1; }
     [ "$(jq -c '[.assertions[].holds]' <<<"$output")" = '[true,false]' ]
 }
 
