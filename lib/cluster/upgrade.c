@@ -34,33 +34,29 @@ void upgrade_apply(struct cluster *c)
                                            .active = version_of(c->upgrade.active)});
 }
 
-static status save_step(struct cluster *c, upgrade_step step)
+static status save_step(struct cluster *c, upgrade_step step, uint32_t version)
 {
-    TRY_RETURN(engine_pin_format(c->options.engine));
+    TRY_RETURN(engine_pin_format(c->options.engine, version));
     if (step == STEP(PIN))
         return STATUS_OK;
-    c->upgrade.fence = c->options.program_version;
+    c->upgrade.fence = MAX(c->upgrade.fence, version);
     if (step == STEP(OPEN))
-        c->upgrade.active = c->options.program_version;
+        c->upgrade.active = MAX(c->upgrade.active, version);
     TRY_RETURN(identity_save(c));
     upgrade_apply(c);
     return STATUS_OK;
 }
 
-static bool is_open(const struct cluster *c)
-{
-    return rpc_active_version(c->options.rpc) == c->options.program_version;
-}
-
-/* A step includes those before it. */
-static status take_step(struct cluster *c, upgrade_step step)
+/* A step towards `version` includes those before it. */
+static status take_step(struct cluster *c, upgrade_step step, uint32_t version)
 {
     status st;
 
-    if (step == STEP(ASK) || is_open(c))
+    ASSERT(version <= c->options.program_version);
+    if (step == STEP(ASK) || rpc_active_version(c->options.rpc) >= version)
         return STATUS_OK;
     TRY_RETURN(env_mutex_lock(c->env, &c->upgrade.lock, 0));
-    st = save_step(c, step);
+    st = save_step(c, step, version);
     env_mutex_unlock(c->env, &c->upgrade.lock);
     if (c->is_node)
         gossip_put_self(c);
@@ -80,20 +76,21 @@ status upgrade_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMess
     if ((unsigned)request->step > STEP(OPEN))
         return status_new(ST_PROTOCOL_VIOLATION, "step %u of an upgrade is not known",
                           (unsigned)request->step);
-    TRY_RETURN(take_step(c, request->step));
+    TRY_RETURN(take_step(c, request->step, request->version));
     *answer = &gossip_copy(c, arena)->base;
     return STATUS_OK;
 }
 
 status upgrade_follow(struct cluster *c)
 {
-    bool is_due = c->node_id == 1 && c->lives == 0; /* it has just founded the cluster */
+    bool     is_founder = c->node_id == 1 && c->lives == 0; /* it has just founded the cluster */
+    uint32_t version = is_founder ? c->options.program_version : CLUSTER_VERSION_OLDEST;
 
-    if (is_open(c))
-        return STATUS_OK;
+    /* The cluster may be at a version below this program's, and keeps its way back to that. */
     for (size_t i = 0; i < c->member_count; i++)
-        is_due |= c->members[i]->record->active_version == c->options.program_version;
-    return is_due ? take_step(c, STEP(OPEN)) : STATUS_OK;
+        if (c->members[i]->record->active_version <= c->options.program_version)
+            version = MAX(version, c->members[i]->record->active_version);
+    return take_step(c, STEP(OPEN), version);
 }
 
 /* ---- what nodes announce ---- */
@@ -101,8 +98,7 @@ status upgrade_follow(struct cluster *c)
 void upgrade_announce(const struct cluster *c, Cluster__Node *self)
 {
     self->program_version = c->options.program_version;
-    self->store_version = engine_format_is_pinned(c->options.engine) ? c->options.program_version
-                                                                     : CLUSTER_VERSION_OLDEST;
+    self->store_version = engine_pinned_version(c->options.engine);
     self->active_version = rpc_active_version(c->options.rpc);
 }
 

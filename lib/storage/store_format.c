@@ -20,22 +20,28 @@ status durable_write_identity(struct durable *d, const char *dir, uint32_t versi
     return st;
 }
 
-bool engine_format_is_pinned(const struct engine *e)
+/* The first version of the cluster wrote identities of version 2. */
+enum { IDENTITY_AHEAD = IDENTITY_VERSION_OLDEST - 1 };
+
+uint32_t engine_pinned_version(const struct engine *e)
 {
-    return e->raft_log == NULL || durable_of(e)->version == IDENTITY_VERSION;
+    return (e->raft_log != NULL ? durable_of(e)->version : IDENTITY_VERSION) - IDENTITY_AHEAD;
 }
 
-status engine_pin_format(struct engine *e)
+status engine_pin_format(struct engine *e, uint32_t cluster_version)
 {
+    uint32_t version = cluster_version + IDENTITY_AHEAD;
+
+    ASSERT(version <= IDENTITY_VERSION);
     if (e->raft_log == NULL)
         return STATUS_OK;
 
     struct durable *d = durable_of(e);
 
     /* A process that was killed may have renamed the file without a sync. */
-    if (d->version == IDENTITY_VERSION)
+    if (d->version >= version)
         return durable_sync_dir(d);
-    TRY_RETURN(durable_write_identity(d, d->path, IDENTITY_VERSION));
-    d->version = IDENTITY_VERSION;
+    TRY_RETURN(durable_write_identity(d, d->path, version));
+    d->version = version;
     return STATUS_OK;
 }

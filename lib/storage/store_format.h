@@ -6,10 +6,11 @@
 
 #include "storage/engine.h"
 
-/* Give the store the newest version, durably and for good. Does nothing if the store has that
- * version, or no files. After an error it has either. One call at a time. */
-status MAY_YIELD engine_pin_format(struct engine *e) MUST_CHECK;
-/* Whether older programs refuse the store. */
-bool             engine_format_is_pinned(const struct engine *e);
+/* Make programs below that version of the cluster (cluster/version.h) refuse the store, durably and
+ * for good. Does nothing if they refuse it already, or if the store has no files. After an error the
+ * store is pinned or not. One call at a time. */
+status MAY_YIELD engine_pin_format(struct engine *e, uint32_t cluster_version) MUST_CHECK;
+/* The lowest version of the cluster whose programs open the store. */
+uint32_t         engine_pinned_version(const struct engine *e);
 
 #endif

@@ -180,8 +180,8 @@ static inline void node_main(struct env *env, void *arg)
 
     n->cluster = NULL;
     assert_st_ok(engine_open(env, &engine, &n->engine));
-    if (n->program_version == CLUSTER_VERSION_OLDEST && engine_format_is_pinned(n->engine)) {
-        n->refused = ST_CONFIG_ERROR; /* as the first release does */
+    if (n->program_version != 0 && n->program_version < engine_pinned_version(n->engine)) {
+        n->refused = ST_CONFIG_ERROR; /* as that release does */
         return;
     }
     o.clock_bound = n->bound = n->bound_asked = read_bound(n);

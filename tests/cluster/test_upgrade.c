@@ -30,6 +30,11 @@ static bool is_open(const struct node *n)
     return n->cluster != NULL && rpc_active_version(n->rpc) == NEW;
 }
 
+static bool is_pinned(const struct node *n)
+{
+    return engine_pinned_version(n->engine) == NEW;
+}
+
 struct attempt {
     struct node *at;
     char         error[200];
@@ -64,7 +69,7 @@ static void new_clusters(void **state)
     add(&w, "n1", 0);
     await_one_cluster(&w, SETTLE_US);
     for (size_t i = 0; i < 2; i++)
-        assert_true(is_open(&w.nodes[i]) && engine_format_is_pinned(w.nodes[i].engine));
+        assert_true(is_open(&w.nodes[i]) && is_pinned(&w.nodes[i]));
     world_free(&w);
 }
 
@@ -110,6 +115,32 @@ static void no_way_back(void **state)
     world_free(&w);
 }
 
+static void from_the_second_release(void **state)
+{
+    enum { SECOND = OLD + 1 };
+    struct world w;
+
+    (void)state;
+    world_init(&w, 4, NULL);
+    add(&w, NULL, 0)->program_version = SECOND;
+    add(&w, "n1", 0);
+    await_one_cluster(&w, SETTLE_US);
+    assert_int_equal(rpc_active_version(w.nodes[1].rpc), SECOND);
+    assert_int_equal(engine_pinned_version(w.nodes[1].engine), SECOND);
+    start_as(&w.nodes[1], SECOND, SIM_KILL);
+    await_one_cluster(&w, SETTLE_US);
+    for (size_t i = 0; i < 2; i++)
+        start_as(&w.nodes[i], NEW, SIM_KILL);
+    await_one_cluster(&w, SETTLE_US);
+    assert_false(is_open(&w.nodes[0]) || is_pinned(&w.nodes[0]));
+    finalize(&w.nodes[1], NULL);
+    assert_true(is_open(&w.nodes[0]));
+    start_as(&w.nodes[0], SECOND, SIM_POWER_LOSS);
+    sim_run_us(w.s, SECOND_US);
+    assert_int_equal(w.nodes[0].refused, ST_CONFIG_ERROR);
+    world_free(&w);
+}
+
 /* ---- under faults ---- */
 
 struct watch {
@@ -131,7 +162,7 @@ static bool check_invariants(void *arg)
         watch->was_open[i] = is_open(n);
         watch->any_open |= is_open(n);
         if (watch->any_open && i < 3)
-            assert_true(n->program_version == NEW && engine_format_is_pinned(n->engine));
+            assert_true(n->program_version == NEW && is_pinned(n));
     }
     return false;
 }
@@ -156,7 +187,7 @@ static enum outcome judge(const struct watch *watch)
     for (size_t i = 0; i < 3; i++) {
         const struct node *n = &w->nodes[i];
 
-        if (n->cluster == NULL || engine_format_is_pinned(n->engine))
+        if (n->cluster == NULL || is_pinned(n))
             outcome = PINNED;
         if (is_open(n) && w->count > 3 && w->nodes[3].cluster != NULL)
             assert_false(rpc_is_connected(w->nodes[3].rpc, n->id));
@@ -180,7 +211,7 @@ static enum outcome run_faults(uint64_t seed)
         sim_do(w.s, attempts[i].at->machine, begin_attempt, &attempts[i]);
     for (int i = 0; i < 2; i++) {
         struct node *victim = &w.nodes[sim_rand_below(w.s, 3)];
-        uint32_t     version = OLD + (uint32_t)sim_rand_below(w.s, 2);
+        uint32_t     version = sim_rand_below(w.s, 2) == 0 ? OLD : NEW;
 
         run_watched(&watch, 1 + sim_rand_below(w.s, 500u << seed % 7));
         start_as(victim, version, sim_rand_below(w.s, 2) == 0 ? SIM_KILL : SIM_POWER_LOSS);
@@ -219,6 +250,9 @@ int main(void)
         T("a new cluster has the newest version", new_clusters),
         T("an old or absent member stops finalizing, and all nodes can go back", refusals),
         T("after finalizing an old program neither opens a store nor joins", no_way_back),
+        T("a new node has the gates of the older cluster that it joins, and can go back to its "
+          "release",
+          from_the_second_release),
         T("no gate opens beside an old program, and none closes, under any faults", under_faults),
     };
 
