@@ -305,17 +305,30 @@ static int record_gap(const struct table_style *s, const struct record_widths *w
     return border_of(s) > 0 ? 3 : 1 + w->names_break;
 }
 
+/* The width of values at which a record is as wide as the text of the last record's rule. */
+static int width_under_rule(const struct table *t, const struct table_style *s,
+                            const struct record_widths *w, bool values_break)
+{
+    int rule = snprintf(NULL, 0, border_of(s) == 0 ? "* Record %d" : "-[ RECORD %d ]", t->rows);
+
+    return rule - w->name - record_gap(s, w) - (border_of(s) == 2 || values_break);
+}
+
 static struct record_widths record_widths(const struct table *t, const struct table_style *s)
 {
     struct record_widths w = {0};
+    bool                 values_break = false;
 
     for (int c = 0; c < t->columns; c++) {
         w.name = MAX(w.name, widest_line(t->name(t->source, c)));
         w.names_break = w.names_break || strchr(t->name(t->source, c), '\n') != NULL;
         for (int i = 0; i < t->rows; i++) {
             w.value = MAX(w.value, widest_line(table_cell(t, s, i, c)));
+            values_break = values_break || strchr(table_cell(t, s, i, c), '\n') != NULL;
         }
     }
+    if (!s->bare)
+        w.value = MAX(w.value, width_under_rule(t, s, &w, values_break));
     if (s->width_max > 0) {
         int beside = w.name + record_gap(s, &w) + (border_of(s) == 2 ? 4 : 1);
 
@@ -337,8 +350,6 @@ static void record_rule(const struct table_style *s, int record, const struct re
         fprintf(out, "%-*s\n", width - 1, text);
         return;
     }
-    if (frame) /* the text may reach further than the record */
-        width = MAX(width, 2 + (int)strlen(text));
     fputs(frame ? "+-" : "-", out);
     fputs(text, out);
     for (int i = 1 + (int)strlen(text); i < width; i++)

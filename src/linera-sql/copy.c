@@ -161,12 +161,14 @@ static size_t without_end(const char *message)
 static bool converse(struct shell *s, const struct copy *c, FILE *f, const char *sql)
 {
     bool      good = PQsendQuery(s->conn, sql) != 0;
+    bool      rows_follow = c->from && c->file == NULL && !c->own_stream;
     PGresult *r;
 
     while ((r = PQgetResult(s->conn)) != NULL) {
         switch (PQresultStatus(r)) {
         case PGRES_COPY_IN:
             good = copy_send(s, f, c->file == NULL) && good;
+            rows_follow = false;
             break;
         case PGRES_COPY_OUT:
             copy_receive(s, f);
@@ -186,6 +188,8 @@ static bool converse(struct shell *s, const struct copy *c, FILE *f, const char 
         if (PQstatus(s->conn) == CONNECTION_BAD)
             return shell_reconnect(s, true) && false;
     }
+    if (rows_follow)
+        copy_skip(s);
     return good;
 }
 

@@ -119,6 +119,42 @@ bool copy_send(struct shell *s, FILE *in, bool until_mark)
     return PQputCopyEnd(s->conn, ferror(in) ? "the file could not be read" : NULL) >= 0;
 }
 
+void copy_skip(struct shell *s)
+{
+    char  *line = NULL;
+    size_t capacity = 0;
+
+    if (s->input == NULL || s->input->file == NULL)
+        return;
+    while (getline(&line, &capacity, s->input->file) > 0) {
+        s->input->line++;
+        if (is_end_mark(line))
+            break;
+    }
+    free(line);
+}
+
+/* How many statements of `sql` are COPY ... FROM STDIN. */
+static int count_copies_in(const char *sql)
+{
+    struct token t;
+    slice        before = SLICE_LIT(";");
+    bool         in_copy = false;
+    int          count = 0, depth = 0;
+
+    while (scan_token(&sql, &t)) {
+        if (t.kind == TOKEN_SPACE || t.kind == TOKEN_COMMENT)
+            continue;
+        depth += (t.text.data[0] == '(') - (t.text.data[0] == ')');
+        if (before.data[0] == ';')
+            in_copy = word_is_among(t.text, "copy");
+        count += in_copy && depth == 0 && word_is_among(before, "from") &&
+                 word_is_among(t.text, "stdin");
+        before = t.text;
+    }
+    return count;
+}
+
 /* ---- results ---- */
 
 static void note_outcome(struct shell *s, const PGresult *r, bool good)
@@ -273,9 +309,10 @@ static void keep_or_clear(struct shell *s, PGresult *r)
 }
 
 /* All results; for \gexec the first is kept for later, when the connection is free again. */
-static bool take_results(struct shell *s, PGresult **cells)
+static bool take_results(struct shell *s, const char *sql, PGresult **cells)
 {
     PGresult *r;
+    int       copies = 0;
     bool      good = true;
 
     while ((r = PQgetResult(s->conn)) != NULL) {
@@ -286,6 +323,7 @@ static bool take_results(struct shell *s, PGresult **cells)
             *cells = r;
             continue;
         }
+        copies += code == PGRES_COPY_IN;
         shown = show(s, r);
         note_outcome(s, r, code != PGRES_FATAL_ERROR && code != PGRES_BAD_RESPONSE);
         good = good && shown;
@@ -293,6 +331,8 @@ static bool take_results(struct shell *s, PGresult **cells)
         if (PQstatus(s->conn) == CONNECTION_BAD)
             return false;
     }
+    for (int left = good ? 0 : count_copies_in(sql) - copies; left > 0; left--)
+        copy_skip(s);
     return good;
 }
 
@@ -310,7 +350,7 @@ static bool run_text(struct shell *s, const char *sql)
     if (s->go.what == GO_DESCRIBE)
         return describe(s, sql);
     start = now_ms();
-    good = send_statement(s, sql) && take_results(s, &cells);
+    good = send_statement(s, sql) && take_results(s, sql, &cells);
     print_time(s, start);
     if (s->out_errno == 0)
         s->out_errno = cli_flush(s->out);

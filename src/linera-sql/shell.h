@@ -169,6 +169,8 @@ void      print_time(struct shell *s, double since_ms);
 /* The part of COPY ... FROM STDIN that sends, of TO STDOUT that receives. False: it failed. */
 bool      copy_send(struct shell *s, FILE *in, bool until_mark);
 void      copy_receive(struct shell *s, FILE *out);
+/* Pass over the rows in a script of a COPY that the server has refused: they are not SQL. */
+void      copy_skip(struct shell *s);
 
 /* ---- scan.c: where statements end ---- */
 

@@ -17,6 +17,7 @@ As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGDATABASE set f
 import contextlib
 import json
 import os
+import re
 import select
 import shutil
 import signal
@@ -194,6 +195,12 @@ class DurablePostgres(Postgres):
         super().__init__(folder, *flags)
         with socket.create_server((self.listens_on, 0)) as probe:
             self.host, self.port = probe.getsockname()
+
+
+def can_judge(postgres, sql):
+    """Whether this connection's PostgreSQL knows the right answer. A statement that has the comment /* since 15.N */ needs that version."""
+    since = re.search(r"/\* since 15\.(\d+) \*/", sql)
+    return since is None or any(int(m[1]) >= int(since[1]) for line in postgres.greeting if (m := re.search(r"server_version\W+15\.(\d+)", line)))
 
 
 @contextlib.contextmanager

@@ -95,17 +95,25 @@ EXPECT
     [[ "$output" == *'postgres=*>'* ]]
 }
 
+# psql.out is what psql 15.20 prints for psql.sql, with -X -q. Older versions align expanded records differently.
 @test "a script prints what psql prints: formats, variables, conditions, copy, descriptions" {
+    local locale
     start_node
-    psql -X -q -f "$BATS_TEST_DIRNAME/scripts/psql.sql" >"$BATS_TEST_TMPDIR/psql" 2>/dev/null || true
-    q 'drop table people'
-    linera-sql "$(url)" -F table --on-error continue -f "$BATS_TEST_DIRNAME/scripts/psql.sql" \
-        >"$BATS_TEST_TMPDIR/linera" 2>/dev/null || [ $? -eq 1 ] # some of its statements are wrong
-    diff "$BATS_TEST_TMPDIR/psql" "$BATS_TEST_TMPDIR/linera"
-    q 'drop table people'
-    LC_ALL=C linera-sql "$(url)" -F table --on-error continue -f "$BATS_TEST_DIRNAME/scripts/psql.sql" 2>/dev/null |
-        diff "$BATS_TEST_TMPDIR/psql" -
-    [ "$(wc -l <"$BATS_TEST_TMPDIR/psql")" -gt 300 ]
+    for locale in C.UTF-8 C; do
+        LC_ALL=$locale linera-sql "$(url)" -F table --on-error continue -f "$BATS_TEST_DIRNAME/scripts/psql.sql" \
+            >"$BATS_TEST_TMPDIR/linera" 2>/dev/null || [ $? -eq 1 ] # some of its statements are wrong
+        diff "$BATS_TEST_DIRNAME/scripts/psql.out" "$BATS_TEST_TMPDIR/linera"
+        q 'drop table people'
+    done
+}
+
+@test "the rows of a COPY that the server refuses are not run as SQL" {
+    start_node
+    printf '%s\n' 'copy nope from stdin;' 'select 1;' '\.' '\copy nope from stdin' 'select 2;' '\.' \
+        'copy (select from stdin) to stdout;' 'select 3;' 'select wrong;' >"$BATS_TEST_TMPDIR/s.sql"
+    run --separate-stderr linera-sql "$(url)" -At --on-error continue -f "$BATS_TEST_TMPDIR/s.sql"
+    [ "$output" = 3 ]
+    [[ $stderr == *'s.sql:9: ERROR:  column "wrong"'* ]]
 }
 
 @test "errors in a file carry its name and line, also of a file it reads" {

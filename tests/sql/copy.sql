@@ -34,14 +34,14 @@ copy t(id) from stdin;
 copy t(id,parent) from stdin;
 200	999
 \.
-copy t(g) from stdin;
+\copy t(g) from /dev/null
 copy t(v) from stdin;
 a
 b
 \.
 select * from t order by id;
 begin read only;
-copy t(id) from stdin;
+\copy t(id) from /dev/null
 rollback;
 begin read only;
 insert into t values (1);

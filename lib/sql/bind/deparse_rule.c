@@ -18,7 +18,7 @@ static void put_column(struct deparse *d, int16_t column)
     deparse_put_name(d, target_of(d)->columns[column - 1].name);
 }
 
-static void put_target(struct deparse *d, const char *verb, const char *before_alias)
+static void put_target(struct deparse *d, const char *verb)
 {
     int         table = d->level->q->target_table;
     const char *alias = d->level->tables[table].alias;
@@ -27,7 +27,7 @@ static void put_target(struct deparse *d, const char *verb, const char *before_a
     put(d, verb);
     deparse_put_relation(d, target_of(d));
     if (d->level->q->tables[table]->alias_written || strcmp(alias, target_of(d)->name) != 0) {
-        put(d, before_alias);
+        put(d, " AS ");
         deparse_put_name(d, alias);
     }
 }
@@ -110,7 +110,7 @@ static void put_conflict(struct deparse *d, const struct on_conflict *k)
 
 static void put_insert(struct deparse *d, const struct query *q)
 {
-    put_target(d, "INSERT INTO ", " AS ");
+    put_target(d, "INSERT INTO ");
     for (size_t i = 0; i < q->assignment_count; i++) {
         put(d, i > 0 ? ", " : " (");
         put_column(d, q->assignments[i].column);
@@ -144,8 +144,7 @@ void deparse_put_modification(struct deparse *d)
     if (q->kind == QUERY_INSERT) {
         put_insert(d, q);
     } else {
-        put_target(d, q->kind == QUERY_UPDATE ? "UPDATE " : "DELETE FROM ",
-                   d->qualify ? " AS " : " ");
+        put_target(d, q->kind == QUERY_UPDATE ? "UPDATE " : "DELETE FROM ");
         put_sets(d, q->assignments, q->assignment_count);
         deparse_put_from(d, q->kind == QUERY_UPDATE ? " FROM " : " USING ");
         put_where(d, q->where);

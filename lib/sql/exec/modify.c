@@ -317,6 +317,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         return STATUS_OK;
     if (lock.own_command)
         return meet_own_row(o, again);
+    TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     wide_target(o, &o->old);
     memcpy(o->wide + o->columns, proposed.values, o->columns * sizeof *o->wide);
@@ -325,7 +326,6 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         TRY_RETURN(eval_condition(o->conflict_where, &wide, o->op.rows, &holds));
     if (!holds)
         return STATUS_OK;
-    TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
     memcpy(o->row.nulls, o->old.nulls, o->columns);
     for (size_t i = 0; i < k->set_count; i++) {

@@ -430,9 +430,8 @@ static status apply_variable(struct evaluation *e, const struct path_node *n, st
 {
     slice value;
 
-    if (e->variables.size == 0) /* the operators have no variables, and take each for null */
-        return hand_on_json(e, n, JSONB_NULL_VALUE, out);
-    if (!jsonb_get(e->variables, n->text, &value))
+    /* The operators have no variables. */
+    if (e->variables.size == 0 || !jsonb_get(e->variables, n->text, &value))
         return status_new(ST_UNDEFINED_OBJECT, "could not find jsonpath variable \"%.*s\"",
                           SLICE_FMT(n->text));
     return hand_on_origin(e, n, (struct origin){e->variables, 1}, value, out);

@@ -23,7 +23,7 @@ alter table t alter v set (n_distinct = -0.5, n_distinct_inherited = 3);
 alter table t alter v set (n_distinct = -2);
 alter table t alter v set (fillfactor = 20);
 alter table t alter v reset (n_distinct_inherited);
-select attoptions from pg_attribute where attrelid = 't'::regclass and attname = 'v';
+select o from pg_attribute, unnest(attoptions) o where attrelid = 't'::regclass and attname = 'v' and o !~ '^pg_';
 alter index t_v set (deduplicate_items = off);
 alter index t_v set (fastupdate = off);
 select pg_get_indexdef(oid), reloptions from pg_class where relname = 't_v';

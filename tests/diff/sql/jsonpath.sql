@@ -13,7 +13,9 @@ insert into texts values ('$'), ('$.a'), ('$.*'), ('$[*]'), ('$[0]'), ('$[last]'
 create table paths as select p, p::jsonpath as j from (select m || p as p from texts, unnest('{"","strict "}'::text[]) m) t;
 select p, j, j::text::jsonpath from paths;
 select p, array_agg(jsonb_path_query_array(d, j, '{"v": [2, 3]}', true)::text order by n) from paths, docs group by p;
-select p, array_agg(d @? j order by n), array_agg(d @@ j order by n) from paths, docs group by p;
+select p, array_agg(d @? j order by n), array_agg(d @@ j order by n) from paths, docs where p !~ '\$v' group by p;
+/* since 15.20 */ select '1'::jsonb @? '$ ? (@ == $v)';
+/* since 15.20 */ select '1'::jsonb @@ '$ == $v';
 select n, jsonb_path_query(d, '$.**{1}'), jsonb_path_query_first(d, '$[*].a'), jsonb_path_exists(d, '$.a'), jsonb_path_match(d, '$.a > 1') from docs;
 select * from jsonb_path_query(target => '{"a": 1, "b": 2}', path => '$.keyvalue()');
 select count(*), sum(v::int) from jsonb_path_query((select jsonb_agg(g) from generate_series(1, 3000) g), '$[*] ? (@ % 2 == 0).abs()') v;
