@@ -1,6 +1,7 @@
 /* MERGE: a join of the source with the target, and the actions that the executor tries on each of
  * its rows. */
 #include "sql/bind/bind_internal.h"
+#include "sql/parse/dialect.h"
 
 struct merge {
     struct scope *s;
@@ -16,10 +17,10 @@ static status check_clauses(const PgQuery__MergeStmt *n)
     for (size_t i = 0; i < n->n_merge_when_clauses; i++) {
         const PgQuery__MergeWhenClause *when = n->merge_when_clauses[i]->merge_when_clause;
 
-        if (is_closed[when->matched != 0])
+        if (is_closed[dialect_is_when_matched(when)])
             return status_new(ST_SYNTAX_ERROR,
                               "unreachable WHEN clause specified after unconditional WHEN clause");
-        is_closed[when->matched != 0] = when->condition == NULL;
+        is_closed[dialect_is_when_matched(when)] = when->condition == NULL;
     }
     return STATUS_OK;
 }
@@ -50,7 +51,7 @@ static status bind_action(struct merge *m, const PgQuery__MergeWhenClause *n,
     struct table_ref  *target = s->q->tables[s->q->target_table];
     struct assignment *sets = NULL;
 
-    out->is_matched = n->matched;
+    out->is_matched = dialect_is_when_matched(n);
     s->items[0].name_visible = s->items[0].columns_visible = out->is_matched;
     TRY_RETURN(add_condition(m, n->condition, CLAUSE_MERGE_WHEN, &out->condition));
     switch (n->command_type) {

@@ -1,5 +1,6 @@
 /* GRANT and REVOKE of roles. A membership is stored in the member. */
 #include "sql/ddl/privileges.h"
+#include "sql/parse/dialect.h"
 
 static const char *name_of(const struct ddl *d, uint32_t role)
 {
@@ -135,8 +136,9 @@ status membership_forget(const struct ddl *d, uint32_t role)
 
 status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
 {
-    struct membership_change m = {
-        .grantor = d->c->user_oid, .is_grant = s->is_grant, .admin_option = s->admin_opt};
+    struct membership_change m = {.grantor = d->c->user_oid,
+                                  .is_grant = s->is_grant,
+                                  .admin_option = dialect_has_admin_option(s)};
 
     d->result->tag = s->is_grant ? "GRANT ROLE" : "REVOKE ROLE";
     if (s->grantor != NULL)

@@ -5,6 +5,7 @@
 #include "sql/catalog/encode_query.h"
 #include "sql/catalog/statistics_object.h"
 #include "sql/ddl/view.h"
+#include "sql/parse/dialect.h"
 
 enum { TARGET_MAX = 10000 };
 
@@ -260,11 +261,11 @@ status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *
     const struct named_desc *before;
     struct named_desc        after;
     struct statistics_object s;
+    int                      target = dialect_statistics_target(stmt);
 
     d->result->tag = "ALTER STATISTICS";
-    if (stmt->stxstattarget < -1)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "statistics target %d is too low",
-                          stmt->stxstattarget);
+    if (target < -1)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);
     TRY_RETURN(
         find_for_change(d, n > 1 ? ddl_node_string(stmt->defnames[n - 2]) : NULL, name, &before));
     if (before == NULL && !stmt->missing_ok)
@@ -275,7 +276,7 @@ status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *
         return STATUS_OK;
     }
     TRY_RETURN(statistics_object_read(d->c, d->a, before, &s));
-    s.target = MIN(stmt->stxstattarget, TARGET_MAX);
+    s.target = MIN(target, TARGET_MAX);
     after = *before;
     after.number = statistics_number(&s);
     return catalog_put_named(d->v, &after);

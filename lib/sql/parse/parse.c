@@ -5,6 +5,7 @@
 
 #include "base/hmap.h"
 #include "env/env.h"
+#include "sql/parse/dialect.h"
 #include "sql/parse/guard.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/scan.h"
@@ -178,17 +179,22 @@ static status make_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree
 {
     ProtobufCAllocator allocator = {
         .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = a};
-    PgQueryProtobufParseResult raw = pg_query_parse_protobuf(copy.data);
-    status                     st = STATUS_OK;
+    const char                *masked = dialect_mask(a, copy);
+    PgQueryProtobufParseResult raw = pg_query_parse_protobuf(masked);
+    status                     st;
 
     *tree = raw.error != NULL
                 ? NULL
                 : pg_query__parse_result__unpack(&allocator, raw.parse_tree.len,
                                                  (const uint8_t *)raw.parse_tree.data);
-    if (raw.error != NULL)
+    if (raw.error != NULL) {
+        dialect_unmask(raw.error->message);
         st = error_from_library(raw.error);
-    else if (*tree == NULL)
-        st = status_new(ST_INTERNAL, "the parser's result could not be read");
+        st = masked != copy.data ? dialect_explain(st, copy) : st;
+    } else {
+        st = *tree != NULL ? dialect_admit(*tree, copy)
+                           : status_new(ST_INTERNAL, "the parser's result could not be read");
+    }
     pg_query_free_protobuf_parse_result(raw);
     return st;
 }
