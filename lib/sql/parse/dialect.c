@@ -116,7 +116,8 @@ status dialect_explain(status syntax_error, slice text)
     status                     st = syntax_error;
 
     if (raw.error == NULL) {
-        st = status_at(refuse("this syntax of a newer PostgreSQL"), syntax_error->position);
+        st = status_at(refuse("this syntax of a newer PostgreSQL"),
+                       status_fields(syntax_error)->position);
         st_clear(syntax_error);
     }
     pg_query_free_protobuf_parse_result(raw);
