@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/sort.h"
 #include "range/shard.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/guard.h"
+#include "sql/exec/key_spans.h"
 #include "sql/exec/table_shards.h"
 #include "sql/exec/spill.h"
 #include "sql/exec/term_search.h"
@@ -14,16 +14,25 @@
 
 enum {
     FIRST_BATCH_ROWS = 16,
-    MARK_VALUE = 2,
     WIDE_ROW = 256,         /* bytes */
-    FOUND_KEYS_MAX = 50000, /* they are sorted without a yield */
+    FOUND_KEYS_MAX = 50000, /* a scan of the table needs no memory */
     EXPECTED_SCANS_MAX = 256,
     KEY_COST = 16, /* of finding a key, in comparisons */
+    /* So many combinations of lists are read one by one. More are walked. */
+    COMBINATIONS_MAX = 1024,
+    FAR_COMBINATIONS_MAX = 65536, /* a walk pays a round trip for each seek */
+    WALK_STEPS = 8,               /* entries that a walk steps over before it seeks */
 };
 
 struct span {
     slice  start, end; /* [start, end); an empty end is open */
     size_t fixed;      /* bytes of `start` that equalities have given */
+};
+
+/* Of more spans than are worth a seek each. One cursor passes them all, and jumps over long gaps. */
+struct walk {
+    struct key_spans spans;
+    size_t           steps; /* entries that were stepped over in a row */
 };
 
 struct scan_op {
@@ -38,6 +47,7 @@ struct scan_op {
     struct op                **finders;   /* of the node's children */
     struct span               *spans;
     size_t                     span_count, span_capacity, span_at;
+    struct walk               *walk;        /* of the only span; NULL: all its entries count */
     unsigned                   shard_count; /* to read each span from; 0: spans are whole keys */
     unsigned                   shard;       /* that is being read */
     struct txn_cursor         *cursor;
@@ -46,7 +56,7 @@ struct scan_op {
     const struct index_layout *index;      /* that the spans are of */
     size_t                     batch_rows; /* grows: a LIMIT above may want few */
     uint64_t                   limit_hint; /* for the cursor; 0: none */
-    struct buf                 key;
+    struct buf                 key, end;
     struct scan_guard          guard;
     /* How many of the next spans, and rows of entries, were expected or need not be. */
     size_t                     spans_expected, rows_expected;
@@ -67,6 +77,7 @@ static status scan_open(struct op *op)
     table_row_init(s->layout, x->arena, &o->row);
     batch_init(x, &o->raw, op->node->raw_types, s->column_count);
     buf_init(&o->key, arena_heap(x->arena));
+    buf_init(&o->end, arena_heap(x->arena));
     for (size_t i = 0; i < s->column_count; i++) {
         const struct type *t = type_by_oid(op->node->raw_types[i]);
 
@@ -110,209 +121,78 @@ static void scan_close(struct op *op)
         op_close(o->finders[i]);
     table_close(o->table);
     buf_deinit(&o->key);
+    buf_deinit(&o->end);
 }
 
 /* ---- spans ---- */
 
-static void add_span(struct scan_op *o, slice start, slice end)
+static void add_span(struct scan_op *o, slice start, slice end, size_t fixed)
 {
     ARENA_GROW(o->op.arena, o->spans, o->span_count, o->span_capacity);
     o->spans[o->span_count++] =
-        (struct span){arena_copy(o->op.arena, start), arena_copy(o->op.arena, end),
-                      o->by_points ? start.size : o->key.size};
+        (struct span){arena_copy(o->op.arena, start), arena_copy(o->op.arena, end), fixed};
 }
 
-/* All keys that begin with what stands in o->key. */
-static void add_prefix_span(struct scan_op *o)
+static void add_current_span(struct scan_op *o, const struct key_spans *spans)
 {
-    struct buf end;
+    size_t fixed;
 
-    buf_init(&end, NULL);
-    buf_append_slice(&end, buf_slice(&o->key));
-    if (!table_key_successor(&end))
-        buf_reset(&end);
-    add_span(o, buf_slice(&o->key), buf_slice(&end));
-    buf_deinit(&end);
-}
-
-struct range_end {
-    size_t count; /* of parts; 0: open */
-    datum  values[INDEX_KEY_PARTS_MAX];
-    bool   inclusive;
-};
-
-/* One end of a range in key order: the bytes at or behind which (start), or before which (end), the
- * rows lie. */
-static void append_range_end(struct scan_op *o, const struct layout_part *p,
-                             const struct range_end *end, bool is_start, struct buf *out)
-{
-    bool primary = o->op.node->scan.index->desc->primary;
-
-    buf_append_slice(out, buf_slice(&o->key));
-    if (end->count == 0) {
-        if (!primary)
-            buf_put_u8(out, is_start ? MARK_VALUE : MARK_VALUE + 1); /* nulls lie outside */
-        else if (!is_start && !table_key_successor(out))
-            buf_reset(out);
+    key_spans_values(spans, &o->key);
+    if (UNLIKELY(o->index->desc->shard_count > 0) && scan_names_shards(&o->op.node->scan)) {
+        shard_insert(&o->key, 0, o->index->desc->shard_count);
+        buf_set(&o->end, buf_slice(&o->key));
+        if (!table_key_successor(&o->end))
+            buf_reset(&o->end);
+        add_span(o, buf_slice(&o->key), buf_slice(&o->end), o->key.size);
         return;
     }
-    for (size_t i = 0; i < end->count; i++)
-        table_encode_part(&p[i], primary, end->values[i], false, out, NULL);
-    if (end->inclusive != is_start && !table_key_successor(out))
-        buf_reset(out);
-}
-
-/* *empty: an end is null, and nothing compares with null. */
-static status compute_ends(struct scan_op *o, size_t bound, struct range_end ends[2], bool *empty)
-{
-    const struct part_bound *b = &o->op.node->scan.bounds[bound];
-    struct eval_row          row = {0};
-
-    *empty = false;
-    ends[0].count = ends[1].count = 0;
-    ends[0].inclusive = b->low_inclusive;
-    ends[1].inclusive = b->high_inclusive;
-    for (size_t i = 0; i < b->value_count; i++) {
-        struct range_end *end = &ends[i < 2 ? i : b->long_end];
-        bool              null;
-
-        if (o->values[bound][i] == NULL)
-            continue;
-        TRY_RETURN(
-            eval_one(o->values[bound][i], &row, o->op.arena, &end->values[end->count], &null));
-        if (null) {
-            *empty = i < 2; /* in a later part, the earlier ones may still decide */
-            break;
-        }
-        end->count++;
-    }
-    return STATUS_OK;
-}
-
-static status add_range_span(struct scan_op *o, size_t bound)
-{
-    const struct layout_part *p = &o->op.node->scan.index->parts[bound];
-    struct range_end          ends[2];
-    struct buf                start, end;
-    bool                      empty;
-
-    TRY_RETURN(compute_ends(o, bound, ends, &empty));
-    if (empty)
-        return STATUS_OK;
-    buf_init(&start, NULL);
-    buf_init(&end, NULL);
-    append_range_end(o, p, &ends[p->descending], true, &start);
-    append_range_end(o, p, &ends[!p->descending], false, &end);
-    if (end.size == 0 || slice_cmp(buf_slice(&start), buf_slice(&end)) < 0)
-        add_span(o, buf_slice(&start), buf_slice(&end));
-    buf_deinit(&start);
-    buf_deinit(&end);
-    return STATUS_OK;
-}
-
-/* o->key has all parts of a sharded index, so one shard has the entries. */
-static void add_span_of_shard(struct scan_op *o)
-{
-    shard_insert(&o->key, 0, o->index->desc->shard_count);
+    fixed = o->key.size;
     if (o->by_points)
-        add_span(o, buf_slice(&o->key), SLICE_EMPTY);
-    else
-        add_prefix_span(o);
-    o->key.size -= SHARD_SIZE;
-    memmove(o->key.data, o->key.data + SHARD_SIZE, o->key.size);
+        add_span(o, buf_slice(&o->key), SLICE_EMPTY, fixed);
+    else if (key_spans_bounds(spans, &o->key, &o->end))
+        add_span(o, buf_slice(&o->key), buf_slice(&o->end), fixed);
 }
 
-static status add_spans(struct scan_op *o, size_t bound);
-
-/* = ANY (array): each element is a value of the part. */
-static status add_array_spans(struct scan_op *o, size_t bound)
+static void begin_walk(struct scan_op *o, struct key_spans *spans)
 {
-    const struct plan_scan *s = &o->op.node->scan;
-    size_t                  size = o->key.size;
-    struct eval_row         row = {0};
-    struct array_view       view;
-    datum                   v;
-    bool                    null;
+    o->by_points = false;
+    o->shard_count = o->index->desc->shard_count;
+    if (!key_spans_bounds(spans, &o->key, &o->end))
+        return;
+    key_spans_last(spans, &o->end);
+    add_span(o, buf_slice(&o->key), buf_slice(&o->end), spans->fixed);
+    o->walk = ARENA_NEW(o->op.arena, struct walk);
+    o->walk->spans = *spans;
+}
 
-    TRY_RETURN(eval_one(o->values[bound][0], &row, o->op.arena, &v, &null));
-    if (null)
+static bool is_worth_a_walk(struct scan_op *o, const struct key_spans *spans)
+{
+    return spans->count > COMBINATIONS_MAX && spans->count > 2 * (double)spans->value_count &&
+           (spans->count > FAR_COMBINATIONS_MAX || !table_is_far(o->table));
+}
+
+static status add_bound_spans(struct scan_op *o)
+{
+    struct key_spans spans;
+
+    TRY_RETURN(key_spans_compute(&o->op, o->values, &o->key, &spans));
+    if (spans.count == 0)
         return STATUS_OK;
-    TRY_RETURN(array_open(v.s, &view));
-    while (array_next(&view, &v, &null)) {
-        o->key.size = size;
-        if (null)
-            continue;
-        table_encode_part(&s->index->parts[bound], s->index->desc->primary, v, false, &o->key,
-                          NULL);
-        TRY_RETURN(add_spans(o, bound + 1));
+    if (is_worth_a_walk(o, &spans)) {
+        begin_walk(o, &spans);
+        return STATUS_OK;
     }
-    o->key.size = size;
+    add_current_span(o, &spans);
+    while (key_spans_next(&spans)) {
+        TRY_RETURN(sql_turn(o->op.x->c));
+        add_current_span(o, &spans);
+    }
     return STATUS_OK;
 }
 
-/* Every combination of the bounds' values, from part `bound` on behind the key built so far. */
-static status add_spans(struct scan_op *o, size_t bound)
-{
-    const struct plan_scan  *s = &o->op.node->scan;
-    const struct part_bound *b = &s->bounds[bound];
-    size_t                   size = o->key.size;
-    struct eval_row          row = {0};
-
-    if (bound == s->bound_count) {
-        if (UNLIKELY(s->index->desc->shard_count > 0) && scan_names_shards(s))
-            add_span_of_shard(o);
-        else if (s->unique_point)
-            add_span(o, buf_slice(&o->key), SLICE_EMPTY);
-        else if (o->key.size > 0)
-            add_prefix_span(o);
-        else
-            add_span(o, SLICE_EMPTY, SLICE_EMPTY);
-        return STATUS_OK;
-    }
-    if (b->kind == PART_RANGE)
-        return add_range_span(o, bound);
-    if (b->kind == PART_IS_NULL) {
-        table_encode_part(&s->index->parts[bound], false, (datum){0}, true, &o->key, NULL);
-        TRY_RETURN(add_spans(o, bound + 1));
-    }
-    if (b->in_array)
-        return add_array_spans(o, bound);
-    for (size_t i = 0; i < b->value_count; i++) {
-        datum v;
-        bool  null;
-
-        o->key.size = size;
-        TRY_RETURN(eval_one(o->values[bound][i], &row, o->op.arena, &v, &null));
-        if (null)
-            continue;
-        table_encode_part(&s->index->parts[bound], s->index->desc->primary, v, false, &o->key,
-                          NULL);
-        TRY_RETURN(add_spans(o, bound + 1));
-    }
-    o->key.size = size;
-    return STATUS_OK;
-}
-
-static int compare_spans(const void *x, const void *y, void *ctx)
-{
-    (void)ctx;
-    return slice_cmp(((const struct span *)x)->start, ((const struct span *)y)->start);
-}
-
-/* In key order, each once: IN (1, 1) finds a row once. */
 static void order_spans(struct scan_op *o)
 {
-    size_t kept = 0;
-
-    if (o->span_count < 2)
-        return;
-    sort_stable(arena_heap(o->op.arena), o->spans, o->span_count, sizeof *o->spans, compare_spans,
-                NULL);
-    for (size_t i = 0; i < o->span_count; i++) {
-        if (kept == 0 || !slice_eq(o->spans[kept - 1].start, o->spans[i].start))
-            o->spans[kept++] = o->spans[i];
-    }
-    o->span_count = kept;
+    o->span_count = keys_sort(o->op.x->c->env, o->spans, o->span_count, sizeof *o->spans);
 }
 
 static status scan_rewind(struct op *op)
@@ -321,6 +201,7 @@ static status scan_rewind(struct op *op)
 
     o->shard = 0;
     o->spans = NULL;
+    o->walk = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
     o->limit_hint = 0;
@@ -352,8 +233,11 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
     finder->is_loose = o->op.is_loose;
     TRY_RETURN(op_rewind(finder));
     while (st_ok(st = op_next(finder, &b))) {
-        for (size_t i = 0; i < batch_live_count(b); i++)
-            add_span(o, b->columns[0].values[batch_live_row(b, i)].s, SLICE_EMPTY);
+        for (size_t i = 0; i < batch_live_count(b); i++) {
+            slice key = b->columns[0].values[batch_live_row(b, i)].s;
+
+            add_span(o, key, SLICE_EMPTY, key.size);
+        }
         if (o->span_count > FOUND_KEYS_MAX || spill_wanted(&o->op, arena_size(o->op.arena))) {
             o->by_points = false;
             o->span_count = 0;
@@ -385,6 +269,7 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
             ARENA_GROW(o->op.arena, operands, out->operand_count, capacity);
             if (!null)
                 operands[out->operand_count++] = one;
+            TRY_RETURN(sql_turn(o->op.x->c));
         }
     }
     out->part = b->part;
@@ -420,7 +305,7 @@ static status open_search(struct scan_op *o)
     if (scan_is_guarded(&o->op, &o->guard))
         TRY_RETURN(guard_search(o, &request));
     o->index = &s->layout->indexes[0];
-    add_span(o, SLICE_EMPTY, SLICE_EMPTY);
+    add_span(o, SLICE_EMPTY, SLICE_EMPTY, 0);
     return term_search_open(o->table, &request, o->op.arena, &o->search);
 }
 
@@ -429,13 +314,13 @@ static status compute_spans(struct scan_op *o)
     o->index = o->op.node->scan.index;
     if (UNLIKELY(o->index->desc->shard_count > 0))
         o->shard_count = scan_shards_per_span(&o->op.node->scan);
-    buf_reset(&o->key);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
     for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
         TRY_RETURN(add_found_keys(o, o->finders[i]));
     if (o->finders == NULL || !o->by_points)
-        TRY_RETURN(add_spans(o, 0));
-    order_spans(o);
+        TRY_RETURN(add_bound_spans(o));
+    if (o->finders != NULL || o->index->desc->shard_count > 0)
+        order_spans(o);
     return STATUS_OK;
 }
 
@@ -446,9 +331,11 @@ static status find_spans(struct scan_op *o)
     if (index_is_inverted(o->op.node->scan.index->desc))
         return open_search(o);
     TRY_RETURN(compute_spans(o));
-    for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++)
+    for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++) {
         TRY_RETURN(
             scan_guard(&o->op, &o->guard, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
+        TRY_RETURN(sql_turn(o->op.x->c));
+    }
     return STATUS_OK;
 }
 
@@ -599,6 +486,8 @@ status scan_expect_row(struct op *op, const struct txn_expected_lock *how)
 
     lock.keep = reads_nothing(o) ? how->keep : LOCK_KEEP_IF_FOUND;
     TRY_RETURN(compute_spans_anew(o));
+    if (o->walk != NULL)
+        return STATUS_NO_DATA;
     if (o->span_count == 1)
         table_expect_lock(o->table, o->index, o->spans[0].start, &lock);
     return o->span_count <= 1 ? STATUS_OK : STATUS_NO_DATA;
@@ -698,6 +587,8 @@ static status next_point(struct scan_op *o, size_t *count)
         TRY_RETURN(read_point(o, next_span(o), &found));
         if (found)
             put_row(o, (*count)++);
+        else
+            TRY_RETURN(sql_turn(o->op.x->c));
     }
     return STATUS_OK;
 }
@@ -726,6 +617,39 @@ static status open_cursor(struct scan_op *o)
     if (o->span_at == o->span_count && ++o->shard < o->shard_count)
         o->span_at = 0;
     return shard_scan_open(o->table, &s, shard, &o->cursor);
+}
+
+static void close_cursor(struct scan_op *o)
+{
+    txn_cursor_close(o->cursor);
+    o->cursor = NULL;
+}
+
+/* Whether the entry lies in a span of the walk. If not, the cursor may be replaced or closed. */
+static status walk_to(struct scan_op *o, slice key, bool *is_inside)
+{
+    struct walk      *w = o->walk;
+    struct table_scan s = {.index = o->index, .end = o->spans[0].end};
+    unsigned          shard = 0;
+    bool              has_shard;
+
+    key = slice_from(key, o->index->prefix.size);
+    has_shard = o->shard_count > 0 && shard_take(&key, &shard);
+    *is_inside = false;
+    if (!key_spans_seek(&w->spans, key, &o->key, &o->end)) {
+        close_cursor(o);
+        return STATUS_OK;
+    }
+    s.start = buf_slice(&o->key);
+    *is_inside = slice_cmp(key, s.start) >= 0;
+    w->steps = *is_inside ? 0 : w->steps + 1;
+    if (w->steps < WALK_STEPS || txn_cursor_rows_to_come(o->cursor) > 0)
+        return STATUS_OK;
+    w->steps = 0;
+    s.limit_hint = table_is_far(o->table) ? EXPECTED_ROWS_MAX : WALK_STEPS + 1;
+    close_cursor(o);
+    return has_shard ? shard_scan_open(o->table, &s, shard, &o->cursor)
+                     : table_scan_open(o->table, &s, &o->cursor);
 }
 
 static status next_merged(struct scan_op *o, size_t *count)
@@ -767,13 +691,20 @@ static status next_scanned(struct scan_op *o, size_t *count)
         }
         st = txn_cursor_next(o->cursor, &key, &value);
         if (st == STATUS_NO_DATA) {
-            txn_cursor_close(o->cursor);
-            o->cursor = NULL;
+            close_cursor(o);
+            TRY_RETURN(sql_turn(o->op.x->c));
             continue;
         }
         TRY_RETURN(st);
-        if (!is_kept && value.size >= WIDE_ROW && txn_cursor_keeps_rows(o->cursor, &more) &&
-            more >= FIRST_BATCH_ROWS) {
+        if (UNLIKELY(o->walk != NULL)) {
+            bool is_inside;
+
+            TRY_RETURN(walk_to(o, key, &is_inside));
+            TRY_RETURN(sql_turn(o->op.x->c));
+            if (!is_inside)
+                continue;
+        } else if (!is_kept && value.size >= WIDE_ROW && txn_cursor_keeps_rows(o->cursor, &more) &&
+                   more >= FIRST_BATCH_ROWS) {
             is_kept = true;
             rows_max = MIN(rows_max, *count + 1 + more);
         }

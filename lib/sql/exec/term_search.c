@@ -19,6 +19,7 @@ enum {
     ALL_OF_MAX = 16,     /* of terms that a row needs, so many are enough to look at */
     GATHER_FROM = 32,    /* a union of so many terms is gathered */
     CONFIRMED_MAX = 2,   /* seeks that a stream may waste */
+    OFFLOAD_FROM = 8192, /* spans that are sorted on another thread */
     GATHERED_SIZE_MAX = 64 << 20,
 };
 
@@ -192,16 +193,25 @@ static status seek(struct term_search *s, struct stream *m, slice target)
 
 /* ---- gathering ---- */
 
-struct spans {
-    const struct term_query **items;
-    size_t                    count, capacity;
+struct term_span {
+    slice start, end;
 };
 
-static int compare_starts(const void *x, const void *y, void *ctx)
+struct spans {
+    struct term_span *items;
+    size_t            count, capacity;
+};
+
+static int compare_starts(const void *x, const void *y, UNUSED void *ctx)
 {
-    (void)ctx;
-    return slice_cmp((*(const struct term_query *const *)x)->start,
-                     (*(const struct term_query *const *)y)->start);
+    return slice_cmp(((const struct term_span *)x)->start, ((const struct term_span *)y)->start);
+}
+
+static void sort_spans(void *arg)
+{
+    struct spans *spans = arg;
+
+    sort_stable(NULL, spans->items, spans->count, sizeof *spans->items, compare_starts, NULL);
 }
 
 /* One cursor passes all spans, and starts again where it would have to read through a gap. So a run
@@ -213,18 +223,18 @@ static status read_spans(struct term_search *s, const struct spans *spans,
     size_t at = 0;
 
     for (size_t i = 0; i < spans->count; i++)
-        if (slice_cmp(spans->items[i]->end, end) > 0)
-            end = spans->items[i]->end;
-    TRY_RETURN(open_cursor(s, spans->items[0]->start, end, SPAN_BATCH_ROWS, cursor));
+        if (slice_cmp(spans->items[i].end, end) > 0)
+            end = spans->items[i].end;
+    TRY_RETURN(open_cursor(s, spans->items[0].start, end, SPAN_BATCH_ROWS, cursor));
     while (s->room > 0) {
         TRY_RETURN(sql_turn(s->table->c));
         TRY_RETURN(txn_cursor_next(*cursor, &key, &value));
         TRY_RETURN(term_entry_row_key(s->index, key, value, &row_key));
         key = slice_from(key, s->index->prefix.size);
-        while (slice_cmp(key, spans->items[at]->end) >= 0)
+        while (slice_cmp(key, spans->items[at].end) >= 0)
             at++;
-        if (slice_cmp(key, spans->items[at]->start) < 0) {
-            TRY_RETURN(open_cursor(s, spans->items[at]->start, end, SPAN_BATCH_ROWS, cursor));
+        if (slice_cmp(key, spans->items[at].start) < 0) {
+            TRY_RETURN(open_cursor(s, spans->items[at].start, end, SPAN_BATCH_ROWS, cursor));
             continue;
         }
         size_t size = entry_batch_add(out, row_key, SLICE_LIT(""), false);
@@ -234,7 +244,7 @@ static status read_spans(struct term_search *s, const struct spans *spans,
     return STATUS_NO_DATA;
 }
 
-static status gather(struct term_search *s, const struct spans *spans, struct stream **out)
+static status gather(struct term_search *s, struct spans *spans, struct stream **out)
 {
     struct stream     *m = ARENA_NEW(s->arena, struct stream);
     struct txn_cursor *cursor = NULL;
@@ -242,8 +252,10 @@ static status gather(struct term_search *s, const struct spans *spans, struct st
 
     m->kind = STREAM_GATHERED;
     m->keys.arena = s->arena;
-    sort_stable(arena_heap(s->arena), spans->items, spans->count, sizeof *spans->items,
-                compare_starts, NULL);
+    if (spans->count < OFFLOAD_FROM)
+        sort_spans(spans);
+    else
+        env_offload(s->table->c->env, ENV_LANE_CPU, sort_spans, spans);
     st = read_spans(s, spans, &cursor, &m->keys);
     txn_cursor_close(cursor);
     if (st != STATUS_NO_DATA)
@@ -269,7 +281,7 @@ static struct spans spans_of_union(struct term_search *s, const struct term_quer
             continue;
         has_span |= q->children[i]->kind == QUERY_SPAN;
         ARENA_GROW(s->arena, spans.items, spans.count, spans.capacity);
-        spans.items[spans.count++] = q->children[i];
+        spans.items[spans.count++] = (struct term_span){q->children[i]->start, q->children[i]->end};
     }
     return has_span || spans.count >= GATHER_FROM ? spans : (struct spans){0};
 }
@@ -314,7 +326,8 @@ static status open_stream(struct term_search *s, const struct term_query *q, str
     if (q->kind == QUERY_GROUP)
         return open_group(s, q, out);
     if (q->kind == QUERY_SPAN)
-        return gather(s, &(struct spans){.items = &q, .count = 1}, out);
+        return gather(
+            s, &(struct spans){.items = &(struct term_span){q->start, q->end}, .count = 1}, out);
     if (s->reader_count == STREAMS_MAX)
         return STATUS_OK;
     *out = ARENA_NEW(s->arena, struct stream);
@@ -358,6 +371,7 @@ static status query_of_condition(const struct term_maker *m, const struct term_c
     struct term_query *any = query_group(m);
 
     for (size_t i = 0; i < k->operand_count; i++) {
+        TRY_RETURN(sql_turn(m->c));
         TRY_RETURN(terms_query(m, &k->operands[i], out));
         query_add(m, any, *out);
     }
