@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
+#include "base/planted.h"
 
 void mem_account_init(struct mem_account *a, struct mem_account *parent, const char *name,
                       size_t limit)
@@ -43,8 +44,14 @@ void mem_account_pause(struct mem_account *a)
         a->pause(a);
 }
 
+/* Test builds also pause before they copy a value that is far smaller than a piece. A source that
+ * does not outlive the pause then shows without values of many megabytes. */
 void mem_account_copy(struct mem_account *a, void *to, const void *from, size_t size)
 {
+    enum { TESTS_PAUSE_ABOVE = 64 << 10 };
+
+    if (PLANTED(size > TESTS_PAUSE_ABOVE))
+        mem_account_pause(a);
     for (size_t at = 0, n; at < size; at += n) {
         n = a != NULL ? MIN(size - at, (size_t)MEM_PIECE) : size;
         memcpy((char *)to + at, (const char *)from + at, n);

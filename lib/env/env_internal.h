@@ -110,6 +110,10 @@ struct env {
     uint64_t      first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
     struct slices slices;
 
+    bool    yields_always; /* yields.h */
+    env_fn *disturb;
+    void   *disturb_arg;
+
     struct env_metrics metrics;
 #ifdef LINERA_ASAN
     void       *sched_fake_stack;

@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "env/env_internal.h"
+#include "env/yields.h"
 
 enum { IO_STREAK_MAX = 64 }; /* then one SQL fiber runs, so that a storm of messages starves none */
 
@@ -12,6 +14,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct heap *heap, con
     *env = (struct env){.ops = ops, .heap = heap, .stacks = stacks};
     env->name = heap_strdup(heap, name);
     env->thread = pthread_self();
+    env->yields_always = yields_always();
     prng_init(&env->rng, seed);
     list_init(&env->fibers);
     for (int p = 0; p < ENV_PRIORITY_COUNT; p++)
@@ -170,6 +173,11 @@ bool env_yield_due(struct env *env)
 
     if (env->running == NULL || env->no_yield > 0)
         return false;
+    if (PLANTED(env->yields_always)) {
+        if (env->disturb != NULL)
+            env->disturb(env, env->disturb_arg);
+        return true;
+    }
     now_us = env->ops->coarse_us(env);
     if (env->first_turn_us == 0)
         env->first_turn_us = now_us;

@@ -1,6 +1,7 @@
 #include "kv/eval.h"
 
 #include "base/assert.h"
+#include "kv/borrowed_value.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/eval_internal.h"
@@ -279,14 +280,16 @@ static void scan_add(struct scan_state *s, struct kv_row row)
     s->bytes += row.key.size + row.value.size;
 }
 
-static struct kv_row stored_row(const struct kv_scan *scan, struct engine_iter *it)
+static status add_stored(struct scan_state *s, struct engine_iter *it)
 {
     enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
-    slice value = it->value;
+    const struct kv_scan *scan = s->scan;
+    slice                 value = it->value;
 
     if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
-        value = arena_copy(scan->arena, value);
-    return (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts};
+        TRY_RETURN(borrowed_value_keep(scan->arena, &value));
+    scan_add(s, (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts});
+    return STATUS_OK;
 }
 
 static bool scan_is_full(const struct scan_state *s)
@@ -364,7 +367,7 @@ static status scan_rows(struct engine_iter *it, const struct kv_read *read, stru
             return STATUS_OK;
         if (it->tombstone)
             continue;
-        scan_add(&s, stored_row(scan, it));
+        TRY_RETURN(add_stored(&s, it));
         if (is_at_limit(&s))
             return STATUS_OK;
     }

@@ -5,6 +5,7 @@
  * does no harm. */
 #include "base/assert.h"
 #include "kv/blanket.h"
+#include "kv/borrowed_value.h"
 #include "kv/eval_internal.h"
 #include "kv/hash.h"
 #include "range/keys.h"
@@ -58,10 +59,9 @@ static status MAY_YIELD finish(struct kv *kv, const struct range_lease *lease, s
     return STATUS_OK;
 }
 
-static void copy_value(struct engine_value *v, struct arena *a)
+static status copy_value(struct engine_value *v, struct arena *a)
 {
-    if (a != NULL && v->found && !v->tombstone)
-        v->value = arena_copy(a, v->value);
+    return a != NULL && v->found && !v->tombstone ? borrowed_value_keep(a, &v->value) : STATUS_OK;
 }
 
 status local_get(struct kv *kv, const struct kv_read *read, slice key, uint64_t hash,
@@ -75,9 +75,7 @@ status local_get(struct kv *kv, const struct kv_read *read, slice key, uint64_t 
         return STATUS_OK;
     load_note_read(kv->load, read->txn_id, key);
     st = finish(kv, &lease, eval_get(kv->evaluator, read, key, hash, out), moved);
-    if (st_ok(st) && !*moved)
-        copy_value(out, a);
-    return st;
+    return st_ok(st) && !*moved ? copy_value(out, a) : st;
 }
 
 /* ---- spans ---- */
@@ -220,8 +218,7 @@ static status read_locked(struct kv *kv, struct kv_lock *l)
         return eval_too_old();
     if (!l->newest.found)
         l->newest.ts = 0;
-    copy_value(&l->newest, l->arena);
-    return STATUS_OK;
+    return copy_value(&l->newest, l->arena);
 }
 
 status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *moved)

@@ -1,5 +1,6 @@
 /* Loans at a follower. A loan covers one index in one range. Reads begin and renew it, so an unused
  * loan costs nothing. A loan that saves too few messages is given up for a while. */
+#include "kv/borrowed_value.h"
 #include "kv/eval_internal.h"
 #include "kv/hash.h"
 #include "kv/kv_locks.h"
@@ -366,6 +367,7 @@ bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, s
 {
     struct reading r = {.read = *read};
     status         st;
+    bool           is_kept;
 
     if (!begin_reading(kv, t, key, key, &r))
         return false;
@@ -373,8 +375,10 @@ bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, s
     if (!end_reading(kv, key, &r, st, st_ok(st) && out->found && out->ts > read->ts))
         return false;
     if (a != NULL && out->found && !out->tombstone)
-        out->value = arena_copy(a, out->value);
-    return true;
+        st = borrowed_value_keep(a, &out->value);
+    is_kept = st_ok(st);
+    st_clear(st); /* the read at the leaseholder reports it */
+    return is_kept;
 }
 
 bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,

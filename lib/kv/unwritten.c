@@ -9,11 +9,12 @@ struct collection {
     bool                      reverse;
 };
 
+/* Does not yield: the latches are being walked. */
 static void add(void *ctx, const struct latch_point *p)
 {
     struct collection *c = ctx;
-    struct kv_row      row = {arena_copy(c->arena, p->key), arena_copy(c->arena, p->value),
-                              p->latch->ts};
+    slice              value = slice_make(arena_cstr(c->arena, p->value), p->value.size);
+    struct kv_row      row = {arena_copy(c->arena, p->key), value, p->latch->ts};
 
     ARENA_GROW(c->arena, c->versions, c->count, c->capacity);
     c->versions[c->count++] = (struct unwritten_version){row, p->is_tombstone};

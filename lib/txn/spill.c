@@ -8,6 +8,7 @@
  * Otherwise the commit reads them in order, and sends them in pieces (kv/bulk.h). */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/borrowed_value.h"
 #include "kv/bulk.h"
 #include "range/keys.h"
 #include "txn/batch.h"
@@ -110,9 +111,10 @@ static status find_in_runs(struct txn *t, slice key, uint32_t seq, struct arena 
     *out = (struct own_write){.is_one = true,
                               .tombstone = e.tombstone || is_deleted(t, key, e.revision, seq),
                               .seq = seq_of(e.revision)};
-    if (!out->tombstone && a != NULL)
-        out->value = arena_copy(a, e.value);
-    return STATUS_OK;
+    if (out->tombstone || a == NULL)
+        return STATUS_OK;
+    out->value = e.value;
+    return borrowed_value_keep(a, &out->value);
 }
 
 status txn_find_spilled(struct txn *t, slice key, uint32_t seq, struct arena *a,

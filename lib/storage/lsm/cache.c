@@ -1,8 +1,11 @@
 #include "storage/lsm/cache.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
+#include "base/planted.h"
 
 enum queue { QUEUE_NONE, QUEUE_SMALL, QUEUE_MAIN };
 
@@ -36,6 +39,7 @@ struct cache {
     struct umap          tables;      /* number -> struct list of its blocks, `mates` */
     uint64_t            *ghosts; /* hashes of what has left the small queue, by hash: the newest */
     size_t               ghost_count;
+    bool                 wipes; /* the blocks that it frees */
     struct cache_metrics metrics;
 };
 
@@ -178,6 +182,8 @@ static void detach(struct cached *b)
 
 static void cached_free(struct cached *b)
 {
+    if (PLANTED(b->cache->wipes))
+        explicit_bzero(b->block->raw, b->block->raw_size);
     heap_free(b->block);
     heap_free(b);
 }
@@ -425,6 +431,14 @@ void cache_drop_table(struct cache *c, uint64_t table)
     while (!list_empty(blocks))
         drop(CONTAINER_OF(blocks->next, struct cached, mates));
     heap_free(blocks);
+    note_size(c);
+}
+
+void cache_evict_all(struct cache *c)
+{
+    c->wipes = true;
+    while (c->size > c->held_size)
+        look_at_oldest(c);
     note_size(c);
 }
 

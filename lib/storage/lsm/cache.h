@@ -53,6 +53,9 @@ struct cached *cache_hold(struct cached *b);
 void           cache_release(struct cached *b);
 /* The table is gone: drop its blocks; those held go when they are released. */
 void           cache_drop_table(struct cache *c, uint64_t table);
+/* For tests: evict every block that has no holder. From then on blocks are wiped when they are freed,
+ * so that a late read goes wrong also without a sanitizer. */
+void           cache_evict_all(struct cache *c);
 
 size_t cache_size(const struct cache *c);
 

@@ -690,6 +690,7 @@ static void lsm_close(struct engine *e)
 {
     struct lsm *l = lsm_of(e);
 
+    lsm_churn_stop(l);
     l->is_closing = true;
     env_broadcast(e->env, &l->idle);
     lsm_scrub_stop(l);
@@ -802,6 +803,7 @@ status lsm_engine_open(struct env *env, const struct engine_options *options, st
     lsm_start_compaction(l);
     TRY(st, lsm_rekey_resume(l), fail);
     TRY(st, lsm_scrub_start(l), fail);
+    lsm_churn_start(l);
     *out = &l->base;
     return STATUS_OK;
 

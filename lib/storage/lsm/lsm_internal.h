@@ -71,6 +71,7 @@ struct lsm {
     struct env_mutex keys_lock;    /* one rotation or copy at a time */
     uint64_t         new_key_from; /* tables and manifests of lower numbers have an old data key */
     bool             is_rekeying;
+    bool             is_churning; /* churn.c flushes */
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -187,6 +188,10 @@ void             lsm_relieve(struct lsm *l);
 /* Write all that was committed so far to tables. On error, e.g. DISK_FULL, it is tried again in the
  * background. */
 status MAY_YIELD lsm_flush(struct lsm *l) MUST_CHECK;
+
+/* churn.c: does something only in the test mode of env/yields.h. */
+void           lsm_churn_start(struct lsm *l);
+void MAY_YIELD lsm_churn_stop(struct lsm *l);
 
 /* scrub.c */
 status         lsm_scrub_start(struct lsm *l) MUST_CHECK;

@@ -1,0 +1,40 @@
+/* For the test mode of env/yields.h: during each yield the engine frees all that it may free. Under
+ * AddressSanitizer a borrowed pointer that outlives the yield then ends the process. */
+#include "env/yields.h"
+#include "storage/lsm/lsm_internal.h"
+
+static void flush_and_compact(struct lsm *l)
+{
+    l->is_churning = true;
+    st_clear(lsm_flush(l)); /* the flush fiber reports its errors */
+    while (l->pick_count > 0 && !l->compact_fails)
+        env_wait_uncancelled(l->base.env, &l->idle);
+    l->is_churning = false;
+    env_broadcast(l->base.env, &l->idle);
+}
+
+static void churn(struct env *env, void *arg)
+{
+    struct lsm *l = arg;
+
+    (void)env;
+    if (!memtable_is_empty(l->memtable) && !l->is_churning && !l->is_held)
+        flush_and_compact(l);
+    cache_release(l->held);
+    l->held = NULL;
+    buf_deinit(&l->copy);
+    cache_evict_all(l->cache);
+}
+
+void lsm_churn_start(struct lsm *l)
+{
+    if (yields_always())
+        yields_set_disturber(l->base.env, churn, l);
+}
+
+void lsm_churn_stop(struct lsm *l)
+{
+    yields_set_disturber(l->base.env, NULL, NULL);
+    while (l->is_churning)
+        env_wait_uncancelled(l->base.env, &l->idle);
+}
