@@ -68,7 +68,8 @@ static bool umap_entry_is(const struct umap_entry *e, uint64_t hash, uint64_t ke
     {                                                                                              \
         size_t at = hash & (m->slot_count - 1);                                                    \
                                                                                                    \
-        while (m->slots[at] != 0)                                                                  \
+        /* A key that is put and removed in turns must not lengthen its own chain. */              \
+        while (m->slots[at] != 0 && m->entries[m->slots[at] - 1].live)                             \
             at = (at + 1) & (m->slot_count - 1);                                                   \
         m->slots[at] = (uint32_t)(position + 1);                                                   \
     }                                                                                              \
@@ -89,14 +90,14 @@ static bool umap_entry_is(const struct umap_entry *e, uint64_t hash, uint64_t ke
         for (size_t i = 0; i < m->used; i++) {                                                     \
             if (!m->entries[i].live)                                                               \
                 continue;                                                                          \
-            entries[kept] = m->entries[i];                                                         \
-            map##_insert_slot(m, map##_entry_hash(&entries[kept]), kept);                          \
-            kept++;                                                                                \
+            entries[kept++] = m->entries[i];                                                       \
         }                                                                                          \
         heap_free(m->entries);                                                                     \
         m->entries = entries;                                                                      \
         m->used = kept;                                                                            \
         m->capacity = capacity;                                                                    \
+        for (size_t i = 0; i < kept; i++)                                                          \
+            map##_insert_slot(m, map##_entry_hash(&entries[i]), i);                                \
     }                                                                                              \
                                                                                                    \
     static struct map##_entry *map##_find(const struct map *m, uint64_t hash, key_type key)        \
