@@ -90,6 +90,7 @@ status domain_check(struct sql_context *c, const struct type *t, datum v, bool n
     if (t->kind != TYPE_DOMAIN)
         return STATUS_OK;
     TRY_RETURN(sql_check_stack(c)); /* a check may cast to its own domain */
+    TRY_RETURN(sql_turn(c));        /* or twice to the domain below, which doubles the work */
     TRY_RETURN(find_rules(c, t->oid, &r));
     if (r->count > 0 || (null && r->not_null))
         a = arena_new(env_heap(c->env), c->account);
