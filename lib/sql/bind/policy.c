@@ -39,12 +39,18 @@ static status bind_stored(struct sql_context *c, struct arena *a, const struct s
     return arena_check(a);
 }
 
+status bind_policy_text(struct sql_context *c, struct arena *a, const struct stored_query *clause,
+                        struct query **out)
+{
+    return bind_stored(c, a, clause, true, out);
+}
+
 status deparse_policy(struct sql_context *c, struct arena *a, const struct stored_query *clause,
                       enum deparse_form form, struct buf *out)
 {
     struct query *q;
 
-    TRY_RETURN(bind_stored(c, a, clause, true, &q));
+    TRY_RETURN(bind_policy_text(c, a, clause, &q));
     return deparse_condition(c, a, q, form, out);
 }
 

@@ -10,6 +10,9 @@
 status MAY_YIELD bind_policy_node(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                                   const char *text, const struct table_desc *t, struct query **out)
     MUST_CHECK;
+/* The same of a stored clause. */
+status MAY_YIELD bind_policy_text(struct sql_context *c, struct arena *a,
+                                  const struct stored_query *clause, struct query **out) MUST_CHECK;
 /* Append a stored condition as pg_get_expr() prints it. */
 status MAY_YIELD deparse_policy(struct sql_context *c, struct arena *a,
                                 const struct stored_query *clause, enum deparse_form form,

@@ -287,14 +287,24 @@ status bind_stored_rule(const struct binder *outer, const struct table_desc *t,
     return bind_rule(b, parsed.statements[0].node->rule_stmt, t, r, out);
 }
 
-status deparse_rule(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                    const struct rule_desc *r, enum deparse_form form, struct buf *out)
+status bind_rule_text(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                      const struct rule_desc *r, struct query **out)
 {
     struct scope *s;
 
     TRY_RETURN(
         bind_stored_rule(&(struct binder){.c = c, .a = a, .views_closed = true}, t, r, 0, &s));
-    return deparse_query(c, a, s->q, form, 0, out);
+    *out = s->q;
+    return STATUS_OK;
+}
+
+status deparse_rule(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                    const struct rule_desc *r, enum deparse_form form, struct buf *out)
+{
+    struct query *q;
+
+    TRY_RETURN(bind_rule_text(c, a, t, r, &q));
+    return deparse_query(c, a, q, form, 0, out);
 }
 
 /* ---- what a new rule must be like ---- */

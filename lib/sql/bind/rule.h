@@ -14,6 +14,9 @@ enum { RULE_OLD, RULE_NEW }; /* its tables */
 status MAY_YIELD bind_rule_node(struct sql_context *c, struct arena *a, const PgQuery__RuleStmt *n,
                                 const char *text, const struct table_desc *t,
                                 const struct rule_desc *r, struct query **out) MUST_CHECK;
+/* The same of a stored rule. */
+status MAY_YIELD bind_rule_text(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                                const struct rule_desc *r, struct query **out) MUST_CHECK;
 /* Append a stored rule as pg_get_ruledef() prints it. */
 status MAY_YIELD deparse_rule(struct sql_context *c, struct arena *a, const struct table_desc *t,
                               const struct rule_desc *r, enum deparse_form form, struct buf *out)

@@ -92,72 +92,6 @@ void catalog_key_sequence(struct buf *b, uint64_t storage_id)
 
 /* ---- the cache ---- */
 
-static void *oid_as_value(uint32_t oid)
-{
-    return (void *)(uintptr_t)oid;
-}
-
-static void names_put(struct catalog *c, enum object_kind kind, uint32_t parent, const char *name,
-                      uint32_t oid)
-{
-    SCOPED(buf) struct buf key = {0};
-
-    buf_init(&key, c->heap);
-    catalog_key_name(&key, kind, parent, name);
-    hmap_put(&c->names, buf_slice(&key), oid_as_value(oid));
-}
-
-/* Remove the name if it still stands for that object: in one commit another may have taken it. */
-static void names_remove(struct catalog *c, enum object_kind kind, uint32_t parent,
-                         const char *name, uint32_t oid)
-{
-    SCOPED(buf) struct buf key = {0};
-
-    buf_init(&key, c->heap);
-    catalog_key_name(&key, kind, parent, name);
-    if (hmap_get(&c->names, buf_slice(&key)) == oid_as_value(oid))
-        hmap_remove(&c->names, buf_slice(&key));
-}
-
-static void forget_names(struct catalog *c, const struct object *o)
-{
-    names_remove(c, o->kind, object_parent(o), object_name(o), o->oid);
-    if (o->kind == OBJECT_EXTENSION) {
-        uint64_t key = extension_key(o->named->database_oid, o->named->number);
-
-        if (umap_get(&c->extensions, key) == oid_as_value(o->oid))
-            umap_remove(&c->extensions, key);
-    }
-    if (o->kind != OBJECT_TABLE)
-        return;
-    for (size_t i = 0; i < o->table->index_count; i++) {
-        const struct index_desc *x = &o->table->indexes[i];
-
-        if (x->oid == 0)
-            continue;
-        names_remove(c, OBJECT_TABLE, o->table->schema_oid, x->name, x->oid);
-        umap_remove(&c->indexes, x->oid);
-    }
-}
-
-static void learn_names(struct catalog *c, const struct object *o)
-{
-    names_put(c, o->kind, object_parent(o), object_name(o), o->oid);
-    if (o->kind == OBJECT_EXTENSION)
-        umap_put(&c->extensions, extension_key(o->named->database_oid, o->named->number),
-                 oid_as_value(o->oid));
-    if (o->kind != OBJECT_TABLE)
-        return;
-    for (size_t i = 0; i < o->table->index_count; i++) {
-        const struct index_desc *x = &o->table->indexes[i];
-
-        if (x->oid == 0)
-            continue;
-        names_put(c, OBJECT_TABLE, o->table->schema_oid, x->name, x->oid);
-        umap_put(&c->indexes, x->oid, oid_as_value(o->oid));
-    }
-}
-
 void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, struct object *o)
 {
     uint64_t       key = object_key(kind, oid);
@@ -170,12 +104,9 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
         changes_forget(c, before, NULL);
     if (kind == OBJECT_STATISTICS && (before != NULL || o != NULL))
         changes_forget(c, before, o);
-    if (before != NULL) {
-        forget_names(c, before);
+    if (before != NULL)
         sequence_state_forget(c, before, o);
-    }
-    if (o != NULL)
-        learn_names(c, o);
+    mentions_set(&c->mentions, key, o);
     object_unref(before);
 }
 
@@ -265,10 +196,8 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     c->txns = txns;
     c->version = c->version_last = 1;
     umap_init(&c->objects, c->heap);
-    hmap_init(&c->names, c->heap);
-    umap_init(&c->indexes, c->heap);
+    mentions_init(&c->mentions, c->heap);
     umap_init(&c->changes, c->heap);
-    umap_init(&c->extensions, c->heap);
     user_types_open(c->heap);
     umap_init(&c->temp_spaces, c->heap);
     sequences_open(c);
@@ -313,9 +242,7 @@ void catalog_close(struct catalog *c)
         object_unref(o);
     changes_free(c);
     umap_deinit(&c->objects);
-    hmap_deinit(&c->names);
-    umap_deinit(&c->indexes);
-    umap_deinit(&c->extensions);
+    mentions_deinit(&c->mentions);
     user_types_close(c->heap);
     umap_deinit(&c->temp_spaces);
     env_mutex_deinit(&c->oid_mutex);

@@ -7,6 +7,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
+#include "sql/catalog/versions.h"
 #include "sql/collation/collation.h"
 #include "sql/catalog/temporary.h"
 #include "txn/exempt.h"
@@ -67,22 +68,39 @@ static void publish(struct catalog_view *v)
     c->version = ++c->version_last;
 }
 
+static size_t size_of(const struct change *c)
+{
+    return c != NULL && c->object != NULL ? arena_size(c->object->arena) : 0;
+}
+
 static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
 {
     while (v->change_count > 0 && v->changes[v->change_count - 1]->at > savepoint) {
-        const struct change *change = v->changes[--v->change_count];
-        uint64_t             key = object_key(change->kind, change->oid);
+        struct change *change = v->changes[--v->change_count];
+        uint64_t       key = object_key(change->kind, change->oid);
 
         if (change->before != NULL)
             umap_put(&v->overlay, key, change->before);
         else
             umap_remove(&v->overlay, key);
+        mentions_set(&v->mentions, key, change->before != NULL ? change->before->object : NULL);
+        v->replaced_size += size_of(change);
+        change->before = v->undone;
+        v->undone = change;
     }
     view_undo_holds(v, savepoint);
     /* Plans of the view's own version may rest on changes and holds that are gone. */
     v->version = v->version_seen = 0;
     if (v->change_count > 0)
         view_new_version(v);
+}
+
+static void forget_changes(struct catalog_view *v)
+{
+    umap_reset(&v->overlay);
+    mentions_deinit(&v->mentions);
+    v->change_count = 0;
+    v->version = 0;
 }
 
 static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint)
@@ -92,14 +110,10 @@ static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint
     switch (event) {
     case TXN_EVENT_COMMITTED:
         publish(v);
-        umap_reset(&v->overlay);
-        v->change_count = 0;
-        v->version = 0;
+        forget_changes(v);
         break;
     case TXN_EVENT_ROLLED_BACK:
-        umap_reset(&v->overlay);
-        v->change_count = 0;
-        v->version = 0;
+        forget_changes(v);
         break;
     case TXN_EVENT_ROLLED_BACK_TO:
         undo_since(v, savepoint);
@@ -144,10 +158,13 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     uint64_t         key = object_key(kind, oid);
     struct change   *change;
     txn_savepoint_id at;
+    size_t           size = o != NULL ? arena_size(o->arena) : 0;
+    size_t           paid = MIN(size, v->freed_size);
     status           st;
 
     TRY(st, view_hook(v), fail);
-    TRY(st, txn_charge_for(v->txn, o != NULL ? arena_size(o->arena) : 0), fail);
+    v->freed_size -= paid;
+    TRY(st, txn_charge_for(v->txn, size - paid), fail);
     if (env_yield_due(v->catalog->env))
         env_yield(v->catalog->env);
     /* A savepoint's number tells which changes come after which savepoints. */
@@ -163,6 +180,8 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
         object_unref(o); /* the pin keeps it */
     }
     change->before = umap_put(&v->overlay, key, change);
+    mentions_set(&v->mentions, key, o);
+    v->replaced_size += size_of(change->before);
     append_change(v, change);
     view_new_version(v);
     return STATUS_OK;
@@ -288,6 +307,76 @@ struct table_versions *catalog_table_changes(struct catalog_view *v, struct aren
             (struct table_versions){before != NULL ? before->table : NULL, after->table};
     }
     return list;
+}
+
+/* ---- versions that nothing leads to ---- */
+
+enum { REPLACED_SIZE_MIN = 1 << 20, REPLACED_SIZE_PER_PIN = 64 };
+
+/* Take the changes out of the list that no rollback can make the newest again. */
+static void drop_replaced(struct catalog_view *v, const uint32_t *savepoints, size_t count)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0, passed = 0; i < v->change_count; i++) {
+        struct change *c = v->changes[i], *replaced = c->before;
+
+        while (passed < count && savepoints[passed] < c->at)
+            passed++;
+        if (replaced == NULL || (passed > 0 && savepoints[passed - 1] > replaced->at))
+            continue;
+        v->changes[replaced->position] = NULL;
+        c->before = replaced->before;
+        replaced->before = v->undone;
+        v->undone = replaced;
+    }
+    for (size_t i = 0; i < v->change_count; i++) {
+        if (v->changes[i] == NULL)
+            continue;
+        v->changes[i]->position = kept;
+        v->changes[kept++] = v->changes[i];
+    }
+    v->change_count = kept;
+}
+
+static void unpin_undone(struct catalog_view *v)
+{
+    struct umap doomed;
+    size_t      kept = 0;
+
+    umap_init(&doomed, v->catalog->heap);
+    for (; v->undone != NULL; v->undone = v->undone->before) {
+        const struct change *c = v->undone;
+        uint64_t             key = object_key(c->kind, c->oid);
+
+        /* The session borrows names of roles and schemas, and those are small. */
+        if (c->object == NULL || (c->kind != OBJECT_TABLE && c->kind != OBJECT_TYPE))
+            continue;
+        umap_put(&doomed, (uintptr_t)c->object, c->object);
+        v->freed_size += size_of(c);
+        if (umap_get(&v->pinned, key) == (void *)c->object)
+            umap_remove(&v->pinned, key);
+    }
+    for (size_t i = 0; i < v->pin_count; i++) {
+        if (umap_has(&doomed, (uintptr_t)v->pins[i]))
+            object_unref(v->pins[i]);
+        else
+            v->pins[kept++] = v->pins[i];
+    }
+    v->pin_count = kept;
+    umap_deinit(&doomed);
+}
+
+bool catalog_has_old_versions(const struct catalog_view *v)
+{
+    return v->replaced_size > REPLACED_SIZE_MIN + v->pin_count * REPLACED_SIZE_PER_PIN;
+}
+
+void catalog_forget_versions(struct catalog_view *v, const uint32_t *savepoints, size_t count)
+{
+    drop_replaced(v, savepoints, count);
+    unpin_undone(v);
+    v->replaced_size = 0;
 }
 
 /* ---- copies ---- */

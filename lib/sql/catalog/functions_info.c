@@ -5,6 +5,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/sequence.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/func/implement.h"
@@ -95,43 +96,34 @@ FN(pg_terminate_backend)
 
 /* ---- descriptions ---- */
 
+static const struct table_desc *table_of_part(struct fn_call *call, uint32_t oid)
+{
+    st_clear(catalog_view_prove(call->context->catalog));
+    return catalog_table_of_part(call->context->catalog, oid);
+}
+
 static const char *constraint_comment(struct fn_call *call, uint32_t oid)
 {
-    const struct table_desc **list;
-    size_t                    count;
+    const struct table_desc      *t = table_of_part(call, oid);
+    const struct constraint_desc *c = t != NULL ? table_constraint_by_oid(t, oid) : NULL;
 
-    st_clear(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        const struct constraint_desc *c = table_constraint_by_oid(list[i], oid);
-
-        if (c != NULL)
-            return c->comment;
-    }
-    return NULL;
+    return c != NULL ? c->comment : NULL;
 }
 
 static const char *policy_comment(struct fn_call *call, uint32_t oid)
 {
-    const struct table_desc **list;
-    size_t                    count;
+    const struct table_desc  *t = table_of_part(call, oid);
+    const struct policy_desc *p = t != NULL ? policy_by_oid(t, oid) : NULL;
 
-    st_clear(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
-    for (size_t i = 0; i < count; i++)
-        if (policy_by_oid(list[i], oid) != NULL)
-            return policy_by_oid(list[i], oid)->comment;
-    return NULL;
+    return p != NULL ? p->comment : NULL;
 }
 
 static const char *rule_comment(struct fn_call *call, uint32_t oid)
 {
-    const struct table_desc **list;
-    size_t                    count = 0;
+    const struct table_desc *t = table_of_part(call, oid);
+    const struct rule_desc  *r = t != NULL ? rule_by_oid(t, oid) : NULL;
 
-    st_clear(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
-    for (size_t i = 0; i < count; i++)
-        if (rule_by_oid(list[i], oid) != NULL)
-            return rule_by_oid(list[i], oid)->comment;
-    return NULL;
+    return r != NULL ? r->comment : NULL;
 }
 
 static const char *relation_comment(struct fn_call *call, uint32_t oid)
@@ -169,7 +161,7 @@ FN(obj_description)
     else if (slice_eq_cstr(args[1].s, "pg_rewrite"))
         text = rule_comment(call, oid);
     if (text == NULL)
-        text = named_comment(call->context->catalog, call->arena, oid);
+        text = named_comment(call->context->catalog, oid);
     out_text(call, out, null, text);
     return STATUS_OK;
 }
@@ -351,9 +343,12 @@ FN(pg_get_serial_sequence)
     if (c == NULL)
         return status_new(ST_UNDEFINED_COLUMN, "column \"%.*s\" of relation \"%s\" does not exist",
                           SLICE_FMT(args[1].s), t->name);
-    if (c->sequence_oid != 0) {
+    struct descriptors owned = catalog_owned_sequences(v, call->arena, t->oid, c->number);
+
+    if (owned.table_count > 0) {
         SCOPED(buf) struct buf text = {0};
-        const struct object   *o = view_peek(v, OBJECT_TABLE, c->sequence_oid), *in;
+        uint32_t sequence = c->sequence_oid != 0 ? c->sequence_oid : owned.tables[0]->oid;
+        const struct object *o = view_peek(v, OBJECT_TABLE, sequence), *in;
 
         in = o == NULL ? NULL : view_peek(v, OBJECT_SCHEMA, o->table->schema_oid);
         if (in == NULL)

@@ -6,6 +6,7 @@
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
@@ -396,20 +397,18 @@ static status put_constraint(struct fn_call *call, struct buf *out, const struct
 
 FN(pg_get_constraintdef)
 {
-    SCOPED(buf) struct buf    text = {0};
-    const struct table_desc **list;
-    size_t                    count = 0;
+    SCOPED(buf) struct buf text = {0};
 
     *null = true;
     if (call->context->catalog == NULL)
         return STATUS_OK;
-    TRY_RETURN(catalog_list_tables(call->context->catalog, call->arena, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        const struct constraint_desc *c = table_constraint_by_oid(list[i], (uint32_t)args[0].i);
+    TRY_RETURN(catalog_view_prove(call->context->catalog));
+    uint32_t                      oid = (uint32_t)args[0].i;
+    const struct table_desc      *t = catalog_table_of_part(call->context->catalog, oid);
+    const struct constraint_desc *c = t != NULL ? table_constraint_by_oid(t, oid) : NULL;
 
-        if (c == NULL)
-            continue;
-        TRY_RETURN(put_constraint(call, &text, list[i], c, is_pretty(call, args, 1)));
+    if (c != NULL) {
+        TRY_RETURN(put_constraint(call, &text, t, c, is_pretty(call, args, 1)));
         put_text(call, out, null, &text);
         return STATUS_OK;
     }

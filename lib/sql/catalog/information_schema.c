@@ -4,6 +4,7 @@
 #include "sql/bind/view_write.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/sequence.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/type_rows.h"
@@ -665,15 +666,6 @@ static const char *number(struct rows *r, int64_t v)
     return arena_printf(r->a, "%lld", (long long)v);
 }
 
-/* Of an identity column, whose properties are in `columns`. */
-static bool is_identity_sequence(struct rows *r, const struct table_desc *t)
-{
-    const struct object *owner = view_peek(r->v, OBJECT_TABLE, t->sequence.owner_table_oid);
-
-    return owner != NULL &&
-           owner->table->columns[t->sequence.owner_column - 1].identity != IDENTITY_NONE;
-}
-
 status scan_sequences(struct rows *r)
 {
     const struct table_desc **list;
@@ -683,7 +675,7 @@ status scan_sequences(struct rows *r)
     for (size_t i = 0; i < count; i++) {
         const struct sequence_desc *q = &list[i]->sequence;
 
-        if (list[i]->kind != RELATION_SEQUENCE || is_identity_sequence(r, list[i]) ||
+        if (list[i]->kind != RELATION_SEQUENCE || catalog_is_identity_sequence(r->v, list[i]) ||
             !shows(r, list[i], ACL_ALL))
             continue;
         row_begin(r);

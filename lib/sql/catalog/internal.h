@@ -12,6 +12,7 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/mentions.h"
 #include "sql/catalog/sequence_internal.h"
 #include "sql/catalog/virtual.h"
 #include "txn/txn.h"
@@ -39,14 +40,12 @@ struct catalog {
     struct env        *env;
     struct heap       *heap;
     struct txn_system *txns;
-    struct umap        objects;         /* object_key() -> struct object *, committed */
-    struct hmap        names;           /* name key -> OID of the relation (or index), schema ... */
-    struct umap        indexes;         /* OID of an index -> OID of its table */
-    uint64_t           version;         /* of what is committed */
-    uint64_t           version_last;    /* the newest number any view or commit has taken */
-    uint64_t           version_lasting; /* of the last change to what is not temporary */
-    struct umap        extensions;      /* extension_key() -> its OID */
-    struct umap        temp_spaces;     /* OID of a schema -> struct temp_space * of this node */
+    struct umap        objects;           /* object_key() -> struct object *, committed */
+    struct mentions    mentions;          /* of those */
+    uint64_t           version;           /* of what is committed */
+    uint64_t           version_last;      /* the newest number any view or commit has taken */
+    uint64_t           version_lasting;   /* of the last change to what is not temporary */
+    struct umap        temp_spaces;       /* OID of a schema -> struct temp_space * of this node */
     uint32_t           oid_next, oid_end; /* reserved and not given out yet */
     struct env_mutex   oid_mutex;
     struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
@@ -87,12 +86,17 @@ struct catalog_view {
     const char *const *path; /* the session's */
     size_t             path_count;
     bool               path_names_pg_catalog;
-    struct umap        held;    /* object_key() of a relation -> struct held *, see hold.c */
-    struct umap        pinned;  /* object_key() of anything else -> its pinned struct object * */
-    struct umap        overlay; /* object_key() -> struct change *, the newest */
-    struct change    **changes; /* all that are not undone, in order */
+    struct umap        held;     /* object_key() of a relation -> struct held *, see hold.c */
+    struct umap        pinned;   /* object_key() of anything else -> its pinned struct object * */
+    struct umap        overlay;  /* object_key() -> struct change *, the newest */
+    struct mentions    mentions; /* of those */
+    struct change    **changes;  /* all that are not undone, in order */
     size_t             change_count, change_capacity;
-    struct object    **pins; /* references to give back when the view closes */
+    /* catalog_forget_versions(): */
+    struct change     *undone;        /* linked by `before` */
+    size_t             replaced_size; /* of the versions that have been replaced or undone since */
+    size_t             freed_size;    /* that the transaction is still charged for */
+    struct object    **pins;          /* references to give back when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
     bool               proved;   /* the cache was current at some moment of this statement */
@@ -116,11 +120,6 @@ static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
     return (uint64_t)kind << 32 | oid;
 }
 
-static inline uint64_t extension_key(uint32_t database_oid, uint32_t number)
-{
-    return (uint64_t)database_oid << 32 | number;
-}
-
 /* The OID that `o` gives the name to: its own or that of one of its indexes; 0: none. */
 uint32_t        object_find_name(const struct object *o, uint32_t parent, const char *name);
 /* The OID behind a name in the view, 0 when there is none. For relations it may be an index's. */
@@ -132,8 +131,10 @@ struct object  *view_peek(const struct catalog_view *v, enum object_kind kind, u
 uint32_t        view_table_of_index(const struct catalog_view *v, uint32_t index_oid);
 /* Keep a reference until the view closes. */
 void            view_pin(struct catalog_view *v, struct object *o);
-/* The same, unless the view has one already. */
-void            view_pin_once(struct catalog_view *v, struct object *o);
+/* The same, unless this is the version that the view has pinned last. */
+void            view_pin_newest(struct catalog_view *v, struct object *o);
+/* Put descriptors in order of OID, and pin them. */
+void            view_sort_and_pin(struct catalog_view *v, struct object **list, size_t count);
 /* Every descriptor of a kind the view sees, in order of OID; `database_oid` 0: of all databases.
  * Pinned. */
 struct object **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
@@ -141,8 +142,6 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
 
 /* named.c: as view_peek(), of any kind of named object in the view's database. */
 struct object   *view_peek_named(const struct catalog_view *v, uint32_t oid);
-/* As view_pin_once(), in constant time while the object has no newer version. */
-void             view_pin_newest(struct catalog_view *v, struct object *o);
 /* Where a name with that schema (NULL: none) is looked for, in order; an array in `a`. */
 status MAY_YIELD view_schemas_to_search(struct catalog_view *v, struct arena *a, const char *schema,
                                         uint32_t **out, size_t *count) MUST_CHECK;

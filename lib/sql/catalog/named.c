@@ -57,12 +57,6 @@ const struct named_desc *catalog_peek_named(const struct catalog_view *v, uint32
     return o != NULL ? o->named : NULL;
 }
 
-void view_pin_newest(struct catalog_view *v, struct object *o)
-{
-    if (umap_put(&v->pinned, object_key(o->kind, o->oid), o) != (void *)o)
-        view_pin(v, o);
-}
-
 const struct named_desc *catalog_pin_named(struct catalog_view *v, uint32_t oid)
 {
     struct object *o = view_peek_named(v, oid);
@@ -125,75 +119,54 @@ static int compare_oids(const void *a, const void *b, void *ctx)
     return ((*x)->oid > (*y)->oid) - ((*x)->oid < (*y)->oid);
 }
 
-struct listing {
-    struct arena             *a;
-    enum object_kind          kind;     /* 0: any */
-    uint32_t                  database; /* 0: any */
-    const struct named_desc **items;
-    size_t                    count, capacity;
-};
-
-static void list_one(struct catalog_view *v, struct listing *l, struct object *o)
+/* `kind` 0: all kinds. `database` 0: all databases. */
+static status list(struct catalog_view *v, struct arena *a, enum object_kind kind,
+                   uint32_t database, const struct named_desc ***out, size_t *count)
 {
-    if (o == NULL || !object_kind_is_named(o->kind) || (l->kind != 0 && o->kind != l->kind) ||
-        (l->database != 0 && o->named->database_oid != l->database))
-        return;
-    view_pin_newest(v, o);
-    ARENA_GROW(l->a, l->items, l->count, l->capacity);
-    l->items[l->count++] = o->named;
-}
-
-static status list(struct catalog_view *v, struct listing l, const struct named_desc ***out,
-                   size_t *count)
-{
-    uint64_t key;
-    void    *value;
+    size_t capacity = 0;
 
     TRY_RETURN(catalog_view_prove(v));
-    for (size_t pos = 0; umap_next(&v->catalog->objects, &pos, &key, &value);)
-        if (!umap_has(&v->overlay, key))
-            list_one(v, &l, value);
-    for (size_t pos = 0; umap_next(&v->overlay, &pos, &key, &value);)
-        list_one(v, &l, ((const struct change *)value)->object);
-    if (l.count > 1)
-        sort_stable(v->catalog->heap, l.items, l.count, sizeof(struct named_desc *), compare_oids,
+    *out = NULL;
+    *count = 0;
+    for (enum object_kind each = OBJECT_TYPE; each < OBJECT_KIND_END; each++) {
+        size_t          found = 0;
+        struct object **objects =
+            kind == 0 || kind == each ? view_list(v, a, each, database, &found) : NULL;
+
+        for (size_t i = 0; i < found; i++) {
+            ARENA_GROW(a, *out, *count, capacity);
+            (*out)[(*count)++] = objects[i]->named;
+        }
+    }
+    if (kind == 0 && *count > 1)
+        sort_stable(v->catalog->heap, *out, *count, sizeof(struct named_desc *), compare_oids,
                     NULL);
-    *out = l.items;
-    *count = l.count;
     return STATUS_OK;
 }
 
 status catalog_list_named(struct catalog_view *v, struct arena *a, enum object_kind kind,
                           const struct named_desc ***out, size_t *count)
 {
-    return list(v, (struct listing){.a = a, .kind = kind, .database = v->database_oid}, out, count);
+    return list(v, a, kind, v->database_oid, out, count);
 }
 
 status catalog_list_all_named(struct catalog_view *v, struct arena *a,
                               const struct named_desc ***out, size_t *count)
 {
-    return list(v, (struct listing){.a = a}, out, count);
+    return list(v, a, 0, 0, out, count);
 }
 
 /* ---- members of extensions ---- */
 
 const struct named_desc *catalog_builtin_extension(const struct catalog_view *v, uint32_t oid)
 {
-    uint32_t number = (oid - OID_FIRST_EXTENSION) / MEMBERS_PER_EXTENSION;
-    uint64_t key;
-    void    *value;
-
     if (oid < OID_FIRST_EXTENSION || v == NULL)
         return NULL;
-    for (size_t pos = 0; umap_next(&v->overlay, &pos, &key, &value);) {
-        const struct object *o = ((const struct change *)value)->object;
+    uint32_t              number = (oid - OID_FIRST_EXTENSION) / MEMBERS_PER_EXTENSION;
+    struct mention_cursor c = mentions_open(v, mention_of_extension(v->database_oid, number));
+    const struct object  *o = mentions_next(&c);
 
-        if (o != NULL && o->kind == OBJECT_EXTENSION && o->named->number == number &&
-            o->named->database_oid == v->database_oid)
-            return o->named;
-    }
-    value = umap_get(&v->catalog->extensions, extension_key(v->database_oid, number));
-    return value != NULL ? catalog_peek_named(v, (uint32_t)(uintptr_t)value) : NULL;
+    return o != NULL ? o->named : NULL;
 }
 
 uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)

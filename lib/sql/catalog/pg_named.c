@@ -4,6 +4,7 @@
 #include "sql/bind/bind.h"
 #include "base/ascii.h"
 #include "sql/catalog/pg_extensions.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/catalog/uses.h"
 
@@ -36,22 +37,15 @@ status domain_text_print(struct sql_context *c, struct arena *a, const struct na
 }
 
 /* *check is NULL when no domain has it. */
-static status find_check(struct catalog_view *v, struct arena *a, uint32_t oid,
-                         const struct named_desc **domain, const struct domain_check **check)
+static status find_check(struct catalog_view *v, uint32_t oid, const struct named_desc **domain,
+                         const struct domain_check **check)
 {
-    const struct named_desc **types;
-    size_t                    count;
-
+    TRY_RETURN(catalog_view_prove(v));
+    *domain = catalog_domain_of_check(v, oid);
     *check = NULL;
-    TRY_RETURN(catalog_list_named(v, a, OBJECT_TYPE, &types, &count));
-    for (size_t i = 0; i < count; i++) {
-        for (size_t k = 0; k < types[i]->type.check_count; k++) {
-            if (types[i]->type.checks[k].oid == oid) {
-                *domain = types[i];
-                *check = &types[i]->type.checks[k];
-            }
-        }
-    }
+    for (size_t i = 0; *domain != NULL && i < (*domain)->type.check_count; i++)
+        if ((*domain)->type.checks[i].oid == oid)
+            *check = &(*domain)->type.checks[i];
     return STATUS_OK;
 }
 
@@ -62,7 +56,7 @@ status domain_check_print(struct sql_context *c, struct arena *a, uint32_t oid, 
     const struct domain_check *check;
     const char                *text;
 
-    TRY_RETURN(find_check(c->catalog, a, oid, &domain, &check));
+    TRY_RETURN(find_check(c->catalog, oid, &domain, &check));
     if (check == NULL)
         return STATUS_OK;
     TRY_RETURN(domain_text_print(c, a, domain, check->text, pretty, &text));
@@ -278,7 +272,7 @@ status named_description_rows(struct rows *r)
     return STATUS_OK;
 }
 
-const char *named_comment(struct catalog_view *v, struct arena *a, uint32_t oid)
+const char *named_comment(struct catalog_view *v, uint32_t oid)
 {
     const struct named_desc   *n = catalog_pin_named(v, oid);
     const struct domain_check *check = NULL;
@@ -290,6 +284,6 @@ const char *named_comment(struct catalog_view *v, struct arena *a, uint32_t oid)
                    ? composite_comment(catalog_peek_table(v, row_type_relation(oid)))
                    : NULL;
     if (catalog_peek_table(v, oid) == NULL)
-        st_clear(find_check(v, a, oid, &n, &check));
+        st_clear(find_check(v, oid, &n, &check));
     return check != NULL ? check->comment : NULL;
 }

@@ -34,7 +34,7 @@ static struct acl_entries entries_of(struct rows *r, uint32_t database)
 
     if (o == NULL)
         return (struct acl_entries){0};
-    view_pin_once(r->v, o);
+    view_pin_newest(r->v, o);
     return database != 0 ? o->database->entries : o->role->entries;
 }
 

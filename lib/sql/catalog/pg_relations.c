@@ -3,6 +3,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/aclitem.h"
 #include "sql/catalog/index_class.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/type_rows.h"
 #include "sql/func/function.h"
@@ -559,7 +560,7 @@ static status depends_of_sequence(struct rows *r, const struct table_desc *t)
 
     if (owner == NULL)
         return STATUS_OK;
-    bool identity = owner->table->columns[t->sequence.owner_column - 1].identity != IDENTITY_NONE;
+    bool identity = catalog_is_identity_sequence(r->v, t);
     return depend_row(r, (struct depend){CLASS_PG_CLASS, t->oid, 0, CLASS_PG_CLASS, owner->oid,
                                          t->sequence.owner_column, identity ? 'i' : 'a'});
 }

@@ -1,6 +1,7 @@
 /* Rules in pg_rewrite and pg_rules, and their text. */
 #include "sql/bind/rule.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/search.h"
 
 status rule_rows(struct rows *r, const struct table_desc *t)
 {
@@ -42,15 +43,11 @@ static status print_rule(struct sql_context *c, struct arena *a, const struct ta
 status rule_definition(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
                        const char **out)
 {
-    const struct table_desc **list;
-    size_t                    count;
+    TRY_RETURN(catalog_view_prove(c->catalog));
+    const struct table_desc *t = catalog_table_of_part(c->catalog, oid);
 
     *out = NULL;
-    TRY_RETURN(catalog_list_tables(c->catalog, a, &list, &count));
-    for (size_t i = 0; i < count; i++)
-        if (rule_by_oid(list[i], oid) != NULL)
-            return print_rule(c, a, list[i], oid, pretty, out);
-    return STATUS_OK;
+    return t != NULL ? print_rule(c, a, t, oid, pretty, out) : STATUS_OK;
 }
 
 static status readable_row(struct rows *r, const struct table_desc *t, const struct rule_desc *rule)

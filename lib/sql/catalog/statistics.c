@@ -14,7 +14,7 @@ const struct table_statistics *catalog_statistics(struct catalog_view *v, uint32
 
     if (o == NULL)
         return NULL;
-    view_pin_once(v, o);
+    view_pin_newest(v, o);
     return o->statistics;
 }
 

@@ -3,6 +3,7 @@
 
 #include "sql/catalog/encode_query.h"
 #include "sql/catalog/rows.h"
+#include "sql/catalog/search.h"
 #include "sql/func/implement.h"
 #include "sql/types/regtypes.h"
 
@@ -33,12 +34,13 @@ size_t statistics_columns(const struct named_desc *n, int32_t columns[STATISTICS
 status statistics_objects_of(struct catalog_view *v, struct arena *a, uint32_t table_oid,
                              const struct named_desc ***out, size_t *count)
 {
-    size_t all;
+    TRY_RETURN(catalog_view_prove(v));
+    struct descriptors users = catalog_users_of(v, a, table_oid);
 
-    TRY_RETURN(catalog_list_all_named(v, a, out, &all));
+    *out = users.named;
     *count = 0;
-    for (size_t i = 0; i < all; i++) {
-        const struct named_desc *n = (*out)[i];
+    for (size_t i = 0; i < users.named_count; i++) {
+        const struct named_desc *n = users.named[i];
 
         if (n->kind == OBJECT_EXTENDED_STATISTICS && n->need_count > 0 &&
             n->needs[0].oid == table_oid)

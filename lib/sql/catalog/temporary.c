@@ -60,13 +60,9 @@ status catalog_refuse_other_temp(const struct catalog_view *v, const struct tabl
 /* A descriptor that the transaction has removed still counts. */
 bool catalog_schema_is_empty(const struct catalog_view *v, uint32_t schema_oid)
 {
-    uint64_t key;
-    void    *o;
+    struct mention_cursor c = mentions_open(v, mention_term(MENTION_PARENT, schema_oid));
 
-    for (size_t pos = 0; umap_next(&v->catalog->objects, &pos, &key, &o);)
-        if (object_parent(o) == schema_oid)
-            return false;
-    return umap_count(&v->overlay) == 0;
+    return umap_count(&v->overlay) == 0 && mentions_next(&c) == NULL;
 }
 
 static bool has_on_commit(const struct catalog_view *v, uint64_t key)

@@ -19,7 +19,7 @@ status                domain_constraint_rows(struct rows *r) MUST_CHECK;
 status                named_depend_rows(struct rows *r) MUST_CHECK;
 status                named_description_rows(struct rows *r) MUST_CHECK;
 /* Of a named object, a composite type or a domain's constraint; NULL: none. */
-const char *MAY_YIELD named_comment(struct catalog_view *v, struct arena *a, uint32_t oid);
+const char *MAY_YIELD named_comment(struct catalog_view *v, uint32_t oid);
 /* Append what pg_get_constraintdef() says of a domain's constraint; nothing if there is none. */
 status domain_check_print(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
                           struct buf *out) MUST_CHECK;

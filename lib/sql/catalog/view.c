@@ -2,10 +2,11 @@
 #include "base/sort.h"
 #include "sql/access/access.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/news.h"
 #include "sql/catalog/temporary.h"
 
-enum { VIEWS_FREE_MAX = 64, LOGIN_PATIENCE_US = 1000 * 1000 };
+enum { VIEWS_FREE_MAX = 64, PINS_KEPT_MAX = 1024, LOGIN_PATIENCE_US = 1000 * 1000 };
 
 static const uint32_t bootstrap_role = OID_ROLE_BOOTSTRAP;
 
@@ -27,6 +28,7 @@ static struct catalog_view *view_make(struct catalog *c)
     umap_init(&v->held, c->heap);
     umap_init(&v->pinned, c->heap);
     umap_init(&v->overlay, c->heap);
+    mentions_init(&v->mentions, c->heap);
     return v;
 }
 
@@ -82,7 +84,9 @@ void catalog_view_close(struct catalog_view *v)
     for (size_t i = 0; i < v->pin_count; i++)
         object_unref(v->pins[i]);
     v->pin_count = 0;
-    if (c->views_free_count == VIEWS_FREE_MAX) {
+    mentions_deinit(&v->mentions);
+    /* To empty the maps of a view that has grown large would cost each later transaction. */
+    if (c->views_free_count == VIEWS_FREE_MAX || v->pin_capacity > PINS_KEPT_MAX) {
         view_destroy(v);
         return;
     }
@@ -95,6 +99,8 @@ void catalog_view_close(struct catalog_view *v)
     v->path_names_pg_catalog = false;
     v->changes = NULL;
     v->change_count = v->change_capacity = 0;
+    v->undone = NULL;
+    v->replaced_size = v->freed_size = 0;
     v->hooked = v->proved = v->is_first = v->lets_writers_in = false;
     v->on_news = NULL;
     v->job = 0;
@@ -145,13 +151,10 @@ void view_pin(struct catalog_view *v, struct object *o)
     v->pins[v->pin_count++] = object_ref(o);
 }
 
-void view_pin_once(struct catalog_view *v, struct object *o)
+void view_pin_newest(struct catalog_view *v, struct object *o)
 {
-    for (size_t i = v->pin_count; i > 0; i--) {
-        if (v->pins[i - 1] == o)
-            return;
-    }
-    view_pin(v, o);
+    if (!object_is_builtin(o) && umap_put(&v->pinned, object_key(o->kind, o->oid), o) != (void *)o)
+        view_pin(v, o);
 }
 
 void catalog_view_set_search_path(struct catalog_view *v, const char *const *schemas, size_t count)
@@ -249,59 +252,21 @@ uint32_t object_find_name(const struct object *o, uint32_t parent, const char *n
 
 uint32_t view_table_of_index(const struct catalog_view *v, uint32_t index_oid)
 {
-    size_t   pos = 0;
-    uint64_t key;
-    void    *value;
-    uint32_t table = (uint32_t)(uintptr_t)umap_get(&v->catalog->indexes, index_oid);
+    struct mention_cursor c = mentions_open(v, mention_term(MENTION_INDEX, index_oid));
+    const struct object  *o = mentions_next(&c);
 
-    if (table != 0 && !umap_has(&v->overlay, object_key(OBJECT_TABLE, table)))
-        return table;
-    while (umap_next(&v->overlay, &pos, &key, &value)) {
-        const struct change *change = value;
-
-        if (change->kind != OBJECT_TABLE || change->object == NULL)
-            continue;
-        for (size_t i = 0; i < change->object->table->index_count; i++)
-            if (change->object->table->indexes[i].oid == index_oid)
-                return change->oid;
-    }
-    return 0;
-}
-
-static uint32_t committed_find_name(const struct catalog *c, enum object_kind kind, uint32_t parent,
-                                    const char *name)
-{
-    SCOPED(buf) struct buf key = {0};
-
-    buf_init(&key, c->heap);
-    catalog_key_name(&key, kind, parent, name);
-    return (uint32_t)(uintptr_t)hmap_get(&c->names, buf_slice(&key));
+    return o != NULL ? o->oid : 0;
 }
 
 uint32_t view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
                         const char *name)
 {
-    const struct catalog *c = v->catalog;
-    size_t                pos = 0;
-    uint64_t              key;
-    void                 *value;
-    uint32_t              oid, owner;
+    struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, parent, name));
+    uint32_t              oid = 0;
 
-    while (umap_next(&v->overlay, &pos, &key, &value)) {
-        const struct change *change = value;
-
-        if (change->kind != kind || change->object == NULL)
-            continue;
-        oid = object_find_name(change->object, parent, name);
-        if (oid != 0)
-            return oid;
-    }
-    oid = committed_find_name(c, kind, parent, name);
-    if (oid == 0)
-        return 0;
-    /* Changed by this transaction, and not found above: it has no longer that name. */
-    owner = kind == OBJECT_TABLE ? (uint32_t)(uintptr_t)umap_get(&c->indexes, oid) : 0;
-    return umap_has(&v->overlay, object_key(kind, owner != 0 ? owner : oid)) ? 0 : oid;
+    for (const struct object *o; oid == 0 && (o = mentions_next(&c)) != NULL;)
+        oid = o->kind == kind ? object_find_name(o, parent, name) : 0;
+    return oid;
 }
 
 static int compare_objects(const void *a, const void *b, void *ctx)
@@ -312,41 +277,38 @@ static int compare_objects(const void *a, const void *b, void *ctx)
     return ((*x)->oid > (*y)->oid) - ((*x)->oid < (*y)->oid);
 }
 
-static bool object_is_listed(const struct object *o, enum object_kind kind, uint32_t database_oid)
+void view_sort_and_pin(struct catalog_view *v, struct object **list, size_t count)
 {
-    uint32_t database = 0;
+    for (size_t i = 0; i < count; i++)
+        view_pin_newest(v, list[i]);
+    if (count > 1)
+        sort_stable(v->catalog->heap, list, count, sizeof(struct object *), compare_objects, NULL);
+}
 
-    if (o->kind != kind)
-        return false;
-    if (kind == OBJECT_TABLE)
-        database = o->table->database_oid;
-    if (kind == OBJECT_SCHEMA)
-        database = o->schema->database_oid;
-    return database_oid == 0 || database == 0 || database == database_oid;
+/* 0: it is in all databases. */
+static uint32_t database_of(const struct object *o)
+{
+    if (object_kind_is_named(o->kind))
+        return o->named->database_oid;
+    if (o->kind == OBJECT_TABLE)
+        return o->table->database_oid;
+    return o->kind == OBJECT_SCHEMA ? o->schema->database_oid : 0;
 }
 
 struct object **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
                           uint32_t database_oid, size_t *count)
 {
-    size_t          room = umap_count(&v->catalog->objects) + umap_count(&v->overlay), pos;
-    uint64_t        key;
-    void           *value;
-    struct object **list = ARENA_ARRAY(a, struct object *, room + 1);
+    struct mention_cursor c = mentions_open(v, mention_term(MENTION_KIND, kind));
+    struct object       **list = NULL;
+    size_t                capacity = 0;
 
     *count = 0;
-    for (pos = 0; umap_next(&v->catalog->objects, &pos, &key, &value);)
-        if (object_is_listed(value, kind, database_oid) && !umap_has(&v->overlay, key))
-            list[(*count)++] = value;
-    for (pos = 0; umap_next(&v->overlay, &pos, &key, &value);) {
-        const struct change *change = value;
-
-        if (change->object != NULL && object_is_listed(change->object, kind, database_oid))
-            list[(*count)++] = change->object;
+    for (struct object *o; (o = mentions_next(&c)) != NULL;) {
+        ARENA_GROW(a, list, *count, capacity);
+        if (database_oid == 0 || database_of(o) == 0 || database_of(o) == database_oid)
+            list[(*count)++] = o;
     }
-    for (size_t i = 0; i < *count; i++)
-        if (!object_is_builtin(list[i]))
-            view_pin(v, list[i]);
-    sort_stable(v->catalog->heap, list, *count, sizeof(struct object *), compare_objects, NULL);
+    view_sort_and_pin(v, list, *count);
     return list;
 }
 
@@ -660,12 +622,9 @@ status catalog_index_by_oid(struct catalog_view *v, uint32_t oid, const struct t
 static struct object *pinned(struct catalog_view *v, enum object_kind kind, uint32_t oid)
 {
     struct object *o = oid == 0 ? NULL : view_peek(v, kind, oid);
-    uint64_t       key = object_key(kind, oid);
 
-    if (o == NULL || object_is_builtin(o) || umap_get(&v->pinned, key) == (void *)o)
-        return o;
-    view_pin(v, o);
-    umap_put(&v->pinned, key, o);
+    if (o != NULL)
+        view_pin_newest(v, o);
     return o;
 }
 

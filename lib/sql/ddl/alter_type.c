@@ -36,10 +36,10 @@ static status refuse_rules(const struct table_desc *of, const struct table_desc 
 
 static status refuse_readers(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
-    const struct table_desc **tables;
-    size_t                    count;
+    struct descriptors        users = catalog_users_of(d->v, d->a, t->oid);
+    const struct table_desc **tables = users.tables;
+    size_t                    count = users.table_count;
 
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
         TRY_RETURN(refuse_policies(tables[i], t, number));
         TRY_RETURN(refuse_rules(tables[i], t, number));

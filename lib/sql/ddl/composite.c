@@ -61,11 +61,10 @@ static status composite_for_change(const struct ddl *d, const PgQuery__RangeVar 
 static status typed_tables(const struct ddl *d, const struct table_desc *type,
                            PgQuery__DropBehavior behavior, struct table_list *out)
 {
-    size_t count;
+    struct descriptors users = catalog_users_of(d->v, d->a, type->oid);
 
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &out->items, &count));
-    out->count = 0;
-    for (size_t i = 0; i < count; i++)
+    *out = (struct table_list){.items = users.tables};
+    for (size_t i = 0; i < users.table_count; i++)
         if (out->items[i]->of_type == type->oid)
             out->items[out->count++] = out->items[i];
     if (out->count == 0 || behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE)

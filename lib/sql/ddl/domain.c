@@ -262,24 +262,22 @@ static status validate_table(const struct ddl *d, const struct named_desc *n, st
 /* A new column may be of a domain over this one, and holds only that. So hold all of those. */
 static status hold_types_over(const struct ddl *d, uint32_t domain)
 {
-    const struct named_desc **types;
-    size_t                    count;
+    struct descriptors users = catalog_all_users_of(d->v, d->a, domain);
 
-    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
-    for (size_t i = 0; i < count; i++)
-        if (types[i]->oid != domain && type_contains(d, types[i]->oid, domain))
-            TRY_RETURN(catalog_hold(d->v, OBJECT_TYPE, types[i]->oid, true));
+    for (size_t i = 0; i < users.named_count; i++)
+        if (users.named[i]->oid != domain && type_contains(d, users.named[i]->oid, domain))
+            TRY_RETURN(catalog_hold(d->v, OBJECT_TYPE, users.named[i]->oid, true));
     return STATUS_OK;
 }
 
 /* `check` NULL: NOT NULL. */
 static status validate(const struct ddl *d, const struct named_desc *n, const char *check)
 {
-    const struct table_desc *value = domain_as_table(d->a, n), **tables;
+    const struct table_desc *value = domain_as_table(d->a, n);
     struct eval_context      context = {.c = d->c, .arena = d->a, .batch_rows = 1};
     struct validation        v = {0};
     struct expr             *e;
-    size_t                   count;
+    struct descriptors       users;
 
     if (check != NULL) {
         TRY_RETURN(bind_expression_text(d->c, d->a, check, value, OID_BOOL, -1, &e));
@@ -287,9 +285,9 @@ static status validate(const struct ddl *d, const struct named_desc *n, const ch
         TRY_RETURN(eval_compile(&context, e, &v.check));
     }
     TRY_RETURN(hold_types_over(d, n->oid));
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
-        v.table = tables[i];
+    users = catalog_all_users_of(d->v, d->a, n->oid);
+    for (size_t i = 0; i < users.table_count; i++) {
+        v.table = users.tables[i];
         TRY_RETURN(validate_table(d, n, &v));
     }
     return STATUS_OK;

@@ -138,17 +138,11 @@ static const char *label_with(struct arena *a, const char *label, unsigned n)
  * all in the schema. */
 static bool constraint_exists(const struct ddl *d, const struct table_desc *t, const char *name)
 {
-    const struct table_desc **tables;
-    size_t                    count;
-    status                    st = catalog_list_tables(d->v, d->a, &tables, &count);
+    struct descriptors found = catalog_with_constraint(d->v, d->a, t->schema_oid, name);
 
-    if (!st_ok(st)) {
-        st_clear(st);
-        count = 0;
-    }
-    for (size_t i = 0; i < count; i++)
-        if (tables[i]->schema_oid == t->schema_oid && tables[i]->oid != t->oid &&
-            draft_constraint(tables[i], name) >= 0)
+    for (size_t i = 0; i < found.table_count; i++)
+        if (found.tables[i]->schema_oid == t->schema_oid && found.tables[i]->oid != t->oid &&
+            draft_constraint(found.tables[i], name) >= 0)
             return true;
     return draft_constraint(t, name) >= 0;
 }

@@ -4,6 +4,9 @@
  * dependents. What belongs to an object without a life of its own (an owned sequence, an index over
  * a dropped column) goes silently; the rest needs CASCADE. */
 #include "sql/ddl/view.h"
+#include "base/hmap.h"
+#include "sql/bind/policy.h"
+#include "sql/bind/rule.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
@@ -17,35 +20,75 @@ struct entry {
 };
 
 struct drop {
-    const struct ddl         *d;
-    struct entry             *entries;
-    size_t                    count, capacity;
-    const struct table_desc **tables; /* all there are */
-    size_t                    table_count;
-    const struct named_desc **named; /* of this database */
-    size_t                    named_count;
-    struct uses *uses; /* of each table, then of each named object; NULL until needed */
+    const struct ddl *d;
+    struct entry     *entries; /* those that are wanted come first */
+    size_t            count, capacity, wanted_count;
+    struct hmap       positions; /* struct drop_item -> 1 + its position in entries */
+    struct umap       seen;      /* OID -> struct seen * */
 };
 
-static bool same_item(const struct drop_item *a, const struct drop_item *b)
+/* The search yields, and others may commit meanwhile. It keeps to the version that it saw first. */
+struct seen {
+    const struct table_desc *table;
+    const struct named_desc *named;
+};
+
+static const struct seen *see(struct drop *p, uint32_t oid)
 {
-    return a->kind == b->kind && a->oid == b->oid && a->sub == b->sub;
+    struct seen *s = umap_get(&p->seen, oid);
+
+    if (s == NULL) {
+        s = ARENA_NEW(p->d->a, struct seen);
+        *s = (struct seen){catalog_pin_table(p->d->v, oid), catalog_pin_named(p->d->v, oid)};
+        umap_put(&p->seen, oid, s);
+    }
+    return s;
 }
 
-static const struct table_desc *find_table(const struct drop *p, uint32_t oid)
+static const struct table_desc *find_table(struct drop *p, uint32_t oid)
 {
-    for (size_t i = 0; i < p->table_count; i++)
-        if (p->tables[i]->oid == oid)
-            return p->tables[i];
-    return NULL;
+    return see(p, oid)->table;
 }
 
-static const struct named_desc *find_named(const struct drop *p, uint32_t oid)
+static const struct named_desc *find_named(struct drop *p, uint32_t oid)
 {
-    for (size_t i = 0; i < p->named_count; i++)
-        if (p->named[i]->oid == oid)
-            return p->named[i];
-    return NULL;
+    return see(p, oid)->named;
+}
+
+/* The same list with the versions that the search keeps to. */
+static struct descriptors as_seen(struct drop *p, struct descriptors found)
+{
+    struct descriptors kept = {.tables = found.tables, .named = found.named};
+
+    for (size_t i = 0; i < found.table_count; i++)
+        if ((kept.tables[kept.table_count] = find_table(p, found.tables[i]->oid)) != NULL &&
+            kept.tables[kept.table_count]->database_oid == catalog_view_database(p->d->v))
+            kept.table_count++;
+    for (size_t i = 0; i < found.named_count; i++)
+        if ((kept.named[kept.named_count] = find_named(p, found.named[i]->oid)) != NULL)
+            kept.named_count++;
+    return kept;
+}
+
+static struct descriptors users_of(struct drop *p, uint32_t oid)
+{
+    return as_seen(p, catalog_users_of(p->d->v, p->d->a, oid));
+}
+
+/* NULL: it is not listed. */
+static struct entry *find_entry(const struct drop *p, struct drop_item item)
+{
+    uintptr_t found = (uintptr_t)hmap_get(&p->positions, slice_make(&item, sizeof item));
+
+    return found != 0 ? &p->entries[found - 1] : NULL;
+}
+
+static size_t add_entry(struct drop *p, struct entry e)
+{
+    ARENA_GROW(p->d->a, p->entries, p->count, p->capacity);
+    p->entries[p->count++] = e;
+    hmap_put(&p->positions, slice_make(&e.item, sizeof e.item), (void *)(uintptr_t)p->count);
+    return p->count - 1;
 }
 
 /* ---- words ---- */
@@ -73,7 +116,7 @@ static const char *index_name(const struct table_desc *t, uint32_t oid)
     return "?";
 }
 
-static const char *describe(const struct drop *p, const struct drop_item *item)
+static const char *describe(struct drop *p, const struct drop_item *item)
 {
     const struct ddl         *d = p->d;
     const struct table_desc  *t = find_table(p, item->oid);
@@ -111,15 +154,14 @@ static const char *describe(const struct drop *p, const struct drop_item *item)
 
 /* ---- dependents ---- */
 
-static status visit(struct drop *p, const struct drop_item *item, bool wanted, bool silent,
-                    size_t cause);
+static status visit(struct drop *p, const struct drop_item *item, bool silent, size_t cause);
 
 static status add_item(struct drop *p, enum drop_kind kind, uint32_t oid, uint32_t sub, bool silent,
                        size_t cause)
 {
     struct drop_item item = {.kind = kind, .oid = oid, .sub = sub};
 
-    return visit(p, &item, false, silent, cause);
+    return visit(p, &item, silent, cause);
 }
 
 static bool view_reads(const struct table_desc *view, uint32_t table, int16_t column)
@@ -132,10 +174,11 @@ static bool view_reads(const struct table_desc *view, uint32_t table, int16_t co
 }
 
 /* Views, policies and rules. */
-static status add_readers(struct drop *p, uint32_t table, int16_t column, size_t cause)
+static status add_readers(struct drop *p, const struct descriptors *users, uint32_t table,
+                          int16_t column, size_t cause)
 {
-    for (size_t i = 0; i < p->table_count; i++) {
-        const struct table_desc *t = p->tables[i];
+    for (size_t i = 0; i < users->table_count; i++) {
+        const struct table_desc *t = users->tables[i];
 
         if (t->view_text != NULL && view_reads(t, table, column))
             TRY_RETURN(add_item(p, DROP_RELATION, t->oid, 0, false, cause));
@@ -166,26 +209,60 @@ static status add_references(struct drop *p, const struct table_desc *t, uint32_
     return STATUS_OK;
 }
 
-/* Views that group by the table's primary key, and use its other columns. */
-static status add_grouping_views(struct drop *p, const struct table_desc *t, size_t cause)
+static status add_if_grouping(struct drop *p, const struct query *q, uint32_t table,
+                              struct drop_item item, size_t cause)
 {
-    for (size_t i = 0; i < p->table_count; i++) {
-        bool needs;
+    return query_needs_key(p->d, q, table) ? visit(p, &item, false, cause) : STATUS_OK;
+}
 
-        if (p->tables[i]->view_text == NULL || !view_reads(p->tables[i], t->oid, 0))
+static status add_grouping_policy(struct drop *p, const struct table_desc *of,
+                                  const struct policy_desc *policy, uint32_t table, size_t cause)
+{
+    struct query *q;
+
+    for (int k = 0; k < POLICY_CLAUSES && policy_reads(policy, table, 0); k++) {
+        if (policy->clauses[k].text == NULL)
             continue;
-        TRY_RETURN(view_needs_key(p->d, p->tables[i], t->oid, &needs));
-        if (needs)
-            TRY_RETURN(add_item(p, DROP_RELATION, p->tables[i]->oid, 0, false, cause));
+        TRY_RETURN(bind_policy_text(p->d->c, p->d->a, &policy->clauses[k], &q));
+        TRY_RETURN(add_if_grouping(p, q, table,
+                                   (struct drop_item){DROP_POLICY, of->oid, policy->oid}, cause));
+    }
+    return STATUS_OK;
+}
+
+/* Views, policies and rules that group by the table's primary key, and use its other columns. */
+static status add_grouping(struct drop *p, uint32_t table, size_t cause)
+{
+    struct descriptors users = users_of(p, table);
+    struct query      *q;
+
+    for (size_t i = 0; i < users.table_count; i++) {
+        const struct table_desc *t = users.tables[i];
+
+        if (t->view_text != NULL && view_reads(t, table, 0)) {
+            TRY_RETURN(bind_view_text(p->d->c, p->d->a, t, &q));
+            TRY_RETURN(
+                add_if_grouping(p, q, table, (struct drop_item){DROP_RELATION, t->oid, 0}, cause));
+        }
+        for (size_t k = 0; k < t->policy_count; k++)
+            TRY_RETURN(add_grouping_policy(p, t, &t->policies[k], table, cause));
+        for (size_t k = 0; k < t->rule_count; k++) {
+            if (!rule_reads(&t->rules[k], table, 0))
+                continue;
+            TRY_RETURN(bind_rule_text(p->d->c, p->d->a, t, &t->rules[k], &q));
+            TRY_RETURN(add_if_grouping(
+                p, q, table, (struct drop_item){DROP_RULE, t->oid, t->rules[k].oid}, cause));
+        }
     }
     return STATUS_OK;
 }
 
 /* Defaults that name the relation: nextval('a'), 'a'::regclass. */
-static status add_defaults(struct drop *p, uint32_t relation, size_t cause)
+static status add_defaults(struct drop *p, const struct descriptors *users, uint32_t relation,
+                           size_t cause)
 {
-    for (size_t i = 0; i < p->table_count; i++) {
-        const struct table_desc *t = p->tables[i];
+    for (size_t i = 0; i < users->table_count; i++) {
+        const struct table_desc *t = users->tables[i];
 
         for (size_t j = 0; j < t->column_count; j++) {
             const struct column_desc *c = &t->columns[j];
@@ -204,10 +281,11 @@ static status add_defaults(struct drop *p, uint32_t relation, size_t cause)
 }
 
 /* Checks that do. */
-static status add_checks(struct drop *p, uint32_t relation, size_t cause)
+static status add_checks(struct drop *p, const struct descriptors *users, uint32_t relation,
+                         size_t cause)
 {
-    for (size_t i = 0; i < p->table_count; i++) {
-        const struct table_desc *t = p->tables[i];
+    for (size_t i = 0; i < users->table_count; i++) {
+        const struct table_desc *t = users->tables[i];
 
         for (size_t j = 0; j < t->constraint_count; j++) {
             bool reads;
@@ -241,57 +319,52 @@ static struct drop_item user_in_table(const struct table_desc *t, const struct u
     return (struct drop_item){kinds[u->part], t->oid, u->sub};
 }
 
-static void find_all_uses(struct drop *p)
-{
-    p->uses = ARENA_ARRAY(p->d->a, struct uses, p->table_count + p->named_count + 1);
-    for (size_t i = 0; i < p->table_count; i++)
-        if (p->tables[i]->database_oid == catalog_view_database(p->d->v))
-            p->uses[i] = table_uses(p->d->v, p->d->a, p->tables[i]);
-    for (size_t i = 0; i < p->named_count; i++)
-        p->uses[p->table_count + i] = named_uses(p->d->v, p->d->a, p->named[i]);
-}
-
 /* Of a named object or a row type; with `field` not 0, only those that select this field. */
-static status add_users(struct drop *p, uint32_t used, int16_t field, size_t cause)
+static status add_users(struct drop *p, const struct descriptors *users, uint32_t used,
+                        int16_t field, size_t cause)
 {
-    if (p->uses == NULL)
-        find_all_uses(p);
-    for (size_t i = 0; i < p->table_count + p->named_count; i++) {
-        for (size_t k = 0; k < p->uses[i].count; k++) {
-            const struct use *u = &p->uses[i].items[k];
+    for (size_t i = 0; i < users->table_count + users->named_count; i++) {
+        struct uses uses = i < users->table_count
+                               ? table_uses(p->d->v, p->d->a, users->tables[i])
+                               : named_uses(p->d->v, p->d->a, users->named[i - users->table_count]);
+
+        for (size_t k = 0; k < uses.count; k++) {
+            const struct use *u = &uses.items[k];
             struct drop_item  item;
 
             if (u->used != used || (field != 0 && u->field != field))
                 continue;
-            item = i < p->table_count
-                       ? user_in_table(p->tables[i], u)
+            item = i < users->table_count
+                       ? user_in_table(users->tables[i], u)
                        : (struct drop_item){u->part == USE_WHOLE ? DROP_NAMED : DROP_DOMAIN_CHECK,
-                                            p->named[i - p->table_count]->oid, u->sub};
-            TRY_RETURN(visit(p, &item, false, false, cause));
+                                            users->named[i - users->table_count]->oid, u->sub};
+            TRY_RETURN(visit(p, &item, false, cause));
         }
     }
     return STATUS_OK;
 }
 
 /* Named objects that list it among their needs; `column` 0: it goes as a whole. */
-static status add_needing(struct drop *p, uint32_t oid, int16_t column, size_t cause)
+static status add_needing(struct drop *p, const struct descriptors *users, uint32_t oid,
+                          int16_t column, size_t cause)
 {
-    for (size_t i = 0; i < p->named_count; i++) {
-        for (size_t k = 0; k < p->named[i]->need_count; k++) {
-            const struct named_need *need = &p->named[i]->needs[k];
+    for (size_t i = 0; i < users->named_count; i++) {
+        for (size_t k = 0; k < users->named[i]->need_count; k++) {
+            const struct named_need *need = &users->named[i]->needs[k];
 
             if (need->oid == oid && (column == 0 || need->column == column))
-                TRY_RETURN(add_item(p, DROP_NAMED, p->named[i]->oid, 0, need->is_part, cause));
+                TRY_RETURN(add_item(p, DROP_NAMED, users->named[i]->oid, 0, need->is_part, cause));
         }
     }
     return STATUS_OK;
 }
 
 /* Domains whose default or checks name the relation: nextval('a'). */
-static status add_domains(struct drop *p, uint32_t relation, size_t cause)
+static status add_domains(struct drop *p, const struct descriptors *users, uint32_t relation,
+                          size_t cause)
 {
-    for (size_t i = 0; i < p->named_count; i++) {
-        const struct named_desc *n = p->named[i];
+    for (size_t i = 0; i < users->named_count; i++) {
+        const struct named_desc *n = users->named[i];
         bool                     reads;
 
         TRY_RETURN(text_names_relation(p->d, NULL, n->type.default_text, relation, &reads));
@@ -316,7 +389,7 @@ static status refuse_identity_sequence(struct drop *p, const struct table_desc *
     const struct table_desc    *owner = find_table(p, q->owner_table_oid);
     const char                 *column;
 
-    if (owner == NULL || owner->columns[q->owner_column - 1].identity == IDENTITY_NONE)
+    if (!catalog_is_identity_sequence(p->d->v, sequence))
         return STATUS_OK;
     column = owner->columns[q->owner_column - 1].name;
     return status_hint(
@@ -326,28 +399,36 @@ static status refuse_identity_sequence(struct drop *p, const struct table_desc *
         "You can drop column %s of table %s instead.", column, ddl_relation_name(p->d, owner));
 }
 
+static status add_sequences(struct drop *p, uint32_t table, int16_t column, size_t at)
+{
+    struct descriptors owned = catalog_owned_sequences(p->d->v, p->d->a, table, column);
+
+    for (size_t i = 0; i < owned.table_count; i++)
+        TRY_RETURN(add_item(p, DROP_RELATION, owned.tables[i]->oid, 0, true, at));
+    return STATUS_OK;
+}
+
 static status relation_dependents(struct drop *p, const struct table_desc *t, size_t at)
 {
-    TRY_RETURN(add_readers(p, t->oid, 0, at));
+    struct descriptors users = users_of(p, t->oid);
+
+    TRY_RETURN(add_readers(p, &users, t->oid, 0, at));
     TRY_RETURN(add_references(p, t, 0, at));
-    TRY_RETURN(add_defaults(p, t->oid, at));
-    TRY_RETURN(add_checks(p, t->oid, at));
-    TRY_RETURN(add_domains(p, t->oid, at));
-    TRY_RETURN(add_needing(p, t->oid, 0, at));
-    TRY_RETURN(add_users(p, relation_row_type(t), 0, at));
-    for (size_t i = 0; t->kind == RELATION_TABLE && i < t->column_count; i++)
-        if (t->columns[i].sequence_oid != 0 && !t->columns[i].dropped)
-            TRY_RETURN(add_item(p, DROP_RELATION, t->columns[i].sequence_oid, 0, true, at));
-    return STATUS_OK;
+    TRY_RETURN(add_defaults(p, &users, t->oid, at));
+    TRY_RETURN(add_checks(p, &users, t->oid, at));
+    TRY_RETURN(add_domains(p, &users, t->oid, at));
+    TRY_RETURN(add_needing(p, &users, t->oid, 0, at));
+    TRY_RETURN(add_users(p, &users, relation_row_type(t), 0, at));
+    return add_sequences(p, t->oid, 0, at);
 }
 
 static status add_generated(struct drop *p, const struct table_desc *t, int16_t column, size_t at)
 {
     for (size_t i = 0; i < t->column_count; i++) {
-        bool *used = ARENA_ARRAY(p->d->a, bool, COLUMNS_MAX);
-
         if (t->columns[i].dropped || !t->columns[i].generated_stored)
             continue;
+        bool *used = ARENA_ARRAY(p->d->a, bool, COLUMNS_MAX);
+
         TRY_RETURN(text_columns(p->d, t, t->columns[i].default_text, used));
         if (used[column - 1])
             TRY_RETURN(add_item(p, DROP_COLUMN, t->oid, (uint32_t)i + 1, false, at));
@@ -395,11 +476,12 @@ static uint32_t constraint_of_index(const struct table_desc *t, uint32_t index_o
 static status column_dependents(struct drop *p, const struct table_desc *t, int16_t column,
                                 size_t at)
 {
-    bool uses;
+    struct descriptors users = users_of(p, t->oid);
+    bool               uses;
 
-    TRY_RETURN(add_readers(p, t->oid, column, at));
-    TRY_RETURN(add_needing(p, t->oid, column, at));
-    TRY_RETURN(add_users(p, relation_row_type(t), column, at));
+    TRY_RETURN(add_readers(p, &users, t->oid, column, at));
+    TRY_RETURN(add_needing(p, &users, t->oid, column, at));
+    TRY_RETURN(add_users(p, &users, relation_row_type(t), column, at));
     for (size_t i = 0; i < t->constraint_count; i++)
         if (constraint_uses(&t->constraints[i], column))
             TRY_RETURN(add_item(p, DROP_CONSTRAINT, t->oid, t->constraints[i].oid, true, at));
@@ -414,38 +496,53 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
                                 owner != 0 ? owner : t->indexes[i].oid, true, at));
     }
     TRY_RETURN(add_generated(p, t, column, at));
-    if (t->columns[column - 1].sequence_oid != 0)
-        TRY_RETURN(add_item(p, DROP_RELATION, t->columns[column - 1].sequence_oid, 0, true, at));
-    return STATUS_OK;
+    return add_sequences(p, t->oid, column, at);
 }
 
 static status schema_dependents(struct drop *p, uint32_t schema, size_t at)
 {
-    for (size_t i = 0, k = 0; i < p->table_count || k < p->named_count;) {
-        bool is_table =
-            k == p->named_count || (i < p->table_count && p->tables[i]->oid < p->named[k]->oid);
-        uint32_t in = is_table ? p->tables[i]->schema_oid : p->named[k]->schema_oid;
-        uint32_t oid = is_table ? p->tables[i++]->oid : p->named[k++]->oid;
+    struct descriptors in = as_seen(p, catalog_contents_of(p->d->v, p->d->a, schema));
 
-        if (in == schema)
-            TRY_RETURN(add_item(p, is_table ? DROP_RELATION : DROP_NAMED, oid, 0, false, at));
+    for (size_t i = 0, k = 0; i < in.table_count || k < in.named_count;) {
+        bool is_table =
+            k == in.named_count || (i < in.table_count && in.tables[i]->oid < in.named[k]->oid);
+        uint32_t oid = is_table ? in.tables[i++]->oid : in.named[k++]->oid;
+
+        TRY_RETURN(add_item(p, is_table ? DROP_RELATION : DROP_NAMED, oid, 0, false, at));
     }
+    return STATUS_OK;
+}
+
+/* Any descriptor may use a member of an extension without naming the extension. */
+static status users_of_named(struct drop *p, const struct named_desc *n, struct descriptors *out)
+{
+    if (n->kind != OBJECT_EXTENSION) {
+        *out = users_of(p, n->oid);
+        return STATUS_OK;
+    }
+    TRY_RETURN(catalog_list_tables(p->d->v, p->d->a, &out->tables, &out->table_count));
+    TRY_RETURN(catalog_list_named(p->d->v, p->d->a, 0, &out->named, &out->named_count));
+    *out = as_seen(p, *out);
     return STATUS_OK;
 }
 
 /* A multirange takes its range with it, should it be reached by its schema or its owner. */
 static status named_dependents(struct drop *p, const struct named_desc *n, size_t at)
 {
+    struct descriptors users;
+
+    TRY_RETURN(users_of_named(p, n, &users));
     if (n->type.kind == TYPE_MULTIRANGE)
         TRY_RETURN(add_item(p, DROP_NAMED, n->type.partner, 0, false, at));
-    TRY_RETURN(add_needing(p, n->oid, 0, at));
-    return add_users(p, n->oid, 0, at);
+    TRY_RETURN(add_needing(p, &users, n->oid, 0, at));
+    return add_users(p, &users, n->oid, 0, at);
 }
 
 static status dependents(struct drop *p, const struct drop_item *item, size_t at)
 {
     const struct table_desc      *t = find_table(p, item->oid);
     const struct constraint_desc *c;
+    struct descriptors            users;
 
     TRY_RETURN(sql_turn(p->d->c));
     TRY_RETURN(sql_check_stack(p->d->c));
@@ -463,67 +560,42 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
         if (c == NULL || c->kind == CONSTRAINT_FOREIGN || c->kind == CONSTRAINT_CHECK)
             return STATUS_OK;
         if (c->kind == CONSTRAINT_PRIMARY)
-            TRY_RETURN(add_grouping_views(p, t, at));
+            TRY_RETURN(add_grouping(p, t->oid, at));
         return add_references(p, t, c->index_oid, at);
     case DROP_INDEX:
-        TRY_RETURN(add_readers(p, item->sub, 0, at));
+        users = users_of(p, item->sub);
+        TRY_RETURN(add_readers(p, &users, item->sub, 0, at));
         return add_references(p, t, item->sub, at);
     default:
         return STATUS_OK;
     }
 }
 
-/* Whether the item goes anyway: it is listed, or its relation as a whole is. */
-static bool is_listed(const struct drop *p, const struct drop_item *item, size_t *at)
+/* Whether the item is a part of something that is listed. A part may be found before its whole. */
+static bool goes_with_whole(const struct drop *p, const struct drop_item *item)
 {
-    for (size_t i = 0; i < p->count; i++) {
-        const struct drop_item *other = &p->entries[i].item;
-
-        *at = i;
-        if (same_item(other, item))
-            return true;
-        if ((other->kind == DROP_RELATION || other->kind == DROP_NAMED) &&
-            other->oid == item->oid && item->kind != DROP_SCHEMA)
-            return true;
-        if (other->kind == DROP_COLUMN && item->kind == DROP_DEFAULT && other->oid == item->oid &&
-            other->sub == item->sub)
-            return true;
-    }
-    return false;
+    return item->sub != 0 && (find_entry(p, (struct drop_item){DROP_RELATION, item->oid, 0}) ||
+                              find_entry(p, (struct drop_item){DROP_NAMED, item->oid, 0}));
 }
 
-static status visit(struct drop *p, const struct drop_item *item, bool wanted, bool silent,
-                    size_t cause)
+static status visit(struct drop *p, const struct drop_item *item, bool silent, size_t cause)
 {
-    size_t at;
+    struct entry *listed = find_entry(p, *item);
 
-    if (is_listed(p, item, &at)) {
-        p->entries[at].silent |= silent && same_item(&p->entries[at].item, item);
+    if (listed != NULL)
+        listed->silent |= silent;
+    if (listed != NULL || goes_with_whole(p, item) ||
+        (item->kind == DROP_DEFAULT &&
+         find_entry(p, (struct drop_item){DROP_COLUMN, item->oid, item->sub}) != NULL))
         return STATUS_OK;
-    }
     if (item->kind != DROP_SCHEMA && find_table(p, item->oid) == NULL &&
         find_named(p, item->oid) == NULL)
         return STATUS_OK;
-    ARENA_GROW(p->d->a, p->entries, p->count, p->capacity);
-    at = p->count++;
-    p->entries[at] =
-        (struct entry){.item = *item, .wanted = wanted, .silent = silent, .cause = cause};
-    return dependents(p, item, at);
+    return dependents(
+        p, item, add_entry(p, (struct entry){.item = *item, .silent = silent, .cause = cause}));
 }
 
 /* ---- refusing and telling ---- */
-
-/* A part may be found before the whole that it belongs to. */
-static bool goes_with_whole(const struct drop *p, const struct drop_item *item)
-{
-    for (size_t i = 0; item->sub != 0 && i < p->count; i++) {
-        const struct drop_item *other = &p->entries[i].item;
-
-        if (other->oid == item->oid && (other->kind == DROP_RELATION || other->kind == DROP_NAMED))
-            return true;
-    }
-    return false;
-}
 
 static bool is_told(const struct drop *p, const struct entry *e)
 {
@@ -538,21 +610,21 @@ static const struct drop_item *blamed(const struct drop *p, size_t cause)
     return &p->entries[cause].item;
 }
 
-static status refuse(const struct drop *p, const struct drop_item *items, size_t count,
-                     const struct buf *lines)
+static status refuse(struct drop *p, const struct buf *lines)
 {
-    status st = count == 1 ? status_new(ST_DEPENDENT_OBJECTS,
-                                        "cannot drop %s because other objects depend on it",
-                                        describe(p, &items[0]))
-                           : status_new(ST_DEPENDENT_OBJECTS, "cannot drop desired object(s) "
-                                                              "because other objects depend on "
-                                                              "them");
+    status st =
+        p->wanted_count == 1
+            ? status_new(ST_DEPENDENT_OBJECTS, "cannot drop %s because other objects depend on it",
+                         describe(p, &p->entries[0].item))
+            : status_new(ST_DEPENDENT_OBJECTS, "cannot drop desired object(s) "
+                                               "because other objects depend on "
+                                               "them");
 
     return status_hint(status_detail(st, "%.*s", SLICE_FMT(buf_slice(lines))),
                        "Use DROP ... CASCADE to drop the dependent objects too.");
 }
 
-static status tell(const struct drop *p, const struct drop_item *items, size_t count, bool cascade)
+static status tell(struct drop *p, bool cascade)
 {
     SCOPED(buf) struct buf lines = {0};
     size_t                 told = 0;
@@ -573,7 +645,7 @@ static status tell(const struct drop *p, const struct drop_item *items, size_t c
     if (told == 0)
         return STATUS_OK;
     if (!cascade)
-        return refuse(p, items, count, &lines);
+        return refuse(p, &lines);
     if (told == 1)
         ddl_notice(p->d, status_new(ST_SUCCESS, "drop cascades to %s", last));
     else
@@ -617,36 +689,38 @@ static status refuse_by_kind(struct drop *p, const struct drop_item *item)
 }
 
 /* The search binds stored texts of all owners. */
-static status find_dependents(struct drop *p, const struct drop_item *items, size_t count)
+static status find_dependents(struct drop *p)
 {
     struct actor user = ddl_act_as(p->d, OID_ROLE_BOOTSTRAP);
     status       st = STATUS_OK;
 
-    for (size_t i = 0; i < count && st_ok(st); i++)
-        st = dependents(p, &items[i], i);
+    for (size_t i = 0; i < p->wanted_count && st_ok(st); i++) {
+        struct drop_item item = p->entries[i].item;
+
+        st = dependents(p, &item, i);
+    }
     ddl_act_again(p->d, user);
     return st;
 }
 
 static status search(struct drop *p, const struct drop_item *items, size_t count)
 {
-    const struct ddl *d = p->d;
-
-    *p = (struct drop){
-        .d = d, .entries = ARENA_ARRAY(d->a, struct entry, count + 1), .capacity = count + 1};
-    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &p->tables, &p->table_count));
-    TRY_RETURN(catalog_list_named(d->v, d->a, 0, &p->named, &p->named_count));
+    p->count = 0;
+    hmap_reset(&p->positions);
+    umap_reset(&p->seen);
     for (size_t i = 0; i < count; i++) {
         TRY_RETURN(refuse_by_kind(p, &items[i]));
         /* Listed first, so that what is dropped with another item is not told as cascaded. */
-        p->entries[p->count++] = (struct entry){.item = items[i], .wanted = true, .cause = i};
+        if (find_entry(p, items[i]) == NULL)
+            add_entry(p, (struct entry){.item = items[i], .wanted = true, .cause = p->count});
     }
-    return find_dependents(p, items, count);
+    p->wanted_count = p->count;
+    return find_dependents(p);
 }
 
 /* Hold the types and named objects that the search has found. A new user of one holds only that one,
  * and may have committed during the wait: *is_final is false when the catalog has changed. */
-static status hold_found(const struct drop *p, bool *is_final)
+static status hold_found(struct drop *p, bool *is_final)
 {
     uint64_t version = catalog_version(p->d->v);
 
@@ -665,18 +739,30 @@ static status hold_found(const struct drop *p, bool *is_final)
     return STATUS_OK;
 }
 
+static status search_and_drop(struct drop *p, const struct drop_item *items, size_t count,
+                              bool cascade)
+{
+    for (bool is_final = false; !is_final;) {
+        TRY_RETURN(search(p, items, count));
+        is_final = true;
+        if (cascade)
+            TRY_RETURN(hold_found(p, &is_final));
+    }
+    TRY_RETURN(tell(p, cascade));
+    return carry_out(p);
+}
+
 status drop_items(const struct ddl *d, const struct drop_item *items, size_t count, bool cascade)
 {
     struct drop p = {.d = d};
+    status      st;
 
-    for (bool is_final = false; !is_final;) {
-        TRY_RETURN(search(&p, items, count));
-        is_final = true;
-        if (cascade)
-            TRY_RETURN(hold_found(&p, &is_final));
-    }
-    TRY_RETURN(tell(&p, items, count, cascade));
-    return carry_out(&p);
+    hmap_init(&p.positions, arena_heap(d->a));
+    umap_init(&p.seen, arena_heap(d->a));
+    st = search_and_drop(&p, items, count, cascade);
+    hmap_deinit(&p.positions);
+    umap_deinit(&p.seen);
+    return st;
 }
 
 /* ---- DROP TABLE, VIEW, SEQUENCE, INDEX, SCHEMA ---- */
@@ -839,13 +925,10 @@ status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION)
         return drop_functions(d, s);
     for (size_t i = 0; i < s->n_objects; i++) {
-        bool found, repeated = false;
+        bool found;
 
         TRY_RETURN(find_target(d, s, s->objects[i], &items[count], &found));
-        for (size_t j = 0; found && j < count; j++)
-            repeated |= same_item(&items[j], &items[count]);
-        if (found && !repeated)
-            count++;
+        count += found;
     }
     if (count == 0)
         return STATUS_OK;

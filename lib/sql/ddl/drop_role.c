@@ -170,7 +170,7 @@ static void doom(const struct ddl *d, struct doomed *list, enum drop_kind kind, 
 static status doom_owned(const struct ddl *d, const struct role_dependency *x, struct doomed *list)
 {
     const struct schema_desc *schema;
-    const struct table_desc  *t, *linked;
+    const struct table_desc  *t;
 
     if (x->target.creator != 0 || x->target.kind == ACL_ON_DATABASE)
         return STATUS_OK;
@@ -192,8 +192,7 @@ static status doom_owned(const struct ddl *d, const struct role_dependency *x, s
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));
     if (t == NULL || t->owner_oid != x->role)
         return STATUS_OK;
-    linked = catalog_peek_table(d->v, t->sequence.owner_table_oid);
-    if (linked == NULL || linked->columns[t->sequence.owner_column - 1].identity == IDENTITY_NONE)
+    if (!catalog_is_identity_sequence(d->v, t))
         doom(d, list, DROP_RELATION, t->oid); /* an identity's sequence goes with its table */
     return STATUS_OK;
 }

@@ -129,16 +129,6 @@ status text_has_whole_row(const struct ddl *d, const struct table_desc *t, const
     return STATUS_OK;
 }
 
-bool text_holds_names(const char *text)
-{
-    static const char sign[] = "'::reg"; /* 'public.s'::regclass, but '16400'::regclass today */
-
-    for (const char *at = text; at != NULL && (at = strstr(at, sign)) != NULL; at++)
-        if (at > text && (at[-1] < '0' || at[-1] > '9'))
-            return true;
-    return false;
-}
-
 status text_rename(const struct ddl *d, const struct table_desc *before,
                    const struct table_desc *after, const char *text, const char **out)
 {

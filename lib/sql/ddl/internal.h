@@ -7,7 +7,7 @@
 #include "jobs/job.h"
 #include "sql/access/access.h"
 #include "sql/bind/bind.h"
-#include "sql/catalog/change.h"
+#include "sql/catalog/search.h"
 #include "sql/ddl/ddl.h"
 #include "sql/exec/table_build.h"
 #include "sql/types/type.h"
@@ -152,9 +152,6 @@ status   text_names_relation(const struct ddl *d, const struct table_desc *t, co
 /* Whether a stored text uses the whole row of the table. */
 status   text_has_whole_row(const struct ddl *d, const struct table_desc *t, const char *text,
                             bool *out) MUST_CHECK;
-/* Whether a stored text (NULL: none) names relations or schemas, as texts of old stores do, rather
- * than to hold their OIDs. */
-bool     text_holds_names(const char *text);
 /* The sequence of the first nextval('...') in it, 0 when there is none. */
 uint32_t expression_sequence(const struct expr *e);
 /* The stored text with the names of `after`: the table or columns were renamed. */

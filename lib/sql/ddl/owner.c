@@ -26,13 +26,13 @@ static status put_relation(const struct ddl *d, const struct table_desc *before,
 /* The sequences of its columns follow. */
 static status give_relation(const struct ddl *d, const struct table_desc *t, uint32_t owner)
 {
-    TRY_RETURN(put_relation(d, t, owner));
-    for (size_t i = 0; i < t->column_count; i++) {
-        const struct table_desc *sequence = NULL;
+    struct descriptors owned = catalog_owned_sequences(d->v, d->a, t->oid, 0);
 
-        if (t->columns[i].sequence_oid != 0)
-            TRY_RETURN(
-                catalog_table_by_oid_for_change(d->v, t->columns[i].sequence_oid, &sequence));
+    TRY_RETURN(put_relation(d, t, owner));
+    for (size_t i = 0; i < owned.table_count; i++) {
+        const struct table_desc *sequence;
+
+        TRY_RETURN(catalog_table_by_oid_for_change(d->v, owned.tables[i]->oid, &sequence));
         if (sequence != NULL)
             TRY_RETURN(put_relation(d, sequence, owner));
     }

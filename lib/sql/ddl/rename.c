@@ -31,7 +31,7 @@ static status rename_texts(const struct ddl *d, const struct table_desc *before,
 static status number_text(const struct ddl *d, const struct table_desc *t, const char **text,
                           bool *changed)
 {
-    if (!text_holds_names(*text))
+    if (!stored_text_holds_names(*text))
         return STATUS_OK;
     *changed = true;
     return text_rename(d, t, t, *text, text);
@@ -59,17 +59,18 @@ static status settle_view(const struct ddl *d, const struct table_desc *view)
 
 static status settle_each_text(const struct ddl *d)
 {
-    const struct table_desc **tables, *before;
-    size_t                    count;
+    struct descriptors       old = catalog_with_old_texts(d->v, d->a);
+    const struct table_desc *before;
 
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
-        struct table_desc *t = table_desc_copy(d->a, tables[i], 0);
+    for (size_t i = 0; i < old.table_count; i++) {
+        struct table_desc *t = table_desc_copy(d->a, old.tables[i], 0);
         bool               changed = false;
 
-        if (t->kind == RELATION_VIEW && t->oid >= OID_FIRST_USER)
+        if (t->database_oid != catalog_view_database(d->v))
+            continue;
+        if (t->kind == RELATION_VIEW)
             TRY_RETURN(settle_view(d, t));
-        if (t->kind == RELATION_TABLE && t->virtual_table == NULL)
+        if (t->kind == RELATION_TABLE)
             TRY_RETURN(number_texts(d, t, &changed));
         if (!changed)
             continue;
@@ -314,12 +315,12 @@ static status move_relation(const struct ddl *d, const struct table_desc *before
             TRY_RETURN(claim(d, schema, t->indexes[i].name));
     t->schema_oid = schema;
     TRY_RETURN(catalog_put_table(d->v, t));
-    for (size_t i = 0; i < t->column_count; i++) {
-        const struct table_desc *sequence = NULL;
+    struct descriptors owned = catalog_owned_sequences(d->v, d->a, t->oid, 0);
 
-        if (t->columns[i].sequence_oid != 0)
-            TRY_RETURN(
-                catalog_table_by_oid_for_change(d->v, t->columns[i].sequence_oid, &sequence));
+    for (size_t i = 0; i < owned.table_count; i++) {
+        const struct table_desc *sequence;
+
+        TRY_RETURN(catalog_table_by_oid_for_change(d->v, owned.tables[i]->oid, &sequence));
         if (sequence != NULL && sequence->schema_oid != schema)
             TRY_RETURN(move_relation(d, sequence, schema));
     }

@@ -2,6 +2,7 @@
  * without the catalog. When the relation gains or loses a column, the tables that store such values
  * are rewritten. */
 #include "base/hmap.h"
+#include "base/sort.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/index.h"
@@ -69,19 +70,17 @@ static const struct column_desc *column_storing(const struct ddl *d, const struc
 
 static status refuse_stored(const struct ddl *d, const struct table_desc *of)
 {
-    const struct table_desc **tables;
-    size_t                    count;
+    struct descriptors users = catalog_all_users_of(d->v, d->a, of->oid);
 
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
-        const struct column_desc *c = column_storing(d, tables[i], relation_row_type(of));
+    for (size_t i = 0; i < users.table_count; i++) {
+        const struct column_desc *c = column_storing(d, users.tables[i], relation_row_type(of));
 
         if (c != NULL)
             return ddl_unsupported(of->kind == RELATION_COMPOSITE
                                        ? "cannot alter type \"%s\" because column \"%s.%s\" uses it"
                                        : "cannot alter table \"%s\" because column \"%s.%s\" uses "
                                          "its row type",
-                                   of->name, tables[i]->name, c->name);
+                                   of->name, users.tables[i]->name, c->name);
     }
     return STATUS_OK;
 }
@@ -96,20 +95,16 @@ static bool selects_field(struct uses uses, uint32_t row_type, int16_t column)
 
 status row_type_refuse_retyping(const struct ddl *d, const struct table_desc *t, int16_t column)
 {
-    const struct table_desc **tables;
-    const struct named_desc **types;
-    const char               *user = NULL;
-    size_t                    count;
+    struct descriptors users = catalog_users_of(d->v, d->a, t->oid);
+    const char        *user = NULL;
 
     TRY_RETURN(refuse_stored(d, t));
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++)
-        if (selects_field(table_uses(d->v, d->a, tables[i]), relation_row_type(t), column))
-            user = tables[i]->name;
-    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
-    for (size_t i = 0; i < count; i++)
-        if (selects_field(named_uses(d->v, d->a, types[i]), relation_row_type(t), column))
-            user = types[i]->name;
+    for (size_t i = 0; i < users.table_count; i++)
+        if (selects_field(table_uses(d->v, d->a, users.tables[i]), relation_row_type(t), column))
+            user = users.tables[i]->name;
+    for (size_t i = 0; i < users.named_count; i++)
+        if (selects_field(named_uses(d->v, d->a, users.named[i]), relation_row_type(t), column))
+            user = users.named[i]->name;
     return user == NULL
                ? STATUS_OK
                : ddl_unsupported("cannot alter type of column \"%s\" because \"%s\" uses it",
@@ -284,15 +279,37 @@ static status check_columns(const struct ddl *d, const struct table_versions *ch
     return has_new_value ? refuse_stored(d, t) : STATUS_OK; /* stored values would get a null */
 }
 
+/* Each table once, however many of the changed types it stores. */
+static status rewrite_users(struct conversion *x)
+{
+    uint64_t *oids = NULL;
+    size_t    count = 0, capacity = 0;
+
+    for (size_t i = 0; i < x->count; i++) {
+        struct descriptors users = catalog_all_users_of(x->d->v, x->d->a, x->changes[i].after->oid);
+
+        for (size_t k = 0; k < users.table_count; k++) {
+            ARENA_GROW(x->d->a, oids, count, capacity);
+            if (stores_any(x, users.tables[k]))
+                oids[count++] = users.tables[k]->oid;
+        }
+    }
+    if (count > 1)
+        sort_stable(arena_heap(x->d->a), oids, count, sizeof *oids, sort_compare_u64, NULL);
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || oids[i] != oids[i - 1])
+            TRY_RETURN(rewrite(x, (uint32_t)oids[i]));
+    return STATUS_OK;
+}
+
 status row_types_follow(const struct ddl *d, size_t mark)
 {
-    struct conversion         x = {.fn = {.name = "convert",
-                                          .volatility = VOLATILITY_IMMUTABLE,
-                                          .strict = true,
-                                          .scalar = call_conversion},
-                                   .d = d};
-    const struct table_desc **tables;
-    size_t                    count;
+    struct conversion x = {.fn = {.name = "convert",
+                                  .volatility = VOLATILITY_IMMUTABLE,
+                                  .strict = true,
+                                  .scalar = call_conversion},
+                           .d = d};
+    size_t            count;
 
     x.changes = catalog_table_changes(d->v, d->a, mark, &count);
     for (size_t i = 0; i < count; i++) {
@@ -302,11 +319,5 @@ status row_types_follow(const struct ddl *d, size_t mark)
         if (is_reshaped(&x.changes[i]))
             x.changes[x.count++] = x.changes[i];
     }
-    if (x.count == 0)
-        return STATUS_OK;
-    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++)
-        if (stores_any(&x, tables[i]))
-            TRY_RETURN(rewrite(&x, tables[i]->oid));
-    return STATUS_OK;
+    return rewrite_users(&x);
 }

@@ -174,26 +174,29 @@ static status set_owner(const struct ddl *d, struct table_desc *t, const PgQuery
                           last, owner->name);
     t->sequence.owner_table_oid = owner->oid;
     t->sequence.owner_column = column->number;
+    if (column->sequence_oid != 0)
+        return STATUS_OK;
     changed = table_desc_copy(d->a, owner, 0);
     changed->columns[column->number - 1].sequence_oid = t->oid;
     return catalog_put_table(d->v, changed);
 }
 
 /* The column that owned the sequence before. */
-static status forget_owner(const struct ddl *d, const struct sequence_desc *q, uint32_t oid)
+static status forget_owner(const struct ddl *d, const struct table_desc *sequence)
 {
-    const struct table_desc *owner;
-    struct table_desc       *changed;
+    const struct sequence_desc *q = &sequence->sequence;
+    const struct table_desc    *owner;
+    struct table_desc          *changed;
 
     if (q->owner_table_oid == 0)
         return STATUS_OK;
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, q->owner_table_oid, &owner));
-    if (owner == NULL || owner->columns[q->owner_column - 1].sequence_oid != oid)
+    if (owner == NULL || owner->columns[q->owner_column - 1].sequence_oid != sequence->oid)
         return STATUS_OK;
     if (owner->columns[q->owner_column - 1].identity != IDENTITY_NONE)
         return status_detail(
             status_new(ST_FEATURE_NOT_SUPPORTED, "cannot change ownership of identity sequence"),
-            "Sequence is linked to table \"%s\".", owner->name);
+            "Sequence \"%s\" is linked to table \"%s\".", sequence->name, owner->name);
     changed = table_desc_copy(d->a, owner, 0);
     changed->columns[q->owner_column - 1].sequence_oid = 0;
     return catalog_put_table(d->v, changed);
@@ -231,7 +234,7 @@ status sequence_apply_options(const struct ddl *d, struct table_desc *sequence,
         TRY_RETURN(move_position(d, &o, sequence));
     if (o.owned_by == NULL)
         return STATUS_OK;
-    TRY_RETURN(forget_owner(d, q, sequence->oid));
+    TRY_RETURN(forget_owner(d, sequence));
     return set_owner(d, sequence, o.owned_by->arg);
 }
 

@@ -79,11 +79,13 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));
-    for (size_t i = 0; restart && i < t->column_count; i++) {
-        if (t->columns[i].sequence_oid == 0)
-            continue;
-        TRY_RETURN(ddl_check_owns(d, ACL_ON_SEQUENCE, t->columns[i].sequence_oid));
-        TRY_RETURN(sequence_restart(d, t->columns[i].sequence_oid));
+    if (!restart)
+        return STATUS_OK;
+    struct descriptors owned = catalog_owned_sequences(d->v, d->a, t->oid, 0);
+
+    for (size_t i = 0; i < owned.table_count; i++) {
+        TRY_RETURN(ddl_check_owns(d, ACL_ON_SEQUENCE, owned.tables[i]->oid));
+        TRY_RETURN(sequence_restart(d, owned.tables[i]->oid));
     }
     return STATUS_OK;
 }

@@ -527,24 +527,12 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
 
 /* ---- stored queries ---- */
 
-status view_needs_key(const struct ddl *d, const struct table_desc *view, uint32_t table,
-                      bool *needs)
+bool query_needs_key(const struct ddl *d, const struct query *q, uint32_t table)
 {
-    struct reads  r = {.d = d, .key_of = table};
-    struct query *q;
+    struct reads r = {.d = d, .key_of = table};
 
-    TRY_RETURN(bind_view_text(d->c, d->a, view, &q));
     read_query(&r, q, NULL);
-    *needs = r.needs_key;
-    return STATUS_OK;
-}
-
-static bool reads_user_relation(const struct table_desc *view)
-{
-    for (size_t i = 0; i < view->depends_count; i++)
-        if (view->depends[i].table_oid >= OID_FIRST_USER)
-            return true;
-    return false;
+    return r.needs_key;
 }
 
 status view_keep_names(const struct ddl *d, const struct table_desc *view)
@@ -553,7 +541,7 @@ status view_keep_names(const struct ddl *d, const struct table_desc *view)
     struct table_desc       *t;
     struct query            *q;
 
-    if (view->source_count > 0 || !(reads_user_relation(view) || text_holds_names(view->view_text)))
+    if (!view_text_is_old(view))
         return STATUS_OK;
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, view->oid, &before));
     if (before == NULL)

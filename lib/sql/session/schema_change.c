@@ -1,5 +1,7 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
+#include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
+#include "sql/exec/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
@@ -107,6 +109,32 @@ static status before_filling(struct sql_context *c, const struct planned *p)
     return c->session->travel.may_depart ? departure_consider(c->session, p, true) : STATUS_OK;
 }
 
+static bool borrows_descriptors(const struct sql_session *s)
+{
+    slice name;
+    void *value;
+
+    for (size_t pos = 0; hmap_next(&s->portals, &pos, &name, &value);) {
+        const struct portal *x = value;
+
+        if (x != s->utility && !x->is_held && x->run.planned != NULL)
+            return true;
+    }
+    return deferred_checks_count(s->context.deferred) > 0;
+}
+
+static void forget_old_versions(struct sql_session *s)
+{
+    if (!catalog_has_old_versions(s->view) || borrows_descriptors(s))
+        return;
+    size_t            count = s->savepoints != NULL ? s->savepoints->depth : 0;
+    txn_savepoint_id *ids = ARENA_ARRAY(s->scratch, txn_savepoint_id, count + 1);
+
+    for (const struct savepoint *p = s->savepoints; p != NULL; p = p->outer)
+        ids[p->depth - 1] = p->txn_savepoint;
+    catalog_forget_versions(s->view, ids, count);
+}
+
 static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
                       struct ddl_result *r)
 {
@@ -115,8 +143,10 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
                               .before_filling = before_filling,
                               .tiny_jobs = s->server->options.tiny_jobs};
     size_t           mark = s->sink->mark(s->sink);
-    status           st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
+    status           st;
 
+    forget_old_versions(s);
+    st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
     if (!txn_is_read_only(s->txn) || r->tag == NULL || strcmp(r->tag, "REINDEX") == 0)
         return txn_confirm_error(s->txn, st);
     st_clear(st); /* whatever it has found and told: PostgreSQL refuses without a look */

@@ -1,6 +1,7 @@
 #include "sql/session/set_constraints.h"
 
 #include "sql/catalog/change.h"
+#include "sql/catalog/search.h"
 #include "sql/exec/write.h"
 #include "sql/session/session_internal.h"
 
@@ -14,12 +15,12 @@ struct named {
 /* A name may stand for constraints of several tables. */
 static status add_from_schema(struct named *n, uint32_t schema, const char *name, bool *found)
 {
-    struct arena             *a = n->session->scratch;
-    const struct table_desc **tables;
-    size_t                    count;
+    struct arena      *a = n->session->scratch;
+    struct descriptors having =
+        catalog_with_constraint(n->session->context.catalog, a, schema, name);
+    const struct table_desc **tables = having.tables;
 
-    TRY_RETURN(catalog_list_tables(n->session->context.catalog, a, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < having.table_count; i++) {
         for (size_t j = 0; tables[i]->schema_oid == schema && j < tables[i]->constraint_count;
              j++) {
             const struct constraint_desc *k = &tables[i]->constraints[j];

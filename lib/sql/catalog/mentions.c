@@ -1,0 +1,265 @@
+#include "sql/catalog/mentions.h"
+
+#include <stdlib.h>
+
+#include "sql/catalog/internal.h"
+#include "sql/catalog/rule.h"
+#include "sql/catalog/search.h"
+#include "sql/types/user.h"
+
+struct mention_list {
+    struct heap    *heap;
+    struct object  *object;
+    struct mention *items;
+    size_t          count, capacity;
+};
+
+/* ---- stored texts ---- */
+
+/* The next constant '...'::reg... in *text, which moves on to its type; false behind the last. *oid is
+ * 0 if the constant is a name. */
+static bool next_reg_constant(const char *start, const char **text, uint32_t *oid)
+{
+    for (const char *end; *text != NULL && (end = strstr(*text, "'::")) != NULL;) {
+        const char *digits = end;
+
+        *text = end + strlen("'::");
+        if (strncmp(*text, "pg_catalog.", strlen("pg_catalog.")) == 0)
+            *text += strlen("pg_catalog.");
+        if (strncmp(*text, "reg", strlen("reg")) != 0)
+            continue;
+        while (digits > start && digits[-1] >= '0' && digits[-1] <= '9')
+            digits--;
+        *oid = digits > start && digits[-1] == '\'' ? (uint32_t)strtoul(digits, NULL, 10) : 0;
+        return true;
+    }
+    return false;
+}
+
+bool stored_text_holds_names(const char *text)
+{
+    uint32_t oid;
+
+    for (const char *at = text; next_reg_constant(text, &at, &oid);)
+        if (oid == 0)
+            return true;
+    return false;
+}
+
+bool view_text_is_old(const struct table_desc *view)
+{
+    if (view->source_count > 0)
+        return false;
+    for (size_t i = 0; i < view->depends_count; i++)
+        if (view->depends[i].table_oid >= OID_FIRST_USER)
+            return true;
+    return stored_text_holds_names(view->view_text);
+}
+
+/* ---- the terms of a descriptor ---- */
+
+static void add(struct mention_list *l, uint64_t term)
+{
+    if (l->count > 0 && l->items[l->count - 1].term == term)
+        return;
+    HEAP_GROW(l->heap, l->items, l->count, l->capacity);
+    l->items[l->count++] = (struct mention){.term = term, .object = l->object};
+}
+
+static void add_use(struct mention_list *l, uint32_t oid)
+{
+    if (type_oid_is_user(oid)) /* an array or a row type stands for what it is made of */
+        add(l, mention_term(MENTION_USE, oid % OID_ARRAY_OFFSET));
+}
+
+static void add_text(struct mention_list *l, const char *text)
+{
+    uint32_t oid;
+
+    for (const char *at = text; (oid = stored_text_next_object(&at)) != 0;)
+        add_use(l, oid);
+    for (const char *at = text; next_reg_constant(text, &at, &oid);) {
+        add_use(l, oid);
+        if (oid == 0 && strncmp(at, "regclass", strlen("regclass")) == 0)
+            add(l, mention_term(MENTION_USE, 0));
+    }
+}
+
+static void add_expression(struct mention_list *l, const char *text)
+{
+    add_text(l, text);
+    if (stored_text_holds_names(text))
+        add(l, mention_term(MENTION_OLD_TEXT, 0));
+}
+
+static void add_query(struct mention_list *l, const struct stored_query *q)
+{
+    add_text(l, q->text);
+    for (size_t i = 0; i < q->depends_count; i++)
+        add_use(l, q->depends[i].table_oid);
+}
+
+static void add_index(struct mention_list *l, const struct table_desc *t,
+                      const struct index_desc *x)
+{
+    add(l, mention_term(MENTION_INDEX, x->oid));
+    add(l, mention_of_name(MENTION_NAME, t->schema_oid, x->name));
+    add_text(l, x->predicate_text);
+    for (size_t i = 0; i < x->part_count; i++) {
+        add_use(l, x->parts[i].type);
+        add_use(l, x->parts[i].collation);
+        add_text(l, x->parts[i].expression_text);
+    }
+}
+
+static void add_table(struct mention_list *l, const struct table_desc *t)
+{
+    add_query(l, &(struct stored_query){.text = t->view_text,
+                                        .depends = t->depends,
+                                        .depends_count = t->depends_count});
+    if (view_text_is_old(t))
+        add(l, mention_term(MENTION_OLD_TEXT, 0));
+    add_use(l, t->of_type);
+    add_use(l, t->sequence.owner_table_oid);
+    for (size_t i = 0; i < t->column_count; i++) {
+        add_use(l, t->columns[i].type);
+        add_use(l, t->columns[i].collation);
+        add_use(l, t->columns[i].default_sequence_oid);
+        add_expression(l, t->columns[i].default_text);
+    }
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].oid != 0)
+            add_index(l, t, &t->indexes[i]);
+    for (size_t i = 0; i < t->constraint_count; i++) {
+        add(l, mention_term(MENTION_PART, t->constraints[i].oid));
+        add(l, mention_of_name(MENTION_CONSTRAINT, t->schema_oid, t->constraints[i].name));
+        add_expression(l, t->constraints[i].check_text);
+    }
+    for (size_t i = 0; i < t->policy_count; i++) {
+        add(l, mention_term(MENTION_PART, t->policies[i].oid));
+        for (int k = 0; k < POLICY_CLAUSES; k++)
+            add_query(l, &t->policies[i].clauses[k]);
+    }
+    for (size_t i = 0; i < t->rule_count; i++) {
+        add(l, mention_term(MENTION_PART, t->rules[i].oid));
+        add_query(l, &t->rules[i].definition);
+    }
+}
+
+static void add_named(struct mention_list *l, const struct named_desc *n)
+{
+    if (n->kind == OBJECT_EXTENSION) {
+        add(l, mention_of_extension(n->database_oid, n->number));
+        add(l, mention_term(MENTION_PARENT, n->schema_oid)); /* it goes with its schema */
+    }
+    for (size_t i = 0; i < n->need_count; i++)
+        add_use(l, n->needs[i].oid);
+    add_use(l, n->type.over);
+    add_use(l, n->type.collation);
+    add_text(l, n->type.default_text);
+    for (size_t i = 0; i < n->type.check_count; i++) {
+        add(l, mention_term(MENTION_PART, n->type.checks[i].oid));
+        add_text(l, n->type.checks[i].text);
+    }
+}
+
+static struct mention_list *list_new(struct heap *heap, struct object *o)
+{
+    struct mention_list *l = heap_must_alloc(heap, 1, sizeof *l);
+
+    *l = (struct mention_list){.heap = heap, .object = o};
+    add(l, mention_term(MENTION_KIND, o->kind));
+    add(l, mention_term(MENTION_PARENT, object_parent(o)));
+    add(l, mention_of_name(MENTION_NAME, object_parent(o), object_name(o)));
+    if (o->kind == OBJECT_TABLE && !object_is_builtin(o))
+        add_table(l, o->table);
+    if (object_kind_is_named(o->kind))
+        add_named(l, o->named);
+    return l;
+}
+
+static void list_free(struct mention_list *l)
+{
+    if (l != NULL)
+        heap_free(l->items);
+    heap_free(l);
+}
+
+/* ---- the index ---- */
+
+void mentions_init(struct mentions *m, struct heap *heap)
+{
+    umap_init(&m->first, heap);
+    umap_init(&m->lists, heap);
+}
+
+void mentions_deinit(struct mentions *m)
+{
+    struct heap *heap = m->lists.heap;
+    uint64_t     key;
+    void        *list;
+
+    for (size_t pos = 0; umap_next(&m->lists, &pos, &key, &list);)
+        list_free(list);
+    umap_deinit(&m->first);
+    umap_deinit(&m->lists);
+    mentions_init(m, heap);
+}
+
+static void link_mention(struct mentions *m, struct mention *x)
+{
+    x->next = umap_put(&m->first, x->term, x);
+    if (x->next != NULL)
+        x->next->previous = x;
+}
+
+static void unlink_mention(struct mentions *m, const struct mention *x)
+{
+    if (x->next != NULL)
+        x->next->previous = x->previous;
+    if (x->previous != NULL)
+        x->previous->next = x->next;
+    else if (x->next != NULL)
+        umap_put(&m->first, x->term, x->next);
+    else
+        umap_remove(&m->first, x->term);
+}
+
+void mentions_set(struct mentions *m, uint64_t key, struct object *o)
+{
+    struct mention_list *now = o != NULL ? list_new(m->lists.heap, o) : NULL;
+    struct mention_list *before =
+        now != NULL ? umap_put(&m->lists, key, now) : umap_remove(&m->lists, key);
+
+    for (size_t i = 0; now != NULL && i < now->count; i++)
+        link_mention(m, &now->items[i]);
+    for (size_t i = 0; before != NULL && i < before->count; i++)
+        unlink_mention(m, &before->items[i]);
+    list_free(before);
+}
+
+/* ---- reading ---- */
+
+struct mention_cursor mentions_open(const struct catalog_view *v, uint64_t term)
+{
+    return (struct mention_cursor){v, umap_get(&v->mentions.first, term),
+                                   umap_get(&v->catalog->mentions.first, term)};
+}
+
+struct object *mentions_next(struct mention_cursor *c)
+{
+    struct object *o;
+
+    if (c->own != NULL) {
+        o = c->own->object;
+        c->own = c->own->next;
+        return o;
+    }
+    while (c->committed != NULL) {
+        o = c->committed->object;
+        c->committed = c->committed->next;
+        if (!umap_has(&c->v->overlay, object_key(o->kind, o->oid)))
+            return o;
+    }
+    return NULL;
+}
