@@ -142,3 +142,41 @@ SQL
     diff -u "$COMPAT/three-nodes.out" "$BATS_TEST_TMPDIR/rows"
     [ "$status" -eq 0 ]
 }
+
+# opens_second KIND [FLAG...]: as opens(), for a store of 1f179565.
+opens_second() {
+    local store=$BATS_TEST_TMPDIR/old/store
+    unpack "1f179565/$1"
+    start_node "$store" "${@:2}"
+    LINERA_HTTP=127.0.0.1:$HTTP_PORT "$COMPAT/1f179565/read"
+    end_node
+    start_node "$store" "${@:2}"
+    [ "$(PGDATABASE=modern q "select count(*) from people where m = 'newest'")" = 1 ]
+    [ "$1" != encrypted ] || linera-admin audit verify --http "127.0.0.1:$HTTP_PORT"
+    end_node
+    linera-dump store "$store" --verify "${@:2}"
+}
+
+@test "a store that 1f179565 stopped in order opens, whole, and its paused jobs end" { opens_second clean; }
+
+@test "a store whose 1f179565 was killed opens with what was committed" { opens_second killed; }
+
+@test "an encrypted store of 1f179565 opens with its rotated key and its audit log" {
+    opens_second encrypted --store-key "$BATS_TEST_TMPDIR/old/key"
+}
+
+@test "a cluster of 1f179565, killed during commits, keeps its ranges, logins and rows" {
+    unshare -rn true 2>/dev/null || skip "no network namespaces here"
+    unpack 1f179565/three-nodes
+    unshare -rn "$COMPAT/1f179565/three-nodes" "$BATS_TEST_TMPDIR/old" 3>&-
+}
+
+@test "stored definitions may use the words that a newer grammar reserves" {
+    unpack 1f179565/newer-words
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    q "insert into visits (system_user, json_value) values ('eve', 3)"
+    [ "$(q 'select system_user, json_value, json, merge_action from seen order by 1' | xargs)" = 'ann|1|2|ANN eve|3|6|EVE' ]
+    [[ $(q "select pg_get_viewdef('seen')") == *' visits.system_user,'* ]]
+    run psql -X -c "insert into visits (system_user) values ('')"
+    [[ $output == *visits_system_user_check* ]]
+}
