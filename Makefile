@@ -120,7 +120,7 @@ $(OUT)/gen/%.o: $(OUT)/gen/%.c | $(GEN_HDR)
 
 $(OUT)/gen/lib/%.pb-c.c $(OUT)/gen/lib/%.pb-c.h: lib/%.proto
 	@mkdir -p $(@D)
-	@protoc-c --proto_path=lib --c_out=$(OUT)/gen/lib $<
+	@protoc-c --proto_path=lib --c_out=$(OUT)/gen/lib $< 2> >(grep -v 'protoc-c. is deprecated' >&2)
 
 # A script, which starts the linera-node that lies beside it: so each configuration has one.
 $(OUT)/bin/linera-cluster: bin/linera-cluster
@@ -180,7 +180,7 @@ $(BENCH_BIN): $(OUT)/%: $(OUT)/%.o $(TEST_COMMON_OBJ) $(LIB)
 -include $(shell find $(OUT) -name '*.d' 2>/dev/null)
 
 # ---- what people type -----------------------------------------------------------------------------------
-.PHONY: deps quickstart check unit clean format format-check lint coverage fuzz bench crash
+.PHONY: deps quickstart check check-fast check-long unit list-unit clean format format-check lint coverage fuzz bench crash
 
 deps:           ## install what is missing (Debian packages)
 	@scripts/deps
@@ -191,11 +191,19 @@ quickstart:     ## build, start a node in memory, load a sample, show two querie
 check:          ## set up and run all tests (SAN=address,undefined or SAN=thread for sanitizer builds)
 	@SAN=$(SAN) scripts/check
 
+check-fast:     ## the tests for each step: no lint, no release build, no clusters
+	@SAN=$(SAN) scripts/check fast
+
+check-long:     ## what is too slow for every day: more seeds, the yield mode under ASan, the table of sizes
+	@SAN=$(SAN) scripts/check long
+
 # The unit tests of one configuration; TESTS=tests/base narrows them down.
 TESTS ?= tests
 UNIT_BIN = $(filter $(OUT)/$(TESTS)%,$(TEST_BIN) $(REPLAY_BIN))
 unit: $(UNIT_BIN)
-	@scripts/run-unit-tests $(UNIT_BIN)
+	@scripts/run-tests $(UNIT_BIN)
+list-unit:
+	@printf '%s\n' $(UNIT_BIN)
 
 # Simulated clusters under faults; every seed prints its trace hash, and the same seed gives the same.
 SEEDS ?= 1..100

@@ -13,7 +13,8 @@ statements() { grep -v '^--' "$BATS_TEST_DIRNAME/batches.sql"; }
 
 # script SCHEMA NODE: the statements, each followed by a note of how many calls the node has made.
 script() {
-    local calls="curl -s http://$(field_of "$2" http)/metrics | awk '$CALLS' >>$BATS_TEST_TMPDIR/$1.calls"
+    local calls
+    calls="curl -s http://$(field_of "$2" http)/metrics | awk '$CALLS' >>$BATS_TEST_TMPDIR/$1.calls"
     echo "set linera.shipping = off; create schema $1; set search_path = $1;"
     printf '\\! %s\n' "$calls"
     statements | while read -r statement; do

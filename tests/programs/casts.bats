@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Every cast, assignment and operator between every two types answers as PostgreSQL 15 does, types of results and
 # errors included. tests/programs/casts.out is what PostgreSQL prints: psql -X -q -At -v VERBOSITY=terse <tests/programs/casts.sql
+# bats file_tags=fast
 
 load common
 

@@ -76,3 +76,10 @@ teardown() { end_all; }
 q() { psql -X -q -At -v ON_ERROR_STOP=1 -c "$1"; }
 
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
+
+PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
+needs_postgres() { [ -x "$PG_BIN/postgres" ] || skip "PostgreSQL 15 is not installed"; }
+needs_psql_15() { [[ $(psql --version) == *' 15.'* ]] || skip "the client programs are not those of PostgreSQL 15"; }
+
+# refute COMMAND...: "! COMMAND" fails a test only as its last line.
+refute() { ! "$@"; }

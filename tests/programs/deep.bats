@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Statements that are long or deep pass as in PostgreSQL, and far too deep ones get 54001.
+# bats file_tags=fast
 
 load common
 

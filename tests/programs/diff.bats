@@ -7,6 +7,7 @@ load cluster
 agrees() { # PROGRAM ARGUMENT...
     LINERA_BIN=${LINERA_BIN:-bin} run "$ROOT/tests/diff/$1" "${@:2}" 3>&-
     echo "$output"
+    [[ $output != "PostgreSQL 15 is missing"* ]] || needs_postgres
     [ "$status" -eq 0 ]
 }
 
@@ -31,6 +32,7 @@ agrees() { # PROGRAM ARGUMENT...
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 
 @test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {
+    needs_postgres
     three_nodes
     port_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql | split(":") | last'; }
     local holder

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What the documents promise: the statements of docs/sql.md are taken, README's tour works, links lead somewhere.
 # (`make lint` holds the tables of docs/sql.md against the sources.)
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 

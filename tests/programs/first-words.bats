@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What somebody who knows psql types first: its flags and words, passwords, Tab; and programs without any arguments.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 load terminal
@@ -59,7 +60,8 @@ END
     start_node
     local flags sql="select 1 as a, 'x' as b union all select 2, null"
     for flags in -A -At -Ax -t -x; do
-        diff <(psql -X $flags -c "$sql") <(linera-sql $flags $([[ $flags == -A* ]] || echo -F table) -c "$sql")
+        [[ $flags == -A* ]] && format=() || format=(-F table)
+        diff <(psql -X $flags -c "$sql") <(linera-sql $flags "${format[@]}" -c "$sql")
     done
 }
 

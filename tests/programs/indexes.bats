@@ -14,6 +14,7 @@ job_waits() { admin job list --format json | jq -e 'any(.jobs[]; .phase | starts
 @test "queries find the same rows with and without each kind of index" { "$ROOT/tests/diff/indexes" --seed 1 3>&-; }
 
 @test "exclusion constraints and deferrable keys make sessions wait as in PostgreSQL 15" {
+    needs_postgres
     "$ROOT/tests/diff/sessions" "$ROOT/tests/diff/exclusion.txt" 3>&-
 }
 

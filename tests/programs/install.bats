@@ -48,5 +48,5 @@ version() { linera-node --version | cut -d' ' -f2; }
 }
 
 @test "the package's build needs what packages.txt lists" {
-    diff <(sed '/^# test/q' "$ROOT/packages.txt" | grep -vxE '#.*|gcc|make|tzdata' | sort) <(sed -n 's/^ \([a-z0-9.+-]*\),$/\1/p' "$ROOT/debian/control" | sort)
+    diff <(sed '/^# test/q' "$ROOT/packages.txt" | grep -vxE '#.*|gcc|make|tzdata.*' | sort) <(sed -n 's/^ \([a-z0-9.+-]*\),$/\1/p' "$ROOT/debian/control" | sort)
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # json, jsonb and jsonpath at their limits, in binary, and through a dump. tests/diff/sql has what PostgreSQL answers alike.
+# bats file_tags=fast
 load common
 
 # The first row of the answer, or the SQLSTATE.

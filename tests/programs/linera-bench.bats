@@ -13,8 +13,8 @@ node() {
 
 # A throw-away PostgreSQL 15 instead.
 postgres() {
-    local bin=/usr/lib/postgresql/15/bin dir=$BATS_TEST_TMPDIR/pg port=$((20000 + RANDOM % 20000))
-    [ -x $bin/initdb ] || skip "PostgreSQL 15 is not installed"
+    local bin=$PG_BIN dir=$BATS_TEST_TMPDIR/pg port=$((20000 + RANDOM % 20000))
+    needs_postgres
     mkdir "$dir"
     [ "$(id -u)" -ne 0 ] || { chown postgres "$dir" && chmod 755 "$BATS_TEST_TMPDIR" "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR"/*; }
     as_postgres "$bin/initdb -D $dir/data -A trust -U postgres -E UTF8 --locale=C.UTF-8 >/dev/null"
@@ -26,7 +26,7 @@ as_postgres() { if [ "$(id -u)" -eq 0 ]; then su postgres -c "$1" 3>&-; else bas
 
 teardown() {
     [ -z "${POSTGRES_DIR:-}" ] ||
-        as_postgres "/usr/lib/postgresql/15/bin/pg_ctl -D $POSTGRES_DIR/data -m immediate stop >/dev/null"
+        as_postgres "$PG_BIN/pg_ctl -D $POSTGRES_DIR/data -m immediate stop >/dev/null"
     end_all
 }
 
@@ -487,7 +487,7 @@ of() { jq -r ".operations[] | select(.workload == \"$1\" and .operation == \"$2\
 
 @test "engine: every workload measures its operations, in memory" {
     local flags=()
-    for w in fillseq readrandom readmissing seekrandom scan mixed fillrandom overwrite; do flags+=(--workload $w); done
+    for w in fillseq readrandom readmissing seekrandom scan mixed fillrandom overwrite; do flags+=(--workload "$w"); done
     engine_json "${flags[@]}"
     [ "$status" -eq 0 ]
     [ -z "$stderr" ]

@@ -9,7 +9,7 @@ setup() {
     history=$BATS_TEST_TMPDIR/history.ndjson
 }
 node() {
-    start_node "$@"
+    start_node
     LINERA_URL=postgresql://postgres@127.0.0.1:$SQL_PORT/postgres
 }
 

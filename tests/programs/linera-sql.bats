@@ -349,7 +349,7 @@ send "\\q\r"
 expect eof'
     echo "$output"
     [ "$status" -eq 0 ]
-    ! grep -qE 'paged.*1 row|paged *1100' <<<"$output"
+    refute grep -qE 'paged.*1 row|paged *1100' <<<"$output"
 }
 
 @test "on a terminal: \\e edits the statement and runs it, ~/.linerarc is read first" {

@@ -3,8 +3,6 @@
 bats_require_minimum_version 1.5.0
 load common
 
-PG_BIN=/usr/lib/postgresql/15/bin
-
 # A dump without what changes from one to the next: the server's version and the key of \restrict.
 dump() { # PG_DUMP_ARGUMENT...
     pg_dump "$@" | sed -E '/^\\(un)?restrict /d; /^-- Dumped (from|by) /d'
@@ -25,7 +23,7 @@ restore_plain() { # DATABASE FILE
 }
 
 start_postgres() {
-    [ -x "$PG_BIN/initdb" ] || skip "PostgreSQL 15 is not installed"
+    needs_postgres
     PG_DIR=$(mktemp -d)
     if [ "$(id -u)" -eq 0 ]; then chown postgres "$PG_DIR"; fi
     as_postgres "$PG_BIN/initdb -D $PG_DIR/data -A trust -U postgres --locale=C.UTF-8 -E UTF8" >/dev/null
@@ -93,8 +91,8 @@ teardown() {
     dump northwind >whole.sql
     dump --schema-only northwind >schema.sql
     dump --data-only --disable-triggers northwind >data.sql
-    ! grep -q '^COPY' schema.sql
-    ! grep -q '^CREATE' data.sql
+    refute grep -q '^COPY' schema.sql
+    refute grep -q '^CREATE' data.sql
     dump --data-only northwind >data.sql
     psql -X -q -c 'create database parts'
     dump --section=pre-data northwind | psql -X -q -v ON_ERROR_STOP=1 -d parts >/dev/null
@@ -104,10 +102,10 @@ teardown() {
     diff whole.sql again.sql
     dump -t shop.orders every >table.sql
     grep -q 'CREATE TABLE shop.orders' table.sql
-    ! grep -q 'CREATE TABLE shop.customer' table.sql
+    refute grep -q 'CREATE TABLE shop.customer' table.sql
     dump -n '"Odd Name"' every >schema.sql
     grep -q 'CREATE TABLE "Odd Name"."Mixed Case"' schema.sql
-    ! grep -q 'CREATE TABLE public' schema.sql
+    refute grep -q 'CREATE TABLE public' schema.sql
 }
 
 @test "a directory-format dump with parallel jobs restores with parallel jobs" {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What EXPLAIN shows, and the settings that change plans and what they may use.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 
@@ -82,7 +83,7 @@ load common
     [ -d "$BATS_TEST_TMPDIR/db/tmp" ]
     [ -z "$(ls "$BATS_TEST_TMPDIR/db/tmp")" ]
     # No open file is left either, and what a crash left goes at the next start.
-    ! ls -l "/proc/$NODE_PID/fd" | grep linera-spill
+    [ -z "$(find "/proc/$NODE_PID/fd" -lname '*linera-spill*')" ]
     stop_node KILL
     touch "$BATS_TEST_TMPDIR/db/tmp/linera-spill-0123456789abcdef"
     start_node "$BATS_TEST_TMPDIR/db"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # psql 15's backslash commands, and the queries of drivers and ORMs, about a schema with an example of everything: the
 # answers are PostgreSQL 15's (tests/sql/take-expected), sizes aside.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 

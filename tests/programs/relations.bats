@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Temporary relations beyond one session, and materialized views in dumps.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 load cluster

@@ -20,6 +20,7 @@ notes() {
 }
 
 @test "every path to a row, under every kind of grant and policy, answers as PostgreSQL 15 does" {
+    needs_postgres
     LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/access" 3>&-
 }
 

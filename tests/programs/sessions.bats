@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Sessions and locks are those of the whole cluster, whichever node is asked.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 load cluster

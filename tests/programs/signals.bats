@@ -13,6 +13,7 @@ teardown() {
 }
 
 @test "dialogues about advisory locks, notifications, snapshots and encodings go as with PostgreSQL 15" {
+    needs_postgres
     export LINERA_BIN=${LINERA_BIN:-bin}
     "$ROOT/tests/diff/sessions" "$ROOT/tests/diff/advisory.txt" 3>&-
     "$ROOT/tests/diff/conversations" 3>&-

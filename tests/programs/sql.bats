@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # SQL through stock psql: the sample databases load unmodified, and queries over them give PostgreSQL 15's answers.
+# bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
 
@@ -11,7 +12,7 @@ answers_like_postgres() { # DATABASE
 @test "Chinook loads unmodified and answers as PostgreSQL 15 does" {
     start_node
     psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/examples/chinook.sql" 2>"$BATS_TEST_TMPDIR/err"
-    ! grep ERROR "$BATS_TEST_TMPDIR/err"
+    refute grep ERROR "$BATS_TEST_TMPDIR/err"
     answers_like_postgres chinook
 }
 

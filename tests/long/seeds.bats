@@ -1,0 +1,20 @@
+#!/usr/bin/env bats
+# The simulations and the random tests of `make check`, with more seeds.
+load ../programs/common
+
+seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
+
+@test "simulated clusters keep their promises for 300 more seeds" {
+    local program
+    for program in "$ROOT"/tests/sim/test_*.c; do seeds 1001..1300 "sim/$(basename "$program" .c)"; done
+}
+
+@test "every engine agrees with its model for 300 more seeds" { seeds 1001..1300 storage/test_engine_random; }
+
+@test "more random schema changes, messages and foreign keys get the answers of PostgreSQL 15" {
+    needs_postgres
+    export LINERA_BIN=${LINERA_BIN:-bin}
+    "$ROOT/tests/diff/schema" --seed 1001 --rounds 200 3>&-
+    "$ROOT/tests/diff/messages" --seed 1001 --rounds 4000 3>&-
+    "$ROOT/tests/diff/foreign-keys" --seed 1001 --rounds 200 3>&-
+}
