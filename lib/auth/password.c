@@ -2,16 +2,15 @@
 
 #include <openssl/evp.h>
 #include <sodium.h>
-#include <unicode/usprep.h>
-#include <unicode/ustring.h>
 
+#include "auth/saslprep.h"
 #include "auth/words.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/buf.h"
 #include "env/env.h"
 
-enum { MD5_SIZE = 16, PREPARED_SIZE_MAX = 11 * PASSWORD_SIZE_MAX /* NFKC's largest expansion */ };
+enum { MD5_SIZE = 16 };
 
 static bool parse_iterations(slice text, uint32_t *out)
 {
@@ -62,36 +61,18 @@ struct verifier verifier_invent(struct arena *a, const struct digest *secret, co
 /* ---- hashing, on an offload thread ---- */
 
 struct hash_job {
-    slice            password;
-    struct verifier *verifier; /* brings iterations and salt, takes the keys */
-    bool             is_done;
-    UChar            wide[PASSWORD_SIZE_MAX], normal[PREPARED_SIZE_MAX];
-    char             prepared[PREPARED_SIZE_MAX];
-    struct digest    salted, client_key;
+    slice                password;
+    struct verifier     *verifier; /* brings iterations and salt, takes the keys */
+    const struct digest *expected; /* the stored key, if the password is being checked */
+    bool                 is_done;
+    struct saslprep_room room, other_room;
+    struct digest        salted, client_key;
 };
 
-/* RFC 4013. As in PostgreSQL and its drivers, a password that the profile refuses is used as it is. */
-static slice sasl_prepare(struct hash_job *j)
-{
-    UErrorCode          error = U_ZERO_ERROR; /* ICU's functions do nothing once it is set */
-    UStringPrepProfile *profile = usprep_openByType(USPREP_RFC4013_SASLPREP, &error);
-    int32_t             size = 0;
-
-    u_strFromUTF8(j->wide, PASSWORD_SIZE_MAX, &size, j->password.data, (int32_t)j->password.size,
-                  &error);
-    size = usprep_prepare(profile, j->wide, size, j->normal, PREPARED_SIZE_MAX, USPREP_DEFAULT,
-                          NULL, &error);
-    u_strToUTF8(j->prepared, PREPARED_SIZE_MAX, &size, j->normal, size, &error);
-    usprep_close(profile);
-    return U_SUCCESS(error) && size > 0 ? slice_make(j->prepared, (size_t)size) : j->password;
-}
-
 /* RFC 5802, section 3. */
-static void hash_main(void *arg)
+static void hash_prepared(struct hash_job *j, slice password)
 {
-    struct hash_job *j = arg;
     struct verifier *v = j->verifier;
-    slice            password = sasl_prepare(j);
 
     j->is_done = PKCS5_PBKDF2_HMAC(password.data, (int)password.size, (const uint8_t *)v->salt.data,
                                    (int)v->salt.size, (int)v->iterations, EVP_sha256(), DIGEST_SIZE,
@@ -101,7 +82,23 @@ static void hash_main(void *arg)
     v->server_key = digest_keyed(&j->salted, SLICE_LIT("Server Key"));
 }
 
-static status derive_keys(struct env *env, slice password, struct verifier *v)
+/* Verifiers of cluster version 2, and those that some drivers make, follow the RFC to the letter. */
+static void hash_main(void *arg)
+{
+    struct hash_job *j = arg;
+    slice            first = saslprep(SASLPREP_LIBPQ, j->password, &j->room), second;
+
+    hash_prepared(j, first);
+    if (j->expected == NULL ||
+        secret_eq(digest_slice(&j->verifier->stored_key), digest_slice(j->expected)))
+        return;
+    second = saslprep(SASLPREP_RFC, j->password, &j->other_room);
+    if (!slice_eq(first, second))
+        hash_prepared(j, second);
+}
+
+static status derive_keys(struct env *env, slice password, const struct digest *expected,
+                          struct verifier *v)
 {
     struct hash_job *j;
     bool             is_done;
@@ -112,6 +109,7 @@ static status derive_keys(struct env *env, slice password, struct verifier *v)
     j = heap_must_alloc(env_heap(env), 1, sizeof *j);
     j->password = password;
     j->verifier = v;
+    j->expected = expected;
     env_offload(env, ENV_LANE_CPU, hash_main, j);
     is_done = j->is_done;
     sodium_memzero(j, sizeof *j);
@@ -126,7 +124,7 @@ status password_to_scram(struct env *env, struct arena *a, slice password, const
 
     env_random(env, salt, sizeof salt);
     v.salt = slice_make(salt, sizeof salt);
-    TRY_RETURN(derive_keys(env, password, &v));
+    TRY_RETURN(derive_keys(env, password, NULL, &v));
     *out = arena_printf(a, "SCRAM-SHA-256$%u:%s$%s:%s", v.iterations, base64_text(a, v.salt),
                         base64_text(a, digest_slice(&v.stored_key)),
                         base64_text(a, digest_slice(&v.server_key)));
@@ -137,7 +135,7 @@ status password_fits(struct env *env, const struct verifier *v, slice password, 
 {
     struct verifier derived = {.iterations = v->iterations, .salt = v->salt};
 
-    TRY_RETURN(derive_keys(env, password, &derived));
+    TRY_RETURN(derive_keys(env, password, &v->stored_key, &derived));
     *out = secret_eq(digest_slice(&derived.stored_key), digest_slice(&v->stored_key));
     return STATUS_OK;
 }

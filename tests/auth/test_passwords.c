@@ -1,5 +1,9 @@
 /* Stored passwords, SCRAM, and what slows down those who guess. */
 #include "auth/lobby.h"
+#include <libpq-fe.h>
+#include <openssl/evp.h>
+
+#include "auth/saslprep.h"
 #include "auth/scram.h"
 #include "auth/throttle.h"
 #include "tests/env/sim_fixture.h"
@@ -120,6 +124,48 @@ static void hash_passwords(struct env *env, void *arg)
     assert_false(verifier_is_within_limits(&v)); /* 2^32 + 4096 */
 }
 
+static void prepare_passwords(struct env *env, void *arg)
+{
+    static const char *const given[] = {
+        "a\u0340b\u00a0", "x\u2135y",     "\u05d0\u2135",       "\u05d0\u2801\u00a0\u05d1",
+        "a\u200bb",       "\u00ad",       "\u05d0\ufb1d",       "\u05d0\u00a01",
+        "\U0002f868",     "\u0221\u00a0", "\u2168\u3000\u00a8", "\u05d0\u17b4\u00a0\u05d1",
+        "\ufe70\ufe70",   "\ue000\u2168", "e\u0301\ufeff",      "\u05d0\U0001d6c1\u05d1",
+    };
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    PGconn                     *libpq = PQconnectStart("no_such_option=1"); /* connects nowhere */
+    struct saslprep_room       *room = ARENA_NEW(a, struct saslprep_room);
+    struct verifier             v;
+    const char                 *text;
+
+    (void)arg;
+    for (size_t i = 0; i < ARRAY_LEN(given); i++) {
+        char         *theirs = PQencryptPasswordConn(libpq, given[i], "x", "scram-sha-256");
+        slice         ours = saslprep(SASLPREP_LIBPQ, slice_cstr(given[i]), room);
+        struct digest salted, key;
+
+        assert_true(verifier_parse(a, theirs, &v));
+        PKCS5_PBKDF2_HMAC(ours.data, (int)ours.size, (const uint8_t *)v.salt.data, (int)v.salt.size,
+                          (int)v.iterations, EVP_sha256(), DIGEST_SIZE, salted.bytes);
+        key = digest_keyed(&salted, SLICE_LIT("Server Key"));
+        if (memcmp(&key, &v.server_key, sizeof key) != 0)
+            fail_msg("libpq prepares password %zu in another way", i);
+        PQfreemem(theirs);
+    }
+    PQfinish(libpq);
+
+    /* The RFC's form of a password is still taken. */
+    assert_st_ok(password_to_scram(env, a, SLICE_LIT("\u00e0"), &text));
+    assert_true(verifier_parse(a, text, &v));
+    assert_true(fits(env, &v, "a\u0340"));
+}
+
+static void preparation(void **state)
+{
+    (void)state;
+    in_simulation(prepare_passwords);
+}
+
 static void passwords(void **state)
 {
     (void)state;
@@ -185,6 +231,7 @@ int main(void)
         T("the exchange of RFC 7677 succeeds, and none with a changed final message", exchange),
         T("a first message must bind exactly as the server has offered", first_messages),
         T("only its password fits a verifier, and none fits an invented one", passwords),
+        T("passwords are prepared as libpq prepares them", preparation),
         T("failures double the pause of their address and name, and of no other", throttling),
         T("a flood of connections displaces its own, the oldest first", lobby),
     };
