@@ -41,13 +41,27 @@ struct time_zones {
     struct hmap  known; /* by what was asked for, in lower case, behind the letter of its kind */
     struct time_zone *all;
     size_t            count;
+    const char       *database;
+    struct arena     *memory; /* of the links; NULL: they were not needed yet */
+    struct hmap       links;  /* struct zone_link, by the key of its name */
+};
+
+struct zone_link {
+    const char *name, *target;
 };
 
 struct time_zones *time_zones_new(struct heap *heap)
 {
+    return time_zones_new_at(heap, DATABASE);
+}
+
+struct time_zones *time_zones_new_at(struct heap *heap, const char *database)
+{
     struct time_zones *z = heap_must_alloc(heap, 1, sizeof *z);
 
-    *z = (struct time_zones){.heap = heap};
+    *z = (struct time_zones){.heap = heap, .database = database};
+    ASSERT(strlen(database) < NAME_SIZE);
+    hmap_init(&z->links, heap);
     hmap_init(&z->known, heap);
     return z;
 }
@@ -64,6 +78,8 @@ void time_zones_free(struct time_zones *z)
         heap_free(tz);
     }
     hmap_deinit(&z->known);
+    hmap_deinit(&z->links);
+    arena_free(z->memory);
     heap_free(z);
 }
 
@@ -110,9 +126,9 @@ static status keep(struct time_zones *z, slice key, const char *name, struct zon
 /* ---- the tz database ---- */
 
 /* "europe/berlin" is the file Europe/Berlin: each part is looked up in its directory. */
-static bool find_file(slice name, char path[NAME_SIZE * 2])
+static bool find_file(const struct time_zones *z, slice name, char path[NAME_SIZE * 2])
 {
-    size_t used = (size_t)snprintf(path, NAME_SIZE * 2, "%s", DATABASE);
+    size_t used = (size_t)snprintf(path, NAME_SIZE * 2, "%s", z->database);
 
     while (name.size > 0) {
         const char *slash = memchr(name.data, '/', name.size);
@@ -145,6 +161,46 @@ static bool read_zone(struct time_zones *z, const char *path, struct zone_data *
     return ok;
 }
 
+/* Debian 13 has the files of old names in a package of their own, but tzdata.zi lists them all in
+ * lines of the form "L TARGET NAME". */
+static void read_links(struct time_zones *z)
+{
+    SCOPED(arena) struct arena *a = arena_new(z->heap, NULL);
+    slice                       file;
+
+    z->memory = arena_new(z->heap, NULL);
+    if (!system_file_read(arena_printf(a, "%s/tzdata.zi", z->database), FILE_SIZE_MAX, a, &file))
+        return;
+    for (const char *line = file.data; (line = strstr(line, "\nL ")) != NULL; line++) {
+        char              target[NAME_SIZE], name[NAME_SIZE], key[NAME_SIZE + 1];
+        struct zone_link *link = ARENA_NEW(z->memory, struct zone_link);
+
+        if (sscanf(line, " L %255s %255s", target, name) != 2)
+            continue;
+        *link = (struct zone_link){arena_strdup(z->memory, name), arena_strdup(z->memory, target)};
+        hmap_put(&z->links, key_of(BY_NAME, slice_cstr(name), key), link);
+    }
+}
+
+/* *spelling is the name as the database writes it, and may point into `path`. */
+static bool find_zone(struct time_zones *z, slice name, char path[NAME_SIZE * 2],
+                      const char **spelling)
+{
+    char                    key[NAME_SIZE + 1];
+    const struct zone_link *link;
+
+    *spelling = path + strlen(z->database) + 1;
+    if (find_file(z, name, path))
+        return true;
+    if (z->memory == NULL)
+        read_links(z);
+    link = hmap_get(&z->links, key_of(BY_NAME, name, key));
+    if (link == NULL)
+        return false;
+    *spelling = link->name;
+    return find_file(z, slice_cstr(link->target), path);
+}
+
 /* ---- finding ---- */
 
 static void data_of_rule(struct time_zones *z, const struct zone_rule *rule, struct zone_data *out)
@@ -161,6 +217,7 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
     slice            key;
     struct zone_rule rule;
     struct zone_data data;
+    const char      *spelling;
 
     if (name.size == 0 || name.size >= NAME_SIZE || memchr(name.data, '\0', name.size) != NULL)
         return unknown_zone(name);
@@ -168,9 +225,9 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
     *out = hmap_get(&z->known, key);
     if (*out != NULL)
         return STATUS_OK;
-    if (find_file(name, path) && read_zone(z, path, &data)) {
+    if (find_zone(z, name, path, &spelling) && read_zone(z, path, &data)) {
         if (!data.has_leap_seconds)
-            return keep(z, key, path + sizeof DATABASE, &data, out);
+            return keep(z, key, spelling, &data, out);
         zone_data_free(&data);
         return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
                                         "time zone \"%.*s\" appears to use leap seconds",
@@ -182,7 +239,10 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
                                                                      : name.data[i]);
     upper[name.size] = '\0';
     if (!zone_rule_parse(slice_make(upper, name.size), &rule))
-        return unknown_zone(name);
+        return hmap_count(&z->links) > 0
+                   ? unknown_zone(name)
+                   : status_hint(unknown_zone(name),
+                                 "Old names of zones may need the package tzdata-legacy.");
     data_of_rule(z, &rule, &data);
     return keep(z, key, upper, &data, out);
 }
@@ -283,8 +343,10 @@ static status find_changing(struct time_zones *z, slice key, const struct time_a
     char              path[NAME_SIZE * 2];
     struct zone_data  data;
     struct time_zone *made;
+    const char       *spelling;
 
-    if (!find_file(slice_cstr(zone_of_abbreviation(a->name)), path) || !read_zone(z, path, &data))
+    if (!find_zone(z, slice_cstr(zone_of_abbreviation(a->name)), path, &spelling) ||
+        !read_zone(z, path, &data))
         return unknown_zone(slice_cstr(a->name));
     TRY_RETURN(keep(z, key, a->name, &data, out));
     made = z->all; /* keep() has put it there */
@@ -498,7 +560,7 @@ static void visit(void *arg, const char *name)
         w->fn(w->arg, tz);
     } else if (!st_ok(st)) {
         st_clear(st);
-        snprintf(path, sizeof path, "%s/%s", DATABASE, w->dir);
+        snprintf(path, sizeof path, "%s/%s", w->zones->database, w->dir);
         system_dir_each(path, visit, w);
     }
     w->dir[used] = '\0';
@@ -509,5 +571,5 @@ void time_zones_each(struct time_zones *z, void (*fn)(void *arg, const struct ti
 {
     struct walk w = {.zones = z, .fn = fn, .arg = arg};
 
-    system_dir_each(DATABASE, visit, &w);
+    system_dir_each(z->database, visit, &w);
 }

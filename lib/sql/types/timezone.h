@@ -16,6 +16,8 @@ struct time_zones;
 
 /* The node's zones. One worker. */
 struct time_zones *time_zones_new(struct heap *heap);
+/* With the tz database in another folder, whose name must outlive them. */
+struct time_zones *time_zones_new_at(struct heap *heap, const char *database);
 void               time_zones_free(struct time_zones *z); /* Accepts NULL. */
 
 /* A zone by what SET TIME ZONE takes: hours east of UTC ("-3.5"), "INTERVAL '-03:30'", or what
@@ -24,7 +26,7 @@ status time_zone_find(struct time_zones *z, slice name, const struct time_zone *
 
 /* A zone by its name in the tz database ("Europe/Berlin", letter case aside) or as a rule of POSIX,
  * whose offsets count to the west ("GMT+3", "+03:30", "EST5EDT,M3.2.0,M11.1.0"). 22023 when there
- * is none. */
+ * is none. An old name ("Europe/Kiev") needs no file of its own if tzdata.zi links it to a zone. */
 status time_zone_find_named(struct time_zones *z, slice name, const struct time_zone **out)
     MUST_CHECK;
 
