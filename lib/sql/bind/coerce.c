@@ -89,6 +89,7 @@ enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context 
         case CAST_BY_IO:
             return COERCION_IO;
         case CAST_RELABEL:
+        case CAST_WRAPPED:
         case CAST_CHECKED:
             return COERCION_RELABEL;
         }
@@ -284,7 +285,8 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
                              location);
         return STATUS_OK;
     case COERCION_RELABEL:
-        *out = cast_expr(b, e, CAST_RELABEL, NULL, type, -1, implicit, location);
+        *out = cast_expr(b, e, cast_wraps(def) ? CAST_WRAPPED : CAST_RELABEL, NULL, type, -1,
+                         implicit, location);
         return STATUS_OK;
     case COERCION_NONE:
         break;

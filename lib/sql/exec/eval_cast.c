@@ -49,6 +49,11 @@ static status call_cast(struct eval *e, const struct function *fn, uint32_t from
     return fn->scalar(&call, args, nulls, v, null);
 }
 
+static int64_t wrapped(int64_t v, const struct type *to)
+{
+    return type_base(to)->oid == OID_INT4 ? (int64_t)(int32_t)v : (int64_t)(uint32_t)v;
+}
+
 /* In place. To a domain it goes by way of its base, with the base's modifier. */
 static status cast_element(struct eval *e, const struct type *from, const struct type *to,
                            struct arena *a, datum *v, bool *null)
@@ -60,6 +65,8 @@ static status cast_element(struct eval *e, const struct type *from, const struct
     from = type_base(from);
     if (c == NULL || c->method == CAST_BY_IO)
         return cast_by_text(e, from, base, typmod, *v, a, v);
+    if (cast_wraps(c))
+        v->i = wrapped(v->i, to);
     if (c->method == CAST_BY_FUNCTION)
         TRY_RETURN(call_cast(e, c->fn, from->oid, base->oid, typmod, a, v, null));
     c = base != to && typmod >= 0 && !*null ? cast_find(base->oid, base->oid) : NULL;
@@ -100,6 +107,10 @@ status eval_cast_one(struct eval *e, const struct eval_row *row, struct arena *a
         return cast_array(e, v, a, out);
     if (e->expr->cast.method == CAST_RELABEL) {
         *out = v;
+        return STATUS_OK;
+    }
+    if (e->expr->cast.method == CAST_WRAPPED) {
+        out->i = wrapped(v.i, e->type);
         return STATUS_OK;
     }
     return cast_by_text(e, e->source, e->type, e->expr->typmod, v, a, out);

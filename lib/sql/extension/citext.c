@@ -6,6 +6,7 @@
 #include "sql/extension/ops.h"
 #include "sql/func/compare.h"
 #include "sql/func/text.h"
+#include "sql/types/array.h"
 #include "sql/search/common.h"
 
 /* 0 behind the end. */
@@ -67,7 +68,7 @@ FN(citext_larger)
 
 /* ---- the functions of text, without regard to case ---- */
 
-enum { OID_STRPOS = 868, OID_TRANSLATE = 878, OID_UPPER = 871, OID_SPLIT_PART = 2088 };
+enum { OID_STRPOS = 868, OID_TRANSLATE = 878, OID_UPPER = 871, OID_STRING_TO_ARRAY = 394 };
 
 static const bool no_nulls[4];
 
@@ -148,12 +149,20 @@ FN(citext_replace)
     return replace_all(call, args, args[2], out);
 }
 
+/* The extension takes an element of an array of the parts, so a part that is missing is null. */
 FN(citext_split_part)
 {
-    datum with[] = {args[0], args[1], args[2]};
+    datum   with[] = {args[0], args[1]}, parts;
+    int32_t position = (int32_t)args[2].i;
 
+    if (args[0].s.size == 0) { /* it has one part, and string_to_array() would find none */
+        *out = args[0];
+        *null = position != 1;
+        return STATUS_OK;
+    }
     TRY_RETURN(replace_all(call, args, args[1], &with[0]));
-    return call_text(call, OID_SPLIT_PART, with, out);
+    TRY_RETURN(call_text(call, OID_STRING_TO_ARRAY, with, &parts));
+    return array_element(parts.s, &position, 1, out, null);
 }
 
 FN(citext_strpos)

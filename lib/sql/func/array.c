@@ -166,6 +166,8 @@ static status add_one(struct fn_call *call, uint32_t array_type, slice packed, b
     all[front ? 0 : view.count] = v;
     all_nulls[front ? 0 : view.count] = v_null;
     lower = view.dimensions > 0 ? view.lower[0] : 1;
+    if (front ? lower == INT32_MIN : lower + (int64_t)view.count > INT32_MAX)
+        return status_new(ST_NUMERIC_OUT_OF_RANGE, "integer out of range");
     return array_build_shaped(call->arena, element, 1, &count, &lower, all, all_nulls, out);
 }
 

@@ -186,3 +186,9 @@ const struct cast_def *cast_find(uint32_t source, uint32_t target)
         return NULL;
     return &cast_table[low];
 }
+
+bool cast_wraps(const struct cast_def *c)
+{
+    return c != NULL && c->method == CAST_RELABEL &&
+           (c->source_type == OID_INT4) != (c->target_type == OID_INT4);
+}

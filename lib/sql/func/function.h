@@ -116,6 +116,7 @@ enum cast_method {
     CAST_BY_FUNCTION = 'f',
     CAST_BY_IO = 'i',
     CAST_RELABEL = 'b',
+    CAST_WRAPPED = 'w', /* in expressions only: the same 32 bits, between int4 and a kind of OID */
     CAST_CHECKED = 'd', /* in expressions only: from its base to a domain that has constraints */
 };
 
@@ -145,5 +146,8 @@ const struct operator_def        *operator_for_order(uint32_t type, char order);
  * coercion. */
 const struct cast_def *cast_find(uint32_t source, uint32_t target);
 const struct cast_def *cast_at(size_t position);
+/* PostgreSQL relabels between int4 and the unsigned kinds of OID; here the datum must change.
+ * Accepts NULL. */
+bool                   cast_wraps(const struct cast_def *c);
 
 #endif

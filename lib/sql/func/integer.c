@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "sql/func/comparisons.h"
+#include "sql/types/type.h"
 
 static status smallint_range(void)
 {
@@ -245,10 +246,16 @@ BATCH_ARITHMETIC(mul, 8, __builtin_mul_overflow)
         return STATUS_OK;                                                                          \
     }
 
-WIDEN(i2toi4)
 WIDEN(int28)
 WIDEN(int48)
 WIDEN(oidtoi8)
+
+/* Also the cast to the kinds of OID, which are unsigned. */
+FN(i2toi4)
+{
+    out->i = call->result_type == OID_INT4 ? args[0].i : (int64_t)(uint32_t)args[0].i;
+    return STATUS_OK;
+}
 
 FN(i4toi2)
 {

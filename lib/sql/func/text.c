@@ -99,6 +99,8 @@ FN(varchar)
 
 FN(bpchar)
 {
+    if (args[1].i > (int64_t)TEXT_SIZE_MAX)
+        return text_too_long();
     return bpchar_apply_typmod(call->arena, args[0].s, (int32_t)args[1].i, args[2].b, &out->s);
 }
 
@@ -370,6 +372,7 @@ FN(replace_text)
         buf_append_slice(&b, args[2].s);
         if (b.size > TEXT_SIZE_MAX)
             return text_too_long();
+        TRY_RETURN(fn_work(call, 1 + at - done));
         done = at + from.size;
     } while (text_find(s, from, done, &at));
     buf_append_slice(&b, slice_from(s, done));
@@ -392,8 +395,10 @@ FN(split_part)
         return STATUS_OK;
     }
     if (n < 0) {
-        for (from = 0; text_find(s, by, from, &at); from = at + by.size)
+        for (from = 0; text_find(s, by, from, &at); from = at + by.size) {
             count++;
+            TRY_RETURN(fn_work(call, 1 + at - from));
+        }
         n = count + n + 1;
         if (n <= 0)
             return STATUS_OK;
@@ -401,6 +406,7 @@ FN(split_part)
     for (from = 0; n > 1; n--) {
         if (!text_find(s, by, from, &at))
             return STATUS_OK;
+        TRY_RETURN(fn_work(call, 1 + at - from));
         from = at + by.size;
     }
     if (!text_find(s, by, from, &at))
@@ -551,8 +557,7 @@ FN(repeat)
     if (__builtin_mul_overflow(s.size, count, &size) || size > TEXT_SIZE_MAX)
         return text_too_long();
     TRY_RETURN(text_alloc(call, size, &p));
-    if (size > 0)
-        memcpy(p, s.data, s.size);
+    mem_account_copy(arena_account(call->arena), p, s.data, MIN(s.size, size));
     for (size_t done = s.size, n; done < size; done += n) { /* what is there, again */
         n = MIN(done, size - done);
         mem_account_copy(arena_account(call->arena), p + done, p, n);

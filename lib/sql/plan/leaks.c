@@ -62,7 +62,8 @@ static bool node_cannot_fail(const struct expr *e)
     case EXPR_CALL:
         return call_cannot_fail(e);
     case EXPR_CAST:
-        return e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL;
+        return (e->cast.method == CAST_RELABEL || e->cast.method == CAST_WRAPPED) &&
+               e->cast.element_cast == NULL;
     case EXPR_DISTINCT:
     case EXPR_ARRAY_OP:
         return is_comparison(e->binary.op);

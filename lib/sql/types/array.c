@@ -117,6 +117,8 @@ status array_build_shaped(struct arena *a, const struct type *element, unsigned 
     buf_put_u8(&b, (uint8_t)dimensions);
     buf_put_u8(&b, has_nulls);
     for (unsigned i = 0; i < dimensions; i++) {
+        if (lower[i] + (int64_t)lengths[i] > INT32_MAX)
+            return status_new(ST_LIMIT_EXCEEDED, "array lower bound is too large: %d", lower[i]);
         buf_put_u32le(&b, (uint32_t)lengths[i]);
         buf_put_u32le(&b, (uint32_t)lower[i]);
     }

@@ -92,6 +92,22 @@ void recoder_deinit(struct recoder *r)
     *r = (struct recoder){0};
 }
 
+/* iconv joins letters and accents of WIN1255 and WIN1258, and takes them apart. PostgreSQL maps each
+ * byte by itself. */
+static void learn_bytes(struct recoder *r)
+{
+    for (size_t i = 0; i < ARRAY_LEN(r->high); i++) {
+        char     byte = (char)(0x80 + i), text[UTF8_SIZE_MAX], *from = &byte, *to = text;
+        size_t   left = 1, room = sizeof text;
+        uint32_t c = 0;
+
+        (void)iconv(r->to_utf8, &from, &left, &to, &room);
+        (void)iconv(r->to_utf8, NULL, NULL, &to, &room);
+        (void)utf8_take(&(slice){text, sizeof text - room}, &c);
+        r->high[i] = (uint16_t)c;
+    }
+}
+
 status recoder_set(struct recoder *r, const struct encoding *e)
 {
     struct recoder next = {0};
@@ -99,14 +115,17 @@ status recoder_set(struct recoder *r, const struct encoding *e)
     if (e == r->encoding)
         return STATUS_OK;
     if (e->charset != NULL) {
-        next = (struct recoder){e, converter_open("UTF-8", e->charset),
-                                converter_open(e->charset, "UTF-8")};
+        next = (struct recoder){.encoding = e,
+                                .to_utf8 = converter_open("UTF-8", e->charset),
+                                .from_utf8 = converter_open(e->charset, "UTF-8")};
         if (next.to_utf8 == NULL || next.from_utf8 == NULL) {
             recoder_deinit(&next);
             return status_new(ST_FEATURE_NOT_SUPPORTED,
                               "conversion between %s and UTF8 is not supported on this system",
                               e->name);
         }
+        if (e->size_max == 1)
+            learn_bytes(&next);
     }
     recoder_deinit(r);
     *r = next;
@@ -115,9 +134,49 @@ status recoder_set(struct recoder *r, const struct encoding *e)
 
 /* ---- text ---- */
 
-/* Convert as much as possible off the front of *text. Returns 0, EILSEQ or EINVAL (it ends within a
- * character). Some converters hold a letter back for its accent, so each piece ends with a flush. */
-static int convert(iconv_t cd, slice *text, struct buf *out)
+static int bytes_to_utf8(const struct recoder *r, slice *text, struct buf *out)
+{
+    for (; text->size > 0; *text = slice_from(*text, 1)) {
+        uint8_t byte = (uint8_t)text->data[0];
+
+        if (byte >= 0x80 && r->high[byte - 0x80] == 0)
+            return EILSEQ;
+        buf_advance(out, utf8_put(buf_reserve(out, UTF8_SIZE_MAX),
+                                  byte < 0x80 ? byte : r->high[byte - 0x80]));
+        mem_account_step(out->account, text->size);
+    }
+    return 0;
+}
+
+/* -1: the encoding lacks the character. */
+static int byte_of(const struct recoder *r, uint32_t c)
+{
+    if (c < 0x80 || (c <= 0xff && r->high[c - 0x80] == c))
+        return (int)c;
+    for (int i = 0; i < 0x80; i++)
+        if (r->high[i] == c)
+            return 0x80 + i;
+    return -1;
+}
+
+static int bytes_from_utf8(const struct recoder *r, slice *text, struct buf *out)
+{
+    for (size_t i = 0; text->size > 0; i++) {
+        slice    rest = *text;
+        uint32_t c;
+        int      byte = utf8_take(&rest, &c) ? byte_of(r, c) : -1;
+
+        if (byte < 0)
+            return EILSEQ;
+        buf_put_u8(out, (uint8_t)byte);
+        *text = rest;
+        mem_account_step(out->account, i);
+    }
+    return 0;
+}
+
+/* Some converters hold a letter back for its accent, so each piece ends with a flush. */
+static int by_iconv(iconv_t cd, slice *text, struct buf *out)
 {
     enum { PIECE = 4096 };
     char piece[PIECE];
@@ -140,6 +199,41 @@ static int convert(iconv_t cd, slice *text, struct buf *out)
     return error;
 }
 
+/* How much of a text comes before its first tag, U+E0000 to U+E007F. */
+static size_t before_tag(slice text)
+{
+    size_t at = 0;
+
+    for (const char *found;
+         text.size - at >= 3 &&
+         (found = memmem(text.data + at, text.size - at - 1, "\xf3\xa0", 2)) != NULL;
+         at++) {
+        at = (size_t)(found - text.data);
+        if ((uint8_t)found[2] <= 0x81)
+            return at;
+    }
+    return text.size;
+}
+
+/* Convert as much as possible off the front of *text. Returns 0, EILSEQ or EINVAL (it ends within a
+ * character). */
+static int convert(const struct recoder *r, enum recode_direction d, slice *text, struct buf *out)
+{
+    slice  head = *text;
+    size_t size;
+    int    error;
+
+    if (r->encoding->size_max == 1)
+        return d == RECODE_IN ? bytes_to_utf8(r, text, out) : bytes_from_utf8(r, text, out);
+    if (d == RECODE_IN)
+        return by_iconv(r->to_utf8, text, out);
+    /* iconv drops tags without an error. Only GB18030 has them. */
+    size = head.size = strcmp(r->encoding->name, "GB18030") == 0 ? text->size : before_tag(*text);
+    error = by_iconv(r->from_utf8, &head, out);
+    *text = slice_from(*text, size - head.size);
+    return error == 0 && text->size > 0 ? EILSEQ : error;
+}
+
 static status not_converted(const struct recoder *r, enum recode_direction d, slice rest)
 {
     const char *name = r->encoding->name;
@@ -160,20 +254,18 @@ static status not_converted(const struct recoder *r, enum recode_direction d, sl
 
 status recode(const struct recoder *r, enum recode_direction d, slice text, struct buf *out)
 {
-    return convert(d == RECODE_IN ? r->to_utf8 : r->from_utf8, &text, out) == 0
-               ? STATUS_OK
-               : not_converted(r, d, text);
+    return convert(r, d, &text, out) == 0 ? STATUS_OK : not_converted(r, d, text);
 }
 
 status recode_piece(const struct recoder *r, slice *text, struct buf *out)
 {
-    return convert(r->to_utf8, text, out) == EILSEQ ? not_converted(r, RECODE_IN, *text)
-                                                    : STATUS_OK;
+    return convert(r, RECODE_IN, text, out) == EILSEQ ? not_converted(r, RECODE_IN, *text)
+                                                      : STATUS_OK;
 }
 
 void recode_leniently(const struct recoder *r, slice text, struct buf *out)
 {
-    while (convert(r->from_utf8, &text, out) != 0) {
+    while (convert(r, RECODE_OUT, &text, out) != 0) {
         buf_put_u8(out, '?');
         text = slice_from(text, utf8_first_character(text).size);
     }

@@ -22,6 +22,7 @@ const struct encoding *encoding_by_number(int64_t number);
 struct recoder {
     const struct encoding *encoding; /* NULL: nothing is converted */
     void                  *to_utf8, *from_utf8;
+    uint16_t high[128]; /* of an encoding of single bytes: those above ASCII; 0: no character */
 };
 
 /* FEATURE_NOT_SUPPORTED: the system cannot convert it; `r` is unchanged. */

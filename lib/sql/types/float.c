@@ -34,6 +34,19 @@ static bool reads_back(const char *text, double v, bool single)
     }
 }
 
+/* Below a power of two the numbers lie twice as close as above it. So the nearest decimal may be too
+ * far below, while the one after it reads back. After a 9 that one would have fewer digits. */
+static bool next_reads_back(char *text, double v, bool single)
+{
+    char *last = strchr(text, 'e') - 1;
+    int   exponent;
+
+    if (fabs(frexp(v, &exponent)) != 0.5 || *last == '9')
+        return false;
+    ++*last;
+    return reads_back(text, v, single);
+}
+
 /* d.ddde+xx with as few digits as read back. Numbers of normal size need no less than the digits a
  * decimal keeps (any shorter one is found by cutting zeros); subnormal ones may need a single one.
  */
@@ -45,7 +58,7 @@ static void shortest(double v, bool single, char *text, size_t size)
 
     do
         snprintf(text, size, "%.*e", digits - 1, v);
-    while (digits++ < max && !reads_back(text, v, single));
+    while (digits++ < max && !reads_back(text, v, single) && !next_reads_back(text, v, single));
 }
 
 /* From d.ddde+xx to plain digits where the exponent is small, as PostgreSQL writes them. */

@@ -192,10 +192,13 @@ status bpchar_apply_typmod(struct arena *a, slice s, int32_t typmod, bool cut, s
     have = utf8_length(*out);
     if (have >= length)
         return STATUS_OK;
-    padded = arena_alloc(a, out->size + length - have + 1);
-    if (out->size > 0)
-        memcpy(padded, out->data, out->size);
-    memset(padded + out->size, ' ', length - have);
+    TRY_RETURN(arena_try_alloc(a, out->size + length - have + 1, (void **)&padded));
+    mem_account_copy(arena_account(a), padded, out->data, out->size);
+    for (size_t done = 0; done < length - have; done += MEM_PIECE) {
+        if (done > 0)
+            mem_account_pause(arena_account(a));
+        memset(padded + out->size + done, ' ', MIN(length - have - done, (size_t)MEM_PIECE));
+    }
     *out = slice_make(padded, out->size + length - have);
     return STATUS_OK;
 }

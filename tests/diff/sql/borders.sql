@@ -1,0 +1,29 @@
+-- Values at the borders of their types.
+select i, (2::float8 ^ i)::text, (-(2::float8 ^ i))::text from generate_series(-1074, 1023) i;
+select i, (2::float8 ^ i)::float4::text from generate_series(-149, 127) i;
+-- OIDs have no sign.
+select (-2)::oid, (-2)::int2::oid, (-2)::regclass, (-2)::regdictionary, (-2)::int2::regtype, '4294967294'::oid::int4, '4294967294'::regclass::int4;
+select '{-2,3}'::int4[]::oid[], '{-2}'::int2[]::oid[], '{4294967294}'::oid[]::int4[];
+create table o (id oid primary key, i int);
+insert into o values (-2, -2), (7, 7);
+select id, id = i, id::int4, i::oid::int8 from o where id > 8;
+select i from o where id = -2;
+select a.id from o a join o b on a.id = b.i;
+-- Bounds of arrays.
+select array_prepend(0, '[-2147483648:-2147483647]={1,2}'::int[]);
+select array_prepend(0, '[-2147483647:-2147483647]={1}'::int[]);
+select array_append('[2147483646:2147483646]={1}'::int[], 2);
+select '[2147483646:2147483646]={1}'::int[] || '{2,3}'::int[];
+select array_fill(1, '{2}', '{2147483647}');
+-- Each byte of an encoding stands for one character.
+select e, i, convert_from(set_byte('a?', 1, i), e) from unnest('{WIN1255,WIN1258,LATIN2,KOI8R}'::text[]) e, generate_series(224, 250) i;
+select convert_from('\xf9d1e1cc', 'WIN1255')::bytea, convert_to(U&'e\0323\20AC', 'WIN1258');
+select convert_to(U&'\1EB9', 'WIN1258');
+select convert_to(U&'\FB2A', 'WIN1255');
+select convert_from('\x81', 'WIN1252');
+select convert_to(U&'x\+0E0020', 'LATIN9');
+select convert_to(U&'x\+0E0020y', 'EUC_KR');
+select convert_to(U&'x\+0E0020y', 'GB18030');
+create extension citext;
+select i, split_part('aXbxc'::citext, 'x'::citext, i), split_part(''::citext, 'x'::citext, i) from generate_series(-1, 4) i;
+select '::1'::inet::citext, '10.0.0.0/8'::inet::citext;
