@@ -106,9 +106,28 @@ static struct mem_account *choose(struct mem_account *pool, struct mem_account *
     return most;
 }
 
+static size_t reserve_of(const struct mem_account *a)
+{
+    return a->parent == NULL ? MIN(a->limit / 8, (size_t)MEM_RESERVE_MAX) : 0;
+}
+
+/* Caches go before any statement fails. */
+static void make_room(struct mem_account *a, size_t more)
+{
+    size_t              limit = a->limit - reserve_of(a);
+    struct mem_account *pool = a;
+
+    if (LIKELY(fits(a->used, more, limit)) || more > limit)
+        return;
+    while (pool->parent != NULL)
+        pool = pool->parent;
+    if (pool->give_back != NULL)
+        pool->give_back(pool, a, limit - more);
+}
+
 static status pool_room(struct mem_account *pool, struct mem_account *asks, size_t more)
 {
-    size_t              reserve = MIN(pool->limit / 8, (size_t)MEM_RESERVE_MAX), ending;
+    size_t              reserve = reserve_of(pool), ending;
     struct mem_account *most;
     bool                is_short = heap_is_short(); /* whatever the limit says */
 
@@ -179,6 +198,7 @@ status mem_account_room(struct mem_account *a, size_t more)
             return has_failed();
         if (a->limit == 0)
             continue;
+        make_room(a, more);
         if (a->parent == NULL)
             return pool_room(a, member, more);
         if (member != NULL)

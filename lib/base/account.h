@@ -36,6 +36,9 @@ struct mem_account {
     /* Of a pool: its members, and how one of them is told to end its statement. */
     struct list members;
     void (*on_chosen)(struct mem_account *member);
+    /* Frees what is only kept to save work, until `full`, the pool or an account below it, uses
+     * `used_max` bytes. Any check may call it. It must not yield. NULL: nothing is kept. */
+    void (*give_back)(struct mem_account *pool, const struct mem_account *full, size_t used_max);
     /* Lets others run if it is time; NULL: nobody else is there. */
     void (*pause)(struct mem_account *pool);
     /* Of a member. */

@@ -170,6 +170,7 @@ typedef struct status_object *status;
     X(JSON_OBJECT_NOT_FOUND, "2203C", false, "a JSON item is not an object")                       \
     X(EXCLUSION_VIOLATION, "23P01", false, "a row conflicts with another row")                     \
     X(EXTERNAL_ROUTINE, "39000", false, "a library could not do what a function asked")            \
+    X(NONSTANDARD_ESCAPE, "22P06", false, "a plain string has a backslash that is an escape")      \
     X(UNSAFE_ENUM_VALUE, "55P04", false, "an enum value is not committed yet")
 
 enum status_code {

@@ -41,6 +41,31 @@ static void teardown(struct pool *p)
     assert_true(list_empty(&p->node.members));
 }
 
+static void give_back_second(struct mem_account *node, const struct mem_account *full,
+                             size_t used_max)
+{
+    struct pool *p = CONTAINER_OF(node, struct pool, node);
+
+    assert_ptr_equal(full, node);
+    mem_account_release(&p->sessions[1], MIN(p->sessions[1].used, full->used - used_max));
+}
+
+static void caches_go_first(void **state)
+{
+    struct pool p;
+
+    (void)state;
+    setup(&p);
+    p.node.give_back = give_back_second;
+    mem_account_charge(&p.sessions[1], 50 * MB);
+    assert_null(mem_account_room(&p.sessions[0], 6 * MB));
+    assert_int_equal(p.sessions[1].used, 50 * MB);
+    assert_null(mem_account_room(&p.sessions[0], 30 * MB));
+    assert_int_equal(p.sessions[1].used, 26 * MB);
+    assert_null(chosen);
+    teardown(&p);
+}
+
 static void largest_fails(void **state)
 {
     struct pool p;
@@ -178,6 +203,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         T("the statement that holds the most fails, not the one that asks", largest_fails),
+        T("what is only cached goes before a statement fails", caches_go_first),
         T("a session without a statement is not chosen", idle_ones_are_spared),
         T("the reserve serves those who hold little", reserve_is_for_small_ones),
         T("a size near the end of the range is refused", sizes_do_not_overflow),
