@@ -3,6 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/arena.h"
+
 enum { RUN = 12 }; /* shorter runs are sorted by insertion */
 
 struct sorter {
@@ -73,6 +75,31 @@ void sort_stable(struct heap *heap, void *base, size_t count, size_t size, sort_
     if (from != (char *)base)
         memcpy(base, from, count * size);
     heap_free(spare);
+}
+
+struct turns {
+    sort_compare_fn    *compare;
+    void               *ctx;
+    struct mem_account *account;
+    size_t              steps;
+};
+
+static int compare_in_turns(const void *a, const void *b, void *ctx)
+{
+    struct turns *t = ctx;
+
+    mem_account_step(t->account, t->steps++);
+    return t->compare(a, b, t->ctx);
+}
+
+status sort_in_turns(struct arena *a, void *base, size_t count, size_t size,
+                     sort_compare_fn *compare, void *ctx)
+{
+    struct turns t = {.compare = compare, .ctx = ctx, .account = arena_account(a)};
+
+    TRY_RETURN(mem_account_room(t.account, count * size));
+    sort_stable(arena_heap(a), base, count, size, compare_in_turns, &t);
+    return STATUS_OK;
 }
 
 size_t sort_lower_bound(const void *base, size_t count, size_t size, const void *key,

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "base/heap.h"
+#include "base/status.h"
 
 /* Below, equal to or above 0 as `a` comes before, with or after `b`. */
 typedef int sort_compare_fn(const void *a, const void *b, void *ctx);
@@ -15,6 +16,12 @@ typedef int sort_compare_fn(const void *a, const void *b, void *ctx);
  * be larger than memory is the spilling sort's work. */
 void sort_stable(struct heap *heap, void *base, size_t count, size_t size, sort_compare_fn *compare,
                  void *ctx);
+
+struct arena;
+/* The same for the parts of a user's value, which may be millions: the arena's account must have room
+ * for the work, and it pauses. OUT_OF_MEMORY. */
+status MAY_YIELD sort_in_turns(struct arena *a, void *base, size_t count, size_t size,
+                               sort_compare_fn *compare, void *ctx) MUST_CHECK;
 
 /* The position of the first element that is not before `key`; `count` when all are. `compare` gets
  * an element and the key. */

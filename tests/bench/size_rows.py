@@ -243,7 +243,7 @@ ROWS = [
     # ---- long values
     Row("long value: stored", 3_000_000, "insert into t values (0, 0, repeat('x', %n))\nupdate t set a = 1 where id = 0\nselect length(b) from t"),
     Row("long value: sorted and grouped", 1_000_000, "select count(*) from (select distinct repeat('x', %n) || a from t where id < 4 order by 1) s"),
-    Row("long value: too long", 200_000_000, "select length(bpchar('a', %n, true))", refusal="53200"),
+    Row("long value: too long", 100_000_000, "select octet_length(bpchar('a', %n, true))", refusal="53200"),
     text("length and parts", "length(v)", "substr(v, %n, %n)", "right(v, 5)", "left(v, -5)", "overlay(v placing 'x' from %n)"),
     text("case", "upper(v)", "initcap(v)"),
     text("padding", "lpad('x', %n * 3, v)", "btrim(v, 'aé ')", "v::varchar(10000000)", "reverse(v)"),
@@ -266,6 +266,8 @@ ROWS = [
     array("containment", "v @> v", "v && array(select -unnest(v))", n=5000),
     array("subscripts", "select sum(v[i]) from generate_series(1, %n) i", n=5000),
     texts("subscripts", "select max(v[i]) from generate_subscripts(v, 1) i", n=5000),
+    Row("array of text: subscripts in a join", 5000, "select max(v[i]) from s, generate_subscripts(v, 1) i",
+        "create table s as select array(select generate_series(1, %n)::text) v"),
     texts("containment", "v @> v", "v = v", n=5000),
     elements("text form", "v::text::jsonb", "jsonb_pretty(v)", "v::json"),
     elements("edits", "v || v", "v - 1", "jsonb_set(v, '{1}', '0')", "jsonb_strip_nulls(v)", "select count(*) from jsonb_array_elements(v)"),

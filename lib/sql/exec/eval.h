@@ -31,6 +31,7 @@ struct eval_context {
     struct footprint   *footprint;      /* notes what is read of the plan; usually NULL */
     size_t              batch_rows;     /* capacity of batches */
     size_t              computed;       /* in long lists, since others had their turn */
+    size_t              batches;        /* that have got a number */
     size_t              effects;        /* compiled calls whose number and order can be observed */
     bool                needs_own_turn; /* one is not nextval(), or a call tells statements apart */
     bool                changes_settings; /* set_config() is among them */
@@ -44,6 +45,7 @@ struct eval_row {
     size_t               row;
     const datum         *values;
     const bool          *nulls;
+    size_t               batch; /* a number that only the rows of one batch share; 0: none */
 };
 
 /* Make `e` ready; slots refer to the columns of the batches or rows it will be given. */

@@ -42,7 +42,7 @@ static status batch_by_rows(struct eval *e, const struct column *columns, const 
                             size_t count, struct arena *a, const struct column **out)
 {
     struct column  *r = result_column(e);
-    struct eval_row row = {.columns = columns};
+    struct eval_row row = {.columns = columns, .batch = ++e->context->batches};
 
     for (size_t i = 0; i < count; i++) {
         row.row = row_at(selected, i);

@@ -26,8 +26,9 @@ struct eval {
     bool                 is_known; /* `constant` holds it */
     eval_row_fn         *once;     /* how it is computed; NULL: for each row, by `one` */
     union {
-        struct element_table *elements; /* ARRAY_OP, hashed */
-        struct arm_table     *arms;     /* OR, hashed */
+        struct element_table *elements;   /* ARRAY_OP, hashed */
+        struct last_array    *last_array; /* SUBSCRIPT */
+        struct arm_table     *arms;       /* OR, hashed */
     };
     struct column         result;      /* eval_batch(): lazily of the batch's capacity */
     struct column         fixed;       /* a constant spread over a column */

@@ -48,13 +48,41 @@ static struct array_bounds bounds_of(const struct eval *e)
     return b;
 }
 
+struct last_array {
+    struct array_marks marks;
+    slice              packed; /* compared, never read */
+    size_t             batch;
+};
+
+/* Within a batch a column's values do not move, so the same place holds the same array. Else the marks
+ * must compare its bytes. */
+static void note_array(struct eval *e, const struct eval_row *row)
+{
+    struct last_array *last = e->last_array;
+    enum expr_kind     kind = e->args[0]->expr->kind;
+    slice              packed = e->arg_values[0].s;
+    size_t             batch = row != NULL ? row->batch : 0;
+
+    if (last == NULL) {
+        e->last_array = last = ARENA_NEW(e->context->arena, struct last_array);
+        last->marks.arena = e->context->arena;
+    }
+    if (!e->args[0]->is_fixed &&
+        !((kind == EXPR_SLOT || kind == EXPR_OUTER) && batch != 0 && batch == last->batch &&
+          packed.data == last->packed.data && packed.size == last->packed.size))
+        last->marks.is_same = false;
+    last->packed = packed;
+    last->batch = batch;
+}
+
 static status read_array(const struct eval *e, struct arena *a, datum *out, bool *null)
 {
     struct array_bounds b = bounds_of(e);
 
     if (e->expr->subscript.is_slice)
         return array_get_slice(a, e->arg_values[0].s, &b, &out->s);
-    return array_element(e->arg_values[0].s, b.upper, b.count, out, null);
+    return array_element(e->arg_values[0].s, b.upper, b.count,
+                         e->last_array != NULL ? &e->last_array->marks : NULL, out, null);
 }
 
 static status write_array(const struct eval *e, datum v, bool v_null, struct arena *a, datum *out,
@@ -264,6 +292,8 @@ static status part_one(struct eval *e, const struct eval_row *row, struct arena 
 {
     for (size_t i = 0; i < e->arg_count; i++)
         TRY_RETURN(eval_one(e->args[i], row, a, &e->arg_values[i], &e->arg_nulls[i]));
+    if (!e->arg_nulls[0] && kind_of(e) == CONTAINER_ARRAY)
+        note_array(e, row);
     return e->assigned != NULL ? write_part(e, row, a, out, null) : read_part(e, a, out, null);
 }
 

@@ -162,7 +162,7 @@ FN(citext_split_part)
     }
     TRY_RETURN(replace_all(call, args, args[1], &with[0]));
     TRY_RETURN(call_text(call, OID_STRING_TO_ARRAY, with, &parts));
-    return array_element(parts.s, &position, 1, out, null);
+    return array_element(parts.s, &position, 1, NULL, out, null);
 }
 
 FN(citext_strpos)

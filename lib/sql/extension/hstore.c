@@ -37,6 +37,7 @@ void hstore_add(struct hstore_builder *b, struct hstore_pair pair)
 {
     ARENA_GROW(b->arena, b->pairs, b->count, b->capacity);
     b->pairs[b->count++] = pair;
+    mem_account_step(arena_account(b->arena), b->count);
 }
 
 static int compare_pairs(const void *a, const void *b, UNUSED void *ctx)
@@ -44,16 +45,27 @@ static int compare_pairs(const void *a, const void *b, UNUSED void *ctx)
     return compare_keys(((const struct hstore_pair *)a)->key, ((const struct hstore_pair *)b)->key);
 }
 
+bool hstore_search(const struct hstore_builder *b, slice key, struct hstore_pair *out)
+{
+    size_t at = sort_lower_bound(b->pairs, b->count, sizeof *b->pairs,
+                                 &(struct hstore_pair){.key = key}, compare_pairs, NULL);
+
+    if (at == b->count || !slice_eq(b->pairs[at].key, key))
+        return false;
+    *out = b->pairs[at];
+    return true;
+}
+
 status hstore_finish(struct hstore_builder *b, slice *out)
 {
     struct buf packed SCOPED(buf);
 
     buf_init_in(&packed, b->arena);
-    TRY_RETURN(arena_check(b->arena));
-    sort_stable(arena_heap(b->arena), b->pairs, b->count, sizeof *b->pairs, compare_pairs, NULL);
+    TRY_RETURN(sort_in_turns(b->arena, b->pairs, b->count, sizeof *b->pairs, compare_pairs, NULL));
     for (size_t i = 0; i < b->count; i++) {
         const struct hstore_pair *p = &b->pairs[i];
 
+        mem_account_step(packed.account, i);
         if (i > 0 && slice_eq(p->key, p[-1].key))
             continue;
         buf_put_sized(&packed, p->key);

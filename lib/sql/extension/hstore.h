@@ -28,5 +28,7 @@ struct hstore_builder {
 
 void   hstore_add(struct hstore_builder *b, struct hstore_pair pair);
 status hstore_finish(struct hstore_builder *b, slice *out) MUST_CHECK;
+/* Among pairs that were added in the order of a packed value. */
+bool   hstore_search(const struct hstore_builder *b, slice key, struct hstore_pair *out);
 
 #endif

@@ -12,12 +12,29 @@
 
 FN_ORDER(hstore)
 
-/* A look-up reads up to the whole value. */
-static status find(struct fn_call *call, slice packed, slice key, struct hstore_pair *p,
+/* A value in which keys are looked up. Reading it from its start is cheapest for the first few. */
+struct lookups {
+    slice                 packed;
+    size_t                count;
+    struct hstore_builder unpacked;
+};
+
+static status find(struct fn_call *call, struct lookups *l, slice key, struct hstore_pair *p,
                    bool *found)
 {
-    *found = hstore_find(packed, key, p);
-    return fn_work(call, 1 + packed.size / 16);
+    enum { FEW = 8 };
+
+    if (++l->count < FEW) {
+        *found = hstore_find(l->packed, key, p);
+        return fn_work(call, 1 + l->packed.size / 16);
+    }
+    l->unpacked.arena = call->arena;
+    while (hstore_next(&l->packed, p)) {
+        hstore_add(&l->unpacked, *p);
+        TRY_RETURN(fn_work(call, 1));
+    }
+    *found = hstore_search(&l->unpacked, key, p);
+    return fn_work(call, 8);
 }
 
 /* ---- asking ---- */
@@ -50,6 +67,7 @@ FN(hstore_defined)
 /* Whether a key of the array is there (`wanted` true), or one is missing. Nulls do not count. */
 static status has_key_that(struct fn_call *call, const datum *args, bool wanted, bool *out)
 {
+    struct lookups    l = {.packed = args[0].s};
     struct array_view keys;
     datum             key;
     bool              is_null;
@@ -60,7 +78,7 @@ static status has_key_that(struct fn_call *call, const datum *args, bool wanted,
         bool               found = !wanted;
 
         if (!is_null)
-            TRY_RETURN(find(call, args[0].s, key.s, &p, &found));
+            TRY_RETURN(find(call, &l, key.s, &p, &found));
         *out = found == wanted;
     }
     return STATUS_OK;
@@ -78,21 +96,23 @@ FN(hstore_exists_all)
     return STATUS_OK;
 }
 
-static status has_pair(struct fn_call *call, slice packed, struct hstore_pair wanted, bool *out)
+static status has_pair(struct fn_call *call, struct lookups *l, struct hstore_pair wanted,
+                       bool *out)
 {
     struct hstore_pair p;
 
-    TRY_RETURN(find(call, packed, wanted.key, &p, out));
+    TRY_RETURN(find(call, l, wanted.key, &p, out));
     *out = *out && p.is_null == wanted.is_null && slice_eq(p.value, wanted.value);
     return STATUS_OK;
 }
 
 static status contains(struct fn_call *call, slice outer, slice inner, bool *out)
 {
+    struct lookups     l = {.packed = outer};
     struct hstore_pair p;
 
     for (*out = true; *out && hstore_next(&inner, &p);)
-        TRY_RETURN(has_pair(call, outer, p, out));
+        TRY_RETURN(has_pair(call, &l, p, out));
     return STATUS_OK;
 }
 
@@ -144,15 +164,15 @@ static status select_pairs(struct fn_call *call, const datum *args, bool keeps_n
     struct hstore_builder b = {.arena = call->arena};
     struct hstore_pair    p, ignored;
     bool                  by_pairs = call->fn->arg_types[1] == call->fn->arg_types[0];
-    slice                 names = args[1].s;
+    struct lookups        names = {.packed = args[1].s};
 
     if (!by_pairs)
-        TRY_RETURN(named_keys(call, args[1], &names));
+        TRY_RETURN(named_keys(call, args[1], &names.packed));
     for (slice rest = args[0].s; hstore_next(&rest, &p);) {
         bool is_named;
 
-        TRY_RETURN(by_pairs ? has_pair(call, names, p, &is_named)
-                            : find(call, names, p.key, &ignored, &is_named));
+        TRY_RETURN(by_pairs ? has_pair(call, &names, p, &is_named)
+                            : find(call, &names, p.key, &ignored, &is_named));
         if (is_named == keeps_named)
             hstore_add(&b, p);
     }
@@ -234,6 +254,7 @@ FN(hstore_from_array)
 
 FN(hstore_slice_to_array)
 {
+    struct lookups    l = {.packed = args[0].s};
     struct array_view view;
     datum            *texts;
     bool             *are_null;
@@ -244,7 +265,7 @@ FN(hstore_slice_to_array)
         bool               found = false;
 
         if (!are_null[i])
-            TRY_RETURN(find(call, args[0].s, texts[i].s, &p, &found));
+            TRY_RETURN(find(call, &l, texts[i].s, &p, &found));
         texts[i].s = p.value;
         are_null[i] = !found || p.is_null;
     }

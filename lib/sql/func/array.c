@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "sql/func/comparisons.h"
 #include "sql/func/text.h"
+#include "sql/func/value_set.h"
 #include "sql/types/array_edit.h"
 #include "sql/types/ops.h"
 #include "sql/types/record.h"
@@ -385,60 +386,62 @@ FN(array_replace)
     return *null ? STATUS_OK : replace_elements(call, args, nulls, false, out);
 }
 
-/* Whether x stands in the array; nulls equal nothing. */
-static bool array_has(slice packed, const struct type *t, datum x)
+/* Nulls equal nothing. */
+static status has_element(struct fn_call *call, struct array_view v, datum x, bool *out)
 {
-    struct array_view v;
-    datum             y;
-    bool              y_null;
-    status            st = array_open(packed, &v);
+    datum y;
+    bool  y_null;
 
-    st_clear(st);
-    while (array_next(&v, &y, &y_null)) {
-        if (!y_null && same(t, x, false, y, false))
-            return true;
+    for (*out = false; !*out && array_next(&v, &y, &y_null);) {
+        *out = !y_null && v.element->compare(x, y) == 0;
+        TRY_RETURN(fn_work(call, 1));
     }
-    return false;
+    return STATUS_OK;
 }
 
-static status contains(struct fn_call *call, slice whole, slice part, bool *out)
+static status collect_elements(struct fn_call *call, struct array_view v, struct value_set *out)
 {
-    struct array_view v;
+    datum x;
+    bool  x_null;
+
+    TRY_RETURN(value_set_init(call, v.element, v.count, out));
+    while (array_next(&v, &x, &x_null))
+        TRY_RETURN(x_null ? fn_work(call, 1) : value_set_add(call, out, x));
+    return STATUS_OK;
+}
+
+/* Look for the elements of `part` in `whole` until one answer is `decisive`. */
+static status has_elements(struct fn_call *call, slice whole, slice part, bool decisive, bool *out)
+{
+    struct array_view w, p;
+    struct value_set  set = {0};
     datum             x;
     bool              x_null;
 
-    TRY_RETURN(open_comparable(part, &v));
-    *out = true;
-    while (*out && array_next(&v, &x, &x_null)) {
-        *out = !x_null && array_has(whole, v.element, x);
-        TRY_RETURN(fn_work(call, whole.size));
+    TRY_RETURN(open_comparable(part, &p));
+    TRY_RETURN(open_comparable(whole, &w));
+    for (*out = !decisive; *out != decisive && array_next(&p, &x, &x_null);) {
+        if (set.type == NULL && value_set_pays(w.element, w.count, p.count - p.left))
+            TRY_RETURN(collect_elements(call, w, &set));
+        *out = !x_null && set.type != NULL && value_set_has(&set, x);
+        TRY_RETURN(x_null || set.type != NULL ? fn_work(call, 8) : has_element(call, w, x, out));
     }
     return STATUS_OK;
 }
 
 FN(arraycontains)
 {
-    return contains(call, args[0].s, args[1].s, &out->b);
+    return has_elements(call, args[0].s, args[1].s, false, &out->b);
 }
 
 FN(arraycontained)
 {
-    return contains(call, args[1].s, args[0].s, &out->b);
+    return has_elements(call, args[1].s, args[0].s, false, &out->b);
 }
 
 FN(arrayoverlap)
 {
-    struct array_view v;
-    datum             x;
-    bool              x_null;
-
-    TRY_RETURN(open_comparable(args[0].s, &v));
-    out->b = false;
-    while (!out->b && array_next(&v, &x, &x_null)) {
-        out->b = !x_null && array_has(args[1].s, v.element, x);
-        TRY_RETURN(fn_work(call, args[1].s.size));
-    }
-    return STATUS_OK;
+    return has_elements(call, args[1].s, args[0].s, true, &out->b);
 }
 
 /* How many of the thresholds, which ascend, are at most the value. */

@@ -4,6 +4,7 @@
 #include "sql/func/comparisons.h"
 #include "sql/types/array.h"
 #include "sql/types/json_ops.h"
+#include "sql/func/value_set.h"
 
 /* A part as a result of the type, which is jsonb or text: so each function below also serves as its
  * _text form. */
@@ -190,9 +191,28 @@ static status some_element_contains(struct fn_call *call, const struct jsonb_vie
     return STATUS_OK;
 }
 
+/* The same after `asked` others. When it pays, `set` gets the elements. Only an array or an object
+ * that equals none of them is then compared with each. */
+static status next_is_contained(struct fn_call *call, const struct jsonb_view *array,
+                                struct value_set *set, size_t asked, slice part, bool *out)
+{
+    const struct type *jsonb = type_by_oid(OID_JSONB);
+
+    if (set->type == NULL && value_set_pays(jsonb, array->count, asked)) {
+        TRY_RETURN(value_set_init(call, jsonb, array->count, set));
+        for (size_t i = 0; i < array->count; i++)
+            TRY_RETURN(value_set_add(call, set, (datum){.s = jsonb_at(array, i)}));
+    }
+    *out = set->type != NULL && value_set_has(set, (datum){.s = part});
+    if (*out || (set->type != NULL && jsonb_is_scalar(part)))
+        return fn_work(call, 8);
+    return some_element_contains(call, array, part, out);
+}
+
 static status contains(struct fn_call *call, slice whole, slice part, bool *out)
 {
     struct jsonb_view w, p;
+    struct value_set  set = {0};
 
     TRY_RETURN(fn_work(call, 8));
     *out = jsonb_scalar_compare(whole, part) == 0;
@@ -203,7 +223,7 @@ static status contains(struct fn_call *call, slice whole, slice part, bool *out)
     p = jsonb_open(part);
     for (size_t i = 0, at; i < p.count && *out; i++) {
         if (!p.is_object)
-            TRY_RETURN(some_element_contains(call, &w, jsonb_at(&p, i), out));
+            TRY_RETURN(next_is_contained(call, &w, &set, i, jsonb_at(&p, i), out));
         else if (jsonb_find(&w, jsonb_key_at(&p, i), &at))
             TRY_RETURN(contains(call, jsonb_at(&w, at), jsonb_at(&p, i), out));
         else
@@ -260,6 +280,8 @@ FN(jsonb_exists)
 /* Look for the strings of an array, nulls aside, until one answer is `decisive`. */
 static status has_strings(struct fn_call *call, const datum *args, bool decisive, bool *out)
 {
+    struct jsonb_view view = jsonb_open(args[0].s);
+    struct value_set  set = {0};
     struct array_view texts;
     datum             text;
     bool              is_null;
@@ -267,8 +289,14 @@ static status has_strings(struct fn_call *call, const datum *args, bool decisive
     TRY_RETURN(array_open(args[1].s, &texts));
     for (*out = !decisive; *out != decisive && array_next(&texts, &text, &is_null);) {
         TRY_RETURN(fn_work(call, 8));
-        if (!is_null)
+        if (is_null)
+            continue;
+        if (view.is_object || !value_set_pays(texts.element, view.count, texts.count)) {
             TRY_RETURN(has_string(call, args[0].s, text.s, out));
+        } else {
+            TRY_RETURN(jsonb_make_string(call->arena, text.s, &text.s));
+            TRY_RETURN(next_is_contained(call, &view, &set, texts.count, text.s, out));
+        }
     }
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
  */
 #include "sql/func/json.h"
 #include "sql/types/array.h"
+#include "sql/func/value_set.h"
 
 static status make_like(struct fn_call *call, const struct jsonb_view *v, struct jsonb_list *l,
                         slice *out)
@@ -260,18 +261,20 @@ static status delete_texts(struct fn_call *call, slice v, const datum *texts, co
 {
     struct jsonb_view view = jsonb_open(v);
     struct jsonb_list l = {0};
+    struct value_set  names;
 
     if (jsonb_is_scalar(v))
         return JSON_REFUSE("cannot delete from scalar");
+    TRY_RETURN(value_set_init(call, type_by_oid(OID_TEXT), count, &names));
+    for (size_t k = 0; k < count; k++)
+        if (!nulls[k])
+            TRY_RETURN(value_set_add(call, &names, texts[k]));
     for (size_t i = 0; i < view.count; i++) {
         slice name = view.is_object ? jsonb_key_at(&view, i) : jsonb_string(jsonb_at(&view, i));
         bool  is_named = view.is_object || jsonb_kind(jsonb_at(&view, i)) == JSONB_STRING;
-        bool  stays = true;
 
-        for (size_t k = 0; is_named && stays && k < count; k++)
-            stays = nulls[k] || !slice_eq(name, texts[k].s);
-        TRY_RETURN(fn_work(call, count));
-        if (stays)
+        TRY_RETURN(fn_work(call, 8));
+        if (!is_named || !value_set_has(&names, (datum){.s = name}))
             TRY_RETURN(jsonb_list_add_range(call->arena, &l, &view, i, i + 1));
     }
     return make_like(call, &view, &l, &out->s);

@@ -148,8 +148,8 @@ status tsvector_finish(struct tsvector_builder *b, slice *out)
     size_t size = 0;
 
     TRY_RETURN(arena_try_alloc(b->arena, 4 + 6 * b->count + b->size, &memory));
-    sort_stable(arena_heap(b->arena), b->lexemes, b->count, sizeof *b->lexemes, compare_collected,
-                NULL);
+    TRY_RETURN(
+        sort_in_turns(b->arena, b->lexemes, b->count, sizeof *b->lexemes, compare_collected, NULL));
     head = memory;
     entries = head + 4 + 4 * b->count;
     put_u32le(head, (uint32_t)b->count);

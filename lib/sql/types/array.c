@@ -155,7 +155,53 @@ status array_unpack(struct arena *a, slice packed, struct array_view *view, datu
     return view->left == 0 ? STATUS_OK : array_damaged();
 }
 
-status array_element(slice packed, const int32_t *subscripts, size_t count, datum *out, bool *null)
+enum { MARK_EVERY = 32 };
+
+static status remember(struct array_marks *m, slice bytes)
+{
+    if (bytes.size > m->known_capacity) {
+        TRY_RETURN(arena_try_alloc(m->arena, 2 * bytes.size, (void **)&m->known));
+        m->known_capacity = 2 * bytes.size;
+        m->known_size = 0;
+    }
+    mem_account_copy(arena_account(m->arena), m->known + m->known_size, bytes.data + m->known_size,
+                     bytes.size - m->known_size);
+    m->known_size = bytes.size;
+    return STATUS_OK;
+}
+
+/* Move a view that was just opened to the last mark at or before `position`. */
+static status skip_to_mark(struct array_marks *m, slice packed, size_t position,
+                           struct array_view *v)
+{
+    size_t wanted = position / MARK_EVERY;
+    datum  ignored;
+    bool   null;
+
+    if (m->count == 0 ||
+        !(m->is_same || slice_starts_with(packed, slice_make(m->known, m->known_size)))) {
+        m->count = m->known_size = 0;
+        ARENA_GROW(m->arena, m->offsets, m->count, m->capacity);
+        m->offsets[m->count++] = packed.size - v->rest.size;
+    }
+    m->is_same = true;
+    v->rest = slice_from(packed, m->offsets[MIN(wanted, m->count - 1)]);
+    for (size_t i = 0; m->count <= wanted; i++) {
+        if (!array_next(v, &ignored, &null)) {
+            m->count = 0;
+            return array_damaged();
+        }
+        if (i % MARK_EVERY == MARK_EVERY - 1) {
+            ARENA_GROW(m->arena, m->offsets, m->count, m->capacity);
+            m->offsets[m->count++] = packed.size - v->rest.size;
+        }
+        mem_account_step(arena_account(m->arena), i);
+    }
+    return remember(m, slice_make(packed.data, m->offsets[m->count - 1]));
+}
+
+status array_element(slice packed, const int32_t *subscripts, size_t count,
+                     struct array_marks *marks, datum *out, bool *null)
 {
     struct array_view v;
     size_t            position = 0;
@@ -170,6 +216,10 @@ status array_element(slice packed, const int32_t *subscripts, size_t count, datu
         if (at < 0 || at >= (int64_t)v.lengths[i])
             return STATUS_OK;
         position = position * v.lengths[i] + (size_t)at;
+    }
+    if (marks != NULL && position >= 2 * MARK_EVERY) {
+        TRY_RETURN(skip_to_mark(marks, packed, position, &v));
+        position %= MARK_EVERY;
     }
     for (size_t i = 0; i <= position; i++) {
         if (!array_next(&v, out, null))

@@ -52,9 +52,21 @@ slice  array_empty(struct arena *a, const struct type *element);
 status array_unpack(struct arena *a, slice packed, struct array_view *view, datum **values,
                     bool **nulls) MUST_CHECK;
 
+/* Where elements begin in the array that was read last; elements have no fixed size. Zeroed but for
+ * the arena, it knows nothing. */
+struct array_marks {
+    struct arena *arena;
+    char         *known; /* a copy of the array's first bytes, by which it is recognized */
+    size_t        known_size, known_capacity;
+    size_t       *offsets; /* of every 32nd element */
+    size_t        count, capacity;
+    /* The marks are of the array at hand. The caller clears it when that may have changed. */
+    bool          is_same;
+};
+
 /* The element at `subscripts` (as many as `count`); *null when that is outside or null. Subscripts
- * of another number than the dimensions give null, as in PostgreSQL. */
-status array_element(slice packed, const int32_t *subscripts, size_t count, datum *out, bool *null)
-    MUST_CHECK;
+ * of another number than the dimensions give null, as in PostgreSQL. `marks` may be NULL. */
+status MAY_YIELD array_element(slice packed, const int32_t *subscripts, size_t count,
+                               struct array_marks *marks, datum *out, bool *null) MUST_CHECK;
 
 #endif

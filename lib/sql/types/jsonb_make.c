@@ -75,32 +75,24 @@ status jsonb_list_add_range(struct arena *a, struct jsonb_list *l, const struct 
 
 /* ---- containers ---- */
 
-struct member_sort {
-    struct mem_account *account;
-    size_t              steps;
-};
-
-static int compare_members(const void *a, const void *b, void *ctx)
+static int compare_members(const void *a, const void *b, UNUSED void *ctx)
 {
-    struct member_sort *s = ctx;
-
-    mem_account_step(s->account, s->steps++);
     return jsonb_key_order(*(const slice *)a, *(const slice *)b);
 }
 
 static status sort_members(struct arena *a, struct jsonb_list *l)
 {
-    struct member_sort s = {.account = arena_account(a)};
-    size_t             i = 2, kept = 0;
+    size_t i = 2, kept = 0;
 
-    while (i < l->count && compare_members(&l->items[i - 2], &l->items[i], &s) < 0)
-        i += 2;
+    for (; i < l->count && jsonb_key_order(l->items[i - 2], l->items[i]) < 0; i += 2)
+        mem_account_step(arena_account(a), i / 2);
     if (i >= l->count)
         return STATUS_OK;
-    TRY_RETURN(mem_account_room(s.account, l->count * sizeof *l->items));
-    sort_stable(arena_heap(a), l->items, l->count / 2, 2 * sizeof *l->items, compare_members, &s);
+    TRY_RETURN(
+        sort_in_turns(a, l->items, l->count / 2, 2 * sizeof *l->items, compare_members, NULL));
     for (i = 0; i < l->count; i += 2) {
-        if (i + 2 < l->count && compare_members(&l->items[i], &l->items[i + 2], &s) == 0)
+        mem_account_step(arena_account(a), i / 2);
+        if (i + 2 < l->count && slice_eq(l->items[i], l->items[i + 2]))
             continue;
         l->items[kept++] = l->items[i];
         l->items[kept++] = l->items[i + 1];

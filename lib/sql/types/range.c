@@ -109,12 +109,6 @@ status range_list_add(struct arena *a, struct range_list *l, const struct range_
     return STATUS_OK;
 }
 
-struct span_order {
-    const struct type  *subtype;
-    struct mem_account *account;
-    size_t              steps;
-};
-
 static int compare_spans(const struct type *subtype, const struct range_span *a,
                          const struct range_span *b)
 {
@@ -123,20 +117,16 @@ static int compare_spans(const struct type *subtype, const struct range_span *a,
     return c != 0 ? c : cut_compare(subtype, &a->upper, &b->upper);
 }
 
-static int sort_spans(const void *a, const void *b, void *ctx)
+static int sort_spans(const void *a, const void *b, void *list)
 {
-    struct span_order *order = ctx;
-
-    mem_account_step(order->account, order->steps++);
-    return compare_spans(order->subtype, a, b);
+    return compare_spans(((const struct range_list *)list)->subtype, a, b);
 }
 
 status range_list_pack(struct arena *a, struct range_list *l, datum *out)
 {
-    struct span_order order = {.subtype = l->subtype, .account = arena_account(a)};
-    size_t            kept = 0;
+    size_t kept = 0;
 
-    sort_stable(arena_heap(a), l->spans, l->count, sizeof *l->spans, sort_spans, &order);
+    TRY_RETURN(sort_in_turns(a, l->spans, l->count, sizeof *l->spans, sort_spans, l));
     for (size_t i = 0; i < l->count; i++) {
         struct cut *end = kept > 0 ? &l->spans[kept - 1].upper : NULL;
 

@@ -27,3 +27,13 @@ select convert_to(U&'x\+0E0020y', 'GB18030');
 create extension citext;
 select i, split_part('aXbxc'::citext, 'x'::citext, i), split_part(''::citext, 'x'::citext, i) from generate_series(-1, 4) i;
 select '::1'::inet::citext, '10.0.0.0/8'::inet::citext;
+-- Values with many elements are searched through sets and marks.
+create table many (id int, a int[], t text[], n numeric[]);
+insert into many select k, array_agg(nullif(i * k % 1000, 7) order by i), array_agg(repeat('x', i % 5) || i * k order by i), array_agg(i * 1.0 order by i) from generate_series(1, 4) k, generate_series(1, 300) i group by k;
+select id, i, a[i], t[301 - i], case when i % 2 = 0 then (t || t)[i + 200] end from many, generate_series(1, 301, 3) i;
+select id, (select string_agg(t[i], '' order by i) from generate_series(60, 300) i) from many;
+select x.id, y.id, x.a @> y.a, x.t @> y.t[:140], x.t[200:] && y.t, x.n @> array(select generate_series(1, 75 * y.id + 1)::numeric) from many x, many y;
+select x.id, y.id, to_jsonb(x.a) @> to_jsonb(y.a[:99]), to_jsonb(x.t) ?& y.t[:60], to_jsonb(x.t[250:]) ?| y.t, to_jsonb(x.t) - y.t from many x, many y;
+select jsonb_agg(jsonb_build_object('a', i, 'b', 1)) @> jsonb_agg(jsonb_build_object('a', i * 1.0)), jsonb_agg(i) @> jsonb_agg(i * 1.0) from generate_series(1, 50) i;
+create extension hstore;
+select x.id, y.id, hstore(x.t, x.t) @> hstore(y.t, y.t), hstore(x.t, x.t) -> y.t, cardinality(akeys(hstore(x.t, x.t) - y.t)), hstore(x.t, x.t) ?& y.t from many x, many y;

@@ -1,0 +1,28 @@
+/* lib/sql/func/value_set.h: a set of values of one type, for functions that look for each element of
+ * one value in another. It borrows the values, and lives in the call's arena. */
+#ifndef LINERA_SQL_FUNC_VALUE_SET_H
+#define LINERA_SQL_FUNC_VALUE_SET_H
+
+#include "sql/func/function.h"
+#include "sql/types/type.h"
+
+struct value_set {
+    const struct type *type;
+    datum             *values;
+    uint32_t          *slots; /* 1 + position in values; 0: empty */
+    size_t             count, mask;
+};
+
+/* Whether a set is quicker than to compare each of `a` values with each of `b`. */
+static inline bool value_set_pays(const struct type *t, size_t a, size_t b)
+{
+    return a > 16 && b > 16 && t->hash != NULL;
+}
+
+/* For at most `capacity` values. */
+status           value_set_init(struct fn_call *call, const struct type *t, size_t capacity,
+                                struct value_set *out) MUST_CHECK;
+status MAY_YIELD value_set_add(struct fn_call *call, struct value_set *s, datum v) MUST_CHECK;
+bool             value_set_has(const struct value_set *s, datum v);
+
+#endif
