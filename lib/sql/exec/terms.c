@@ -198,9 +198,10 @@ static const struct {
     [TERMS_JSONB_PATH] = {jsonb_terms, jsonb_query, {{"@>", "<@"}, {"@?"}, {"@@"}}},
     [TERMS_HSTORE] = {hstore_terms, hstore_query, {{"@>", "<@"}, {"?"}, {"?|"}, {"?&"}}},
     [TERMS_TSVECTOR] = {tsvector_terms, tsvector_query, {{"@@", "@@"}, {"@@@", "@@@"}}},
-    [TERMS_TRIGRAM] = {trigram_terms,
-                       trigram_query,
-                       {{"=", "="}, {"~~"}, {"~~*"}, {"%", "%"}, {"%>", "<%"}, {"%>>", "<<%"}}},
+    [TERMS_TRIGRAM] =
+        {trigram_terms,
+         trigram_query,
+         {{"=", "="}, {"~~"}, {"~~*"}, {"~"}, {"~*"}, {"%", "%"}, {"%>", "<%"}, {"%>>", "<<%"}}},
     [TERMS_RANGE] = {range_terms,
                      range_query,
                      {{"=", "="}, {"&&", "&&"}, {"@>", "<@"}, {"<@", "@>"}, {"-|-", "-|-"}}},

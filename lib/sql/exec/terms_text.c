@@ -77,6 +77,11 @@ static slice trigram_term(const struct term_maker *m, uint64_t trigram)
     return buf_slice(m->text);
 }
 
+struct term_query *query_trigram(const struct term_maker *m, uint64_t trigram)
+{
+    return query_term(m, trigram_term(m, trigram));
+}
+
 status trigram_terms(const struct term_maker *m, datum value)
 {
     struct trigrams all = {0};
@@ -94,6 +99,8 @@ status trigram_query(const struct term_maker *m, const struct term_operand *o,
     struct trigrams    all = {0};
     double             share = 1;
 
+    if (operand_is(o, "~") || operand_is(o, "~*"))
+        return regex_query(m, o->value.s, out);
     if (o->name[0] == '~')
         TRY_RETURN(trigrams_of_pattern(m->c, m->arena, o->value.s, &all));
     else
@@ -105,7 +112,7 @@ status trigram_query(const struct term_maker *m, const struct term_operand *o,
                                                            : SIMILARITY_TO_WHOLE_WORDS,
                                      &share));
     for (size_t i = 0; i < all.count; i++)
-        query_add(m, group, query_term(m, trigram_term(m, all.at[i])));
+        query_add(m, group, query_trigram(m, all.at[i]));
     /* Similarities are rounded to single precision. */
     *out = query_some_of(group, (size_t)fmax(0, ceil(share * (double)all.count - 0.001)));
     return STATUS_OK;

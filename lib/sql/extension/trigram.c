@@ -15,34 +15,34 @@ enum { CHARACTER_BITS = 21, CHARACTER_MASK = (1 << CHARACTER_BITS) - 1, SORTED_A
 
 /* ---- trigrams ---- */
 
-/* The last characters of the word that is being read. */
-struct window {
-    uint64_t characters;
-    size_t   known;      /* how many of them are known: behind a wildcard none */
-    bool     is_in_word; /* the last one is a letter or digit */
-};
+#define WINDOW_BETWEEN_WORDS                                                                       \
+    ((struct trigram_window){(uint64_t)' ' << CHARACTER_BITS | ' ', 2, false})
 
-#define WINDOW_BETWEEN_WORDS ((struct window){(uint64_t)' ' << CHARACTER_BITS | ' ', 2, false})
-
-static void shift(struct arena *a, struct window *w, uint32_t c, struct trigrams *out)
+uint32_t trigram_fold(uint32_t character)
 {
-    w->characters = (w->characters << CHARACTER_BITS | c) & (UINT64_MAX >> 1);
-    if (++w->known >= 3) {
-        ARENA_GROW(a, out->at, out->count, out->capacity);
-        out->at[out->count++] = w->characters;
-    }
+    return ts_is_letter_or_digit(character) ? (uint32_t)u_tolower((UChar32)character) : ' ';
 }
 
-static void read_character(struct arena *a, struct window *w, uint32_t c, struct trigrams *out)
+uint64_t trigram_step(struct trigram_window *w, uint32_t folded)
 {
-    if (ts_is_letter_or_digit(c)) {
-        shift(a, w, (uint32_t)u_tolower((UChar32)c), out);
-        w->is_in_word = true;
+    uint64_t three = w->characters << CHARACTER_BITS | folded;
+    bool     is_complete = w->known == 2 && (folded != ' ' || w->is_in_word);
+
+    *w = folded == ' ' ? WINDOW_BETWEEN_WORDS
+                       : (struct trigram_window){three & ((UINT64_C(1) << 2 * CHARACTER_BITS) - 1),
+                                                 MIN(w->known + 1, 2u), true};
+    return is_complete ? three : 0;
+}
+
+static void read_character(struct arena *a, struct trigram_window *w, uint32_t c,
+                           struct trigrams *out)
+{
+    uint64_t trigram = trigram_step(w, trigram_fold(c));
+
+    if (trigram == 0)
         return;
-    }
-    if (w->is_in_word)
-        shift(a, w, ' ', out);
-    *w = WINDOW_BETWEEN_WORDS;
+    ARENA_GROW(a, out->at, out->count, out->capacity);
+    out->at[out->count++] = trigram;
 }
 
 static void keep_distinct(struct arena *a, struct trigrams *t)
@@ -61,14 +61,14 @@ enum reading { READ_TEXT, READ_PATTERN, READ_IN_ORDER /* of the text, with repea
 static status read_trigrams(struct sql_context *c, struct arena *a, slice text, enum reading how,
                             struct trigrams *out)
 {
-    struct window w = WINDOW_BETWEEN_WORDS;
-    size_t        count_max = SORTED_AT_ONCE;
-    uint32_t      character;
+    struct trigram_window w = WINDOW_BETWEEN_WORDS;
+    size_t                count_max = SORTED_AT_ONCE;
+    uint32_t              character;
 
     *out = (struct trigrams){0};
     for (size_t n = 1; utf8_take(&text, &character); n++) {
         if (how == READ_PATTERN && (character == '%' || character == '_'))
-            w = (struct window){0};
+            w = (struct trigram_window){0};
         else if (how != READ_PATTERN || character != '\\' || utf8_take(&text, &character))
             read_character(a, &w, character, out);
         /* A long text has few distinct trigrams: short sorts keep the turns short. */

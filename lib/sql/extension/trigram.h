@@ -19,6 +19,18 @@ status MAY_YIELD trigrams_of_text(struct sql_context *c, struct arena *a, slice 
 status MAY_YIELD trigrams_of_pattern(struct sql_context *c, struct arena *a, slice pattern,
                                      struct trigrams *out) MUST_CHECK;
 
+/* The last characters of the word that is being read. Zeroed: nothing is known of them. */
+struct trigram_window {
+    uint64_t characters; /* two at most */
+    unsigned known;      /* how many */
+    bool     is_in_word; /* the last one is a letter or digit */
+};
+
+/* A character as trigrams have it: in lower case, or a blank if it is no part of a word. */
+uint32_t trigram_fold(uint32_t character);
+/* Read a folded character. Returns the trigram that it completes, or 0. */
+uint64_t trigram_step(struct trigram_window *w, uint32_t folded);
+
 enum trigram_measure {
     SIMILARITY_OF_TEXTS,       /* % */
     SIMILARITY_TO_EXTENT,      /* <% and %> */
