@@ -18,6 +18,7 @@ complete -c linera-sql -s 1 -l single-transaction -d 'run all input in one trans
 complete -c linera-sql -s A -l no-align -d 'unaligned output'
 complete -c linera-sql -s t -l tuples-only -d 'print only rows'
 complete -c linera-sql -s x -l expanded -d 'one column a line'
+complete -c linera-sql -l nested -d 'nest json, arrays and composites'
 complete -c linera-sql -l wide -d 'let tables be wider than the terminal'
 complete -c linera-sql -s q -l quiet -d 'no greeting, no confirmations'
 complete -c linera-sql -l help -d 'help'

@@ -3,7 +3,10 @@
 #include <cjson/cJSON.h>
 #include <string.h>
 
+#include "base/arena.h"
+#include "base/buf.h"
 #include "base/compiler.h"
+#include "base/hmap.h"
 #include "client/table_internal.h"
 
 /* In the order of enum table_format. */
@@ -299,13 +302,13 @@ static void print_html(const struct table *t, const struct table_style *s)
         fprintf(out, "<p>(%d row%s)<br />\n</p>\n", t->rows, t->rows == 1 ? "" : "s");
 }
 
-static cJSON *json_value(const struct table *t, int row, int column)
+cJSON *table_json_value(enum table_kind kind, const char *text)
 {
-    const char *text = t->cell(t->source, row, column);
-
     if (text == NULL)
         return cJSON_CreateNull();
-    switch (t->kind(t->source, column)) {
+    switch (kind) {
+    case TABLE_JSON:
+        return cJSON_CreateRaw(text);
     case TABLE_BOOLEAN:
         return cJSON_CreateBool(text[0] == 't');
     case TABLE_NUMBER:
@@ -318,10 +321,36 @@ static cJSON *json_value(const struct table *t, int row, int column)
     return cJSON_CreateString(text);
 }
 
+/* Readers keep one member of each name. So a repeated "id" becomes "id_2", or the next such name that
+ * no column has. */
+static const char **distinct_keys(struct arena *a, const struct table *t)
+{
+    const char **keys = ARENA_ARRAY(a, const char *, t->columns);
+    struct hmap  taken;
+
+    hmap_init(&taken, NULL);
+    for (int c = 0; c < t->columns; c++)
+        if (hmap_put(&taken, slice_cstr(t->name(t->source, c)), keys) == NULL)
+            keys[c] = t->name(t->source, c);
+    for (int c = 0; c < t->columns; c++) {
+        for (int number = 2; keys[c] == NULL; number++) {
+            SCOPED(buf) struct buf key = {0};
+
+            buf_printf(&key, "%s_%d", t->name(t->source, c), number);
+            if (hmap_put(&taken, buf_slice(&key), keys) == NULL)
+                keys[c] = arena_strdup(a, buf_cstr(&key));
+        }
+    }
+    hmap_deinit(&taken);
+    return keys;
+}
+
 static void print_json(const struct table *t, const struct table_style *s)
 {
-    cJSON *document = cJSON_CreateObject(), *rows;
-    char  *text;
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char                **keys = distinct_keys(a, t);
+    cJSON                      *document = cJSON_CreateObject(), *rows;
+    char                       *text;
 
     cJSON_AddNumberToObject(document, "version", 1);
     rows = cJSON_AddArrayToObject(document, "rows");
@@ -329,7 +358,8 @@ static void print_json(const struct table *t, const struct table_style *s)
         cJSON *row = cJSON_CreateObject();
 
         for (int c = 0; c < t->columns; c++)
-            cJSON_AddItemToObject(row, t->name(t->source, c), json_value(t, i, c));
+            cJSON_AddItemToObject(
+                row, keys[c], table_json_value(t->kind(t->source, c), t->cell(t->source, i, c)));
         if (s->format == TABLE_FORMAT_NDJSON) {
             text = cJSON_PrintUnformatted(row);
             fprintf(s->out, "%s\n", text);

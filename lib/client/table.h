@@ -26,8 +26,12 @@ enum table_format {
 bool        table_format_parse(const char *name, enum table_format *out);
 const char *table_format_name(enum table_format f);
 
-/* What a column holds: numbers stand at the right and bare in JSON, as do booleans ("t", "f"). */
-enum table_kind { TABLE_TEXT, TABLE_NUMBER, TABLE_BOOLEAN };
+/* What a column holds: numbers stand at the right and bare in JSON, as do booleans ("t", "f")
+ * and texts that are JSON on one line. */
+enum table_kind { TABLE_TEXT, TABLE_NUMBER, TABLE_BOOLEAN, TABLE_JSON };
+
+/* A cell (NULL: null) as the JSON formats have it. The caller owns the result. */
+struct cJSON *table_json_value(enum table_kind kind, const char *text);
 
 /* Where rows come from. The texts that the functions return must live until table_print() ends;
  * rows and columns count from 0. */

@@ -200,7 +200,7 @@ bool do_copy(struct shell *s, const char *name, const char **args)
     struct buf  sql;
     FILE       *f;
     double      start = now_ms();
-    bool        good = false;
+    bool        good = false, is_guarded;
 
     (void)name;
     if (!parse(&c, text)) {
@@ -213,7 +213,10 @@ bool do_copy(struct shell *s, const char *name, const char **args)
     if (f != NULL) {
         buf_init(&sql, NULL);
         buf_printf(&sql, "COPY %s %s%s", c.before, c.from ? "FROM STDIN" : "TO STDOUT", c.after);
-        good = converse(s, &c, f, buf_cstr(&sql));
+        good = transaction_prepare(s, buf_cstr(&sql), &is_guarded) &&
+               converse(s, &c, f, buf_cstr(&sql));
+        if (is_guarded)
+            transaction_settle(s, buf_cstr(&sql));
         buf_deinit(&sql);
         good = close_file(s, &c, f) == 0 && good;
         print_time(s, start);

@@ -7,6 +7,8 @@
 #include "client/cli.h"
 #include "shell.h"
 
+#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+
 enum { NESTING_MAX = 32 };
 
 /* ---- conditions ---- */
@@ -220,7 +222,7 @@ bool shell_go(struct shell *s)
 
 bool shell_text(struct shell *s, const char *text)
 {
-    if (text[strspn(text, " \t\n")] == '\\')
+    if (text[strspn(text, " \t\r\n")] == '\\')
         return shell_line(s, text);
     return shell_run(s, text);
 }
@@ -235,16 +237,25 @@ static bool read_lines(struct shell *s)
     bool    go_on = true;
 
     while (go_on && !s->quit && (n = getline(&line, &capacity, s->input->file)) >= 0) {
-        const char *echo = variable_get(s, "ECHO");
+        const char *echo = variable_get(s, "ECHO"), *text = line;
 
-        s->input->line++;
+        if (++s->input->line == 1 && strncmp(line, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+            text += strlen(BYTE_ORDER_MARK);
+        if (strlen(line) < (size_t)n) { /* the rest could be a WHERE clause */
+            free(line);
+            return shell_failed(
+                s,
+                "the line has a zero byte, so the rest of the file is not run; is it in UTF-16?");
+        }
         if (n > 0 && line[n - 1] == '\n')
             line[n - 1] = '\0';
         if (echo != NULL && strcmp(echo, "all") == 0)
-            fprintf(s->out, "%s\n", line);
-        go_on = shell_line(s, line);
+            fprintf(s->out, "%s\n", text);
+        go_on = shell_line(s, text);
     }
     free(line);
+    if (go_on && !s->quit && ferror(s->input->file))
+        return shell_failed(s, "could not read the file: %s", strerror(errno));
     if (go_on && !s->quit && shell_active(s) && shell_pending(s)) {
         /* the last statement may do without its semicolon */
         go_on = run_statement(s, s->buffer.data, s->buffer.size);

@@ -356,7 +356,7 @@ static const struct meta {
     {"f", do_separator, "[TEXT]", "what divides the columns of unaligned output", false},
     {"format", do_format, "[FORMAT]", "table unaligned csv tsv json ndjson markdown html vertical", false},
     {"H", do_html, "", "HTML, on or off", false},
-    {"pset", do_pset, "[NAME [VALUE]]", "border columns expanded fieldsep footer format null pager title tuples_only", false},
+    {"pset", do_pset, "[NAME [VALUE]]", "border columns expanded fieldsep footer format nested null pager title tuples_only", false},
     {"t", do_tuples_only, "[on|off]", "rows only", false},
     {"timing", do_timing, "[on|off]", "print how long each statement took", false},
     {"x", do_expanded, "[on|off|auto]", "one column a line", false},

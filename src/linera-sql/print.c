@@ -7,19 +7,31 @@
 
 #include "shell.h"
 
+/* A result, and for --nested the cells of its columns with parts as JSON. */
+struct source {
+    const PGresult *result;
+    const char   ***nested; /* by column and row; NULL, also for a column: as they came */
+};
+
 static const char *column_name(const void *source, int column)
 {
-    return PQfname(source, column);
+    return PQfname(((const struct source *)source)->result, column);
 }
 
 static const char *cell(const void *source, int row, int column)
 {
-    return PQgetisnull(source, row, column) ? NULL : PQgetvalue(source, row, column);
+    const struct source *from = source;
+
+    if (PQgetisnull(from->result, row, column))
+        return NULL;
+    return from->nested != NULL && from->nested[column] != NULL
+               ? from->nested[column][row]
+               : PQgetvalue(from->result, row, column);
 }
 
-static enum table_kind column_kind(const void *source, int column)
+enum table_kind print_kind_of(Oid type)
 {
-    switch (PQftype(source, column)) { /* by pg_type's oids */
+    switch (type) { /* by pg_type's oids */
     case 16:
         return TABLE_BOOLEAN;
     case 20:
@@ -34,6 +46,30 @@ static enum table_kind column_kind(const void *source, int column)
     default:
         return TABLE_TEXT;
     }
+}
+
+static enum table_kind column_kind(const void *source, int column)
+{
+    const struct source *from = source;
+
+    return from->nested != NULL && from->nested[column] != NULL
+               ? TABLE_JSON
+               : print_kind_of(PQftype(from->result, column));
+}
+
+static const char ***nest(struct shell *s, struct arena *a, const PGresult *r)
+{
+    const char ***columns = ARENA_ARRAY(a, const char **, PQnfields(r));
+
+    for (int c = 0; c < PQnfields(r) && PQntuples(r) > 0; c++) {
+        const struct shape *shape = nested_shape(s, a, PQftype(r, c));
+
+        columns[c] = shape != NULL ? ARENA_ARRAY(a, const char *, PQntuples(r)) : NULL;
+        for (int i = 0; shape != NULL && i < PQntuples(r); i++)
+            if (!PQgetisnull(r, i, c))
+                columns[c][i] = nested_json(a, shape, PQgetvalue(r, i, c));
+    }
+    return columns;
 }
 
 /* ---- the terminal ---- */
@@ -108,13 +144,15 @@ static void fit(const struct shell *s, const struct table *t, struct table_style
 
 void print_result(struct shell *s, const PGresult *r)
 {
-    const struct table t = {
-        .source = r,
-        .columns = PQnfields(r),
-        .rows = PQntuples(r),
-        .name = column_name,
-        .cell = cell,
-        .kind = column_kind,
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const struct source         source = {r, nested_is_wanted(s) ? nest(s, a, r) : NULL};
+    const struct table          t = {
+                 .source = &source,
+                 .columns = PQnfields(r),
+                 .rows = PQntuples(r),
+                 .name = column_name,
+                 .cell = cell,
+                 .kind = column_kind,
     };
     struct table_style style = s->print.style;
     char              *text = NULL;

@@ -106,6 +106,11 @@ static bool set_tuples_only(struct printing *p, const char *value)
     return set_bool(&p->style.bare, value);
 }
 
+static bool set_nested(struct printing *p, const char *value)
+{
+    return set_bool(&p->nested, value);
+}
+
 static bool set_null(struct printing *p, const char *value)
 {
     if (value != NULL)
@@ -170,6 +175,11 @@ static void show_tuples_only(const struct printing *p, FILE *out)
     fprintf(out, "Tuples only is %s.\n", on_off(p->style.bare));
 }
 
+static void show_nested(const struct printing *p, FILE *out)
+{
+    fprintf(out, "Nested JSON is %s.\n", on_off(p->nested));
+}
+
 static void show_null(const struct printing *p, FILE *out)
 {
     fprintf(out, "Null display is \"%s\".\n", p->style.null != NULL ? p->style.null : "");
@@ -202,6 +212,7 @@ static const struct option {
     {"format",
      "table, aligned, wrapped, unaligned, csv, tsv, json, ndjson, markdown, html, vertical",
      set_format, show_format},
+    {"nested", "on, off", set_nested, show_nested},
     {"null", NULL, set_null, show_null},
     {"pager", "on, off, always", set_pager, show_pager},
     {"title", NULL, set_title, show_title},

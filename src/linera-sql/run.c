@@ -308,12 +308,29 @@ static void keep_or_clear(struct shell *s, PGresult *r)
     }
 }
 
+/* Results that are to be nested, in their order. */
+struct held {
+    PGresult **list;
+    size_t     count, capacity;
+};
+
+static void show_held(struct shell *s, struct held *h)
+{
+    for (size_t i = 0; i < h->count; i++) {
+        (void)show(s, h->list[i]);
+        PQclear(h->list[i]);
+    }
+    heap_free(h->list);
+    *h = (struct held){0};
+}
+
 /* All results; for \gexec the first is kept for later, when the connection is free again. */
 static bool take_results(struct shell *s, const char *sql, PGresult **cells)
 {
-    PGresult *r;
-    int       copies = 0;
-    bool      good = true;
+    PGresult   *r;
+    struct held held = {0};
+    int         copies = 0;
+    bool        good = true;
 
     while ((r = PQgetResult(s->conn)) != NULL) {
         ExecStatusType code = PQresultStatus(r);
@@ -323,14 +340,25 @@ static bool take_results(struct shell *s, const char *sql, PGresult **cells)
             *cells = r;
             continue;
         }
+        if (s->go.what == GO_PRINT && code == PGRES_TUPLES_OK && nested_is_wanted(s)) {
+            note_outcome(s, r, true);
+            HEAP_GROW(NULL, held.list, held.count, held.capacity);
+            held.list[held.count++] = r;
+            continue;
+        }
+        if (code == PGRES_COPY_OUT)
+            show_held(s, &held);
         copies += code == PGRES_COPY_IN;
         shown = show(s, r);
         note_outcome(s, r, code != PGRES_FATAL_ERROR && code != PGRES_BAD_RESPONSE);
         good = good && shown;
         keep_or_clear(s, r);
         if (PQstatus(s->conn) == CONNECTION_BAD)
-            return false;
+            break;
     }
+    show_held(s, &held);
+    if (PQstatus(s->conn) == CONNECTION_BAD)
+        return false;
     for (int left = good ? 0 : count_copies_in(sql) - copies; left > 0; left--)
         copy_skip(s);
     return good;
@@ -341,7 +369,7 @@ static bool run_text(struct shell *s, const char *sql)
     const char *echo = variable_get(s, "ECHO");
     PGresult   *cells = NULL;
     double      start;
-    bool        good;
+    bool        good, is_guarded;
 
     if (echo != NULL && strcmp(echo, "queries") == 0)
         fprintf(s->out, "%s\n", sql);
@@ -350,7 +378,10 @@ static bool run_text(struct shell *s, const char *sql)
     if (s->go.what == GO_DESCRIBE)
         return describe(s, sql);
     start = now_ms();
-    good = send_statement(s, sql) && take_results(s, sql, &cells);
+    good = transaction_prepare(s, sql, &is_guarded) && send_statement(s, sql) &&
+           take_results(s, sql, &cells);
+    if (is_guarded)
+        transaction_settle(s, sql);
     print_time(s, start);
     if (s->out_errno == 0)
         s->out_errno = cli_flush(s->out);

@@ -96,11 +96,12 @@ static bool open_quote(struct scan *x, const char *t, size_t size)
     return true;
 }
 
+/* For the server a carriage return ends a comment too. */
 static size_t behind_line(const char *t, size_t at, size_t size)
 {
-    const char *nl = memchr(t + at, '\n', size - at);
-
-    return nl != NULL ? (size_t)(nl - t) + 1 : size;
+    while (at < size && t[at] != '\n' && t[at] != '\r')
+        at++;
+    return at + (at < size);
 }
 
 enum scan_stop scan_step(struct scan *x, const char *text, size_t size)
@@ -172,7 +173,7 @@ static enum token_kind skip_token(struct scan *x, const char *t)
     if (open_quote(x, t, size))
         return skip_quoted(x, t, size);
     if (t[0] == '-' && t[1] == '-') {
-        x->at = strcspn(t, "\n");
+        x->at = strcspn(t, "\r\n");
         return TOKEN_COMMENT;
     }
     x->at = 1;

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "client/cli.h"
 #include "client/connect.h"
@@ -23,6 +24,7 @@ struct printing {
     enum toggle        expanded;
     enum toggle        pager;   /* ON: when the result is longer than the terminal; AUTO: always */
     bool               wide;    /* tables may be wider than the terminal */
+    bool               nested;  /* the JSON formats nest json, arrays and composites */
     int                columns; /* the width that tables fit into; 0: the terminal's */
 };
 
@@ -223,11 +225,32 @@ bool  word_is_among(slice word, const char *choices);
 /* The rest of the line, blanks at its ends taken off. */
 char *word_rest(const char **at);
 
+/* ---- nested.c: values with parts, as JSON ---- */
+
+struct shape;
+
+/* Whether results are to be nested. That asks the catalog, so they wait until all have come. */
+bool                nested_is_wanted(const struct shell *s);
+/* The parts of a type, in `a`; NULL: it has none. A type that cannot be looked up now has none, with a
+ * warning. */
+const struct shape *nested_shape(struct shell *s, struct arena *a, Oid type);
+/* A value of that type as JSON on one line, in `a`. */
+const char         *nested_json(struct arena *a, const struct shape *shape, const char *text);
+
+/* ---- transaction.c: AUTOCOMMIT and ON_ERROR_ROLLBACK ---- */
+
+/* Before a statement. False: it must not run, and that was said. *is_guarded: it has a savepoint. */
+bool transaction_prepare(struct shell *s, const char *sql, bool *is_guarded);
+/* After a guarded one: take back its failure, or drop the savepoint. */
+void transaction_settle(struct shell *s, const char *sql);
+
 /* ---- print.c: results ---- */
 
-void print_result(struct shell *s, const PGresult *r);
+/* How the JSON formats print a type without parts. */
+enum table_kind print_kind_of(Oid type);
+void            print_result(struct shell *s, const PGresult *r);
 /* Show text that may be longer than the terminal: through a pager then. */
-void page_text(struct shell *s, const char *text, size_t size);
+void            page_text(struct shell *s, const char *text, size_t size);
 
 /* ---- backslash commands ---- */
 
