@@ -172,7 +172,8 @@ static void welcome(struct http_server *s, struct conn *conn)
     struct http_connection *c = heap_must_alloc(env_heap(s->env), 1, sizeof *c);
     status                  st;
 
-    *c = (struct http_connection){.server = s, .wire = {.conn = conn, .in.heap = env_heap(s->env)}};
+    *c = (struct http_connection){
+        .server = s, .wire = {.env = s->env, .conn = conn, .in.heap = env_heap(s->env)}};
     list_push_back(&s->connections, &c->link);
     lobby_enter(&s->lobby, &c->guest, conn_peer(conn));
     evict_down_to(s, conn_is_one_too_many(conn) ? LOBBY_MIN : LOBBY_MAX);

@@ -1,6 +1,8 @@
 #include "http/wire.h"
 
+#include <ctype.h>
 #include <strings.h>
+#include <time.h>
 
 #include "auth/words.h"
 #include "base/ascii.h"
@@ -12,8 +14,10 @@ static const struct {
     const char      *name;
     enum http_method method;
 } methods[] = {
-    {"GET", HTTP_GET}, {"HEAD", HTTP_GET},      {"POST", HTTP_POST},
-    {"PUT", HTTP_PUT}, {"DELETE", HTTP_DELETE},
+    {"GET", HTTP_GET},       {"HEAD", HTTP_GET},
+    {"POST", HTTP_POST},     {"PUT", HTTP_PUT},
+    {"DELETE", HTTP_DELETE}, {"PATCH", 0},
+    {"OPTIONS", 0},          {"TRACE", 0}, /* known, and allowed nowhere */
 };
 
 /* One request on its way in. */
@@ -23,6 +27,9 @@ struct reading {
     uint64_t             deadline_us;
     struct http_request *request;
     struct http_reply   *problem;
+    bool                 is_old;    /* HTTP/1.0 */
+    bool                 needs_cr;  /* within a chunked body */
+    const char          *authority; /* of a target in absolute form */
     size_t               headers_size;
     const char          *content_length, *transfer_encoding, *expect;
 };
@@ -38,6 +45,12 @@ static status refused(const struct reading *r)
 static status malformed(const struct reading *r, const char *what)
 {
     http_problem(r->problem, 400, "malformed request", "%s", what);
+    return refused(r);
+}
+
+static status not_implemented(const struct reading *r, int code, const char *what)
+{
+    http_problem(r->problem, code, "not implemented", "%s", what);
     return refused(r);
 }
 
@@ -61,7 +74,7 @@ static status body_too_large(const struct reading *r)
 
 static status bad_chunk(const struct reading *r)
 {
-    return malformed(r, "a chunk must be a hexadecimal size, a line end, the data and a line end");
+    return malformed(r, "a chunk must be a hexadecimal size, CR LF, the data and CR LF");
 }
 
 /* ---- bytes and lines ---- */
@@ -95,7 +108,22 @@ static bool has_control_bytes(slice text)
     return false;
 }
 
-/* *line, without its end, lives until the next read. RFC 9112 §2.2 allows a bare line feed. */
+static bool has_only(slice text, const char *punctuation)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (!isalnum((unsigned char)text.data[i]) && strchr(punctuation, text.data[i]) == NULL)
+            return false;
+    return true;
+}
+
+/* RFC 9110 §5.6.2. */
+static bool is_token(slice text)
+{
+    return text.size > 0 && has_only(text, "!#$%&'*+-.^_`|~");
+}
+
+/* *line, without its end, lives until the next read. RFC 9112 §2.2 allows a bare line feed, but not
+ * between chunks (§7.1). */
 static status read_line(const struct reading *r, size_t                    size_max,
                         status (*too_long)(const struct reading *), slice *line)
 {
@@ -107,7 +135,10 @@ static status read_line(const struct reading *r, size_t                    size_
     r->wire->taken += line->size + 1;
     if (line->size > size_max)
         return too_long(r);
-    line->size -= line->size > 0 && line->data[line->size - 1] == '\r';
+    if (line->size > 0 && line->data[line->size - 1] == '\r')
+        line->size--;
+    else if (r->needs_cr)
+        return bad_chunk(r);
     return has_control_bytes(*line) ? malformed(r, "a line has a control character") : STATUS_OK;
 }
 
@@ -160,7 +191,41 @@ static status take_target(const struct reading *r, slice target)
     return strlen(out->path) > HTTP_PATH_MAX ? path_too_long(r) : STATUS_OK;
 }
 
-static status read_request_line(const struct reading *r)
+/* RFC 9112 §3.2.2: "http://host/path" stands for "/path", and its host counts instead of Host. */
+static slice take_authority(struct reading *r, slice target)
+{
+    const char *text = arena_cstr(r->arena, target);
+    size_t      start = strncasecmp(text, "http://", 7) == 0    ? 7
+                        : strncasecmp(text, "https://", 8) == 0 ? 8
+                                                                : 0;
+    size_t      end = start + strcspn(text + start, "/?");
+
+    if (start == 0 || end == start)
+        return target;
+    r->authority = arena_cstr(r->arena, slice_make(text + start, end - start));
+    return slice_cstr(text[end] == '/' ? text + end : arena_printf(r->arena, "/%s", text + end));
+}
+
+static bool is_version(slice text)
+{
+    return text.size == strlen("HTTP/1.1") && slice_starts_with(text, SLICE_LIT("HTTP/")) &&
+           isdigit((unsigned char)text.data[5]) && text.data[6] == '.' &&
+           isdigit((unsigned char)text.data[7]);
+}
+
+static status take_method(const struct reading *r, slice name)
+{
+    r->wire->wants_no_body = slice_eq_cstr(name, "HEAD");
+    for (size_t i = 0; i < ARRAY_LEN(methods); i++) {
+        if (slice_eq_cstr(name, methods[i].name)) {
+            r->request->method = methods[i].method;
+            return STATUS_OK;
+        }
+    }
+    return not_implemented(r, 501, "the methods are GET, HEAD, POST, PUT and DELETE");
+}
+
+static status read_request_line(struct reading *r)
 {
     slice line, method, target;
 
@@ -168,14 +233,17 @@ static status read_request_line(const struct reading *r)
     if (line.size == 0) /* RFC 9112 §2.2: some clients end a body with one more line end */
         TRY_RETURN(read_line(r, REQUEST_LINE_MAX, path_too_long, &line));
     if (!words_take_until(&line, ' ', &method) || !words_take_until(&line, ' ', &target) ||
-        !slice_starts_with(target, SLICE_LIT("/")) ||
-        (!slice_eq_cstr(line, "HTTP/1.1") && !slice_eq_cstr(line, "HTTP/1.0")))
+        !is_token(method) || !is_version(line))
         return malformed(r, "the first line must be \"METHOD /PATH HTTP/1.1\"");
-    for (size_t i = 0; i < ARRAY_LEN(methods); i++)
-        if (slice_eq_cstr(method, methods[i].name))
-            r->request->method = methods[i].method;
-    r->wire->wants_no_body = slice_eq_cstr(method, "HEAD");
-    r->wire->is_last = slice_eq_cstr(line, "HTTP/1.0");
+    if (line.data[5] != '1')
+        return not_implemented(r, 505, "the node speaks HTTP/1.1");
+    r->wire->is_last = r->is_old = line.data[7] == '0';
+    TRY_RETURN(take_method(r, method));
+    target = take_authority(r, target);
+    if ((!slice_starts_with(target, SLICE_LIT("/")) &&
+         !(slice_eq_cstr(method, "OPTIONS") && slice_eq_cstr(target, "*"))) ||
+        memchr(target.data, '\t', target.size) != NULL)
+        return malformed(r, "the target must be \"/PATH\" or \"http://HOST/PATH\"");
     return take_target(r, target);
 }
 
@@ -190,7 +258,7 @@ static slice trim(slice text)
     return text;
 }
 
-static status take_header(struct reading *r, slice line)
+static status take_header(struct reading *r, slice name, slice line)
 {
     const struct {
         const char *name, **value;
@@ -203,10 +271,7 @@ static status take_header(struct reading *r, slice line)
         {"Transfer-Encoding", &r->transfer_encoding},
         {"Expect", &r->expect},
     };
-    slice name;
 
-    if (!words_take_until(&line, ':', &name) || name.size == 0 || trim(name).size != name.size)
-        return malformed(r, "a header must be \"Name: value\" on one line");
     if (ascii_eq_any_case(name, "Connection"))
         r->wire->is_last |= strcasestr(arena_cstr(r->arena, line), "close") != NULL;
     for (size_t i = 0; i < ARRAY_LEN(known); i++) {
@@ -223,15 +288,31 @@ static status take_header(struct reading *r, slice line)
 static status read_headers(struct reading *r, bool are_trailers)
 {
     for (;;) {
-        slice line;
+        slice line, name;
 
         TRY_RETURN(read_line(r, HTTP_HEADERS_MAX - r->headers_size, headers_too_large, &line));
         if (line.size == 0)
             return STATUS_OK;
         r->headers_size += line.size;
+        if (!words_take_until(&line, ':', &name) || !is_token(name))
+            return malformed(r, "a header must be \"Name: value\" on one line");
         if (!are_trailers)
-            TRY_RETURN(take_header(r, line));
+            TRY_RETURN(take_header(r, name, line));
     }
+}
+
+/* RFC 9112 §3.2. */
+static status settle_host(const struct reading *r)
+{
+    const char **host = &r->request->host;
+
+    if (*host == NULL && !r->is_old)
+        return malformed(r, "the header Host is missing");
+    if (r->authority != NULL)
+        *host = r->authority;
+    if (*host != NULL && !has_only(slice_cstr(*host), "-._~%!$&'()*+,;=:[]"))
+        return malformed(r, "the host must be a name or an address, with or without a port");
+    return STATUS_OK;
 }
 
 /* ---- the body ---- */
@@ -263,12 +344,15 @@ static status read_data(const struct reading *r, size_t size)
 
 static status read_chunks(struct reading *r)
 {
+    r->needs_cr = true;
     for (;;) {
         slice  line, digits;
         size_t size;
 
         TRY_RETURN(read_line(r, CHUNK_LINE_MAX, bad_chunk, &line));
-        words_take_until(&line, ';', &digits);
+        if (words_take_until(&line, ';', &digits)) /* blanks may stand before an extension */
+            while (digits.size > 0 && ascii_is_space(digits.data[digits.size - 1]))
+                digits.size--;
         if (!parse_size(digits, 16, &size))
             return bad_chunk(r);
         if (size == 0)
@@ -280,16 +364,35 @@ static status read_chunks(struct reading *r)
     }
 }
 
+/* RFC 9112 §6.1 and §6.3. */
+static status check_codings(const struct reading *r)
+{
+    slice  rest = slice_cstr(r->transfer_encoding), coding;
+    size_t count = 0;
+    bool   is_chunked = false;
+
+    while (rest.size > 0 && !is_chunked) {
+        words_take_until(&rest, ',', &coding);
+        count += trim(coding).size > 0;
+        is_chunked = ascii_eq_any_case(trim(coding), "chunked");
+    }
+    if (r->is_old || r->content_length != NULL || !is_chunked || rest.size > 0)
+        return malformed(
+            r, "Transfer-Encoding must be \"chunked\", in HTTP/1.1 and without a Content-Length");
+    return count == 1 ? STATUS_OK
+                      : not_implemented(r, 501, "the only transfer coding is \"chunked\"");
+}
+
 static status read_body(struct reading *r)
 {
     size_t size = 0;
 
-    if (r->transfer_encoding != NULL &&
-        (r->content_length != NULL || strcasecmp(r->transfer_encoding, "chunked") != 0))
-        return malformed(r, "Transfer-Encoding must be \"chunked\", without a Content-Length");
+    if (r->transfer_encoding != NULL)
+        TRY_RETURN(check_codings(r));
     if (r->content_length != NULL && !parse_size(slice_cstr(r->content_length), 10, &size))
         return malformed(r, "Content-Length must be a number");
-    if (r->expect != NULL && strcasecmp(r->expect, "100-continue") == 0 && size <= HTTP_BODY_MAX)
+    if (r->expect != NULL && !r->is_old && strcasecmp(r->expect, "100-continue") == 0 &&
+        size <= HTTP_BODY_MAX)
         TRY_RETURN(conn_write(r->wire->conn, &SLICE_LIT("HTTP/1.1 100 Continue\r\n\r\n"), 1,
                               r->deadline_us));
     return r->transfer_encoding != NULL ? read_chunks(r) : read_data(r, size);
@@ -304,6 +407,7 @@ status http_wire_read(struct http_wire *w, struct arena *a, uint64_t deadline_us
     w->wants_no_body = false;
     TRY_RETURN(read_request_line(&r));
     TRY_RETURN(read_headers(&r, false));
+    TRY_RETURN(settle_host(&r));
     return read_body(&r);
 }
 
@@ -332,6 +436,7 @@ static const char *reason_phrase(int code)
         {501, "Not Implemented"},
         {503, "Service Unavailable"},
         {504, "Gateway Timeout"},
+        {505, "HTTP Version Not Supported"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(phrases); i++)
@@ -353,12 +458,25 @@ static void put_allow(struct buf *head, unsigned allowed)
     buf_append_cstr(head, "\r\n");
 }
 
+/* RFC 9110 §5.6.7. The node never sets a locale, so the names are English. */
+static void put_date(struct buf *head, uint64_t wall_us)
+{
+    time_t    seconds = (time_t)(wall_us / 1000000);
+    struct tm parts;
+    char      line[64];
+
+    if (gmtime_r(&seconds, &parts) != NULL)
+        buf_append(head, line,
+                   strftime(line, sizeof line, "Date: %a, %d %b %Y %H:%M:%S GMT\r\n", &parts));
+}
+
 status http_wire_write(struct http_wire *w, const struct http_reply *reply, uint64_t deadline_us)
 {
     SCOPED(buf) struct buf head = {.heap = w->in.heap};
     slice                  parts[2];
 
     buf_printf(&head, "HTTP/1.1 %d %s\r\n", reply->code, reason_phrase(reply->code));
+    put_date(&head, env_wall_us(w->env));
     buf_append_cstr(&head, "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
     if (reply->code != 204)
         buf_printf(&head, "Content-Type: %s\r\nContent-Length: %zu\r\n", reply->content_type,

@@ -10,6 +10,7 @@
 #include "http/http.h"
 
 struct http_wire {
+    struct env  *env;
     struct conn *conn;
     struct buf   in; /* received; the first `taken` bytes are parsed */
     size_t       taken;

@@ -3,9 +3,10 @@
 #include "tests/common/http_world.h"
 #include "tests/common/test.h"
 
-#define POST    "POST / HTTP/1.1\r\n"
+#define HOST    "Host: h\r\n"
+#define POST    "POST / HTTP/1.1\r\n" HOST
 #define CHUNKED POST "Transfer-Encoding: chunked\r\n\r\n"
-#define HIDDEN  "GET /hidden HTTP/1.1\r\n\r\n"
+#define HIDDEN  "GET /hidden HTTP/1.1\r\n" HOST "\r\n"
 
 static void expect(struct conn *c, const char *part)
 {
@@ -36,19 +37,23 @@ static void send_valid(struct env *env, void *arg)
     }
     expect(c, "POST / ab0123456789");
     send_and_expect(env, "GET /a%20b+?x=%41+b&&y HTTP/1.0\n\n" HIDDEN, "GET /a b+ x=A b y= ");
-    send_and_expect(env, POST "content-length:  2 \r\n\r\nab\r\nPUT /next HTTP/1.1\r\n\r\n",
+    send_and_expect(env, POST "content-length:  2 \r\n\r\nab\r\nPUT /next HTTP/1.1\r\n" HOST "\r\n",
                     "PUT /next");
-    send_and_expect(env, "HEAD / HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n",
+    send_and_expect(env, "HEAD / HTTP/1.1\r\n" HOST "\r\nGET / HTTP/1.1\r\n" HOST "\r\n",
                     "Length: 6\r\n\r\nHTTP/1.1 200");
     send_and_expect(env, POST "Expect: 100-continue\r\nContent-Length: 1\r\n\r\n", " 100 Continue");
     send_and_expect(env, POST "Connection: Close\r\n\r\n" HIDDEN, "Connection: close");
+    send_and_expect(env, "GET HTTP://h:80/a?b=c HTTP/1.1\r\n" HOST "\r\n", "GET /a b=c");
+    send_and_expect(env, "GET https://h?b=c HTTP/1.7\r\n" HOST "\r\n", "GET / b=c");
+    send_and_expect(env, CHUNKED "1\t ;x\r\nz\r\n0\r\n\r\n", "POST / z");
+    send_and_expect(env, POST "\r\n", " GMT\r\n");
 }
 
 static void send_invalid(struct env *env, void *arg)
 {
     static const char *const requests[] = {
         "GET /\r\n",
-        "GET  / HTTP/1.1\r\n\r\n",
+        "GET  / HTTP/1.1\r\n" HOST "\r\n",
         "GET /%0 HTTP/1.1\r\n\r\n",
         "GET /?a=%00 HTTP/1.1\r\n\r\n",
         "GET /?a&a&a&a&a&a&a&a&a&a&a&a&a&a&a&a&a HTTP/1.1\r\n\r\n",
@@ -60,7 +65,18 @@ static void send_invalid(struct env *env, void *arg)
         POST "A: b\r\n Content-Length: 0\r\n\r\n",
         POST "A: b\rContent-Length: 0\r\n\r\n",
         POST "Content-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-        POST "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
+        POST "Transfer-Encoding: chunked, gzip\r\n\r\n0\r\n\r\n",
+        POST "Transfer-Encoding: chunked, chunked\r\n\r\n0\r\n\r\n",
+        "POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+        "GET / HTTP/1.1\r\n\r\n",
+        "GET / HTTP/1.1\r\nHost: a b\r\n\r\n",
+        "GET http://user@h/ HTTP/1.1\r\n" HOST "\r\n",
+        POST "Two Words: 0\r\n\r\n",
+        CHUNKED "1\nz\r\n0\r\n\r\n",
+        CHUNKED "1\r\nz\n0\r\n\r\n",
+        CHUNKED "1 \r\nz\r\n0\r\n\r\n",
+        CHUNKED "0\r\n\n",
+        CHUNKED "0\r\n",
         CHUNKED "0x0\r\n\r\n",
         CHUNKED "1\r\nab\r\n0\r\n\r\n",
     };
@@ -69,6 +85,10 @@ static void send_invalid(struct env *env, void *arg)
     (void)arg;
     for (size_t i = 0; i < ARRAY_LEN(requests); i++)
         send_and_expect(env, arena_printf(a, "%s" HIDDEN, requests[i]), "\"status\":400");
+    send_and_expect(env, POST "Transfer-Encoding: br, chunked\r\n\r\n0\r\n\r\n" HIDDEN,
+                    "\"status\":501");
+    send_and_expect(env, "FETCH / HTTP/1.1\r\n" HOST "\r\n", "\"status\":501");
+    send_and_expect(env, "GET / HTTP/2.0\r\n" HOST "\r\n", "\"status\":505");
     send_and_expect(env, POST "Content-Length: 18446744073709551616\r\n\r\n" HIDDEN,
                     "\"status\":413");
     send_and_expect(env, arena_printf(a, CHUNKED "ffff\r\n%65535s\r\n2\r\n", ""), "\"status\":413");

@@ -185,11 +185,11 @@ s = socket.create_connection(sys.argv[1].split(":"), 30)
 s.sendall(sys.argv[2].encode().decode("unicode_escape").encode("latin-1"))
 s.shutdown(socket.SHUT_WR)
 sys.stdout.buffer.write(s.makefile("rb").read())' "$(address a http)" "$1"; }
-    local put='PUT /api/v1/settings/range.replicas HTTP/1.1\r\n'
+    local put='PUT /api/v1/settings/range.replicas HTTP/1.1\r\nHost: localhost\r\n'
     for request in 'hello\r\n' 'GET /health HTTP/2\r\n\r\n' 'GET /%zz HTTP/1.1\r\n\r\n' "${put}Content-Length: x\r\n\r\n" "${put}Content-Length: 3\r\n\r\n\"\xff\""; do
         [ "$(send "$request" | tail -n 1 | jq .status)" = 400 ]
     done
-    run -0 send "${put}Transfer-Encoding: chunked\r\n\r\n9\r\n{\"value\":\r\n4\r\n\"5\"}\r\n0\r\n\r\nGET /health HTTP/1.1\r\n\r\n"
+    run -0 send "${put}Transfer-Encoding: chunked\r\n\r\n9\r\n{\"value\":\r\n4\r\n\"5\"}\r\n0\r\n\r\nGET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"
     [[ $output == *'"value":"5"'*'"status":"ok"'* ]]
     run -3 linera-admin --http "https://$(address a http)" status
     [[ $output == *'does not speak TLS'* ]]
