@@ -3,10 +3,16 @@
 #include "auth/address.h"
 #include "base/hmap.h"
 
+#define UNDECIDED UINT64_MAX
+
+enum { ANSWER_US = 100 * 1000 }; /* left of a deadline, to send the refusal */
+
 struct record {
     struct list     link;
-    uint64_t        pair, failures, pause_us, open_us;
-    struct env_cond forgotten;
+    uint64_t        pair, failures, pause_us;
+    uint64_t        paused_until_us;         /* the end of the newest pause */
+    uint64_t        free_us[THROTTLE_TURNS]; /* when each turn is free again, or UNDECIDED */
+    struct env_cond changed;
 };
 
 struct throttle {
@@ -29,8 +35,8 @@ struct throttle *throttle_new(struct env *env)
 
 static void forget(struct throttle *t, struct record *r)
 {
-    env_broadcast(t->env, &r->forgotten);
-    env_cond_deinit(&r->forgotten);
+    env_broadcast(t->env, &r->changed);
+    env_cond_deinit(&r->changed);
     umap_remove(&t->by_pair, r->pair);
     list_remove(&r->link);
     heap_free(r);
@@ -59,51 +65,75 @@ static struct record *record_of(struct throttle *t, uint64_t pair)
         forget(t, CONTAINER_OF(t->by_age.next, struct record, link));
     r = heap_must_alloc(env_heap(t->env), 1, sizeof *r);
     r->pair = pair;
-    env_cond_init(&r->forgotten);
+    env_cond_init(&r->changed);
     list_push_back(&t->by_age, &r->link);
     umap_put(&t->by_pair, pair, r);
     return r;
 }
 
-static void count_failure(struct throttle *t, struct record *r)
-{
-    uint64_t now_us = env_mono_us(t->env);
-
-    if (now_us > r->open_us + THROTTLE_MEMORY_US)
-        r->failures = r->pause_us = 0;
-    if (++r->failures > THROTTLE_FREE_FAILURES)
-        r->pause_us = r->pause_us == 0 ? THROTTLE_PAUSE_MIN_US
-                                       : MIN(2 * r->pause_us, (uint64_t)THROTTLE_PAUSE_MAX_US);
-    r->open_us = now_us + r->pause_us;
-    list_remove(&r->link);
-    list_push_back(&t->by_age, &r->link);
-}
-
-status throttle_take_turn(struct throttle *t, uint64_t pair, uint64_t deadline_us)
+status throttle_take_turn(struct throttle *t, uint64_t pair, uint64_t deadline_us,
+                          struct throttle_turn *out)
 {
     for (;;) {
         struct record *r = record_of(t, pair); /* again after each wait: it may be gone */
+        uint64_t       now_us = env_mono_us(t->env);
+        size_t         next = 0;
+        bool           has_undecided = false;
         status         st;
 
-        if (r->open_us <= env_mono_us(t->env)) {
-            count_failure(t, r);
+        for (size_t i = 0; i < THROTTLE_TURNS; i++) {
+            next = r->free_us[i] < r->free_us[next] ? i : next;
+            has_undecided |= r->free_us[i] == UNDECIDED;
+        }
+        if (r->free_us[next] <= now_us) {
+            r->free_us[next] = UNDECIDED;
+            *out = (struct throttle_turn){pair, deadline_us, next};
             return STATUS_OK;
         }
-        if (r->open_us > deadline_us)
+        if (now_us >= deadline_us || (r->free_us[next] > deadline_us && !has_undecided))
             return status_hint(
                 status_new(ST_TOO_MANY_CONNECTIONS, "too many failed attempts from this address"),
                 "Try again in a few seconds.");
-        st = env_wait(t->env, &r->forgotten, r->open_us);
+        st = env_wait(t->env, &r->changed, MIN(r->free_us[next], deadline_us));
         if (status_code(st) == ST_CANCELLED)
             return st;
         st_clear(st);
     }
 }
 
-void throttle_forgive(struct throttle *t, uint64_t pair)
+/* While somebody guesses, another client's right password must not end the pauses. */
+static bool is_quiet(const struct record *r, uint64_t now_us)
 {
-    struct record *r = umap_get(&t->by_pair, pair);
+    for (size_t i = 0; i < THROTTLE_TURNS; i++)
+        if (r->free_us[i] == UNDECIDED)
+            return false;
+    return r->failures == 0 || now_us >= r->paused_until_us + THROTTLE_PAUSE_MAX_US;
+}
 
-    if (r != NULL)
+void throttle_forgive(struct throttle *t, const struct throttle_turn *turn)
+{
+    struct record *r = record_of(t, turn->pair);
+
+    r->free_us[turn->position] = 0;
+    env_signal(t->env, &r->changed);
+    if (is_quiet(r, env_mono_us(t->env)))
         forget(t, r);
+}
+
+void throttle_punish(struct throttle *t, const struct throttle_turn *turn)
+{
+    struct record *r = record_of(t, turn->pair);
+    uint64_t       now_us = env_mono_us(t->env);
+
+    if (now_us > r->paused_until_us + THROTTLE_MEMORY_US)
+        r->failures = r->pause_us = 0;
+    if (++r->failures > THROTTLE_FREE_FAILURES)
+        r->pause_us = r->pause_us == 0 ? THROTTLE_PAUSE_MIN_US
+                                       : MIN(2 * r->pause_us, (uint64_t)THROTTLE_PAUSE_MAX_US);
+    r->free_us[turn->position] = r->paused_until_us = now_us + r->pause_us;
+    list_remove(&r->link);
+    list_push_back(&t->by_age, &r->link);
+    env_broadcast(t->env, &r->changed); /* those that wait learn when this turn is free */
+    if (r->pause_us > 0 && turn->deadline_us > now_us + ANSWER_US)
+        st_clear(env_sleep_us(t->env, MIN(r->pause_us, turn->deadline_us - now_us - ANSWER_US)));
 }

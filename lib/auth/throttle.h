@@ -1,14 +1,16 @@
 /* lib/auth/throttle.h: slows down guessing, for each pair of a source address and a name.
  *
- * After THROTTLE_FREE_FAILURES each failure closes the pair for a pause that doubles, up to
- * THROTTLE_PAUSE_MAX_US. The wait comes before the verdict, for right and wrong guesses alike, so
- * neither hanging up early nor many connections make guessing faster. No account is ever locked. */
+ * A pair has THROTTLE_TURNS turns, and each guess needs one before its verdict. A right guess gives its
+ * turn back at once. After THROTTLE_FREE_FAILURES a wrong one keeps it for a pause that doubles, up to
+ * THROTTLE_PAUSE_MAX_US, also if the client hangs up; its refusal waits as long. So a client that repeats
+ * an old password holds one turn, and leaves the others to the right password. No account is ever locked. */
 #ifndef LINERA_AUTH_THROTTLE_H
 #define LINERA_AUTH_THROTTLE_H
 
 #include "env/env.h"
 
 enum {
+    THROTTLE_TURNS = 16,
     THROTTLE_FREE_FAILURES = 3,
     THROTTLE_PAUSE_MIN_US = 100 * 1000,
     THROTTLE_PAUSE_MAX_US = 5 * 1000 * 1000,
@@ -23,11 +25,18 @@ void             throttle_free(struct throttle *t);
 
 uint64_t throttle_pair(const struct throttle *t, const char *peer, slice name);
 
-/* Wait until the pair may guess. The guess counts as a failure until throttle_forgive(). CANCELLED.
+struct throttle_turn {
+    uint64_t pair, deadline_us;
+    size_t   position;
+};
+
+/* Wait until the pair may guess; one of the next two calls must follow. CANCELLED.
  * TOO_MANY_CONNECTIONS: its turn would come after the deadline. */
-status MAY_YIELD throttle_take_turn(struct throttle *t, uint64_t pair, uint64_t deadline_us)
-    MUST_CHECK;
+status MAY_YIELD throttle_take_turn(struct throttle *t, uint64_t pair, uint64_t deadline_us,
+                                    struct throttle_turn *out) MUST_CHECK;
 /* The guess was right. */
-void throttle_forgive(struct throttle *t, uint64_t pair);
+void             throttle_forgive(struct throttle *t, const struct throttle_turn *turn);
+/* It was not. Returns when the refusal is due, at the latest shortly before the turn's deadline. */
+void MAY_YIELD   throttle_punish(struct throttle *t, const struct throttle_turn *turn);
 
 #endif

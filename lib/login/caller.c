@@ -79,7 +79,8 @@ static status find_token(struct sql_context *c, struct arena *a, void *arg)
 /* RFC 6750. A token stands in for its role's password, so the rules and VALID UNTIL apply. */
 static status by_token(struct login *l, struct login_attempt *t, slice token)
 {
-    struct token_search s = {.attempt = t, .token = token};
+    struct token_search  s = {.attempt = t, .token = token};
+    struct throttle_turn turn;
 
     TRY_RETURN(login_transact(l, t, find_token, &s));
     if (t->user != NULL)
@@ -88,8 +89,10 @@ static status by_token(struct login *l, struct login_attempt *t, slice token)
     if (t->user != NULL && !t->account.has_expired)
         return STATUS_OK;
     /* Nobody guesses 256 bits, so valid tokens need not wait behind the wrong ones. */
-    TRY_RETURN(throttle_take_turn(
-        l->throttle, throttle_pair(l->throttle, t->client.peer, SLICE_LIT("")), t->deadline_us));
+    TRY_RETURN(throttle_take_turn(l->throttle,
+                                  throttle_pair(l->throttle, t->client.peer, SLICE_LIT("")),
+                                  t->deadline_us, &turn));
+    throttle_punish(l->throttle, &turn);
     return status_new(ST_INVALID_PASSWORD, "the token is unknown, revoked or expired");
 }
 

@@ -233,24 +233,34 @@ static const char *failure_reason(const struct login_attempt *t)
     return "the password is wrong";
 }
 
-static status conclude(struct login *l, struct login_attempt *t, bool fits)
+static status check_verdict(struct login *l, struct login_attempt *t, bool fits)
 {
     /* The client chooses how long the exchange takes, and the role may have changed meanwhile. */
     if (fits)
         TRY_RETURN(account_is_unchanged(l, t, &fits));
-    if (fits && !t->account.has_expired) {
-        throttle_forgive(l->throttle, pair_of(l, t));
+    if (fits && !t->account.has_expired)
         return STATUS_OK;
-    }
     t->reason = failure_reason(t);
     return status_new(ST_INVALID_PASSWORD, "password authentication failed for user \"%s\"",
                       t->user);
 }
 
+/* Other errors say nothing of a wrong password, and so cost no pause. */
+static status end_turn(struct login *l, const struct throttle_turn *turn, status verdict)
+{
+    if (status_code(verdict) == ST_INVALID_PASSWORD)
+        throttle_punish(l->throttle, turn);
+    else
+        throttle_forgive(l->throttle, turn);
+    return verdict;
+}
+
 status login_judge(struct login *l, struct login_attempt *t, bool proof_fits)
 {
-    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us));
-    return conclude(l, t, proof_fits);
+    struct throttle_turn turn;
+
+    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us, &turn));
+    return end_turn(l, &turn, check_verdict(l, t, proof_fits));
 }
 
 static status hash_in_turn(struct login *l, struct login_attempt *t, slice password, bool *fits)
@@ -267,21 +277,28 @@ out:
     return st;
 }
 
-status login_judge_password(struct login *l, struct login_attempt *t, slice password)
+static status check_password(struct login *l, struct login_attempt *t, slice password)
 {
     const char *stored = t->account.password, *hash;
     bool        fits = false;
 
-    t->method = auth_method_name(AUTH_PASSWORD);
-    if (t->asks != AUTH_SCRAM)
-        TRY_RETURN(account_load_verifier(l, t));
-    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us));
     TRY_RETURN(hash_in_turn(l, t, password, &fits)); /* for MD5 too, which would answer sooner */
     if (t->asks != AUTH_SCRAM && stored != NULL && password_is_md5(stored)) {
         TRY_RETURN(password_to_md5(t->arena, password, slice_cstr(t->user), &hash));
         fits = secret_eq(slice_cstr(hash), slice_cstr(stored));
     }
-    return conclude(l, t, fits);
+    return check_verdict(l, t, fits);
+}
+
+status login_judge_password(struct login *l, struct login_attempt *t, slice password)
+{
+    struct throttle_turn turn;
+
+    t->method = auth_method_name(AUTH_PASSWORD);
+    if (t->asks != AUTH_SCRAM)
+        TRY_RETURN(account_load_verifier(l, t));
+    TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us, &turn));
+    return end_turn(l, &turn, check_password(l, t, password));
 }
 
 /* ---- the outcome ---- */

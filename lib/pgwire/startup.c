@@ -48,18 +48,21 @@ static status answer_encryption(struct connection *c, bool accepts, uint64_t dea
 /* There is no answer, whatever comes of it. Wrong keys slow down only the session that they aim at. */
 static status cancel_request(struct connection *c, slice body)
 {
-    struct throttle *throttle = login_throttle(c->login);
-    int32_t          process_id, secret;
-    uint64_t         pair;
-    status           st;
+    struct throttle     *throttle = login_throttle(c->login);
+    int32_t              process_id, secret;
+    uint64_t             pair;
+    struct throttle_turn turn;
+    status               st;
 
     TRY_RETURN(wire_take_i32(&body, &process_id));
     TRY_RETURN(wire_take_i32(&body, &secret));
     pair = throttle_pair(throttle, conn_peer(c->conn), slice_make(&process_id, sizeof process_id));
-    /* During a pause the request is dropped: a late one could hit the next statement. */
-    st = throttle_take_turn(throttle, pair, env_mono_us(c->env));
+    /* Without a free turn the request is dropped: a late one could hit the next statement. */
+    st = throttle_take_turn(throttle, pair, env_mono_us(c->env), &turn);
     if (st_ok(st) && sql_server_cancel(c->sql, (uint32_t)process_id, (uint32_t)secret))
-        throttle_forgive(throttle, pair);
+        throttle_forgive(throttle, &turn);
+    else if (st_ok(st))
+        throttle_punish(throttle, &turn);
     st_clear(st);
     return STATUS_NO_DATA;
 }

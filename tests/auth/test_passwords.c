@@ -172,32 +172,38 @@ static void passwords(void **state)
     in_simulation(hash_passwords);
 }
 
-/* In milliseconds. */
-static uint64_t wait_for_turn(struct env *env, struct throttle *t, const char *peer,
-                              const char *name)
+/* Milliseconds until the verdict. */
+static uint64_t log_in(struct env *env, struct throttle *t, const char *peer, const char *name,
+                       bool is_right)
 {
-    uint64_t begun_us = env_mono_us(env);
+    uint64_t             begun_us = env_mono_us(env);
+    struct throttle_turn turn;
 
     assert_st_ok(throttle_take_turn(t, throttle_pair(t, peer, slice_cstr(name)),
-                                    env_deadline(env, 60 * SECOND_US)));
+                                    env_deadline(env, 60 * SECOND_US), &turn));
+    if (is_right)
+        throttle_forgive(t, &turn);
+    else
+        throttle_punish(t, &turn);
     return (env_mono_us(env) - begun_us + 500) / 1000;
 }
 
 static void guess(struct env *env, void *arg)
 {
-    static const uint64_t waits_ms[] = {0, 0, 0, 0, 100, 200, 400, 800, 1600, 3200, 5000, 5000};
+    static const uint64_t waits_ms[] = {0, 0, 0, 100, 200, 400, 800, 1600, 3200, 5000, 5000};
     struct throttle      *t = throttle_new(env);
-    uint64_t              pair = throttle_pair(t, "2001:db8::2", SLICE_LIT("alice"));
 
     (void)arg;
-    for (size_t i = 0; i < ARRAY_LEN(waits_ms); i++)
-        assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "alice"), waits_ms[i]);
-    assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "bob"), 0);
-    assert_int_equal(wait_for_turn(env, t, "2001:db8:0:1::1", "alice"), 0);
-    assert_st_code(throttle_take_turn(t, pair, env_deadline(env, SECOND_US)),
-                   ST_TOO_MANY_CONNECTIONS);
-    throttle_forgive(t, pair);
-    assert_int_equal(wait_for_turn(env, t, "2001:db8::1", "alice"), 0);
+    for (size_t i = 0; i < ARRAY_LEN(waits_ms); i++) {
+        assert_int_equal(log_in(env, t, "2001:db8::1", "alice", false), waits_ms[i]);
+        assert_int_equal(log_in(env, t, "2001:db8::1", "alice", true), 0);
+    }
+    assert_int_equal(log_in(env, t, "2001:db8::2", "alice", false), 5000);
+    assert_int_equal(log_in(env, t, "2001:db8::1", "bob", false), 0);
+    assert_int_equal(log_in(env, t, "2001:db8:0:1::1", "alice", false), 0);
+    assert_st_ok(env_sleep_us(env, THROTTLE_PAUSE_MAX_US));
+    assert_int_equal(log_in(env, t, "2001:db8::1", "alice", true), 0);
+    assert_int_equal(log_in(env, t, "2001:db8::1", "alice", false), 0);
     throttle_free(t);
 }
 
@@ -205,6 +211,60 @@ static void throttling(void **state)
 {
     (void)state;
     in_simulation(guess);
+}
+
+static void repeat_old_password(struct env *env, void *t)
+{
+    while (!env_cancelled(env))
+        (void)log_in(env, t, "192.0.2.1", "app", false);
+}
+
+static void change_password(struct env *env, void *arg)
+{
+    struct throttle *t = throttle_new(env);
+    struct fiber    *stale[THROTTLE_TURNS - 1];
+
+    (void)arg;
+    for (size_t i = 0; i < ARRAY_LEN(stale); i++)
+        assert_st_ok(env_spawn(env, "stale", repeat_old_password, t, &stale[i]));
+    for (int i = 0; i < 100; i++) {
+        assert_st_ok(env_sleep_us(env, SECOND_US / 3));
+        assert_int_equal(log_in(env, t, "192.0.2.1", "app", true), 0);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(stale); i++) {
+        fiber_cancel(stale[i]);
+        fiber_join(stale[i]);
+    }
+    throttle_free(t);
+}
+
+/* A deadline of now: the guesser waits neither for a turn nor for its refusal. */
+static void hang_up(struct env *env, void *arg)
+{
+    struct throttle     *t = throttle_new(env);
+    struct throttle_turn turn;
+    uint64_t             pair = throttle_pair(t, "192.0.2.1", SLICE_LIT("app")), judged = 0;
+
+    (void)arg;
+    for (int i = 0; i < 6000; i++) {
+        status st = throttle_take_turn(t, pair, env_mono_us(env), &turn);
+
+        judged += st_ok(st);
+        if (st_ok(st))
+            throttle_punish(t, &turn);
+        else
+            assert_st_code(st, ST_TOO_MANY_CONNECTIONS);
+        assert_st_ok(env_sleep_us(env, SECOND_US / 100));
+    }
+    assert_in_range(judged, 12 * THROTTLE_TURNS, 13 * THROTTLE_TURNS + 10);
+    throttle_free(t);
+}
+
+static void turns(void **state)
+{
+    (void)state;
+    in_simulation(change_password);
+    in_simulation(hang_up);
 }
 
 static void lobby(void **state)
@@ -233,6 +293,8 @@ int main(void)
         T("only its password fits a verifier, and none fits an invented one", passwords),
         T("passwords are prepared as libpq prepares them", preparation),
         T("failures double the pause of their address and name, and of no other", throttling),
+        T("clients with an old password do not delay the right one, and hanging up frees no turn",
+          turns),
         T("a flood of connections displaces its own, the oldest first", lobby),
     };
 
