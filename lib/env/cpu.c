@@ -2,6 +2,7 @@
 
 #include <sched.h>
 
+#include "env/cgroup.h"
 #include "env/env_internal.h"
 
 uint64_t env_cpu_us(const struct env *env)
@@ -12,8 +13,10 @@ uint64_t env_cpu_us(const struct env *env)
 unsigned env_core_count(const struct env *env)
 {
     cpu_set_t set;
+    uint64_t  quota;
 
     if (env_cpu_us(env) == 0 || sched_getaffinity(0, sizeof set, &set) != 0)
         return 1;
-    return (unsigned)CPU_COUNT(&set);
+    quota = cgroup_core_limit("");
+    return (unsigned)MIN((uint64_t)CPU_COUNT(&set), quota);
 }

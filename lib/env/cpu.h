@@ -7,7 +7,8 @@
 /* Microseconds of CPU that the worker's thread has used, up to a few milliseconds ago. Always 0 in
  * a simulation, where computing takes no time. */
 uint64_t env_cpu_us(const struct env *env);
-/* The cores that this process may use; 1 if that is not known. In a simulation: also 1. */
+/* The cores that this process may use, within the quota of its control groups; 1 if that is not
+ * known. In a simulation: also 1. */
 unsigned env_core_count(const struct env *env);
 
 #endif

@@ -4,6 +4,7 @@
 #define LINERA_ENV_ENV_INTERNAL_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -37,6 +38,7 @@ struct fiber {
     uint64_t          id; /* counted per worker */
     enum fiber_state  state;
     enum env_priority priority;
+    enum env_lane     file_lane; /* see env_set_file_lane() */
     bool              cancelled, uncancellable, detached, wait_cancellable;
     enum wake         wake;
     uint64_t          deadline_us, wait_serial;
@@ -82,6 +84,16 @@ struct slices {
     struct log_limit limit;
 };
 
+enum { DISK_SLOW_US = 20 * 1000, DISK_SLOW_MEMORY_US = 2000 * 1000 };
+
+/* How long the disk takes, by env_mono_us(). The threads that wait for it write here; each field is
+ * right by itself. */
+struct disk_pace {
+    _Atomic uint64_t slow_until_us;
+    _Atomic uint64_t sync_began_us; /* of the log; 0: none is under way */
+    _Atomic uint64_t last_sync_us, earlier_sync_us;
+};
+
 struct env {
     const struct env_ops *ops;
     struct heap          *heap;
@@ -102,13 +114,14 @@ struct env {
     struct fiber **timers; /* binary heap by (deadline, serial) */
     size_t         timer_count, timer_capacity;
 
-    struct fiber *running;
-    void         *sched_context;
-    const char   *stack_low; /* of the stack that runs now */
-    unsigned      no_yield, big_calls;
-    bool          stopping;
-    uint64_t      first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
-    struct slices slices;
+    struct fiber    *running;
+    void            *sched_context;
+    const char      *stack_low; /* of the stack that runs now */
+    unsigned         no_yield, big_calls;
+    bool             stopping;
+    uint64_t         first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
+    struct slices    slices;
+    struct disk_pace pace;
 
     bool    yields_always; /* yields.h */
     env_fn *disturb;
@@ -211,9 +224,17 @@ struct env_io {
     const slice     *parts;
     size_t           count;  /* write: parts; read: size */
     uint64_t         offset; /* also the new size, the size found */
-    struct buf      *names;  /* list: each name with its zero byte */
-    struct env      *env;    /* real: whose reserve of descriptors it may take from */
+    struct buf      *names; /* list: each name with its zero byte. Real: -ERANGE if it would grow */
+    struct env      *env;   /* real: whose reserve of descriptors it may take from */
     ptrdiff_t        result; /* bytes read, or 0, or a negated errno */
+};
+
+enum { HOST_ADDRESSES_MAX = 16 };
+
+/* The numeric addresses of a name, the best first. */
+struct host_addresses {
+    char   list[HOST_ADDRESSES_MAX][64];
+    size_t count;
 };
 
 enum post_queue { POST_NORMAL, POST_RESERVED, POST_QUEUE_COUNT };
@@ -229,6 +250,8 @@ struct env_ops {
     int (*on_signal)(struct env *env, int signum, env_fn *fn, void *arg);
     void (*io)(struct env *env, struct env_io *io, enum env_lane lane);
     void (*file_close)(struct env_file *f);
+    /* Leaves *out empty for a host that needs no lookup. NULL: no host does. */
+    int (*look_up)(struct env *env, const char *host, struct host_addresses *out);
     int (*listen)(struct env *env, const char *host, uint16_t port, struct listener **out);
     int (*accept)(struct listener *l, struct conn **out);
     void (*listener_close)(struct listener *l);

@@ -11,6 +11,8 @@
 #include "base/sort.h"
 #include "env/env_internal.h"
 
+enum { SYNC_HANGS_US = 1000 * 1000, LIST_SIZE_FIRST = 16 << 10 };
+
 /* ---- errors ---- */
 
 static enum status_code errno_code(int error)
@@ -68,9 +70,51 @@ status errno_status(int error, const char *fmt, ...)
     return status_new(errno_code(error), "%s: error %d", what, -error);
 }
 
+/* ---- where calls run ---- */
+
+enum env_lane env_set_file_lane(struct env *env, enum env_lane lane)
+{
+    enum env_lane before = ENV_INLINE;
+
+    if (env->running != NULL) {
+        before = env->running->file_lane;
+        env->running->file_lane = lane;
+    }
+    return before;
+}
+
+bool env_disk_is_slow(struct env *env)
+{
+    uint64_t now_us = env_mono_us(env), began_us = atomic_load(&env->pace.sync_began_us);
+
+    return now_us < atomic_load(&env->pace.slow_until_us) ||
+           (began_us != 0 && now_us > began_us + DISK_SLOW_US);
+}
+
+uint64_t env_disk_sync_us(struct env *env)
+{
+    uint64_t began_us = atomic_load(&env->pace.sync_began_us);
+    uint64_t age_us = began_us != 0 ? env_mono_us(env) - began_us : 0;
+    uint64_t last_us = atomic_load(&env->pace.last_sync_us);
+    uint64_t earlier_us = atomic_load(&env->pace.earlier_sync_us);
+
+    return age_us >= SYNC_HANGS_US ? age_us : MIN(last_us, MAX(earlier_us, age_us));
+}
+
+/* A job on an offload thread has no fiber, and a read from memory does not wait. */
+static enum env_lane lane_of_fiber(const struct env *env, const struct env_io *io)
+{
+    if (!pthread_equal(pthread_self(), env->thread) || env->running == NULL ||
+        (io->kind == IO_READ && (io->flags & IO_NOWAIT) != 0))
+        return ENV_INLINE;
+    return env->running->file_lane;
+}
+
 static ptrdiff_t io_run(struct env *env, struct env_io *io, enum env_lane lane)
 {
     ASSERT(lane < ENV_LANE_COUNT);
+    if (lane == ENV_INLINE)
+        lane = lane_of_fiber(env, io);
     env->ops->io(env, io, lane);
     return io->result;
 }
@@ -324,6 +368,15 @@ fail:
     return st;
 }
 
+status env_file_replace_on(struct env *env, const char *path, slice content, enum env_lane lane)
+{
+    enum env_lane before = env_set_file_lane(env, lane);
+    status        st = env_file_replace(env, path, content);
+
+    env_set_file_lane(env, before);
+    return st;
+}
+
 /* ---- names ---- */
 
 bool env_file_exists(struct env *env, const char *path)
@@ -391,10 +444,15 @@ status env_list_dir(struct env *env, const char *path, struct arena *arena, cons
 {
     struct buf    found;
     struct env_io io = {.kind = IO_LIST, .path = path, .names = &found};
-    ptrdiff_t     result;
+    ptrdiff_t     result = -ERANGE;
 
     buf_init(&found, env->heap);
-    result = io_run(env, &io, ENV_INLINE);
+    /* Only the worker may allocate, so the room is made here. */
+    for (size_t size = LIST_SIZE_FIRST; result == -ERANGE; size *= 8) {
+        buf_reset(&found);
+        (void)buf_reserve(&found, size);
+        result = io_run(env, &io, ENV_INLINE);
+    }
     if (result >= 0)
         names_collect(&found, arena, names, count);
     buf_deinit(&found);

@@ -2,7 +2,7 @@
  *
  * Each call that moves data says where it runs: ENV_INLINE blocks the worker (right for small
  * reads and writes, which the page cache answers in microseconds), a lane blocks the fiber alone.
- * Calls without a lane run inline. None is interrupted by fiber_cancel(). Buffers stay
+ * Calls without a lane run inline, unless env_set_file_lane() says otherwise. None is interrupted by fiber_cancel(). Buffers stay
  * the caller's and must live until the call returns.
  *
  * Errors read as PostgreSQL's: could not open file "x": No such file or directory. Codes: DISK_FULL
@@ -24,6 +24,16 @@ enum env_file_flags {
     ENV_TRUNCATE = BIT(4),
     ENV_DSYNC = BIT(5), /* every write is durable when it returns: O_DSYNC */
 };
+
+/* Run the inline calls of this fiber on `lane`, so that all of them yield; ENV_INLINE ends that.
+ * Returns the lane so far. For code that handles whole small files while the node serves. */
+enum env_lane env_set_file_lane(struct env *env, enum env_lane lane);
+
+/* Whether a write has been slow in the last seconds: inline calls would then stall the worker. */
+bool     env_disk_is_slow(struct env *env);
+/* How long the disk takes to sync the log: the shorter of the last two syncs, or the age of one that
+ * hangs. Measured on the thread that waits, so a busy worker adds nothing. 0 in a simulation. */
+uint64_t env_disk_sync_us(struct env *env);
 
 /* Open a file. On success *out belongs to the caller; on error it is untouched. */
 status env_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
@@ -72,6 +82,8 @@ status env_file_read_all(struct env *env, const char *path, size_t size_max, str
 /* Replace or create a small file so that a crash leaves the old or the new one: writes
  * "<path>.tmp", syncs it, renames it, syncs the directory. */
 status env_file_replace(struct env *env, const char *path, slice content) MUST_CHECK;
+status MAY_YIELD env_file_replace_on(struct env *env, const char *path, slice content,
+                                     enum env_lane lane) MUST_CHECK;
 
 /* Whether there is a file or directory of this name; an error is "no". */
 bool   env_file_exists(struct env *env, const char *path);

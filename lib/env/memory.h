@@ -8,8 +8,4 @@
  * 2), or that of its address space, whichever is smallest. Reads small files. */
 uint64_t env_memory_size(void);
 
-/* The smallest limit of the control groups, UINT64_MAX for none; `root` is put in front of /proc
- * and /sys: "" but in tests. */
-uint64_t cgroup_memory_limit(const char *root);
-
 #endif

@@ -11,8 +11,9 @@
 #include "env/tls_internal.h"
 
 enum {
-    STREAK_MAX = 32,     /* calls without a wait before others have a turn */
-    CONN_PARTS_MAX = 64, /* slices handed to the world at a time */
+    STREAK_MAX = 32,              /* calls without a wait before others have a turn */
+    ADDRESS_US = 5 * 1000 * 1000, /* for one of several addresses, without a deadline */
+    CONN_PARTS_MAX = 64,          /* slices handed to the world at a time */
 };
 
 void listener_init(struct listener *l, struct env *env)
@@ -50,9 +51,31 @@ void listener_note_acceptable(struct listener *l)
 
 /* ---- listening and connecting ---- */
 
+static int look_up(struct env *env, const char *host, struct host_addresses *out)
+{
+    out->count = 0;
+    return env->ops->look_up != NULL ? env->ops->look_up(env, host, out) : 0;
+}
+
+/* On the first address of the name that this machine has. */
+static int listen_on_any(struct env *env, const char *host, uint16_t port, struct listener **out)
+{
+    struct host_addresses all;
+    int                   error = look_up(env, host, &all);
+
+    if (error != 0 || all.count == 0)
+        return error != 0 ? error : env->ops->listen(env, host, port, out);
+    for (size_t i = 0; i < all.count; i++) {
+        error = env->ops->listen(env, all.list[i], port, out);
+        if (error != -EADDRNOTAVAIL && error != -EAFNOSUPPORT)
+            break;
+    }
+    return error;
+}
+
 status env_listen(struct env *env, const char *host, uint16_t port, struct listener **out)
 {
-    int error = env->ops->listen(env, host, port, out);
+    int error = listen_on_any(env, host, port, out);
 
     if (error == 0)
         return STATUS_OK;
@@ -113,8 +136,9 @@ static status connect_finish(struct conn *c, const char *host, uint16_t port, ui
     return st;
 }
 
-status env_connect(struct env *env, const char *host, uint16_t port, uint64_t deadline_us,
-                   struct conn **out)
+/* `host` is for messages. */
+static status connect_to(struct env *env, const char *host, const char *address, uint16_t port,
+                         uint64_t deadline_us, struct conn **out)
 {
     struct conn *c;
     int          error;
@@ -122,7 +146,7 @@ status env_connect(struct env *env, const char *host, uint16_t port, uint64_t de
 
     if (env_cancelled(env))
         return wake_status(WAKE_CANCELLED);
-    error = env->ops->connect(env, host, port, &c);
+    error = env->ops->connect(env, address, port, &c);
     if (error != 0)
         return errno_status(error, "could not connect to \"%s\", port %u", host, (unsigned)port);
     st = connect_finish(c, host, port, deadline_us);
@@ -133,6 +157,36 @@ status env_connect(struct env *env, const char *host, uint16_t port, uint64_t de
     c->maybe_readable = c->maybe_writable = true;
     *out = c;
     return STATUS_OK;
+}
+
+/* An address that is silent must leave time for those behind it. */
+static uint64_t share_of_time(struct env *env, uint64_t deadline_us, size_t addresses_left)
+{
+    uint64_t now_us = env_mono_us(env);
+
+    if (addresses_left == 1 || (deadline_us != 0 && deadline_us <= now_us))
+        return deadline_us;
+    return now_us + (deadline_us != 0 ? (deadline_us - now_us) / addresses_left : ADDRESS_US);
+}
+
+status env_connect(struct env *env, const char *host, uint16_t port, uint64_t deadline_us,
+                   struct conn **out)
+{
+    struct host_addresses all;
+    int                   error = look_up(env, host, &all);
+
+    if (error != 0)
+        return errno_status(error, "could not connect to \"%s\", port %u", host, (unsigned)port);
+    if (all.count == 0)
+        return connect_to(env, host, host, port, deadline_us, out);
+    for (size_t i = 0;; i++) {
+        status st = connect_to(env, host, all.list[i], port,
+                               share_of_time(env, deadline_us, all.count - i), out);
+
+        if (st_ok(st) || status_code(st) == ST_CANCELLED || i + 1 == all.count)
+            return st;
+        st_clear(st);
+    }
 }
 
 /* ---- streams ---- */

@@ -126,6 +126,7 @@ static const struct env_ops real_ops = {
     .accept = real_accept,
     .short_of_descriptors = real_short_of_descriptors,
     .listener_close = real_listener_close,
+    .look_up = real_look_up,
     .connect = real_connect,
     .connect_result = real_connect_result,
     .read = real_read,

@@ -157,8 +157,16 @@ static ptrdiff_t do_list(struct env_io *io)
         return -error;
     }
     while ((errno = 0, entry = readdir(dir)) != NULL) {
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            buf_append(io->names, entry->d_name, strlen(entry->d_name) + 1);
+        size_t size = strlen(entry->d_name) + 1;
+
+        if (io->names->size + size >= io->names->capacity) {
+            errno = ERANGE;
+            break;
+        }
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
+            memcpy(io->names->data + io->names->size, entry->d_name, size);
+            buf_advance(io->names, size);
+        }
     }
     error = errno;
     closedir(dir);
@@ -256,33 +264,51 @@ static ptrdiff_t io_do(struct env_io *io)
 
 static void io_job(void *arg)
 {
-    struct env_io *io = arg;
+    struct env_io            *io = arg;
+    const struct disk_faults *faults = &real_env(io->env)->disk;
 
-    io->result = io_do(io);
+    if (LIKELY(!atomic_load_explicit(&faults->any, memory_order_relaxed)) ||
+        !disk_fails(faults, io))
+        io->result = io_do(io);
 }
 
-struct faulty_io {
-    struct env_io            *io;
-    const struct disk_faults *disk;
-};
-
-static void faulty_io_job(void *arg)
+static void write_job(void *arg)
 {
-    struct faulty_io *f = arg;
+    struct env_io *io = arg;
+    uint64_t       began_us = env_mono_us(io->env), now_us;
 
-    if (!disk_fails(f->disk, f->io))
-        io_job(f->io);
+    io_job(io);
+    now_us = env_mono_us(io->env);
+    if (now_us - began_us > DISK_SLOW_US)
+        atomic_store(&io->env->pace.slow_until_us, now_us + DISK_SLOW_MEMORY_US);
+}
+
+static void log_sync_job(void *arg)
+{
+    struct env_io    *io = arg;
+    struct disk_pace *pace = &io->env->pace;
+    uint64_t          began_us = env_mono_us(io->env);
+
+    atomic_store(&pace->sync_began_us, began_us);
+    write_job(io);
+    atomic_store(&pace->earlier_sync_us,
+                 atomic_exchange(&pace->last_sync_us, env_mono_us(io->env) - began_us));
+    atomic_store(&pace->sync_began_us, 0);
+}
+
+static env_job_fn *job_for(const struct env_io *io, enum env_lane lane)
+{
+    if (io->kind == IO_SYNC)
+        return lane == ENV_LANE_LOG_SYNC ? log_sync_job : io_job;
+    if (io->kind != IO_WRITE)
+        return io_job;
+    return (io->file->flags & ENV_DSYNC) != 0 ? log_sync_job : write_job; /* only the log has it */
 }
 
 void real_io(struct env *env, struct env_io *io, enum env_lane lane)
 {
-    struct faulty_io f = {.io = io, .disk = &real_env(env)->disk};
-
     io->env = env;
-    if (UNLIKELY(atomic_load_explicit(&f.disk->any, memory_order_relaxed)))
-        env_offload(env, lane, faulty_io_job, &f);
-    else
-        env_offload(env, lane, io_job, io);
+    env_offload(env, lane, job_for(io, lane), io);
 }
 
 void real_file_close(struct env_file *f)

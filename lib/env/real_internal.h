@@ -129,6 +129,7 @@ void real_file_close(struct env_file *f);
 bool disk_fails(const struct disk_faults *d, struct env_io *io);
 
 /* real_net.c */
+int       real_look_up(struct env *env, const char *host, struct host_addresses *out);
 int       real_listen(struct env *env, const char *host, uint16_t port, struct listener **out);
 int       real_accept(struct listener *l, struct conn **out);
 void      real_listener_close(struct listener *l);

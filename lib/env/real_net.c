@@ -49,11 +49,9 @@ struct address {
 };
 
 struct lookup {
-    const char     *host;
-    uint16_t        port;
-    bool            passive, numeric;
-    struct address *out;
-    int             error; /* 0 or a negated errno */
+    const char            *host;
+    struct host_addresses *out;
+    int                    error; /* 0 or a negated errno */
 };
 
 static int gai_errno(int rc)
@@ -72,51 +70,60 @@ static int gai_errno(int rc)
 
 static void lookup_run(void *arg)
 {
-    struct lookup  *l = arg;
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    char            service[8];
-    int             rc;
+    struct lookup         *l = arg;
+    struct host_addresses *out = l->out;
+    struct addrinfo        hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG}, *found;
 
-    hints.ai_flags = AI_NUMERICSERV | (l->passive ? AI_PASSIVE : 0) |
-                     (l->numeric ? AI_NUMERICHOST : AI_ADDRCONFIG);
-    snprintf(service, sizeof service, "%u", (unsigned)l->port);
-    rc = getaddrinfo(l->host, service, &hints, &found);
-    l->error = gai_errno(rc);
-    if (rc != 0)
+    l->error = gai_errno(getaddrinfo(l->host, NULL, &hints, &found));
+    if (l->error != 0)
         return;
-    memcpy(&l->out->storage, found->ai_addr, found->ai_addrlen);
-    l->out->size = found->ai_addrlen;
+    for (struct addrinfo *a = found; a != NULL && out->count < HOST_ADDRESSES_MAX; a = a->ai_next)
+        out->count += getnameinfo(a->ai_addr, a->ai_addrlen, out->list[out->count],
+                                  sizeof out->list[0], NULL, 0, NI_NUMERICHOST) == 0;
     freeaddrinfo(found);
 }
 
-static void unix_address(const char *dir, uint16_t port, struct address *out, int *error)
+static int unix_address(const char *dir, uint16_t port, struct address *out)
 {
     struct sockaddr_un *un = (struct sockaddr_un *)&out->storage;
     int n = snprintf(un->sun_path, sizeof un->sun_path, "%s/.s.PGSQL.%u", dir, (unsigned)port);
 
     un->sun_family = AF_UNIX;
     out->size = sizeof *un;
-    *error = (size_t)n < sizeof un->sun_path ? 0 : -ENAMETOOLONG;
+    return (size_t)n < sizeof un->sun_path ? 0 : -ENAMETOOLONG;
 }
 
-/* Numeric addresses are read here and now; a name is looked up on a thread of its own, behind other
- * lookups alone. Before any fiber runs, at start, the lookup blocks. */
-static int resolve(struct env *env, const char *host, uint16_t port, bool passive,
-                   struct address *out)
+/* Of a host that needs no lookup. */
+static int parse_address(const char *host, uint16_t port, bool passive, struct address *out)
 {
-    struct lookup l = {.host = host, .port = port, .passive = passive, .numeric = true, .out = out};
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
+    bool            is_any = passive && (host[0] == '\0' || strcmp(host, "*") == 0);
+    char            service[8];
+    int             error;
 
     memset(out, 0, sizeof *out);
-    if (host[0] == '/') {
-        unix_address(host, port, out, &l.error);
-        return l.error;
-    }
-    if (passive && (host[0] == '\0' || strcmp(host, "*") == 0))
-        l.host = NULL;
-    lookup_run(&l);
-    if (l.error == 0)
+    if (host[0] == '/')
+        return unix_address(host, port, out);
+    hints.ai_flags = AI_NUMERICSERV | AI_NUMERICHOST | (passive ? AI_PASSIVE : 0);
+    snprintf(service, sizeof service, "%u", (unsigned)port);
+    error = gai_errno(getaddrinfo(is_any ? NULL : host, service, &hints, &found));
+    if (error != 0)
+        return error;
+    memcpy(&out->storage, found->ai_addr, found->ai_addrlen);
+    out->size = found->ai_addrlen;
+    freeaddrinfo(found);
+    return 0;
+}
+
+/* A name is looked up on a thread of its own, behind other lookups alone. Before any fiber runs, at
+ * start, the lookup blocks. */
+int real_look_up(struct env *env, const char *host, struct host_addresses *out)
+{
+    struct lookup  l = {.host = host, .out = out};
+    struct address numeric;
+
+    if (host[0] == '/' || parse_address(host, 0, true, &numeric) == 0)
         return 0;
-    l.numeric = false;
     if (env->running != NULL)
         real_offload(env, LANE_LOOKUP, lookup_run, &l);
     else
@@ -267,7 +274,7 @@ int real_connect(struct env *env, const char *host, uint16_t port, struct conn *
 {
     struct address    a;
     struct real_conn *c;
-    int               rc = resolve(env, host, port, false, &a), fd;
+    int               rc = parse_address(host, port, false, &a), fd;
 
     if (rc != 0)
         return rc;
@@ -478,7 +485,7 @@ int real_listen(struct env *env, const char *host, uint16_t port, struct listene
 {
     struct real_listener *l;
     struct address        a;
-    int                   rc = resolve(env, host, port, true, &a), fd;
+    int                   rc = parse_address(host, port, true, &a), fd;
 
     if (rc != 0)
         return rc;

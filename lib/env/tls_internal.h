@@ -7,7 +7,10 @@
 #include "env/env_internal.h"
 #include "env/x509.h"
 
-enum { TLS_CLAIM_SIZE = 16 };
+enum {
+    TLS_CLAIM_SIZE = 16,
+    TLS_KEY_RECORDS = 1 << 23, /* RFC 8446 §5.5: a key of AES-GCM is good for 2^24.5 records */
+};
 
 /* One set of credentials in OpenSSL's form. */
 struct tls_context {
@@ -35,6 +38,7 @@ struct tls_session {
     BIO_METHOD         *method;
     slice               first;      /* during the handshake: read before it began */
     struct buf          out;        /* records that wait for the writing fiber */
+    uint64_t            sealed;     /* records under the present sending key */
     ptrdiff_t           last_read;  /* of the socket: a size or a negated errno */
     status              failure;    /* why the session is broken; NULL: it works */
     x509_chain         *peer_chain; /* up to its authority; NULL: the peer is anonymous */

@@ -146,10 +146,22 @@ static status flush(struct tls_session *s, uint64_t deadline_us)
     return STATUS_OK;
 }
 
+/* Each side updates the key that it sends with; the update leaves with the next record. OpenSSL
+ * refuses while it reads a handshake message, and the record after that tries again. */
+static void update_key_if_due(struct tls_session *s)
+{
+    if (++s->sealed < TLS_KEY_RECORDS || SSL_version(s->ssl) < TLS1_3_VERSION)
+        return;
+    if (SSL_key_update(s->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+        s->sealed = 0;
+    ERR_clear_error();
+}
+
 static bool seal(struct tls_session *s, slice plain)
 {
     size_t n;
 
+    update_key_if_due(s);
     if (st_ok(s->failure) && plain.size > 0 &&
         SSL_write_ex(s->ssl, plain.data, plain.size, &n) != 1)
         note_failure(s, ST_CONNECTION_FAILURE);

@@ -18,8 +18,8 @@
 #include "env/env.h"
 #include "env/file.h"
 #include "env/memory.h"
+#include "env/net.h"
 #include "env/slices.h"
-#include "env/system_memory.h"
 #include "hlc/hlc.h"
 #include "range/keys.h"
 #include "kv/kv.h"
@@ -115,6 +115,49 @@ static void upkeep(struct env *env, void *arg)
 
 /* ---- start ---- */
 
+static status hold_port(struct node *n, const char *flag, const struct node_address *at,
+                        struct listener **out)
+{
+    status st = at->host != NULL ? env_listen(n->env, at->host, at->port, out) : STATUS_OK;
+
+    if (status_code(st) == ST_OBJECT_IN_USE)
+        st = status_hint(st, "is another node running there? choose another address with --%s",
+                         flag);
+    return st;
+}
+
+/* Just before the real listener takes the port. */
+static void release_port(struct listener **held)
+{
+    listener_close(*held);
+    *held = NULL;
+}
+
+static void release_ports(struct node *n)
+{
+    release_port(&n->held_sql);
+    release_port(&n->held_http);
+    release_port(&n->held_rpc);
+}
+
+/* A start that cannot listen must leave no store, authority or cluster behind, or the next start
+ * could not join. A node that joins may wait for long, and lets clients be refused meanwhile. */
+static status hold_ports(struct node *n)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
+    const struct node_options  *o = &n->options;
+
+    if (is_in_memory(n) || env_file_exists(n->env, arena_printf(a, "%s/identity", o->store)))
+        return STATUS_OK;
+    TRY_RETURN(status_wrap(hold_port(n, "http", &o->http, &n->held_http), "HTTP"));
+    TRY_RETURN(hold_port(n, "sql", &o->sql, &n->held_sql));
+    if (!o->rpc_may_move)
+        TRY_RETURN(hold_port(n, "rpc", &o->rpc, &n->held_rpc));
+    if (o->join != NULL)
+        release_ports(n);
+    return STATUS_OK;
+}
+
 static status start_storage(struct node *n)
 {
     struct engine_options o = n->options.engine;
@@ -147,7 +190,8 @@ static void tell_load(void *ctx, struct cluster_load *out)
     *out = (struct cluster_load){.capacity = stats.disk_size + n->disk_free,
                                  .used = stats.disk_size,
                                  .available = n->disk_free,
-                                 .cannot_flush = stats.cannot_flush};
+                                 .cannot_flush = stats.cannot_flush,
+                                 .sync_us = env_disk_sync_us(n->env)};
     if (engine_state(n->engine) == ENGINE_READ_ONLY)
         out->available = 0; /* what the file system keeps for others is none of its */
     if (n->store != NULL) {
@@ -184,8 +228,10 @@ static status start_rpc(struct node *n)
     struct rpc_options         o = {
                 .clock = n->clock, .host = at->host != NULL ? at->host : "127.0.0.1", .port = at->port};
 
-    status st = rpc_start(n->env, &o, &n->rpc);
+    status st;
 
+    release_port(&n->held_rpc);
+    st = rpc_start(n->env, &o, &n->rpc);
     if (status_code(st) == ST_OBJECT_IN_USE && n->options.rpc_may_move) {
         st_clear(st);
         o.port = 0;
@@ -264,6 +310,7 @@ static status start_http(void *ctx)
     list_names(n);
     if (o.host == NULL)
         return STATUS_OK;
+    release_port(&n->held_http);
     TRY_RETURN(http_server_start(n->env, &o, &n->http));
     if (n->cluster == NULL)
         log_info(env_log(n->env), "the control plane is open for \"linera-admin init\"",
@@ -544,6 +591,7 @@ static status start_sql(struct node *n)
         TRY_RETURN(login_set_first_password(n->login, n->options.user, n->options.password));
     else if (n->options.user_is_given) /* only for the warning */
         st_clear(login_set_first_password(n->login, n->options.user, NULL));
+    release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
     n->control.sql = n->sql;
@@ -602,6 +650,7 @@ static struct node *node_new(struct env *env, const struct node_options *options
 static status start_layers(struct node *n)
 {
     TRY_RETURN(env_reserve_big_stack(n->env)); /* for the parser */
+    TRY_RETURN(hold_ports(n));
     TRY_RETURN(start_storage(n));
     TRY_RETURN(start_transactions(n));
     TRY_RETURN(look_after_cluster(n));
@@ -705,6 +754,7 @@ void node_stop(struct node *n, uint64_t grace_us)
 {
     if (n == NULL)
         return;
+    release_ports(n);
     if (n->successor != NULL) {
         fiber_cancel(n->successor);
         fiber_join(n->successor);

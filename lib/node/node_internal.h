@@ -13,6 +13,7 @@ struct node {
     struct env          *env;
     struct node_options  options;
     struct metrics      *metrics;
+    struct listener     *held_sql, *held_http, *held_rpc; /* during the first start */
     struct engine       *engine;
     struct hlc          *clock;
     struct fiber        *upkeep;

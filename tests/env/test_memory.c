@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "env/cgroup.h"
 #include "tests/common/test.h"
 
 static char root[64];
@@ -58,6 +59,24 @@ static void version_2(void **state)
     put("/sys/fs/cgroup/user/memory.max", "max\n");
     put("/sys/fs/cgroup/user/x/memory.max", "1073741824\n");
     assert_true(cgroup_memory_limit(root) == 1073741824u);
+    put("/sys/fs/cgroup/user/memory.high", "805306368\n");
+    assert_true(cgroup_memory_limit(root) == 805306368u);
+}
+
+static void quotas(void **state)
+{
+    (void)state;
+    put("/proc/self/cgroup", "0::/user/x\n");
+    put("/sys/fs/cgroup/user/x/cpu.max", "max 100000\n");
+    assert_true(cgroup_core_limit(root) == UINT64_MAX);
+    put("/sys/fs/cgroup/user/cpu.max", "250000 100000\n");
+    assert_int_equal(cgroup_core_limit(root), 3);
+    put("/proc/self/cgroup", "3:cpuset:/b\n2:cpu,cpuacct:/a\n");
+    put("/sys/fs/cgroup/cpu/a/cpu.cfs_period_us", "100000\n");
+    put("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "-1\n");
+    assert_true(cgroup_core_limit(root) == UINT64_MAX);
+    put("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "50000\n");
+    assert_int_equal(cgroup_core_limit(root), 1);
 }
 
 static void inside_a_container(void **state)
@@ -84,6 +103,7 @@ int main(void)
         TF("a limit of version 2 counts", version_2, setup, teardown),
         TF("a container whose path is not visible finds its limit at the top", inside_a_container,
            setup, teardown),
+        TF("a quota of CPU time counts as cores, in both versions", quotas, setup, teardown),
         TF("no limit is no limit", without_groups, setup, teardown),
     };
 

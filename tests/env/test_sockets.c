@@ -1,4 +1,6 @@
 #include <dirent.h>
+#include <dlfcn.h>
+#include <netdb.h>
 #include <unistd.h>
 
 #include "env/net.h"
@@ -450,6 +452,43 @@ static void workers_leave_no_sockets(void **state)
     assert_int_equal(open_descriptors(), before);
 }
 
+/* ---- a name with several addresses ---- */
+
+/* Takes the place of the C library's: "several.test" has three addresses of loopback. */
+int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints,
+                struct addrinfo **out)
+{
+    static const char *const several[] = {"127.0.0.3", "127.0.0.2", "127.0.0.1"};
+    int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+
+    *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
+    if (host == NULL || strcmp(host, "several.test") != 0 || (hints->ai_flags & AI_NUMERICHOST))
+        return real(host, service, hints, out);
+    for (size_t i = 0; i < ARRAY_LEN(several); i++, out = &(*out)->ai_next)
+        if (real(several[i], service, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, out) != 0)
+            abort();
+    return 0;
+}
+
+static void several_addresses_body(struct env *env, void *arg)
+{
+    struct listener *l;
+    struct conn     *c;
+
+    (void)arg;
+    assert_st_ok(env_listen(env, "127.0.0.1", 0, &l));
+    assert_st_ok(env_connect(env, "several.test", listener_port(l), 0, &c));
+    assert_string_equal(conn_peer(c), "127.0.0.1");
+    conn_close(c);
+    listener_close(l);
+}
+
+static void several_addresses(void **state)
+{
+    (void)state;
+    run_on_worker(NULL, several_addresses_body, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -461,6 +500,7 @@ int main(void)
         T("a peer that left is noticed", notices_a_peer_that_left),
         T("a taken port and a closed one are refused in clear words", refusals_are_clear),
         T("names are looked up", names_are_looked_up),
+        T("each address of a name is tried", several_addresses),
         T("a worker that ends closes the sockets its fibers left", workers_leave_no_sockets),
         T("Unix sockets work like the others", unix_sockets_work),
     };

@@ -1,5 +1,6 @@
 #include "certs/certificate.h"
 #include "env/tls.h"
+#include "env/tls_internal.h"
 #include "tests/env/sim_fixture.h"
 
 enum { PORT = 6000, STREAM_SIZE = 3 << 20 };
@@ -130,16 +131,48 @@ static void receive_stream(struct env *env, void *conn)
     assert_int_equal(at, STREAM_SIZE);
 }
 
-static void both_directions(struct scene *s)
+static void exchange_streams(struct scene *s)
 {
     struct fiber *all[4];
 
-    connect_sides(s);
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         assert_st_ok(env_spawn(s->env, "stream", i < 2 ? send_stream : receive_stream,
                                i % 2 == 0 ? s->client.conn : s->server.conn, &all[i]));
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         fiber_join(all[i]);
+}
+
+static void both_directions(struct scene *s)
+{
+    connect_sides(s);
+    exchange_streams(s);
+}
+
+static void count_update(int is_sent, int version, int type, const void *message, size_t size,
+                         SSL *ssl, void *count)
+{
+    (void)version, (void)size, (void)ssl;
+    *(int *)count +=
+        !is_sent && type == SSL3_RT_HANDSHAKE && *(const uint8_t *)message == SSL3_MT_KEY_UPDATE;
+}
+
+static void key_updates(struct scene *s)
+{
+    struct tls_session *sides[2];
+    int                 received[2] = {0};
+
+    connect_sides(s);
+    for (size_t i = 0; i < 2; i++) {
+        sides[i] = (i == 0 ? s->client.conn : s->server.conn)->tls;
+        sides[i]->sealed = TLS_KEY_RECORDS - 20 * (i + 1);
+        SSL_set_msg_callback(sides[i]->ssl, count_update);
+        SSL_set_msg_callback_arg(sides[i]->ssl, &received[i]);
+    }
+    exchange_streams(s);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(received[i], 1);
+        SSL_set_msg_callback(sides[i]->ssl, NULL);
+    }
 }
 
 static void identities(struct scene *s)
@@ -265,6 +298,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SCENE("a reader and a writer on each side move streams whole", both_directions),
+        SCENE("a key that has sealed many records is updated within a stream", key_updates),
         SCENE("both sides learn who is there", identities),
         SCENE("both sides learn why a certificate is refused", refusals),
         SCENE("broken credentials leave the old ones in use", broken_credentials),
