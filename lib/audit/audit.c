@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "audit/audit_internal.h"
+#include "auth/words.h"
 #include "base/assert.h"
 #include "cluster/settings.h"
 
@@ -42,25 +43,26 @@ static void note_written(struct audit *a, slice line)
     metric_gauge_add(&a->metrics.unanchored, 1);
 }
 
+/* Those that wait at the call. Entries that come during a write go into the next one together. */
 static void write_waiting(struct audit *a)
 {
     uint64_t segment_size = MIN(a->size_max / SEGMENTS_MIN, (uint64_t)SEGMENT_SIZE_MAX);
-    slice    rest = buf_slice(&a->waiting);
+    uint64_t last = a->head.seq;
     status   st = STATUS_OK;
 
-    while (rest.size > 0) {
-        const char *end = memchr(rest.data, '\n', rest.size);
-        slice       line = slice_make(rest.data, (size_t)(end - rest.data));
+    while (st_ok(st) && a->written.seq < last) {
+        SCOPED(buf) struct buf lines = {.heap = a->waiting.heap}; /* `waiting` may move */
+        size_t                 size;
+        slice                  line;
 
-        st = segments_append(a->segments, a->written.seq + 1, line, segment_size);
-        if (!st_ok(st))
-            break;
-        note_written(a, line);
-        rest = slice_from(rest, line.size + 1);
+        buf_append_slice(&lines, buf_slice(&a->waiting));
+        st = segments_append(a->segments, a->written.seq + 1, buf_slice(&lines), segment_size,
+                             &size);
+        for (slice done = slice_make(lines.data, size); words_take_until(&done, '\n', &line);)
+            note_written(a, line);
+        memmove(a->waiting.data, a->waiting.data + size, a->waiting.size - size);
+        buf_cut(&a->waiting, a->waiting.size - size);
     }
-    if (rest.size > 0 && rest.size < a->waiting.size)
-        memmove(a->waiting.data, rest.data, rest.size);
-    buf_cut(&a->waiting, rest.size);
     metric_set(&a->metrics.waiting, (int64_t)(a->head.seq - a->written.seq));
     if (!st_ok(st))
         log_error_limited(env_log(a->env), &a->write_limit,
@@ -69,13 +71,10 @@ static void write_waiting(struct audit *a)
     st_clear(st);
 }
 
-void audit_flush(struct audit *a)
+static void tell_of_loss(struct audit *a)
 {
     char text[80];
 
-    write_waiting(a);
-    if (LIKELY(a->lost == 0) || a->waiting.size > 0)
-        return;
     snprintf(text, sizeof text, "lost %llu entries while the log could not be written",
              (unsigned long long)a->lost);
     a->lost = 0;
@@ -84,18 +83,41 @@ void audit_flush(struct audit *a)
     write_waiting(a);
 }
 
-void audit_record(struct audit *a, const struct audit_event *e)
+void audit_flush(struct audit *a)
 {
-    if (a == NULL)
+    uint64_t last = a->head.seq;
+
+    while (a->is_writing && a->written.seq < last)
+        env_wait_uncancelled(a->env, &a->write_ended);
+    if (a->written.seq >= last)
         return;
+    a->is_writing = true;
+    write_waiting(a);
+    if (UNLIKELY(a->lost > 0) && a->written.seq >= last)
+        tell_of_loss(a);
+    a->is_writing = false;
+    env_broadcast(a->env, &a->write_ended);
+}
+
+/* The syncer writes the entry, unless somebody flushes sooner. */
+static void enqueue(struct audit *a, const struct audit_event *e)
+{
     if (a->waiting.size >= WAITING_SIZE_LOSS) {
         a->lost++;
         metric_add(&a->metrics.lost, 1);
         return;
     }
     add_entry(a, e);
-    audit_flush(a);
     keeper_wake(a);
+}
+
+void audit_record(struct audit *a, const struct audit_event *e)
+{
+    if (a == NULL)
+        return;
+    enqueue(a, e);
+    if (a->waiting.size < WAITING_SIZE_LOSS)
+        audit_flush(a);
 }
 
 status audit_check_room(const struct audit *a)
@@ -143,8 +165,8 @@ static void on_change(void *ctx, uint64_t node_id, const char *setting)
     a->pruned_at = 0;
     snprintf(text, sizeof text, "set %s to \"%s\"", setting,
              cluster_setting_text(a->options.cluster, setting));
-    audit_record(
-        a, &(struct audit_event){.class = AUDIT_CLASS_AUDIT, .objects = setting, .action = text});
+    enqueue(a,
+            &(struct audit_event){.class = AUDIT_CLASS_AUDIT, .objects = setting, .action = text});
 }
 
 /* ---- open and close ---- */
@@ -187,6 +209,7 @@ static void audit_free(struct audit *a)
     segments_free(a->segments);
     buf_deinit(&a->waiting);
     env_cond_deinit(&a->changed);
+    env_cond_deinit(&a->write_ended);
     env_mutex_deinit(&a->pruning);
     heap_free(a);
 }
@@ -209,6 +232,7 @@ status audit_open(struct env *env, const struct audit_options *options, struct a
     a->write_limit.interval_us = a->anchor_limit.interval_us = LOG_INTERVAL_US;
     buf_init(&a->waiting, env_heap(env));
     env_cond_init(&a->changed);
+    env_cond_init(&a->write_ended);
     env_mutex_init(&a->pruning);
     st = find_head(a, arena);
     if (!st_ok(st)) {

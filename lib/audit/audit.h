@@ -58,9 +58,9 @@ struct audit_event {
 bool audit_is_wanted(unsigned classes, const struct audit_event *e);
 
 /* Append an entry. It is in its file on return, and durable and anchored within about a second.
- * While the disk refuses, entries wait in memory; beyond that they are counted as lost. Never
- * yields. Accepts NULL. */
-void audit_record(struct audit *a, const struct audit_event *e);
+ * While the disk refuses, entries wait in memory; beyond that they are counted as lost.
+ * Accepts NULL. */
+void MAY_YIELD audit_record(struct audit *a, const struct audit_event *e);
 
 /* DISK_FULL: entries would be lost, so audited work must not start. Accepts NULL. */
 status audit_check_room(const struct audit *a) MUST_CHECK;

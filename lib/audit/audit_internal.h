@@ -29,9 +29,11 @@ struct audit {
     uint64_t             size_max;          /* of all segments */
     uint64_t             started_us, first; /* of this life */
 
-    struct link head, written, synced, anchored;
-    struct buf  waiting; /* the lines behind `written` */
-    uint64_t    lost;    /* since the last entry that tells of lost ones */
+    struct link     head, written, synced, anchored;
+    struct buf      waiting;    /* the lines behind `written` */
+    uint64_t        lost;       /* since the last entry that tells of lost ones */
+    bool            is_writing; /* one fiber writes for all */
+    struct env_cond write_ended;
 
     struct fiber    *syncer, *anchorer; /* NULL until the first entry */
     struct env_cond  changed;
@@ -44,7 +46,7 @@ struct audit {
 };
 
 /* audit.c: write the entries that wait, if the disk takes them. */
-void audit_flush(struct audit *a);
+void MAY_YIELD audit_flush(struct audit *a);
 
 /* ---- keeper.c ---- */
 

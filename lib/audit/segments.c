@@ -4,6 +4,7 @@
 
 #include "auth/digest.h"
 #include "base/assert.h"
+#include "auth/words.h"
 #include "env/file.h"
 #include "storage/keyring.h"
 
@@ -170,7 +171,7 @@ static status put_sealed(struct segments *s, uint64_t seq, slice line)
     SCOPED(buf) struct buf sealed = {.heap = s->heap};
     char                   nonce[CIPHER_NONCE_SIZE];
 
-    if (s->size == 0)
+    if (s->size == 0 && s->bytes.size == 0)
         TRY_RETURN(put_seal(s));
     cipher_nonce(nonce, seq);
     seal_append(&sealed, s->cipher, nonce, SLICE_EMPTY, line);
@@ -178,8 +179,9 @@ static status put_sealed(struct segments *s, uint64_t seq, slice line)
     return STATUS_OK;
 }
 
-static status append_to_file(struct segments *s, uint64_t seq, slice line, uint64_t size_max)
+static status append_to_file(struct segments *s, uint64_t seq, slice *lines, uint64_t size_max)
 {
+    slice  line;
     status st;
 
     if (s->file != NULL && needs_new_file(s, size_max))
@@ -187,11 +189,14 @@ static status append_to_file(struct segments *s, uint64_t seq, slice line, uint6
     if (s->file == NULL)
         TRY_RETURN(start_file(s, seq));
     buf_reset(&s->bytes);
-    if (s->keyring != NULL)
-        TRY_RETURN(put_sealed(s, seq, line));
-    else
-        put_line(&s->bytes, line);
-    st = env_file_write_at(s->file, s->bytes.data, s->bytes.size, s->size, ENV_INLINE);
+    do {
+        words_take_until(lines, '\n', &line);
+        if (s->keyring != NULL)
+            TRY_RETURN(put_sealed(s, seq++, line));
+        else
+            put_line(&s->bytes, line);
+    } while (lines->size > 0 && s->size + s->bytes.size < size_max);
+    st = env_file_write_at(s->file, s->bytes.data, s->bytes.size, s->size, ENV_LANE_IO);
     if (st_ok(st))
         s->size += s->bytes.size;
     else
@@ -209,14 +214,24 @@ static void append_in_memory(struct segments *s, uint64_t seq, slice line, uint6
     put_line(&s->kept[s->kept_count - 1].text, line);
 }
 
-status segments_append(struct segments *s, uint64_t seq, slice line, uint64_t size_max)
+status segments_append(struct segments *s, uint64_t seq, slice lines, uint64_t size_max,
+                       size_t *written)
 {
+    slice  rest = lines, line;
+    status st = STATUS_OK;
+
     if (s->dir == NULL) {
+        words_take_until(&rest, '\n', &line);
         append_in_memory(s, seq, line, size_max);
-        return STATUS_OK;
+    } else {
+        enum env_lane lane = env_set_file_lane(s->env, ENV_LANE_IO);
+
+        arena_reset(s->scratch);
+        st = append_to_file(s, seq, &rest, size_max);
+        env_set_file_lane(s->env, lane);
     }
-    arena_reset(s->scratch);
-    return append_to_file(s, seq, line, size_max);
+    *written = st_ok(st) ? lines.size - rest.size : 0;
+    return st;
 }
 
 /* The directory and the two above it, which env_mkdir_all() may have changed. */

@@ -17,9 +17,11 @@ struct segments *segments_new(struct env *env, const char *dir, const struct key
 /* Does not sync. Accepts NULL. */
 void             segments_free(struct segments *s);
 
-/* Write entry `seq`, in a new segment if the last has `size_max` bytes. After an error the same line
- * must come next. Never yields. */
-status segments_append(struct segments *s, uint64_t seq, slice line, uint64_t size_max) MUST_CHECK;
+/* Write the first of `lines`, which each end in a line feed and begin with entry `seq`, and as many
+ * more as its segment takes: a new one if the last has `size_max` bytes. *written is their size.
+ * After an error the same lines must come next. One call at a time. */
+status MAY_YIELD segments_append(struct segments *s, uint64_t seq, slice lines, uint64_t size_max,
+                                 size_t *written) MUST_CHECK;
 /* How many segments have been started. */
 uint64_t         segments_started(const struct segments *s);
 /* Make what was appended before the call durable. One call at a time. */

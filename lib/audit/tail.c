@@ -73,6 +73,7 @@ status tail_log(struct audit *a, const Audit__Tail *q, struct arena *arena, Audi
     require(&s, "user", q->user);
     require(&s, "class", q->class_name);
     require(&s, "outcome", q->outcome);
+    audit_flush(a);
     TRY_RETURN(segments_list(a->segments, arena, &list, &count));
     for (size_t i = 0; i < count && out->n_entries < s.limit; i++) {
         size_t at = q->has_after ? i : count - 1 - i;

@@ -156,6 +156,7 @@ status verify_log(struct audit *a, struct arena *arena, Audit__Answer *out)
 {
     status st;
 
+    audit_flush(a);
     TRY_RETURN(env_mutex_lock(a->env, &a->pruning, 0));
     st = walk_all(a, arena, out);
     env_mutex_unlock(a->env, &a->pruning);

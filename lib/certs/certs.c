@@ -8,6 +8,9 @@
 /* In the store's own directory of certificates: plain peers are refused for good. */
 #define TLS_ONLY_FILE "tls-only"
 
+/* The worker never waits for these files, and reads of tables do not wait behind them. */
+#define FILE_LANE ENV_LANE_WRITE
+
 enum {
     RENEW_BEFORE_S = 30 * DAY_S,
     EXTEND_BEFORE_S = 7 * DAY_S, /* of the authority; doctor has warned for months by then */
@@ -136,7 +139,15 @@ static status install(struct certs *c, const struct cert_dir *d)
 
 status certs_begin(struct certs *c, struct cert_dir *d)
 {
-    TRY_RETURN(cert_dir_open(d, c->env, c->options.path, c->store_dir));
+    enum env_lane lane;
+    status        st;
+
+    TRY_RETURN(env_mutex_lock(c->env, &c->changing, 0));
+    lane = env_set_file_lane(c->env, FILE_LANE);
+    st = cert_dir_open(d, c->env, c->options.path, c->store_dir);
+    env_set_file_lane(c->env, lane);
+    d->turn = &c->changing;
+    TRY_RETURN(st);
     if (c->state.trust != NULL) /* a deleted file takes no revocation back */
         cert_dir_merge(d, c->state.trust, "");
     return STATUS_OK;
@@ -144,15 +155,23 @@ status certs_begin(struct certs *c, struct cert_dir *d)
 
 status certs_commit(struct certs *c, struct cert_dir *d)
 {
+    enum env_lane lane;
+    status        st;
+
     TRY_RETURN(renew_if_due(c, d));
-    TRY_RETURN(cert_dir_save(d));
+    lane = env_set_file_lane(c->env, FILE_LANE);
+    st = cert_dir_save(d);
+    env_set_file_lane(c->env, lane);
+    TRY_RETURN(st);
     set_problem(c, check_files(d));
     if (!st_ok(c->problem))
         keep_old_files(c, d);
     TRY_RETURN(install(c, d));
     cert_dir_close(&c->state);
     c->state = *d;
+    c->state.turn = NULL;
     *d = (struct cert_dir){0};
+    env_mutex_unlock(c->env, &c->changing);
     return STATUS_OK;
 }
 
@@ -253,6 +272,7 @@ static void keeper_main(struct env *env, void *arg)
     struct certs *c = arg;
     uint64_t      round_us = 0, check_us = 0;
 
+    env_set_file_lane(env, FILE_LANE);
     while (!env_cancelled(env)) {
         bool checks_expiry = env_mono_us(env) >= check_us;
 
@@ -372,6 +392,7 @@ status certs_open(struct env *env, const struct certs_options *o, struct certs *
     c->problem_limit.interval_us = c->waiting_limit.interval_us = LOG_INTERVAL_US;
     c->distrust_limit.interval_us = LOG_INTERVAL_US;
     env_cond_init(&c->wake);
+    env_mutex_init(&c->changing);
     if (o->store != NULL)
         c->store_dir = arena_printf(c->texts, "%s/" CERT_DIR_NAME, o->store);
     if (o->rpc != NULL)
@@ -422,6 +443,7 @@ void certs_close(struct certs *c)
     cert_dir_close(&c->state);
     st_clear(c->problem);
     env_cond_deinit(&c->wake);
+    env_mutex_deinit(&c->changing);
     arena_free(c->texts);
     heap_free(c);
 }

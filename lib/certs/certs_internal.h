@@ -26,10 +26,11 @@ struct certs {
 
     /* The files as last saved, but `node` is the pair in use, which is empty until one was valid.
      * It may be replaced at every yield. */
-    struct cert_dir state;
-    status          problem; /* why the files are not in use */
-    bool            is_due;  /* for renewal, and this node cannot sign */
-    uint64_t        files_hash, credentials_hash;
+    struct cert_dir  state;
+    struct env_mutex changing; /* from certs_begin() to the commit: files may be slow */
+    status           problem;  /* why the files are not in use */
+    bool             is_due;   /* for renewal, and this node cannot sign */
+    uint64_t         files_hash, credentials_hash;
 
     bool             accepts_plain;
     bool             has_news; /* a round of exchanges should start */
@@ -43,7 +44,7 @@ struct certs {
 status MAY_YIELD  certs_begin(struct certs *c, struct cert_dir *d) MUST_CHECK;
 /* Renew the node's certificate if it is due, save, and use the result. On success *d has moved to
  * c->state. */
-status            certs_commit(struct certs *c, struct cert_dir *d) MUST_CHECK;
+status MAY_YIELD  certs_commit(struct certs *c, struct cert_dir *d) MUST_CHECK;
 /* Put a new key and certificate of the node into *d. */
 status            certs_renew(const struct certs *c, struct cert_dir *d) MUST_CHECK;
 /* The names of the options, and those of the present certificate. They point into d->arena. */

@@ -296,6 +296,8 @@ status cert_dir_save(struct cert_dir *d)
 void cert_dir_close(struct cert_dir *d)
 {
     env_file_close(d->lock);
+    if (d->turn != NULL)
+        env_mutex_unlock(d->env, d->turn);
     arena_free(d->arena);
     *d = (struct cert_dir){0};
 }

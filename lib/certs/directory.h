@@ -24,6 +24,7 @@ struct cert_dir {
     struct arena     *arena; /* owned; holds everything below */
     const char       *path, *spare_path;
     struct env_file  *lock;
+    struct env_mutex *turn; /* held until the close; NULL: none */
     Certs__Trust     *trust;
     char             *authorities;
     char             *authority_key;

@@ -1,5 +1,6 @@
 /* The node's clock: its bound in the store, and its return after a jump. */
 #include "cluster/membership.h"
+#include "env/file.h"
 #include "node/node_internal.h"
 
 enum {
@@ -22,20 +23,32 @@ static uint64_t mono_us(void *ctx)
     return env_mono_us(ctx);
 }
 
-/* Several fibers may be in here at once: the bound that is written only grows. On a full disk it
- * is written further ahead and less often, so that what is left of the log lasts for hours; a
- * crash then costs as long a wait at the next start. */
+/* On a full disk the bound is written further ahead and less often, so that what is left of the log
+ * lasts for hours. On a slow one it must still lie ahead when its sync ends, or the clock would wait
+ * for ever. A crash then costs as long a wait at the next start. */
+static uint64_t further_ahead_us(const struct node *n)
+{
+    uint64_t sync_us = env_disk_sync_us(n->env);
+
+    if (engine_state(n->engine) == ENGINE_READ_ONLY)
+        return CLOCK_BOUND_FULL_AHEAD_US;
+    return sync_us > CLOCK_BOUND_AHEAD_US / 4
+               ? MIN(4 * sync_us, (uint64_t)CLOCK_BOUND_FULL_AHEAD_US)
+               : 0;
+}
+
+/* Several fibers may be in here at once: the bound that is written only grows. */
 static status persist_bound(void *ctx, hlc_ts bound)
 {
     struct node        *n = ctx;
     struct engine_batch b;
     char                value[8];
+    uint64_t            ahead_us = further_ahead_us(n);
     status              st;
 
     if (bound <= n->clock_bound_durable)
         return STATUS_OK;
-    if (engine_state(n->engine) == ENGINE_READ_ONLY)
-        bound = hlc_make(hlc_wall_us(bound) + CLOCK_BOUND_FULL_AHEAD_US, 0);
+    bound = MAX(bound, hlc_make(hlc_wall_us(bound) + ahead_us, 0));
     n->clock_bound = MAX(n->clock_bound, bound);
     bound = n->clock_bound;
     put_u64le(value, bound);

@@ -50,7 +50,8 @@ status rebuild_note_peers(struct env *env, const char *path, const struct cluste
     describe_peers(c, &now);
     if (slice_eq(buf_slice(&now), buf_slice(written)))
         return STATUS_OK;
-    TRY_RETURN(env_file_replace(env, arena_printf(a, "%s/" PEERS_FILE, path), buf_slice(&now)));
+    TRY_RETURN(env_file_replace_on(env, arena_printf(a, "%s/" PEERS_FILE, path), buf_slice(&now),
+                                   ENV_LANE_IO));
     buf_reset(written);
     buf_append_slice(written, buf_slice(&now));
     return STATUS_OK;

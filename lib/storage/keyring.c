@@ -172,7 +172,7 @@ static status write_file(struct env *env, const char *dir, const struct keyring 
 
     buf_init(&b, env_heap(env));
     put_file(&b, env, k, store_key);
-    st = env_file_replace(env, path, buf_slice(&b));
+    st = env_file_replace_on(env, path, buf_slice(&b), ENV_LANE_IO);
     buf_deinit(&b);
     heap_free(path);
     return st;

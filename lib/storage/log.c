@@ -500,8 +500,10 @@ static enum env_lane lane_for(const struct durable *d, size_t size, bool sync)
     bool is_quick =
         d->sync_us < INLINE_SYNC_US && env_mono_us(d->env) - d->synced_at_us < SYNC_RECENT_US;
 
-    return env_idle(d->env) && size <= INLINE_SIZE_MAX && (!sync || is_quick) ? ENV_INLINE
-                                                                              : ENV_LANE_LOG_SYNC;
+    return env_idle(d->env) && size <= INLINE_SIZE_MAX && (!sync || is_quick) &&
+                   !env_disk_is_slow(d->env)
+               ? ENV_INLINE
+               : ENV_LANE_LOG_SYNC;
 }
 
 /* What a failed write of what is encoded means. DISK_FULL: there was no room, the group can be

@@ -230,16 +230,17 @@ static slice bind_block(char bound[8], uint64_t block)
 
 static status write_block(struct spill_file *f, uint64_t block, slice content)
 {
-    char nonce[CIPHER_NONCE_SIZE], bound[8];
+    /* A quick disk takes a block sooner than a thread would. */
+    enum env_lane lane = env_disk_is_slow(f->c->env) ? ENV_LANE_IO : ENV_INLINE;
+    char          nonce[CIPHER_NONCE_SIZE], bound[8];
 
     if (f->cipher == NULL)
-        return env_file_write_at(f->file, content.data, content.size, block * BLOCK_SIZE,
-                                 ENV_INLINE);
+        return env_file_write_at(f->file, content.data, content.size, block * BLOCK_SIZE, lane);
     buf_reset(&f->sealed);
     cipher_nonce(nonce, f->nonce++);
     seal_append(&f->sealed, f->cipher, nonce, bind_block(bound, block), content);
     return env_file_write_at(f->file, f->sealed.data, f->sealed.size,
-                             block * sealed_size(BLOCK_SIZE), ENV_INLINE);
+                             block * sealed_size(BLOCK_SIZE), lane);
 }
 
 static status flush(struct spill_tape *t)
@@ -405,7 +406,7 @@ static status read_stored(struct spill_file *f, void *to, size_t size, uint64_t 
 {
     size_t n;
 
-    TRY_RETURN(env_file_read_at(f->file, to, size, offset, ENV_INLINE, &n));
+    TRY_RETURN(env_file_fetch_at(f->file, to, size, offset, &n));
     return n == size
                ? STATUS_OK
                : status_new(ST_IO_ERROR, "a temporary file is shorter than what was written to it");

@@ -193,7 +193,7 @@ static status name_current(struct manifest *m, uint64_t number)
 
     buf_init(&bytes, env_heap(m->env));
     manifest_current_put(&bytes, number, m->incarnation);
-    st = env_file_replace(m->env, path, buf_slice(&bytes));
+    st = env_file_replace_on(m->env, path, buf_slice(&bytes), ENV_LANE_IO);
     /* No room for the temporary file: the old manifest stays in use. */
     if (!st_ok(st) &&
         (status_code(st) != ST_DISK_FULL ||
@@ -306,7 +306,7 @@ static status write_record(struct manifest *m, slice payload)
     put_record(m, &bytes, &r, m->cipher);
     st = allocate(m, bytes.size);
     if (st_ok(st))
-        st = env_file_write_at(m->file, bytes.data, bytes.size, m->size, ENV_INLINE);
+        st = env_file_write_at(m->file, bytes.data, bytes.size, m->size, ENV_LANE_IO);
     if (st_ok(st)) {
         m->size += bytes.size;
         m->edit++;
