@@ -1,6 +1,8 @@
 /* linera-node: the server. Flags, output and exit codes: man/linera-node.1. */
 #include <errno.h>
 #include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
 #include <poll.h>
 #include <pwd.h>
 #include <signal.h>
@@ -21,6 +23,7 @@
 #include "control/refusals.h"
 #include "env/env.h"
 #include "env/file.h"
+#include "key_wait.h"
 #include "log_output.h"
 #include "network.h"
 #include "node/certificates.h"
@@ -28,8 +31,9 @@
 #include "report.h"
 #include "service.h"
 
-#define PROGRAM     "linera-node"
-#define RPC_DEFAULT "127.0.0.1:7432"
+#define PROGRAM       "linera-node"
+#define STORE_DEFAULT "linera-data"
+#define RPC_DEFAULT   "127.0.0.1:7432"
 
 #define PORTS_VARIABLE "LINERA_PORTS"
 
@@ -41,7 +45,7 @@ struct arguments {
     const char *rpc, *join, *advertise, *locality, *certs, *token;
     uint64_t    expect;
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
-    uint64_t    max_offset_us;
+    uint64_t    max_offset_us, key_timeout_us;
     bool        insecure, chaos, restart;
 };
 
@@ -66,7 +70,7 @@ struct server {
     char               **argv;
     unsigned             restarts;   /* in a row, after crashes */
     char                *ready_line; /* owned: the loop may end while it waits for a full pipe */
-    bool                 stopping;
+    atomic_bool          stopping;   /* a key command's thread looks at it */
     int                  exit;
 };
 
@@ -219,6 +223,10 @@ static void on_unused_signal(struct env *env, void *arg)
 /* Into *o what was given; the keys lie in the server. */
 static status read_keys(struct server *s, struct engine_options *o)
 {
+    struct key_wait w = {.timeout_us = s->args.key_timeout_us,
+                         .is_endless = s->args.restart,
+                         .give_up = &s->stopping};
+
     if (s->args.store_key == NULL) {
         if (s->args.old_store_key == NULL)
             return STATUS_OK;
@@ -226,12 +234,12 @@ static status read_keys(struct server *s, struct engine_options *o)
             status_new(ST_CONFIG_ERROR, "--old-store-key is to be replaced by nothing"),
             "Give the new key with --store-key; a store cannot be made plain again.");
     }
-    TRY_RETURN(store_key_read(s->args.store_key, s->store_key));
+    TRY_RETURN(key_wait_read(s->env, &w, s->args.store_key, s->store_key));
     o->store_key = s->store_key;
     if (s->args.old_store_key == NULL)
         return STATUS_OK;
-    TRY_RETURN(
-        status_wrap(store_key_read(s->args.old_store_key, s->old_store_key), "--old-store-key"));
+    TRY_RETURN(status_wrap(key_wait_read(s->env, &w, s->args.old_store_key, s->old_store_key),
+                           "--old-store-key"));
     o->old_store_key = s->old_store_key;
     return STATUS_OK;
 }
@@ -240,7 +248,7 @@ static status read_store_key(void *ctx, uint8_t *key)
 {
     const struct server *s = ctx;
 
-    return store_key_read(s->args.store_key, key);
+    return store_key_read_within(s->args.store_key, s->args.key_timeout_us, &s->stopping, key);
 }
 
 static status take_address(const char *flag, const char *text, struct node_address *out,
@@ -264,6 +272,24 @@ static status check_cluster_flags(const struct arguments *a)
     if (a->expect > 99)
         return status_new(ST_CONFIG_ERROR, "--expect takes a number up to 99");
     return STATUS_OK;
+}
+
+/* The file is written when the node is ready, and a cluster is founded by then. */
+static status check_pid_file(const struct arguments *a)
+{
+    const char *path = a->pid_file;
+    char        dir[PATH_MAX];
+
+    if (path == NULL)
+        return STATUS_OK;
+    snprintf(dir, sizeof dir, "%s", path);
+    if (strstr(a->store, dirname(dir)) != NULL && access(a->store, F_OK) != 0)
+        return STATUS_OK; /* the node may make that directory with its store */
+    snprintf(dir, sizeof dir, "%s", path);
+    return access(dirname(dir), W_OK) == 0
+               ? STATUS_OK
+               : status_new(ST_IO_ERROR, "could not write --pid-file \"%s\": %s", path,
+                            strerror(errno));
 }
 
 /* A node that begins anew is found where it was, also if it had taken any free port. */
@@ -360,7 +386,7 @@ static status start(struct server *s)
                                  .on_store_stopped_ctx = s};
 
     TRY_RETURN(check_cluster_flags(a));
-    TRY_RETURN(read_keys(s, &o.engine));
+    TRY_RETURN(check_pid_file(a));
     TRY_RETURN(take_address("sql", a->sql, &o.sql, s->hosts.sql));
     TRY_RETURN(take_address("http", a->http, &o.http, s->hosts.http));
     TRY_RETURN(take_address("rpc", a->rpc != NULL ? a->rpc : RPC_DEFAULT, &o.rpc, s->hosts.rpc));
@@ -369,6 +395,7 @@ static status start(struct server *s)
     TRY_RETURN(env_on_signal(s->env, SIGHUP, on_unused_signal, NULL));
     TRY_RETURN(env_on_signal(s->env, SIGUSR1, on_unused_signal, NULL));
     TRY_RETURN(env_on_signal(s->env, SIGUSR2, on_unused_signal, NULL));
+    TRY_RETURN(read_keys(s, &o.engine));
     network_complete(s->env, &o, &s->names);
     keep_ports(s, &o);
     if (certificates_are_wanted(s->env, &o))
@@ -471,7 +498,8 @@ static int serve(struct server *s)
 
 int main(int argc, char **argv)
 {
-    struct server           s = {.args = {.store = NULL,
+    struct server           s = {.args = {.store = STORE_DEFAULT,
+                                          .key_timeout_us = STORE_KEY_TIMEOUT_US,
                                           .sql = "127.0.0.1:5432",
                                           .http = "127.0.0.1:8432",
                                           .user = NULL,
@@ -481,7 +509,8 @@ int main(int argc, char **argv)
                                           .connections = 20000}};
     struct arguments       *a = &s.args;
     const struct cli_option options[] = {
-        {"store", 's', CLI_TEXT, "DIR", "data directory; mem: keeps everything in memory", NULL,
+        {"store", 's', CLI_TEXT, "DIR",
+         "data directory (default " STORE_DEFAULT "); mem: keeps everything in memory", NULL,
          &a->store},
         {"sql", 0, CLI_TEXT, "HOST:PORT", "PostgreSQL protocol (default 127.0.0.1:5432)", NULL,
          &a->sql},
@@ -514,6 +543,9 @@ int main(int argc, char **argv)
          &a->store_key},
         {"old-store-key", 0, CLI_TEXT, "FILE", "the key so far, which --store-key replaces", NULL,
          &a->old_store_key},
+        {"key-timeout", 0, CLI_DURATION, "TIME",
+         "how long a key command may take, and is tried again (default 20s)", NULL,
+         &a->key_timeout_us},
         {"stores", 0, CLI_NUMBER, "N", "stores of this node; only 1 is supported", NULL,
          &a->stores},
         {"rpc", 0, CLI_TEXT, "HOST:PORT", "node to node (default " RPC_DEFAULT ")", NULL, &a->rpc},
@@ -537,7 +569,7 @@ int main(int argc, char **argv)
          "with --join, once: the join token that gets this node its certificate", NULL, &a->token},
         {0},
     };
-    const struct cli cli = {PROGRAM, "--store DIR [options]", "The LineraDB server.", options, 0};
+    const struct cli cli = {PROGRAM, "[--store DIR] [options]", "The LineraDB server.", options, 0};
     const char     **positional;
     size_t           count;
 
@@ -551,8 +583,8 @@ int main(int argc, char **argv)
         return cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                                         "--stores above 1 is not supported yet"),
                                              "see docs/limits.md"));
-    if (a->store == NULL)
-        return cli_usage_error(PROGRAM, "--store is missing: a directory, or mem:");
+    if (a->key_timeout_us == 0)
+        return cli_usage_error(PROGRAM, "--key-timeout must be above 0");
     signal(SIGPIPE, SIG_IGN); /* whoever reads the log or the ready line may go; the node stays */
     return serve(&s);
 }

@@ -81,8 +81,8 @@ refused() { run -2 linera-node --store "$STORE" --sql 127.0.0.1:0 --http 127.0.0
     echo short >"$BATS_TEST_TMPDIR/short"
     refused --store-key "$BATS_TEST_TMPDIR/short"
     [[ $output == *"is no store key"*"openssl rand -hex 32"* ]]
-    refused --store-key "|exit 3"
-    [[ $output == *"ended with 3"* ]]
+    refused --store-key "|exit 127"
+    [[ $output == *"ended with 127"* ]]
     refused --old-store-key "$KEY"
     [[ $output == *"replaced by nothing"* ]]
     start_node "$STORE" --store-key "|cat '$KEY'"

@@ -64,8 +64,45 @@ serves_a_store() {
     echo vault:v1:AAAA >changed
     refused 'authentication failed' vault-store-key print linera changed
     VAULT_TOKEN=wrong run linera-node --store store --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 \
-        --store-key '|vault-store-key print linera key'
+        --store-key '|vault-store-key print linera key' --key-timeout 2s
     [[ $status -ne 0 && $output == *'permission denied'*'should print the store key'* ]]
+}
+
+@test "a service that is busy is asked again, and Vault's standby leads to the active server" {
+    vault-store-key create linera of-vault
+    aws-kms-store-key create alias/linera of-kms
+    printf '%s\n' 503 "307 $VAULT_ADDR" 429 >troubles
+    [[ $(vault-store-key print linera of-vault) =~ ^[0-9a-f]{64}$ && ! -s troubles ]]
+    printf '%s\n' 429 503 >troubles
+    [[ $(aws-kms-store-key print alias/linera of-kms) =~ ^[0-9a-f]{64}$ && ! -s troubles ]]
+    echo "307 ftp://127.0.0.1:$PORT" >troubles
+    refused 'not https' vault-store-key print linera of-vault
+}
+
+key_node() { linera-node --store store --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 "$@"; }
+
+@test "a node waits for a key command that fails for a while, and says so" {
+    openssl rand -hex 32 >key
+    start_node store --store-key '|echo >>tries; [ "$(wc -l <tries)" -gt 2 ] && cat key'
+    grep -q 'waiting for the store key.*ended with 1' node.err
+}
+
+@test "a key command that fails or hangs for good gives exit 1, and one that is not found gives 2" {
+    run -1 key_node --store-key '|exit 1' --key-timeout 600ms
+    run -1 key_node --store-key '|false | cat' --key-timeout 600ms
+    run -1 key_node --store-key '|sleep 600 | cat' --key-timeout 300ms # `run` waits for every child that has stderr
+    [[ $output == *'did not end within 0.3 s'* ]]
+    run -2 key_node --store-key '|./missing'
+    run -2 key_node --store-key '|yes'
+    [ ! -e store ]
+}
+
+@test "SIGTERM ends a node that waits for its key command" {
+    mkfifo begun
+    linera-node --store store --store-key '|echo >begun; exec sleep 600' --key-timeout 10min --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 3>&- &
+    NODE_PID=$!
+    read -r <begun
+    end_node
 }
 
 @test "KMS refuses a wrong signature, region, session and ciphertext" {

@@ -65,8 +65,8 @@ node() { timeout 30 linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0
     token=linera1.$secret.$secret.1
     hides() { fails "$@" && [[ $output != *"$secret"* ]]; }
     hides 'cannot read the store key' node s --store-key "$secret"
-    hides 'ended with 1' node s --store-key "|TOKEN=$secret false"
-    hides 'is no store key' node s --store-key "|TOKEN=$secret true"
+    hides 'ended with 1' node s --store-key "|TOKEN=$secret false" --key-timeout 1s
+    hides 'is no store key' node s --store-key "|TOKEN=$secret echo short"
     hides 'file of --password-file' node s --password-file "$secret"
     hides 'file of --token' node s --join 127.0.0.1:1 --token "@$token"
     start a
