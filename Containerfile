@@ -13,9 +13,11 @@ RUN make deb
 
 FROM debian:12-slim
 COPY --from=build /src/linera_*.deb /tmp/
+# Kubernetes can check runAsNonRoot only for a number. 100 and 101 are what the package would get, so existing volumes keep their owner.
+RUN groupadd --system --gid 101 linera && useradd --system --uid 100 --gid 101 --home-dir /var/lib/linera --shell /usr/sbin/nologin linera
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /tmp/linera_*.deb && \
     rm -rf /tmp/linera_*.deb /var/lib/apt/lists/*
-USER linera
+USER 100:101
 VOLUME /var/lib/linera
 EXPOSE 5432 7432 8432
 ENTRYPOINT ["linera-node", "--store", "/var/lib/linera", "--user", "postgres", \
