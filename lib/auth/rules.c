@@ -187,6 +187,30 @@ status rules_parse(struct arena *a, const char *text, struct auth_rules *out)
     return STATUS_OK;
 }
 
+static status refuse_patterns(const struct auth_rule *r, const struct word_list *names)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (names->words[i].text[0] == '/')
+            return status_hint(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "line %d: regular expressions (\"%s\") are not supported", r->line,
+                           names->words[i].text),
+                "List the names, or make the roles members of a group and write +GROUP.");
+    return STATUS_OK;
+}
+
+status rules_check_new(struct arena *a, const char *text)
+{
+    struct auth_rules all;
+
+    TRY_RETURN(rules_parse(a, text, &all));
+    for (const struct auth_rule *r = all.rules; r < all.rules + all.count; r++) {
+        TRY_RETURN(refuse_patterns(r, &r->databases));
+        TRY_RETURN(refuse_patterns(r, &r->users));
+    }
+    return STATUS_OK;
+}
+
 /* ---- matching ---- */
 
 static bool matches_peer(const struct auth_rule *r, const char *peer, bool has_tls)

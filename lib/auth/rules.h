@@ -56,6 +56,10 @@ struct auth_rules {
 /* *out is in `a`. INVALID_PARAMETER_VALUE and FEATURE_NOT_SUPPORTED name the line. */
 status rules_parse(struct arena *a, const char *text, struct auth_rules *out) MUST_CHECK;
 
+/* The same for rules that are about to be stored. It also refuses a name that begins with a slash:
+ * PostgreSQL 16 takes that for a regular expression, and a rule that rejects would never match. */
+status rules_check_new(struct arena *a, const char *text) MUST_CHECK;
+
 struct rule_query {
     const char        *peer; /* as conn_peer() names it */
     bool               has_tls;

@@ -15,12 +15,21 @@
 
 static status check_rules(struct arena *a, const char *value)
 {
-    return rules_parse(a, value, &(struct auth_rules){0});
+    return rules_check_new(a, value);
 }
 
 static status check_name_map(struct arena *a, const char *value)
 {
-    return name_map_parse(a, value, &(struct name_map){0});
+    struct name_map map;
+
+    TRY_RETURN(name_map_parse(a, value, &map));
+    for (size_t i = 0; i < map.count; i++) /* PostgreSQL 16's forms would silently match nobody */
+        if (map.mappings[i].role[0] == '/' || map.mappings[i].role[0] == '+')
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "line %d: a regular expression or a group in the place of the role "
+                              "is not supported",
+                              map.mappings[i].line);
+    return STATUS_OK;
 }
 
 static status check_host_names(struct arena *a, const char *value)

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/utf8.h"
 #include "control/refusals.h"
@@ -159,6 +160,10 @@ static bool read_query(struct call *c)
                          c->request->path, given->name);
             return false;
         }
+        if (call_value(c, p->name) != NULL) {
+            http_problem(c->reply, 400, "invalid argument", "%s is given twice", p->name);
+            return false;
+        }
         if (!take_text(c, p, given->value)) {
             http_problem(c->reply, 400, "invalid argument", "%s is %s, not \"%.100s\"", p->name,
                          describe(c->arena, p), given->value);
@@ -196,18 +201,49 @@ static bool take_members(struct call *c, const cJSON *body)
     return true;
 }
 
+/* cJSON ends a text at a zero byte, and makes one of an escape that it cannot read. */
+static bool hides_zero_byte(slice json)
+{
+    for (size_t i = 0; i < json.size; i++) {
+        int code = 0;
+
+        if (json.data[i] == '\0')
+            return true;
+        if (json.data[i] != '\\' || ++i == json.size || json.data[i] != 'u')
+            continue;
+        for (size_t k = i + 1; k <= i + 4; k++) {
+            if (k == json.size || ascii_hex_value(json.data[k]) < 0)
+                return true;
+            code |= ascii_hex_value(json.data[k]);
+        }
+        if (code == 0)
+            return true;
+    }
+    return false;
+}
+
 /* An operation without members ignores the body. */
 static bool read_body(struct call *c)
 {
-    bool   has_members = false, good;
-    cJSON *body;
+    bool        has_members = false, good;
+    const char *text = arena_cstr(c->arena, buf_slice(&c->request->body)), *end;
+    cJSON      *body;
 
     FOR_EACH_PARAMETER (p, c->operation)
         has_members |= parameter_place(c->operation, p) == PLACE_BODY;
     if (!has_members || c->request->body.size == 0)
         return true;
-    body = cJSON_ParseWithLength(c->request->body.data, c->request->body.size);
-    good = take_members(c, body);
+    if (hides_zero_byte(buf_slice(&c->request->body))) {
+        http_problem(c->reply, 400, "invalid body",
+                     "the body has a zero byte, \\u0000, or \\u without four hexadecimal digits");
+        return false;
+    }
+    body = cJSON_ParseWithOpts(text, &end, false);
+    good = body == NULL || end[strspn(end, " \t\r\n")] == '\0';
+    if (!good)
+        http_problem(c->reply, 400, "invalid body", "text follows the JSON object, at byte %zu",
+                     (size_t)(end - text));
+    good = good && take_members(c, body);
     cJSON_Delete(body);
     return good;
 }

@@ -13,11 +13,42 @@ load common
     [[ "$output" == linera-node\ * ]]
 }
 
-@test "a missing --store is a usage error of one line" {
-    run --separate-stderr linera-node
-    [ "$status" -eq 2 ]
-    [ "${#stderr_lines[@]}" -eq 1 ]
-    [[ "$stderr" == *"--store is missing"* ]]
+@test "without --store the node lives in ./linera-data" {
+    cd "$BATS_TEST_TMPDIR"
+    mkfifo ready
+    linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 >ready 2>node.err 3>&- &
+    NODE_PID=$!
+    read -r READY <ready
+    [ "$(<linera-data/addresses.json)" = "$READY" ]
+}
+
+@test "a first start that cannot listen or write its pid file founds nothing" {
+    local flag
+    start_node
+    cd "$BATS_TEST_TMPDIR"
+    for flag in --sql --http --rpc; do
+        run -1 linera-node --store new --certs certs --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 "$flag" "127.0.0.1:$SQL_PORT"
+        [[ $output == *'already in use'*"$flag"* ]]
+    done
+    run -1 linera-node --store new --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --pid-file nowhere/pid
+    [[ ! -e new && ! -e certs ]]
+}
+
+@test "a request that would be cut or half ignored is refused, and changes nothing" {
+    local body url
+    start_node
+    url=http://127.0.0.1:$HTTP_PORT/api/v1
+    for body in '{"name":"a\u0000b"}' '{"name":"a","password":"x\u00zzy"}' '{"name\u0000s":"a"}' '{"name":"a"}{"name":"b"}'; do
+        [ "$(curl -s -d "$body" "$url/users" | jq .status)" = 400 ]
+    done
+    [ "$(printf '{"name":"a\0b"}' | curl -s --data-binary @- "$url/users" | jq .status)" = 400 ]
+    [ "$(curl -s "$url/events?limit=1&limit=2" | jq .status)" = 400 ]
+    curl -sf -d $'{"name":"a\\\\u0000"}\r\n' "$url/users"
+    [ "$(q "select rolname from pg_roles where rolname like 'a%'")" = 'a\u0000' ]
+    for body in 'all /^t' '"/^d{1,2}" all'; do
+        run -1 linera-admin --http "${url%/api*}" settings set auth.rules "host $body all reject"$'\nhost all all all trust'
+        [[ $output == *'line 1: regular expressions'* ]]
+    done
 }
 
 @test "an unknown flag is named and exits 2" {
