@@ -22,8 +22,8 @@ paths:
   /ready:
     get:
       summary: "The node takes clients, and the data has its copies."
-      description: "503 while the node stops, or waits for its cluster or for copies. Once the data had its copies, only the findings report missing
-        replicas. Needs no credentials."
+      description: "503 while the node stops, waits for its cluster or for copies, or cannot serve: it reaches no quorum, its clock or store has
+        stopped, or its disk takes 2 s for a sync. Once the data had its copies, only the findings report missing replicas. Needs no credentials."
       parameters:
         - {name: nodes, in: query, description: "How many nodes the cluster will have; default: those it has.", schema: {type: integer, minimum: 0}}
       responses:
@@ -1435,8 +1435,8 @@ paths:
         -
           name: class
           in: query
-          description: "Only those of this class."
-          schema: {type: string, enum: [login, control, role, ddl, write, read, other, audit]}
+          description: "Only those of this class; refused: of any class, as --outcome refused."
+          schema: {type: string, enum: [login, control, role, ddl, write, read, other, audit, refused]}
         - {name: outcome, in: query, description: "Only those that ended so.", schema: {type: string, enum: [allowed, refused, failed]}}
       responses:
         "200":

@@ -12,14 +12,15 @@
 
 #define ADDRESS_DEFAULT "127.0.0.1:8432"
 
-enum { ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
+enum { NODE_PORT = 8432, ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
 
 struct control {
-    CURL                    *curl; /* one for all requests, so that they share a connection */
-    char                    *text; /* what `addresses` point into */
-    char                    *addresses[ADDRESSES_MAX];
-    size_t                   address_count;
-    size_t                   current; /* the one that answered last */
+    CURL  *curl; /* one for all requests, so that they share a connection */
+    char  *text; /* what `addresses` point into */
+    char  *addresses[ADDRESSES_MAX];
+    bool   needs_node_port[ADDRESSES_MAX]; /* it has no port, and that of HTTP or HTTPS is silent */
+    size_t address_count;
+    size_t current; /* the one that answered last */
     struct certificate_files files;
     const char              *user; /* NULL: the certificate or the address must suffice */
     struct buf               password, token;
@@ -79,6 +80,7 @@ struct exchange {
     const char        *method, *address, *path;
     const char        *body; /* NULL: none */
     struct curl_slist *headers;
+    long               port; /* 0: that of the address */
     uint64_t           timeout_us;
     struct buf         answer;
     long               code;
@@ -164,6 +166,7 @@ static CURLcode perform(struct control *c, struct exchange *x)
     buf_reset(&x->answer);
     curl_easy_reset(c->curl);
     curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
+    curl_easy_setopt(c->curl, CURLOPT_PORT, x->port);
     curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, x->method);
     curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, x->headers);
     if (x->body != NULL)
@@ -261,16 +264,39 @@ static status read_answer(struct exchange *x, cJSON **out)
 
 /* ---- requests ---- */
 
+static bool has_port(const char *address)
+{
+    const char *host = strstr(address, "://") != NULL ? strstr(address, "://") + 3 : address;
+
+    host = without_password(host);
+    return strchr(host[0] == '[' ? host + strcspn(host, "]") : host, ':') != NULL;
+}
+
+/* A host alone means a proxy on the port of HTTP or HTTPS if there is one, and else the node itself. */
+static CURLcode perform_at_current(struct control *c, struct exchange *x)
+{
+    bool    *needs_node_port = &c->needs_node_port[c->current];
+    CURLcode code;
+
+    x->address = c->addresses[c->current];
+    x->port = *needs_node_port ? NODE_PORT : 0;
+    code = perform(c, x);
+    if (*needs_node_port || has_port(x->address) || !was_not_sent(c, code))
+        return code;
+    x->port = NODE_PORT;
+    code = perform(c, x);
+    *needs_node_port = !was_not_sent(c, code);
+    return code;
+}
+
 /* From the address that answered last on; the error is that of the last. */
 static status ask_all(struct control *c, struct exchange *x)
 {
     status st = STATUS_OK;
 
     for (size_t i = 0; i < c->address_count; i++) {
-        CURLcode code;
+        CURLcode code = perform_at_current(c, x);
 
-        x->address = c->addresses[c->current];
-        code = perform(c, x);
         st_clear(st);
         if (code == CURLE_OK)
             return STATUS_OK;

@@ -516,7 +516,7 @@ static char *report_text(struct arena *a, const char *text)
 }
 
 Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint64_t range_id,
-                                     bool explain)
+                                     uint64_t size, bool explain)
 {
     const struct note           *n = umap_get(&p->notes, range_id);
     const struct allocator_node *self = placement_node(p, p->self);
@@ -541,7 +541,7 @@ Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint6
     out->mean_cpu_us = p->policy.mean_cpu_us;
     out->why_replicas = report_text(a, n->why_replicas);
     out->why_lease = report_text(a, n->why_lease);
-    out->why_split = report_text(a, n->why_split);
+    out->why_split = report_text(a, reshape_why_split(p, n, size));
     out->why_merge = report_text(a, n->why_merge);
     out->last = report_text(a, n->last);
     return out;

@@ -40,10 +40,10 @@ void              placement_close(struct placement *p);
 /* Add what the node tells others of its load. */
 void placement_tell_load(const struct placement *p, struct cluster_load *out);
 
-/* What the leaseholder knows of one range, in `a`; NULL: nothing yet. The reasons are left out
- * unless it is to `explain`. */
+/* What the leaseholder knows of one range of that size, in `a`; NULL: nothing yet. The reasons are
+ * left out unless it is to `explain`. */
 Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint64_t range_id,
-                                     bool explain);
+                                     uint64_t size, bool explain);
 
 /* The range, whose lease is here, is being placed by hand: the allocator is to leave it alone for
  * range.hold_ms. Tells its replicas and the node `to` (0: none), which may have the lease next. */

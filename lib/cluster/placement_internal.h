@@ -33,6 +33,7 @@ struct note {
     /* No attempt before these times. */
     uint64_t move_us, cut_us, halve_us, merge_us, warn_us;
     uint64_t merge_misses;
+    bool     was_small;  /* when `why_split` was said */
     bool     is_by_hand; /* it begins where an operator has split */
 
     const char *why_replicas, *why_lease, *why_split, *why_merge; /* static */
@@ -165,6 +166,8 @@ enum reshaping { RESHAPE_NOTHING, RESHAPE_CUT, RESHAPE_HALVE, RESHAPE_WARN, RESH
 /* What is worth a closer look: a split by size, one by load, ascending keys, a merge. Sets the
  * note's reasons. */
 enum reshaping   reshape_decide(struct placement *p, struct note *n, const struct range_desc *d);
+/* n->why_split, unless the range has become large since. */
+const char      *reshape_why_split(const struct placement *p, const struct note *n, uint64_t size);
 /* Begin a range at `key`, unless one begins there. The lease of `key` must be here. */
 status MAY_YIELD reshape_split_at(struct placement *p, struct txn_system *txns, slice key,
                                   const char *reason) MUST_CHECK;

@@ -74,10 +74,8 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                                 .writes_per_s = info->writes_per_s};
     out->desc.start = arena_copy(a, info->desc->start);
     out->desc.end = arena_copy(a, info->desc->end);
-    if (info->leaseholder) {
+    if (info->leaseholder)
         count = store_range_peers(r->store, info->desc->id, peers, RAFT_MEMBERS_MAX);
-        out->load = placement_report(r->placement, a, info->desc->id, explain);
-    }
     for (size_t i = 0; i < out->desc.replica_count; i++) {
         const struct replica_desc *d = &out->desc.replicas[i];
 
@@ -86,6 +84,8 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                             : peer_match(peers, count, d->replica_id);
     }
     out->size = store_span_size(r->store, out->desc.start, out->desc.end);
+    if (info->leaseholder)
+        out->load = placement_report(r->placement, a, out->desc.id, out->size, explain);
 }
 
 static Cluster__RangeState *state_pack(struct arena *a, const struct range_state *s)

@@ -29,6 +29,11 @@ static bool exceeds(uint64_t size, uint64_t limit)
     return limit != 0 && size > limit;
 }
 
+static bool is_too_large(const struct placement_settings *s, uint64_t size)
+{
+    return exceeds(size, s->split_size) || exceeds(size, s->table_size);
+}
+
 /* At most half of what is split again. */
 static uint64_t merge_limit(const struct placement_settings *s)
 {
@@ -80,9 +85,9 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
 {
     const struct placement_settings *s = &p->settings;
     uint64_t                         now_us = env_mono_us(p->env);
-    bool is_large = exceeds(n->load.bytes, s->split_size) || exceeds(n->load.bytes, s->table_size);
-    bool is_hot = n->load.lease_cpu_us > p->policy.busy_cpu_us / 2;
-    const char *no_halving, *no_merge;
+    bool                             is_large = is_too_large(s, n->load.bytes);
+    bool                             is_hot = n->load.lease_cpu_us > p->policy.busy_cpu_us / 2;
+    const char                      *no_halving, *no_merge;
 
     if (!p->is_active) {
         n->why_split = n->why_merge =
@@ -91,8 +96,10 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
     }
     no_halving = spare_halving(p, n);
     no_merge = spare_merge(p, n, d);
-    if (no_halving != NULL && !is_large)
+    if (no_halving != NULL && !is_large) {
         n->why_split = no_halving;
+        n->was_small = true;
+    }
     if (no_merge != NULL)
         n->why_merge = no_merge;
     if (!is_hot)
@@ -104,6 +111,13 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
     if (is_hot && now_us >= n->warn_us)
         return RESHAPE_WARN;
     return no_merge == NULL && now_us >= n->merge_us ? RESHAPE_MERGE : RESHAPE_NOTHING;
+}
+
+const char *reshape_why_split(const struct placement *p, const struct note *n, uint64_t size)
+{
+    if (n->was_small && is_too_large(&p->settings, size))
+        return "it has become large since the last look, and waits for the next";
+    return n->why_split;
 }
 
 /* ---- splits ---- */
@@ -230,6 +244,7 @@ static status cut(const struct look *l)
     uint64_t                         size = l->n->load.bytes, left;
     slice                            row = SLICE_EMPTY, table, bound;
 
+    l->n->was_small = false;
     l->n->why_split = "it is large, but has no second row to begin a range with";
     TRY_RETURN(engine_span_middle(l->p->o.engine, l->d.start, l->d.end, &middle));
     if (middle.size > 0)

@@ -26,14 +26,16 @@ status decommission_begin(const struct control_plane *p, uint64_t node_id, bool 
     struct cluster_node n;
     size_t              left = 0;
 
+    if (!cluster_node(p->cluster, node_id, &n))
+        return status_new(ST_UNDEFINED_OBJECT, "there is no node %llu",
+                          (unsigned long long)node_id);
     for (uint64_t id = 0; cluster_next_node(p->cluster, id, &n); id = n.id)
         left += n.id != node_id && n.state == NODE_ACTIVE;
     if (!underreplicated && left < wanted)
         return status_hint(
             status_new(ST_WRONG_STATE,
-                       "cannot decommission node %llu: only %zu other nodes would be left for %llu "
-                       "replicas of each range",
-                       (unsigned long long)node_id, left, (unsigned long long)wanted),
+                       "only %zu other nodes would be left for %llu replicas of each range", left,
+                       (unsigned long long)wanted),
             "Add a node first, or allow ranges to be underreplicated.");
     TRY_RETURN(check_quorum(p, node_id));
     return cluster_change_node_state(p->cluster, p->txns, node_id, NODE_DECOMMISSIONING);

@@ -6,7 +6,7 @@
 
 /* The paused jobs, and those that failed within the last hour unless the same work was started
  * again; in `a`. Jobs live in a range, and the doctor must answer without one: if they cannot be
- * read within a second, the list is empty. */
+ * read within a second, the result is NULL. */
 job_record **MAY_YIELD job_watch_list(struct env *env, struct txn_system *txns, struct arena *a,
                                       size_t *count);
 

@@ -295,3 +295,15 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     [ "$status" -eq 0 ]
     run ! grep crashed "$LINERA_CLUSTER/n1.log"
 }
+
+@test "doctor names the roles of the first release that are superusers still, once they can be limited" {
+    mkdir "$BATS_TEST_TMPDIR/old"
+    zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR/old" -xf -
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    run ! finds old-superusers
+    linera-admin upgrade finalize
+    [[ $(says old-superusers) == *reader*NOSUPERUSER* ]]
+    q 'alter role reader nosuperuser'
+    [[ $(says old-superusers) != *reader* ]]
+}

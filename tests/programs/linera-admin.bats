@@ -101,6 +101,9 @@ teardown() {
     run --separate-stderr linera-admin node decommission 3 --yes
     [ "$status" -eq 1 ]
     [[ "$stderr" == 'linera-admin: cannot decommission node 3: '*'only 2 other nodes would be left for 3 replicas'*'Add a node first'* ]]
+    [[ "$stderr" != *decommission*decommission* ]]
+    run -1 linera-admin node decommission 99 --yes
+    [ "$output" = 'linera-admin: cannot decommission node 99: there is no node 99' ]
     linera-cluster add 3>&-
     until_true 20 has_nodes 4
     [ "$(linera-admin node decommission 3 --yes | cut -f 2)" = decommissioned ]
@@ -314,4 +317,40 @@ print(message)' "$told.socket" >"$told" 3>&- &
     until_true 20 grep -q READY=1 "$told"
     until_true 20 has_nodes 2
     run -1 linera-admin init
+}
+
+@test "a host without a port is asked at 8432 when the port of HTTP or HTTPS does not answer" {
+    unshare -rn true || skip "needs a network namespace, for the default port"
+    cd "$BATS_TEST_TMPDIR"
+    mkfifo ready
+    # shellcheck disable=SC2016
+    env -u LINERA_HTTP unshare -rn bash -ec 'ip link set lo up
+        linera-node --store mem: --certs certs >ready 2>log &
+        trap "kill $!; wait" EXIT
+        read -r <ready
+        linera-admin --http 127.0.0.1 node list
+        linera-admin --http localhost --certs certs node list' 3>&-
+}
+
+@test "audit tail takes refused as a class, as audit.classes does" {
+    start_node
+    export LINERA_HTTP=127.0.0.1:$HTTP_PORT
+    linera-admin settings set audit.classes refused,ddl
+    q 'create table t (a int); create role guest'
+    run -1 q 'set role guest; table t'
+    [ "$(linera-admin audit tail --class refused -F ndjson | jq -r '"\(.class) \(.outcome)"')" = 'read refused' ]
+}
+
+@test "chaos-night ends at the next 07:00, also when it starts after midnight" {
+    cd "$BATS_TEST_TMPDIR"
+    mkdir fake
+    # A clock that begins at 01:00, and runs that take two hours each.
+    echo 3600 >now
+    cat >fake/date <<'END'
+#!/bin/bash
+case $* in *tomorrow*) echo $((31 * 3600)) ;; *07:00*) echo $((7 * 3600)) ;; *) cat now ;; esac
+END
+    printf '#!/bin/bash\necho $(($(<now) + 7200)) >next && mv next now\n' >fake/linera-chaos
+    chmod +x fake/*
+    [ "$(PATH=$PWD/fake:$PATH "$ROOT/examples/chaos-night" cluster one two)" = '3 runs, 0 with violations' ]
 }

@@ -107,6 +107,14 @@ status serve_audit(struct call *c)
     q.user = filter(c, "user");
     q.class_name = filter(c, "class");
     q.outcome = filter(c, "outcome");
+    if (strcmp(q.class_name, "refused") ==
+        0) { /* a class of audit.classes, but an outcome of entries */
+        if (q.outcome[0] != '\0' && strcmp(q.outcome, "refused") != 0)
+            return status_new(ST_INVALID_PARAMETER_VALUE, "the class refused has no outcome %s",
+                              q.outcome);
+        q.outcome = q.class_name;
+        q.class_name = arena_strdup(c->arena, "");
+    }
     TRY_RETURN(list_nodes(c, &ids, &count));
     if (q.has_after && count > 1)
         return status_new(ST_INVALID_PARAMETER_VALUE,

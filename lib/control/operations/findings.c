@@ -8,16 +8,23 @@
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
+#include "cluster/upgrade.h"
 #include "control/call.h"
 #include "control/job_watch.h"
+#include "control/patience.h"
 #include "control/refusals.h"
 #include "control/state.h"
+#include "sql/catalog/catalog.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
 
 enum {
     RANGES_A_STEP = 500,
-    RANGES_SHOWN = 20,            /* of each rule; the others are counted */
-    STATEMENT_SHOWN = 200,        /* bytes; "linera-admin statement list" has all of it */
-    CLOCK_PERCENT = 80,           /* of what clocks may differ by: a node beyond it stops serving */
+    RANGES_SHOWN = 20,     /* of each rule; the others are counted */
+    STATEMENT_SHOWN = 200, /* bytes; "linera-admin statement list" has all of it */
+    CLOCK_PERCENT = 80,    /* of what clocks may differ by: a node beyond it stops serving */
+    ROLES_SHOWN = 10,
+    SLOW_SYNC_US = 200 * 1000,
     DISK_FREE_PERCENT = 10,       /* compactions need room to write tables anew */
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
@@ -41,9 +48,10 @@ struct scene {
     size_t                      refusal_count;
     job_record                **jobs;
     size_t                      job_count;
-    struct certs_survey         certificates; /* empty without TLS */
-    bool                        has_gap;      /* between the ranges that were found */
-    bool                        lacks_quorum; /* one of them does */
+    const char                 *old_superusers; /* their names; NULL: none, or not known */
+    struct certs_survey         certificates;   /* empty without TLS */
+    bool                        has_gap;        /* between the ranges that were found */
+    bool                        lacks_quorum;   /* one of them does */
 };
 
 struct finding {
@@ -201,7 +209,8 @@ static bool is_off_the_clock(const struct scene *s, const struct cluster_node *n
         !rpc_measured(s->plane->rpc, n->id, &round_trip_us, &offset_us))
         return false;
     off = (uint64_t)llabs(offset_us);
-    if (off <= max_us / 100 * CLOCK_PERCENT)
+    /* A ping that was held up on one of its ways looks like an offset of half the delay. */
+    if (off <= max_us / 100 * CLOCK_PERCENT + round_trip_us / 2)
         return false;
     out->what = arena_printf(
         s->a,
@@ -226,16 +235,51 @@ static bool is_of_another_version(const struct scene *s, const struct cluster_no
 {
     const struct cluster_node *asked = asked_node(s);
     const char                *own = asked != NULL ? asked->version : NULL;
+    uint32_t                   own_program = cluster_node_versions(s->cluster, s->self).program;
+    uint32_t                   program = cluster_node_versions(s->cluster, n->id).program;
 
-    if (!n->live || own == NULL || n->version[0] == '\0' || strcmp(own, n->version) == 0)
+    if (!n->live || own == NULL || n->version[0] == '\0')
         return false;
-    out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
-                             n->version, s->self, own);
+    if (strcmp(own, n->version) != 0)
+        out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
+                                 n->version, s->self, own);
+    else if (program != own_program) /* several releases have the same name */
+        out->what = arena_printf(s->a,
+                                 "node %" PRIu64 " runs a program of version %u, node %" PRIu64
+                                 " one of version %u",
+                                 n->id, (unsigned)program, s->self, (unsigned)own_program);
+    else
+        return false;
     out->advice = "finish the upgrade: restart the older ones with the new program, one by one";
     return true;
 }
 
+static bool has_old_superusers(const struct scene *s, struct finding *out)
+{
+    if (s->old_superusers == NULL)
+        return false;
+    out->what = arena_printf(
+        s->a,
+        "roles from before the upgrade have the rights of a superuser, and can make others: %s",
+        s->old_superusers);
+    out->advice =
+        "grant each what it needs, then: ALTER ROLE name NOSUPERUSER; or confirm it with SUPERUSER";
+    return true;
+}
+
 /* ---- stores ---- */
+
+static bool has_slow_disk(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms", n->id,
+        n->load.sync_us / 1000);
+    out->advice = arena_printf(s->a,
+                               "look at that disk (iostat -x, the kernel's log); meanwhile: "
+                               "linera-admin node drain %" PRIu64,
+                               n->id);
+    return n->live && n->load.sync_us >= SLOW_SYNC_US;
+}
 
 static bool has_stopped(const struct scene *s, const struct cluster_node *n,
                         const struct store_state *x, struct finding *out)
@@ -623,6 +667,7 @@ static const struct rule {
     {"insecure", "error", .of_node = is_insecure},
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
+    {"slow-disk", "warning", .of_node = has_slow_disk},
     {"under-replicated", "warning", .of_cluster = has_few_nodes, .of_range = lacks_replicas},
     {"certificate-expires", "warning", .of_cluster = authority_expires,
      .of_node = certificate_expires},
@@ -630,6 +675,7 @@ static const struct rule {
     {"plain-peers", "warning", .of_node = accepts_plain_peers},
     {"old-authority", "warning", .of_cluster = trusts_old_authority},
     {"plain-store", "warning", .of_node = is_not_encrypted},
+    {"old-superusers", "warning", .of_cluster = has_old_superusers},
     {"job-paused", "warning", .of_job = is_paused},
     {"job-failed", "warning", .of_job = has_failed},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
@@ -783,6 +829,38 @@ static void ask_about_encryption(struct scene *scene)
     }
 }
 
+static status name_old_superusers(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct scene            *scene = arg;
+    const struct role_desc **roles;
+    const char              *names = NULL;
+    size_t                   count, found = 0;
+
+    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (!roles[i]->is_unchecked || roles[i]->superuser || found++ >= ROLES_SHOWN)
+            continue;
+        names = names != NULL ? arena_printf(scene->a, "%s, %s", names, roles[i]->name)
+                              : arena_strdup(scene->a, roles[i]->name);
+    }
+    scene->old_superusers =
+        found > ROLES_SHOWN ? arena_printf(scene->a, "%s and %zu more", names, found - ROLES_SHOWN)
+                            : names;
+    return STATUS_OK;
+}
+
+/* Until the upgrade is finalized no role can be limited. */
+static status read_old_superusers(void *arg)
+{
+    const struct control_plane *p = ((struct scene *)arg)->plane;
+
+    if (p->sql == NULL || !gate_is_open(p->txns, GATE_PRIVILEGES))
+        return STATUS_OK;
+    return background_run(sql_server_background(p->sql),
+                          &(struct background_options){.read_only = true}, name_old_superusers,
+                          arg);
+}
+
 static void examine_statements(struct findings *f, size_t rule)
 {
     for (size_t i = 0; rules[rule].of_statement != NULL && i < f->scene.refusal_count; i++) {
@@ -829,6 +907,8 @@ static status examine(struct findings *f)
     if (!scene->lacks_quorum && !scene->has_gap)
         scene->jobs =
             job_watch_list(scene->plane->env, scene->plane->txns, scene->a, &scene->job_count);
+    if (scene->jobs != NULL) /* the ranges answer */
+        (void)patience_run(scene->plane->env, read_old_superusers, scene);
     refusals_list(scene->plane->refusals, scene->a, &scene->refusals, &scene->refusal_count);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         examine_cluster(f, i);

@@ -2,13 +2,57 @@
 #include "base/metrics.h"
 #include "cluster/ranges.h"
 #include "control/call.h"
+#include "control/state.h"
+#include "env/file.h"
 #include "sql/session/session.h"
 #include "txn/txn.h"
+
+enum { STALLED_SYNC_US = 2 * 1000 * 1000 };
 
 status serve_health(struct call *c)
 {
     http_add_text(c->answer, "status", "ok");
     return STATUS_OK;
+}
+
+static bool hears_everybody(const struct cluster *c)
+{
+    struct cluster_node n;
+
+    for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id)
+        if (!n.live && n.state < NODE_LOST)
+            return false;
+    return true;
+}
+
+/* Every session needs the first range, which has the catalog. */
+static status check_quorum(const struct control_plane *p)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    struct range_state         *first;
+    size_t                      count;
+
+    if (hears_everybody(p->cluster))
+        return STATUS_OK;
+    TRY_RETURN(ranges_list(p->ranges, a, SLICE_EMPTY, SLICE_EMPTY, 1, &first, &count));
+    if (count == 0 || first->desc.start.size > 0 || !state_has_quorum(p->cluster, &first->desc))
+        return status_new(ST_CANNOT_CONNECT_NOW, "the node does not reach a quorum");
+    return STATUS_OK;
+}
+
+/* A full disk is no obstacle: reads and deletes work. */
+static status check_able(const struct control_plane *p)
+{
+    uint64_t sync_us = env_disk_sync_us(p->env);
+
+    if (engine_state(p->engine) == ENGINE_STOPPED)
+        return status_new(ST_CANNOT_CONNECT_NOW, "the store has stopped");
+    if (hlc_is_stopped(p->clock))
+        return status_new(ST_CANNOT_CONNECT_NOW, "the clock has stopped after a jump");
+    if (sync_us >= STALLED_SYNC_US)
+        return status_new(ST_CANNOT_CONNECT_NOW, "the disk stalls: a sync of the log takes %llu ms",
+                          (unsigned long long)sync_us / 1000);
+    return check_quorum(p);
 }
 
 /* Until the data has its copies the loss of one node may be that of all. Once it had them, replicas
@@ -21,6 +65,7 @@ static status check_ready(struct control_plane *p, uint64_t nodes)
         return status_new(ST_ADMIN_SHUTDOWN, "the node is stopping");
     if (p->sql == NULL)
         return status_new(ST_CANNOT_CONNECT_NOW, "the node waits for its cluster");
+    TRY_RETURN(check_able(p));
     if (p->had_copies && nodes == 0)
         return STATUS_OK;
     st = ranges_check_copies(p->ranges, nodes);

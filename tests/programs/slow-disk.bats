@@ -1,0 +1,51 @@
+#!/usr/bin/env bats
+# A slow disk delays what needs the disk, and never the worker. A node that cannot serve is not ready.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+setup() { export LINERA_URL LINERA_CLUSTER LINERA_HTTP; }
+
+http_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .http'; }
+ready_says() { [[ $(curl -s "http://$(http_of "$1")/ready") == *"$2"* ]]; }
+findings() { linera-admin doctor --http "$(http_of "$1")" --format ndjson | jq -r '"\(.rule) \(.node)"' | tee -a "$BATS_TEST_TMPDIR/found"; }
+finds() { grep -qx "$2" <(findings "$1"); }
+
+@test "certificates, the audit log and temporary files wait for a slow disk on other threads" {
+    local lines
+    start_node "$BATS_TEST_TMPDIR/store" --certs "$BATS_TEST_TMPDIR/certs" --chaos
+    LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    linera-admin settings set audit.classes all
+    curl -sf -d '{"kind": "disk-slow", "ms": 400}' "$LINERA_HTTP/api/v1/faults"
+    PGCONNECT_TIMEOUT=60
+    q 'select 1' # by now the node knows of its disk: the first write may have been on the worker
+    lines=$(wc -l <"$BATS_TEST_TMPDIR/node.err")
+    q "set work_mem = '64kB'; select count(*) from (select * from generate_series(1, 1800) order by 1 desc offset 0) s"
+    curl -sf -X DELETE "$LINERA_HTTP/api/v1/faults"
+    run -1 grep -E 'kept the worker.* us=([4-9][0-9]{5}|[0-9]{7,}) cpu_us=[0-9]{1,4}\b' <(tail -n "+$((lines + 1))" "$BATS_TEST_TMPDIR/node.err")
+    linera-admin audit verify
+}
+
+@test "doctor names the node with a slow disk, at every node, and blames no clock" {
+    three_nodes
+    linera-chaos inject disk-slow 1 --by 400ms
+    until_true 30 finds 1 'slow-disk 1'
+    until_true 30 finds 3 'slow-disk 1'
+    run -1 grep clock-skew "$BATS_TEST_TMPDIR/found"
+    linera-chaos heal 3>&-
+}
+
+@test "a node is not ready while its disk stalls, or while it reaches no quorum" {
+    three_nodes
+    linera-chaos inject disk-slow 3 --by 2500ms
+    until_true 30 ready_says 3 'the disk stalls'
+    linera-chaos heal 3>&-
+    until_true 30 ready_says 3 '"ready"'
+    linera-cluster kill 2
+    until_true 30 finds 1 'node-down 2'
+    ready_says 1 '"ready"'
+    linera-cluster kill 3
+    until_true 30 ready_says 1 'does not reach a quorum'
+    linera-cluster restart 2 3>&-
+    until_true 30 ready_says 1 '"ready"'
+}
