@@ -53,6 +53,7 @@ static void newer_clauses(void **state)
     static const char *const texts[] = {
         "select 0x1F",
         "select 1_000",
+        "select $1a",
         "select 1 is json",
         "select json_object('a': 1)",
         "select now() at local",

@@ -141,7 +141,7 @@ status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
                                   .admin_option = dialect_has_admin_option(s)};
 
     d->result->tag = s->is_grant ? "GRANT ROLE" : "REVOKE ROLE";
-    if (s->grantor != NULL)
+    if (s->is_grant && s->grantor != NULL) /* REVOKE ignores GRANTED BY */
         TRY_RETURN(ddl_role(d, s->grantor, &m.grantor));
     for (size_t i = 0; i < s->n_granted_roles; i++) {
         const PgQuery__AccessPriv *p = s->granted_roles[i]->access_priv;

@@ -248,7 +248,7 @@ static status admit_message(ProtobufCMessage *m)
     return STATUS_OK;
 }
 
-/* The library has taken the text, so letters behind a number belong to it: 0x1F, 1_000. */
+/* The library has taken the text, so letters behind a number belong to it: 0x1F, 1_000, $1a. */
 static status admit_numbers(slice text)
 {
     struct sql_scanner scanner;
@@ -256,9 +256,9 @@ static status admit_numbers(slice text)
 
     sql_scanner_init(&scanner, text, true);
     while (sql_scanner_next(&scanner, &t), t.kind != TOKEN_END && t.kind != TOKEN_BAD)
-        if ((t.kind == TOKEN_INTEGER || t.kind == TOKEN_NUMBER) && sql_scanner_at_word(&scanner) &&
-            t.start[t.size] != '$')
-            return status_at(refuse("a number with a base or with underscores"),
+        if ((t.kind == TOKEN_INTEGER || t.kind == TOKEN_NUMBER || t.kind == TOKEN_PARAM) &&
+            sql_scanner_at_word(&scanner) && t.start[t.size] != '$')
+            return status_at(refuse("a number with letters or underscores"),
                              parse_position(text, (int)(t.start - text.data)));
     return STATUS_OK;
 }
