@@ -1,5 +1,6 @@
 #include "sql/catalog/encode_named.h"
 
+#include "base/sort.h"
 #include "sql/catalog/encode_access.h"
 #include "sql/catalog/types.h"
 
@@ -118,6 +119,24 @@ static bool has_field_zero(const ProtobufCMessage *m)
     return false;
 }
 
+static int compare_labels(const void *a, const void *b, void *ctx)
+{
+    const struct enum_label *labels = ctx;
+
+    return strcmp(labels[*(const uint32_t *)a].name, labels[*(const uint32_t *)b].name);
+}
+
+static const uint32_t *order_by_name(struct arena *a, const struct type_desc *d)
+{
+    uint32_t *positions = ARENA_ARRAY(a, uint32_t, d->label_count + 1);
+
+    for (uint32_t i = 0; i < d->label_count; i++)
+        positions[i] = i;
+    sort_stable(arena_heap(a), positions, d->label_count, sizeof *positions, compare_labels,
+                d->labels);
+    return positions;
+}
+
 static bool decode_type(struct arena *a, const Linera__Catalog__Type *m, struct type_desc *d)
 {
     *d = (struct type_desc){.kind = (char)m->kind,
@@ -141,6 +160,7 @@ static bool decode_type(struct arena *a, const Linera__Catalog__Type *m, struct 
             (i > 0 && slice_cmp(d->labels[i - 1].key, d->labels[i].key) >= 0))
             return false;
     }
+    d->by_name = order_by_name(a, d);
     for (size_t i = 0; i < m->n_checks; i++) {
         const Linera__Catalog__DomainCheck *k = m->checks[i];
 

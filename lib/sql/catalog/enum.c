@@ -27,6 +27,37 @@ static const struct enum_label *label_of_key(const struct named_desc *n, slice k
     return NULL;
 }
 
+static const struct enum_label *label_of_name(const struct type_desc *t, slice name)
+{
+    size_t low = 0, high = t->label_count;
+
+    while (low < high) {
+        size_t                   middle = (low + high) / 2;
+        const struct enum_label *label = &t->labels[t->by_name[middle]];
+        int                      order = slice_cmp(slice_cstr(label->name), name);
+
+        if (order == 0)
+            return label;
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
+}
+
+static const struct enum_label *label_of_number(const struct type_desc *t, slice digits)
+{
+    int64_t oid = 0;
+    bool    overflow;
+
+    (void)type_parse_int64(digits, &oid, &overflow);
+    for (size_t i = 0; i < t->label_count; i++)
+        if (t->labels[i].oid == oid)
+            return &t->labels[i];
+    return NULL;
+}
+
 /* Valid until the next yield. A row may be younger than the statement's proof of the catalog. Its
  * label was committed before it, so another proof brings the label. */
 static status find_label(struct sql_context *c, const struct type *t, slice key,
@@ -46,20 +77,15 @@ status enum_input(struct sql_context *c, struct arena *a, const struct type *t, 
                   int32_t typmod, datum *out)
 {
     const struct named_desc *n;
-    int64_t                  oid = 0;
-    bool                     overflow;
+    const struct enum_label *label;
 
     (void)typmod;
     TRY_RETURN(catalog_type_desc(c, t->oid, &n));
-    if (text.size == STORED_DIGITS)
-        (void)type_parse_int64(text, &oid, &overflow);
-    for (size_t i = 0; i < n->type.label_count; i++) {
-        const struct enum_label *label = &n->type.labels[i];
-
-        if (label->oid == oid || slice_eq_cstr(text, label->name)) {
-            out->s = arena_copy(a, label->key);
-            return STATUS_OK;
-        }
+    label = text.size == STORED_DIGITS ? label_of_number(&n->type, text)
+                                       : label_of_name(&n->type, text);
+    if (label != NULL) {
+        out->s = arena_copy(a, label->key);
+        return STATUS_OK;
     }
     return status_new(ST_INVALID_TEXT, "invalid input value for enum %s: \"%.*s\"",
                       catalog_type_format(c->catalog, a, t->oid, -1), SLICE_FMT(text));

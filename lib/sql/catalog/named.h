@@ -31,7 +31,8 @@ struct type_desc {
     uint32_t             partner;    /* the multirange of a range, and the reverse */
     uint32_t             difference; /* the subtype_diff function of a range; 0: none */
     size_t               label_count;
-    struct enum_label   *labels; /* in order */
+    struct enum_label   *labels;  /* in order */
+    const uint32_t      *by_name; /* their positions in order of names; only of a stored type */
     bool                 not_null;
     const char          *default_text; /* NULL: none */
     size_t               check_count;

@@ -4,6 +4,7 @@
  * byte, so there is always another one between two keys, and before the first. A new label therefore
  * changes no row and no index. */
 #include "sql/ddl/named.h"
+#include "base/hmap.h"
 #include "sql/parse/scan.h"
 
 enum { KEYS_OF_ONE_BYTE = 254 };
@@ -66,15 +67,9 @@ static status find_label(const struct type_desc *t, const char *label, size_t *a
                                              "\"%s\" is not an existing enum label", label);
 }
 
-status ddl_create_enum(const struct ddl *d, const PgQuery__CreateEnumStmt *s)
+static status add_first_labels(const struct ddl *d, const PgQuery__CreateEnumStmt *s,
+                               struct hmap *names, struct type_desc *t)
 {
-    struct named_desc *n;
-    struct type_desc  *t;
-
-    d->result->tag = "CREATE TYPE";
-    TRY_RETURN(named_begin(d, OBJECT_TYPE, name_of_parts(s->type_name, s->n_type_name), false, &n));
-    t = &n->type;
-    t->kind = TYPE_ENUM;
     t->labels = ARENA_ARRAY(d->a, struct enum_label, s->n_vals + 1);
     for (size_t i = 0; i < s->n_vals; i++) {
         struct enum_label label = {.name = ddl_node_string(s->vals[i]),
@@ -83,13 +78,28 @@ status ddl_create_enum(const struct ddl *d, const PgQuery__CreateEnumStmt *s)
 
         TRY_RETURN(sql_turn(d->c));
         TRY_RETURN(check_label(label.name));
-        if (position_of(t, label.name) < i)
+        if (hmap_put(names, slice_cstr(label.name), t) != NULL)
             return status_new(ST_UNIQUE_VIOLATION, "enum label \"%s\" is used more than once",
                               label.name);
         TRY_RETURN(catalog_new_oid(d->v, &label.oid));
         t->labels[t->label_count++] = label;
     }
-    return catalog_put_named(d->v, n);
+    return STATUS_OK;
+}
+
+status ddl_create_enum(const struct ddl *d, const PgQuery__CreateEnumStmt *s)
+{
+    struct named_desc *n;
+    struct hmap        names;
+    status             st;
+
+    d->result->tag = "CREATE TYPE";
+    TRY_RETURN(named_begin(d, OBJECT_TYPE, name_of_parts(s->type_name, s->n_type_name), false, &n));
+    n->type.kind = TYPE_ENUM;
+    hmap_init(&names, arena_heap(d->a));
+    st = add_first_labels(d, s, &names, &n->type);
+    hmap_deinit(&names);
+    return st_ok(st) ? catalog_put_named(d->v, n) : st;
 }
 
 /* pg_enum.enumsortorder for a new label at that position. Where a float has no number between two
