@@ -47,6 +47,16 @@ SQL
     [[ "$(q "select definition from pg_views where viewname = 'best'")" == *'FROM (shop.clients c'* ]]
 }
 
+@test "a view with a list of aliases keeps its columns while an upgrade is not finalized" {
+    unpack febc419-clean
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    q 'create table trio (a int, b int, c int); insert into trio values (1, 2, 3)'
+    q 'create view outer_two as select x, z from trio t (x, y, z)'
+    q 'alter table trio drop b'
+    q 'alter table trio add x int default 4'
+    [ "$(q 'select * from outer_two')" = '1|3' ]
+}
+
 @test "a store of febc419 takes the new types once its upgrade is finalized, and keeps their values" {
     local store=$BATS_TEST_TMPDIR/old/store type
     local read="select doc #>> '{a,0}', raw, doc @? path, state, size, (place).y, during, host, flags, words

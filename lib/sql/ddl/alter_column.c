@@ -3,6 +3,7 @@
 
 #include "sql/bind/default.h"
 #include "sql/catalog/first_release.h"
+#include "sql/ddl/view.h"
 #include "sql/exec/eval.h"
 #include "sql/types/user.h"
 
@@ -363,8 +364,10 @@ status alter_column(const struct ddl *d, const struct table_desc *t,
 {
     int16_t number;
 
-    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AddColumn)
+    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AddColumn) {
+        TRY_RETURN(views_keep_columns(d, t->oid));
         return add_column(d, t, cmd);
+    }
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_DropColumn)
         return drop_column(d, t, cmd);
     if (!given(cmd->name))

@@ -4,6 +4,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/view.h"
 #include "sql/exec/table.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
@@ -114,6 +115,7 @@ static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
     struct table_desc  *t;
     struct column_desc *c;
 
+    TRY_RETURN(views_keep_columns(d, table));
     TRY_RETURN(lookup(d, table, &t));
     if (t == NULL)
         return STATUS_OK;

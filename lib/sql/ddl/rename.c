@@ -94,6 +94,20 @@ static status settle_texts(const struct ddl *d)
     return st;
 }
 
+status views_keep_columns(const struct ddl *d, uint32_t table)
+{
+    struct descriptors users = catalog_users_of(d->v, d->a, table);
+    struct actor       user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
+    status             st = STATUS_OK;
+
+    for (size_t i = 0; i < users.table_count && st_ok(st); i++)
+        if (users.tables[i]->kind == RELATION_VIEW &&
+            users.tables[i]->database_oid == catalog_view_database(d->v))
+            st = settle_view(d, users.tables[i]);
+    ddl_act_again(d, user);
+    return st;
+}
+
 /* ---- relations ---- */
 
 static status claim(const struct ddl *d, uint32_t schema_oid, const char *name)

@@ -15,6 +15,8 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
 /* Store the query again if its text is an old one, which means something else once a relation, a
  * column or a schema in it has another name. */
 status view_keep_names(const struct ddl *d, const struct table_desc *view) MUST_CHECK;
+/* rename.c: the same for all that read the table, before it gains or loses a column. */
+status views_keep_columns(const struct ddl *d, uint32_t table) MUST_CHECK;
 
 /* Make the bound query that of the view or materialized view. */
 status view_store_query(const struct ddl *d, const struct query *q, struct table_desc *t)

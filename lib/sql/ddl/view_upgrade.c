@@ -15,7 +15,7 @@ static status store_without_sources(const struct ddl *d, const struct table_desc
     return catalog_put_table(d->v, t);
 }
 
-/* A rename begins by giving sources to every view that lacks them, so each is among the changes. */
+/* A rename or a change of columns begins by giving sources to the views, so each is among the changes. */
 static status suit_each(const struct ddl *d, size_t mark)
 {
     size_t                       count;
