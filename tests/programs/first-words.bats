@@ -34,6 +34,9 @@ trap 'kill $!; wait' EXIT
 read -r _ <ready
 linera-sql -c 'select current_database()'
 PGHOST=127.0.0.1 linera-sql -c 'select current_database()'
+psql -XAt -h localhost -c 'select current_database()'
+linera-sql -qc 'create role ann login'
+linera-sql -U ann -c 'select current_database()'
 linera-sql postgres -c 'select current_database()'
 linera-bench init kv --keys 10 >/dev/null 2>&1
 linera-bench run kv --keys 10 --operations 10 --warmup 0s --format json | jq -e .version >/dev/null
@@ -41,7 +44,7 @@ linera-admin node list --format ndjson | jq -r .sql
 END
     echo "$output"
     [ "$status" -eq 0 ]
-    [ "$output" = $'defaultdb\ndefaultdb\npostgres\n127.0.0.1:5432' ]
+    [ "$output" = $'root\nroot\nroot\ndefaultdb\npostgres\n127.0.0.1:5432' ]
 }
 
 @test "psql's flags say where to connect, and a lone -h is help" {

@@ -20,11 +20,11 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     done
 }
 
-@test "IS_TEMPLATE is accepted with a notice; a string continues behind a comment" {
+@test "only an empty database is a template; a string continues behind a comment" {
     start_node
-    [[ $(psql -X -c 'create database model is_template true' 2>&1) == *'IS_TEMPLATE has no effect'* ]]
-    [[ $(psql -X -c 'alter database model is_template true' 2>&1) == *'IS_TEMPLATE has no effect'* ]]
-    [ "$(psql -X -c 'alter database model is_template false' 2>&1)" = 'ALTER DATABASE' ]
+    psql -X -q -d template1 -c 'create table shared ()'
+    [[ $(psql -X -c 'create database model' 2>&1) == *'copying database "template1" is not supported'* ]]
+    [[ $(psql -X -c "create database model template template0 locale 'de_DE.UTF-8'" 2>&1) == *'option "locale" has no effect'* ]]
     [ "$(q $'select \'a\' -- it\'s\n\'b\', E\'c\'\n\'\\\'d\'')" = "ab|c'd" ]
 }
 

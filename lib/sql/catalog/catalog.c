@@ -1,6 +1,7 @@
 #include "sql/catalog/internal.h"
 
 #include "range/keys.h"
+#include "sql/access/acl.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named.h"
 #include "sql/types/user.h"
@@ -112,15 +113,27 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
 
 /* ---- opening ---- */
 
+static const struct acl_item template_items[] = {
+    {OID_ROLE_PUBLIC, OID_ROLE_BOOTSTRAP, ACL_CONNECT},
+    {OID_ROLE_BOOTSTRAP, OID_ROLE_BOOTSTRAP, ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT}};
+static const struct acl template_acl = {ARRAY_LEN(template_items), template_items};
+
 /* What a new store begins with: PostgreSQL's OIDs where it has them. */
 static status put_first_descriptors(struct catalog_view *v, const char *superuser)
 {
-    static const struct database_desc databases[] = {
+    const struct database_desc databases[] = {
         {.oid = 5,
          .name = "postgres",
          .owner_oid = OID_ROLE_BOOTSTRAP,
          .comment = "default administrative connection database"},
         {.oid = 6, .name = "defaultdb", .owner_oid = OID_ROLE_BOOTSTRAP},
+        {.oid = OID_DATABASE_TEMPLATE1,
+         .name = "template1",
+         .owner_oid = OID_ROLE_BOOTSTRAP,
+         .comment = "default template for new databases",
+         .acl = &template_acl,
+         .is_template = true},
+        {.oid = 7, .name = superuser, .owner_oid = OID_ROLE_BOOTSTRAP}, /* psql's default */
     };
     struct role_desc role = {.oid = OID_ROLE_BOOTSTRAP,
                              .name = superuser,
@@ -145,6 +158,8 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
                                      .owner_oid = OID_ROLE_DATABASE_OWNER,
                                      .comment = "standard public schema"};
 
+        if (view_find_name(v, OBJECT_DATABASE, 0, databases[i].name) != 0)
+            continue;
         TRY_RETURN(catalog_put_database(v, &databases[i]));
         TRY_RETURN(catalog_put_schema(v, &schema));
     }

@@ -22,8 +22,8 @@ struct catalog;
 /* A transaction's. */
 struct catalog_view;
 
-/* Open the catalog of a store; a new store gets the databases "defaultdb" and "postgres", the
- * schemas public, pg_catalog and information_schema, and the superuser `superuser`. MAY_YIELD. */
+/* Open the catalog of a store; a new store gets the superuser `superuser`, a database of that name,
+ * "defaultdb", "postgres" and "template1". MAY_YIELD. */
 status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
                     struct catalog **out) MUST_CHECK;
 void   catalog_close(struct catalog *c);

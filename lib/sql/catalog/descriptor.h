@@ -93,7 +93,7 @@ struct column_desc {
     /* A value that rows written before ADD COLUMN ... DEFAULT lack: text of a constant; NULL: null.
      */
     const char       *missing_text;
-    uint32_t          sequence_oid; /* the sequence this column owns (serial, identity); 0: none */
+    uint32_t          sequence_oid; /* of its identity, or else one that it owns; 0: none */
     /* The sequence whose nextval() the default calls, for DROP SEQUENCE; 0: none. */
     uint32_t          default_sequence_oid;
     const char       *options; /* name=value,... as in pg_attribute.attoptions; NULL: none */
@@ -410,6 +410,7 @@ struct database_desc {
     bool                         has_connection_limit;
     int32_t                      connection_limit;
     bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
+    bool                         is_template;
     const struct unknown_fields *unknown;
 };
 
@@ -443,6 +444,7 @@ static inline bool role_is_superuser(const struct role_desc *r)
 
 /* OIDs that are the same everywhere. */
 enum {
+    OID_DATABASE_TEMPLATE1 = 1,
     OID_SCHEMA_PG_CATALOG = 11,
     OID_SCHEMA_PUBLIC = 2200,
     OID_SCHEMA_INFORMATION = 13000,

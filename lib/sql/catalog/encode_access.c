@@ -103,6 +103,7 @@ void encode_database_access(struct arena *a, const struct database_desc *d,
     m->has_connection_limit = d->has_connection_limit;
     m->connection_limit = d->connection_limit;
     m->refuses_connections = d->refuses_connections;
+    m->is_template = d->is_template;
     m->entries = encode_entries(a, d->entries, &m->n_entries);
     m->settings = encode_settings(a, d->settings, &m->n_settings);
 }
@@ -114,6 +115,7 @@ void decode_database_access(struct arena *a, const Linera__Catalog__Database *m,
     d->has_connection_limit = m->has_connection_limit;
     d->connection_limit = m->connection_limit;
     d->refuses_connections = m->refuses_connections;
+    d->is_template = m->is_template;
     d->entries = decode_entries(a, m->entries, m->n_entries);
     d->settings = decode_settings(a, m->settings, m->n_settings);
 }

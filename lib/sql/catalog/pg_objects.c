@@ -34,7 +34,7 @@ status scan_pg_database(struct rows *r)
         row_int(r, COLUMN_AT(pg_database, datdba), list[i]->owner_oid);
         row_int(r, COLUMN_AT(pg_database, encoding), ENCODING_UTF8);
         row_char(r, COLUMN_AT(pg_database, datlocprovider), 'c');
-        row_bool(r, COLUMN_AT(pg_database, datistemplate), false);
+        row_bool(r, COLUMN_AT(pg_database, datistemplate), list[i]->is_template);
         row_bool(r, COLUMN_AT(pg_database, datallowconn), !list[i]->refuses_connections);
         row_int(r, COLUMN_AT(pg_database, datconnlimit),
                 list[i]->has_connection_limit ? list[i]->connection_limit : -1);

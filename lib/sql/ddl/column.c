@@ -277,6 +277,9 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
         TRY_RETURN(column_type(d, def->type_name, &column->type, &column->typmod));
     }
     TRY_RETURN(column_check_compression(d, column, def->compression));
+    if (given(def->compression) && strcasecmp(def->compression, "default") != 0)
+        ddl_notice(
+            d, status_new(ST_SUCCESS, "COMPRESSION of column \"%s\" has no effect", column->name));
     column->not_null |= def->is_not_null;
     TRY_RETURN(column_collation(d, def->coll_clause, column->type, &column->collation));
     for (size_t i = 0; i < def->n_constraints; i++)

@@ -148,16 +148,61 @@ static status apply_admission(const struct ddl *d, const PgQuery__DefElem *e,
     return out->has_connection_limit || !allows ? privileges_require(d) : STATUS_OK;
 }
 
-/* Most options ask for what every database here has. */
+static status apply_is_template(const struct ddl *d, const PgQuery__DefElem *e,
+                                struct database_desc *out)
+{
+    out->is_template = false;
+    return e->arg != NULL ? defelem_bool(d, e, &out->is_template) : STATUS_OK;
+}
+
+/* Whether the value asks for what every database has. */
+static bool is_only_choice(const char *option, const char *text)
+{
+    if (text == NULL || ddl_equal(option, "strategy"))
+        return true;
+    if (ddl_equal(option, "tablespace"))
+        return ddl_equal(text, "pg_default");
+    if (ddl_equal(option, "locale_provider"))
+        return strcasecmp(text, "libc") == 0;
+    return ddl_equal(text, "C") || ddl_equal(text, "POSIX") || strcasecmp(text, "C.UTF-8") == 0 ||
+           strcasecmp(text, "C.utf8") == 0;
+}
+
+static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
+{
+    static const char *const names[] = {
+        "collation_version", "icu_locale", "lc_collate", "lc_ctype", "locale",
+        "locale_provider",   "location",   "oid",        "strategy", "tablespace"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (!ddl_equal(e->defname, names[i]))
+            continue;
+        if (!is_only_choice(e->defname, defelem_text(d, e)))
+            ddl_notice(d,
+                       status_detail(
+                           status_new(ST_SUCCESS, "option \"%s\" has no effect", e->defname),
+                           "Every database has the locale C.UTF-8 and the tablespace pg_default."));
+        return STATUS_OK;
+    }
+    return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
+}
+
 static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
                            struct database_desc *out)
 {
     const char             *text = defelem_text(d, e);
     const struct role_desc *role;
+    bool                    is_new = out->oid == 0;
 
-    if (ddl_equal(e->defname, "owner") && text != NULL) {
-        if (out->oid != 0)
-            return status_new(ST_SYNTAX_ERROR, "option \"owner\" not recognized");
+    if (ddl_equal(e->defname, "connection_limit") || ddl_equal(e->defname, "allow_connections"))
+        return apply_admission(d, e, out);
+    if (ddl_equal(e->defname, "is_template"))
+        return apply_is_template(d, e, out);
+    if (!is_new && !ddl_equal(e->defname, "tablespace"))
+        return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
+    if (ddl_equal(e->defname, "owner")) {
+        if (text == NULL)
+            return STATUS_OK;
         TRY_RETURN(role_named(d, text, &role));
         out->owner_oid = role->oid;
         return STATUS_OK;
@@ -168,25 +213,53 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
             return STATUS_OK;
         return ddl_unsupported("encoding \"%s\" is not supported; every database is UTF8", text);
     }
-    if (ddl_equal(e->defname, "template")) {
-        if (text == NULL || strncmp(text, "template", 8) == 0)
-            return STATUS_OK;
-        return ddl_unsupported("copying database \"%s\" is not supported", text);
-    }
-    if (ddl_equal(e->defname, "connection_limit") || ddl_equal(e->defname, "allow_connections"))
-        return apply_admission(d, e, out);
-    if (ddl_equal(e->defname, "is_template") && e->arg != NULL) {
-        bool is_template;
+    return ddl_equal(e->defname, "template") ? STATUS_OK : apply_inert(d, e);
+}
 
-        TRY_RETURN(defelem_bool(d, e, &is_template));
-        if (is_template)
-            ddl_notice(d,
-                       status_new(ST_SUCCESS, "IS_TEMPLATE has no effect: the database cannot be "
-                                              "copied, and is not protected from DROP DATABASE"));
-        return STATUS_OK;
+/* Whether the database has nothing but what a new one has. Temporary schemas are never copied. */
+static status is_empty(const struct ddl *d, uint32_t database, bool *out)
+{
+    const struct schema_desc **schemas;
+    size_t                     count;
+
+    *out = true;
+    TRY_RETURN(catalog_list_all_schemas(d->v, d->a, &schemas, &count));
+    for (size_t i = 0; i < count && *out; i++) {
+        if (schemas[i]->database_oid != database || schemas[i]->is_temporary)
+            continue;
+        struct descriptors in = catalog_contents_of(d->v, d->a, schemas[i]->oid);
+
+        *out = ddl_equal(schemas[i]->name, "public") && in.table_count + in.named_count == 0;
     }
-    /* lc_collate, lc_ctype, locale, tablespace ...: names of what there is only one of. */
     return STATUS_OK;
+}
+
+/* A new database begins empty, so only an empty template gives what the user expects. */
+static status check_template(const struct ddl *d, const PgQuery__CreatedbStmt *s)
+{
+    const struct database_desc *template;
+    const char *name = NULL;
+    bool        may_copy;
+
+    for (size_t i = 0; i < s->n_options; i++)
+        if (ddl_equal(s->options[i]->def_elem->defname, "template"))
+            name = defelem_text(d, s->options[i]->def_elem);
+    TRY_RETURN(name != NULL ? catalog_database_by_name(d->v, name, &template)
+                            : catalog_database_by_oid(d->v, OID_DATABASE_TEMPLATE1, &template));
+    if (template == NULL)
+        return name == NULL || ddl_equal(name, "template0") || ddl_equal(name, "template1")
+                   ? STATUS_OK
+                   : status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" does not exist",
+                                name);
+    if (!template->is_template && !access_has_role(d->v, d->c->user_oid, template->owner_oid))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to copy database \"%s\"",
+                          template->name);
+    TRY_RETURN(is_empty(d, template->oid, &may_copy));
+    if (may_copy)
+        return STATUS_OK;
+    return status_hint(
+        ddl_unsupported("copying database \"%s\" is not supported", template->name),
+        "Only an empty database can be a template. Use TEMPLATE template0, then pg_dump and psql.");
 }
 
 status database_need_create(const struct ddl *d, const char *to)
@@ -207,6 +280,7 @@ status ddl_create_database(const struct ddl *d, const PgQuery__CreatedbStmt *s)
         TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
     TRY_RETURN(database_need_create(d, "create"));
     TRY_RETURN(role_check_member(d, database.owner_oid));
+    TRY_RETURN(check_template(d, s));
     TRY_RETURN(role_hold(d, database.owner_oid));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, database.name, &taken));
     if (taken != 0)
@@ -356,6 +430,8 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
     if (database == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", s->dbname);
     TRY_RETURN(ddl_check_owns(d, ACL_ON_DATABASE, database->oid));
+    if (database->is_template)
+        return status_new(ST_WRONG_OBJECT_TYPE, "cannot drop a template database");
     if (database->oid == catalog_view_database(d->v))
         return status_new(ST_OBJECT_IN_USE, "cannot drop the currently open database");
     TRY_RETURN(refuse_in_use(d, database, is_forced(s))); /* first: its sessions may hold it */

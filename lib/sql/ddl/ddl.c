@@ -1,4 +1,5 @@
 /* Which function takes which statement. */
+#include "sql/ddl/drop_absent.h"
 #include "sql/ddl/extension.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online.h"
@@ -38,6 +39,9 @@ bool ddl_handles(const PgQuery__Node *node)
     case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
     case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:
     case PG_QUERY__NODE__NODE_DROP_STMT:
+    case PG_QUERY__NODE__NODE_DROP_SUBSCRIPTION_STMT:
+    case PG_QUERY__NODE__NODE_DROP_TABLE_SPACE_STMT:
+    case PG_QUERY__NODE__NODE_DROP_USER_MAPPING_STMT:
     case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
     case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
     case PG_QUERY__NODE__NODE_RENAME_STMT:
@@ -95,6 +99,8 @@ const char *ddl_block_name(const PgQuery__Node *node)
         return "CREATE DATABASE";
     case PG_QUERY__NODE__NODE_DROPDB_STMT:
         return "DROP DATABASE";
+    case PG_QUERY__NODE__NODE_DROP_TABLE_SPACE_STMT:
+        return "DROP TABLESPACE";
     case PG_QUERY__NODE__NODE_INDEX_STMT:
         return node->index_stmt->concurrent ? "CREATE INDEX CONCURRENTLY" : NULL;
     case PG_QUERY__NODE__NODE_REINDEX_STMT:
@@ -109,7 +115,8 @@ const char *ddl_block_name(const PgQuery__Node *node)
 static status run(const struct ddl *d, const PgQuery__Node *n)
 {
     static status (*const families[])(const struct ddl *, const PgQuery__Node *) = {
-        extension_statement, search_statement, collation_statement, named_statement};
+        extension_statement, search_statement, collation_statement, named_statement,
+        drop_absent_statement};
 
     for (size_t i = 0; i < ARRAY_LEN(families); i++) {
         status st = families[i](d, n);

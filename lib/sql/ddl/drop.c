@@ -898,21 +898,6 @@ static status find_target(const struct ddl *d, const PgQuery__DropStmt *s,
     }
 }
 
-/* There are no functions of users: IF EXISTS is honest about that. */
-static status drop_functions(const struct ddl *d, const PgQuery__DropStmt *s)
-{
-    d->result->tag = "DROP FUNCTION";
-    for (size_t i = 0; i < s->n_objects; i++) {
-        const PgQuery__ObjectWithArgs *f = s->objects[i]->object_with_args;
-        const char                    *name = name_of_parts(f->objname, f->n_objname).name;
-
-        if (!s->missing_ok)
-            return status_new(ST_UNDEFINED_OBJECT, "function \"%s\" does not exist", name);
-        ddl_notice(d, status_new(ST_SUCCESS, "function \"%s\" does not exist, skipping", name));
-    }
-    return STATUS_OK;
-}
-
 status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 {
     struct drop_item *items = ARENA_ARRAY(d->a, struct drop_item, s->n_objects + 1);
@@ -922,8 +907,6 @@ status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
         return ddl_drop_policy(d, s);
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_RULE)
         return ddl_drop_rule(d, s);
-    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION)
-        return drop_functions(d, s);
     for (size_t i = 0; i < s->n_objects; i++) {
         bool found;
 

@@ -68,15 +68,15 @@ static bool takes(const struct function *f, const uint32_t *types, size_t count)
            (count == 0 || memcmp(f->arg_types, types, count * sizeof *types) == 0);
 }
 
-static status find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *o,
-                            bool is_procedure, uint32_t *oid)
+status ddl_find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *o, const char *noun,
+                         uint32_t *oid)
 {
     const char *name = ddl_node_string(o->objname[o->n_objname - 1]), *arguments = "";
     const char *schema = o->n_objname > 1 ? ddl_node_string(o->objname[o->n_objname - 2]) : NULL;
     uint32_t   *types = ARENA_ARRAY(d->a, uint32_t, o->n_objargs + 1);
-    size_t      count = 0;
+    size_t      count, found = 0;
     int32_t     typmod;
-    const struct function *const *all = NULL;
+    const struct function *const *all = functions_by_name(slice_cstr(name), &count);
 
     if (o->n_objargs > FUNCTION_ARGS_MAX)
         return status_new(ST_TOO_MANY_ARGUMENTS, "functions cannot have more than %d arguments",
@@ -86,22 +86,22 @@ static status find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *
         arguments = arena_printf(d->a, "%s%s%s", arguments, i > 0 ? ", " : "",
                                  type_format(d->a, types[i], -1));
     }
-    if (schema == NULL || ddl_equal(schema, "pg_catalog"))
-        all = functions_by_name(slice_cstr(name), &count);
-    if (o->args_unspecified && count > 1)
+    for (size_t i = 0; i < count; i++) {
+        if ((!o->args_unspecified && !takes(all[i], types, o->n_objargs)) ||
+            !catalog_builtin_is_in(d->v, all[i]->oid, schema))
+            continue;
+        *oid = all[i]->oid;
+        found++;
+    }
+    if (found == 0)
+        return status_new(ST_UNDEFINED_FUNCTION, "%s %s(%s) does not exist", noun, name, arguments);
+    if (o->args_unspecified && found > 1)
         return status_hint(
             status_new(ST_AMBIGUOUS_FUNCTION, "function name \"%s\" is not unique", name),
             "Specify the argument list to select the function unambiguously.");
-    for (size_t i = 0; i < count; i++) {
-        if (!o->args_unspecified && !takes(all[i], types, o->n_objargs))
-            continue;
-        *oid = all[i]->oid;
-        return is_procedure
-                   ? status_new(ST_WRONG_OBJECT_TYPE, "%s(%s) is not a procedure", name, arguments)
-                   : STATUS_OK;
-    }
-    return status_new(ST_UNDEFINED_FUNCTION, "%s %s(%s) does not exist",
-                      is_procedure ? "procedure" : "function", name, arguments);
+    return ddl_equal(noun, "procedure")
+               ? status_new(ST_WRONG_OBJECT_TYPE, "%s(%s) is not a procedure", name, arguments)
+               : STATUS_OK;
 }
 
 static status find_type(const struct ddl *d, const PgQuery__Node *names, bool is_domain,
@@ -159,7 +159,8 @@ static status find_object(const struct ddl *d, PgQuery__ObjectType type, const P
     case ACL_ON_DATABASE:
         return ddl_database_oid(d, name, &out->oid);
     case ACL_ON_FUNCTION:
-        return find_function(d, n->object_with_args, type == OBJECT(PROCEDURE), &out->oid);
+        return ddl_find_function(d, n->object_with_args,
+                                 type == OBJECT(PROCEDURE) ? "procedure" : "function", &out->oid);
     case ACL_ON_TYPE:
         return find_type(d, n, type == OBJECT(DOMAIN), &out->oid);
     case ACL_ON_LANGUAGE:

@@ -1,0 +1,247 @@
+/* DROP of the kinds of objects that users cannot create here. Such an object is built in, or it does not
+ * exist. Migrations say DROP ... IF EXISTS for them, and get PostgreSQL's notice. */
+#include "sql/ddl/drop_absent.h"
+
+#include "sql/access/securable.h"
+#include "sql/catalog/index_class.h"
+#include "sql/catalog/types.h"
+#include "sql/ddl/named.h"
+#include "sql/ddl/privileges.h"
+
+struct kind;
+
+/* OK: the object is built in. */
+typedef status find_fn(const struct ddl *d, const struct kind *k, const PgQuery__Node *object);
+
+struct kind {
+    PgQuery__ObjectType type;
+    const char         *tag, *noun;
+    find_fn            *find;
+    const char         *built_in; /* for find_by_name(): names between spaces */
+};
+
+static status absent(const char *noun, const char *name)
+{
+    return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist", noun, name);
+}
+
+static status check_schema(const struct ddl *d, struct written_name name)
+{
+    uint32_t oid;
+
+    return name.schema != NULL ? ddl_schema_oid(d, name.schema, &oid) : STATUS_OK;
+}
+
+static status find_by_name(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    struct written_name name = name_of_node(object);
+
+    TRY_RETURN(check_schema(d, name));
+    if (k->built_in != NULL && strchr(name.name, ' ') == NULL &&
+        (name.schema == NULL || ddl_equal(name.schema, "pg_catalog")) &&
+        strstr(k->built_in, arena_printf(d->a, " %s ", name.name)) != NULL)
+        return STATUS_OK;
+    return absent(k->noun, name.name);
+}
+
+static status find_function(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    const PgQuery__ObjectWithArgs *o = object->object_with_args;
+    uint32_t                       oid;
+
+    TRY_RETURN(check_schema(d, name_of_parts(o->objname, o->n_objname)));
+    return ddl_find_function(d, o, k->noun, &oid);
+}
+
+/* An operand that is NONE has no type. */
+static status find_type(const struct ddl *d, const PgQuery__Node *name, uint32_t *type)
+{
+    int32_t typmod;
+
+    *type = 0;
+    return name->node_case == PG_QUERY__NODE__NODE_TYPE_NAME
+               ? bind_type_name(d->c, name, d->text, type, &typmod)
+               : STATUS_OK;
+}
+
+static status find_operator(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    const PgQuery__ObjectWithArgs    *o = object->object_with_args;
+    struct written_name               name = name_of_parts(o->objname, o->n_objname);
+    size_t                            count;
+    const struct operator_def *const *all = operators_by_name(slice_cstr(name.name), &count);
+    uint32_t                          left, right;
+
+    TRY_RETURN(check_schema(d, name));
+    TRY_RETURN(find_type(d, o->objargs[0], &left));
+    TRY_RETURN(find_type(d, o->objargs[1], &right));
+    for (size_t i = 0; i < count; i++)
+        if (all[i]->left_type == left && all[i]->right_type == right &&
+            catalog_builtin_is_in(d->v, all[i]->oid, name.schema))
+            return STATUS_OK;
+    return status_new(ST_UNDEFINED_FUNCTION, "%s %s does not exist", k->noun, name.name);
+}
+
+static status find_cast(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    uint32_t from, to;
+
+    TRY_RETURN(find_type(d, object->list->items[0], &from));
+    TRY_RETURN(find_type(d, object->list->items[1], &to));
+    if (cast_find(from, to) != NULL)
+        return STATUS_OK;
+    return status_new(ST_UNDEFINED_OBJECT, "%s from type %s to type %s does not exist", k->noun,
+                      catalog_type_format(d->v, d->a, from, -1),
+                      catalog_type_format(d->v, d->a, to, -1));
+}
+
+static status find_transform(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    uint32_t type;
+
+    TRY_RETURN(find_type(d, object->list->items[0], &type));
+    return status_new(ST_UNDEFINED_OBJECT, "%s for type %s language \"%s\" does not exist", k->noun,
+                      catalog_type_format(d->v, d->a, type, -1),
+                      ddl_node_string(object->list->items[1]));
+}
+
+/* Of an operator class or family. The list has the method, and then the name. */
+static status find_class(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    const char         *method = ddl_node_string(object->list->items[0]);
+    struct written_name name = name_of_parts(object->list->items + 1, object->list->n_items - 1);
+    bool                is_family = k->type == PG_QUERY__OBJECT_TYPE__OBJECT_OPFAMILY;
+    const struct index_class *c;
+    enum index_method         m = METHOD_BTREE;
+
+    TRY_RETURN(check_schema(d, name));
+    while (m < METHOD_COUNT && !ddl_equal(index_method_def(m)->name, method))
+        m++;
+    if (m == METHOD_COUNT)
+        return absent("access method", method);
+    for (size_t i = 0; (c = index_class_at(i)) != NULL; i++)
+        if (c->method_oid == index_method_def(m)->oid &&
+            ddl_equal(is_family ? index_class_family_name(c) : c->name, name.name) &&
+            catalog_builtin_is_in(d->v, c->oid, name.schema))
+            return STATUS_OK;
+    return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist for access method \"%s\"",
+                      k->noun, name.name, method);
+}
+
+static status find_trigger(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+{
+    struct written_name table = name_of_parts(object->list->items, object->list->n_items - 1);
+
+    TRY_RETURN(catalog_check_usage(d->v, table.schema));
+    if (catalog_relation_oid(d->v, table.schema, table.name) == 0)
+        return catalog_relation_missing(d->v, table.schema, table.name);
+    return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" for relation \"%s\" does not exist", k->noun,
+                      name_of_node(object).name, table.name);
+}
+
+static status find_foreign_table(const struct ddl *d, const struct kind *k,
+                                 const PgQuery__Node *object)
+{
+    struct written_name name = name_of_node(object);
+
+    TRY_RETURN(check_schema(d, name));
+    TRY_RETURN(catalog_check_usage(d->v, name.schema));
+    if (catalog_relation_oid(d->v, name.schema, name.name) == 0)
+        return absent(k->noun, name.name);
+    return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a foreign table", name.name);
+}
+
+#define KIND(type, ...)                                                                            \
+    {                                                                                              \
+        PG_QUERY__OBJECT_TYPE__OBJECT_##type, __VA_ARGS__                                          \
+    }
+
+static const struct kind kinds[] = {
+    KIND(ACCESS_METHOD, "DROP ACCESS METHOD", "access method", find_by_name,
+         " heap btree hash gist gin spgist brin "),
+    KIND(AGGREGATE, "DROP AGGREGATE", "aggregate", find_function, NULL),
+    KIND(CAST, "DROP CAST", "cast", find_cast, NULL),
+    KIND(CONVERSION, "DROP CONVERSION", "conversion", find_by_name, NULL),
+    KIND(EVENT_TRIGGER, "DROP EVENT TRIGGER", "event trigger", find_by_name, NULL),
+    KIND(FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper", find_by_name, NULL),
+    KIND(FOREIGN_SERVER, "DROP SERVER", "server", find_by_name, NULL),
+    KIND(FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table", find_foreign_table, NULL),
+    KIND(FUNCTION, "DROP FUNCTION", "function", find_function, NULL),
+    KIND(LANGUAGE, "DROP LANGUAGE", "language", find_by_name, " internal c sql plpgsql "),
+    KIND(OPCLASS, "DROP OPERATOR CLASS", "operator class", find_class, NULL),
+    KIND(OPERATOR, "DROP OPERATOR", "operator", find_operator, NULL),
+    KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
+    KIND(PROCEDURE, "DROP PROCEDURE", "procedure", find_function, NULL),
+    KIND(PUBLICATION, "DROP PUBLICATION", "publication", find_by_name, NULL),
+    KIND(ROUTINE, "DROP ROUTINE", "routine", find_function, NULL),
+    KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),
+    KIND(TRIGGER, "DROP TRIGGER", "trigger", find_trigger, NULL),
+    KIND(TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser", find_by_name, " default "),
+    KIND(TSTEMPLATE, "DROP TEXT SEARCH TEMPLATE", "text search template", find_by_name,
+         " simple snowball synonym ispell thesaurus "),
+};
+
+/* Takes over the result of a search. */
+static status conclude(const struct ddl *d, const char *noun, bool missing_ok, status st)
+{
+    if (st_ok(st))
+        return status_new(ST_DEPENDENT_OBJECTS,
+                          "cannot drop this %s because it is required by the database system",
+                          noun);
+    bool is_absent =
+        status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_FUNCTION ||
+        status_code(st) == ST_UNDEFINED_TABLE || status_code(st) == ST_UNDEFINED_SCHEMA;
+
+    if (!missing_ok || !is_absent)
+        return st;
+    ddl_notice(d, status_new(ST_SUCCESS, "%s, skipping", status_message(st)));
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status drop_objects(const struct ddl *d, const PgQuery__DropStmt *s)
+{
+    for (const struct kind *k = kinds; k < kinds + ARRAY_LEN(kinds); k++) {
+        if (k->type != s->remove_type)
+            continue;
+        d->result->tag = k->tag;
+        for (size_t i = 0; i < s->n_objects; i++) {
+            TRY_RETURN(sql_turn(d->c));
+            TRY_RETURN(conclude(d, k->noun, s->missing_ok, k->find(d, k, s->objects[i])));
+        }
+        return STATUS_OK;
+    }
+    return STATUS_NO_DATA;
+}
+
+static status drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s)
+{
+    uint32_t oid;
+    status   st = securable_fixed_oid(ACL_ON_TABLESPACE, s->tablespacename, &oid);
+
+    d->result->tag = "DROP TABLESPACE";
+    if (st_ok(st))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for tablespace %s",
+                          s->tablespacename);
+    return conclude(d, "tablespace", s->missing_ok, st);
+}
+
+status drop_absent_statement(const struct ddl *d, const PgQuery__Node *n)
+{
+    switch (n->node_case) {
+    case PG_QUERY__NODE__NODE_DROP_STMT:
+        return drop_objects(d, n->drop_stmt);
+    case PG_QUERY__NODE__NODE_DROP_TABLE_SPACE_STMT:
+        return drop_tablespace(d, n->drop_table_space_stmt);
+    case PG_QUERY__NODE__NODE_DROP_SUBSCRIPTION_STMT:
+        d->result->tag = "DROP SUBSCRIPTION";
+        return conclude(d, "subscription", n->drop_subscription_stmt->missing_ok,
+                        absent("subscription", n->drop_subscription_stmt->subname));
+    case PG_QUERY__NODE__NODE_DROP_USER_MAPPING_STMT:
+        d->result->tag = "DROP USER MAPPING";
+        return conclude(d, "user mapping", n->drop_user_mapping_stmt->missing_ok,
+                        absent("server", n->drop_user_mapping_stmt->servername));
+    default:
+        return STATUS_NO_DATA;
+    }
+}
