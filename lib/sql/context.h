@@ -46,6 +46,7 @@ struct sql_settings {
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
     bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
     bool     no_seqscan, no_indexscan, no_bitmapscan;
+    bool     no_rewrites;        /* linera.enable_rewrites = off */
     bool     skips_foreign_keys; /* session_replication_role = replica */
     uint64_t generation;         /* grows when a plan made before may mean something else */
 };
@@ -80,7 +81,8 @@ struct sql_context {
     uint64_t    random_state[4];  /* random() and setseed() of this session */
     /* The statement has changed what no rollback undoes, for others to see. */
     bool        touched_outside;
-    bool        queried; /* the transaction has begun to read or write */
+    bool        queried;      /* the transaction has begun to read or write */
+    uint32_t    planner_bugs; /* planted by tests: plan/check.h */
 
     /* Behind sql_check_interrupts(). NULL: nothing interrupts the statement. */
     status (*check_interrupts)(struct sql_context *c);

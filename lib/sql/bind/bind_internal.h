@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/access/acl.h"
 #include "sql/bind/bind.h"
+#include "sql/bind/walk.h"
 #include "sql/types/type.h"
 
 #define NODE(name) PG_QUERY__NODE__NODE_##name
@@ -395,10 +396,6 @@ status bind_type(struct binder *b, const PgQuery__TypeName *n, uint32_t *type, i
 status bind_collation(struct binder *b, PgQuery__Node *const *names, size_t count, int location,
                       uint32_t *out) MUST_CHECK;
 
-/* ---- copy.c ---- */
-struct query *query_copy(struct arena *a, const struct query *q);
-struct expr  *expr_copy_deep(struct arena *a, const struct expr *e); /* with its subqueries */
-
 /* ---- rule.c, rule_action.c, rule_apply.c ---- */
 /* `view_passes`: through how many views with rules the targets of its actions are written. */
 status bind_stored_rule(const struct binder *outer, const struct table_desc *t,
@@ -411,7 +408,7 @@ bool   join_conditions_read_level(const struct from_node *f, int levels);
 status rule_action(struct scope *rule, size_t position, const struct query *fired_by,
                    struct query **out) MUST_CHECK;
 /* Let `q` skip the rows for which the rule's condition holds. */
-void   rule_exclude_rows(const struct scope *rule, struct query *q);
+status rule_exclude_rows(const struct scope *rule, struct query *q) MUST_CHECK;
 /* A query that does nothing, but needs the privileges of the one that it replaces. */
 struct query *rule_nothing(struct binder *b, const struct query *replaced);
 /* Whether the view stays the target of the statement, for its rules to deal with. */
@@ -423,25 +420,10 @@ status        apply_rules(struct binder *b, const PgQuery__Node *node, struct qu
 void use_old_names(struct binder *b, const PgQuery__RangeVar *r, struct table_ref *t);
 void use_names_of_now(struct binder *b);
 
-/* ---- walk.c: over whole queries ---- */
-/* Call `visit` for each expression that stands at the top of a clause of `q` (targets, where, on,
- * sub-selects in FROM and their own clauses with `levels` + 1). False stops. */
-typedef bool (*query_visit)(struct expr **e, int levels, void *ctx);
-bool query_walk(struct query *q, int levels, query_visit visit, void *ctx);
-/* The same for `q` alone. Each query directly inside goes to `inner`, with its entry if it stands in
- * FROM; those in expressions are left to `visit`. */
-typedef bool (*inner_visit)(struct query *q, struct table_ref *t, void *ctx);
-bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx);
-/* Each column of the query's own entries, also in subqueries. What `visit` puts in its place is not
- * walked. False stops. */
-typedef bool (*column_visit)(struct expr **column, void *ctx);
-bool         query_walk_columns(struct query *q, column_visit visit, void *ctx);
-bool         expr_walk_columns(struct expr **e, column_visit visit, void *ctx); /* *e may be NULL */
+/* ---- walk.c ---- */
 /* `e` reads the only table of its query: let it read entry `table` of another one. */
 void         expr_move_to_table(struct expr *e, int table);
-/* Add `by` to the level of all that `q` takes from queries around it, CTEs too: it moves inwards. */
-void         query_shift_outer(struct query *q, int by);
-/* Add `by` to the level of each column that is not the expression's own. */
+/* A copy of `e` for a place `by` query levels further in. */
 struct expr *expr_shift_levels(struct arena *a, const struct expr *e, int by);
 /* Does it hold a column of the query `levels` out (0: this one)? Any subquery inside counts. */
 bool         expr_has_columns(struct expr *e, int levels);

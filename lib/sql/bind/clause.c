@@ -162,33 +162,13 @@ status bind_sort_clause(struct scope *s, PgQuery__Node *const *nodes, size_t cou
 
 /* ---- GROUP BY ---- */
 
-struct aggregate_search {
-    int           levels;
-    struct expr **found;
-};
-
-static bool lacks_aggregate(struct expr **e, int levels, void *found);
-
-static bool child_lacks_aggregate(struct expr **e, void *ctx)
+/* Looks for an aggregate of the query where the walk began. */
+static enum walk_step stop_at_aggregate(struct expr **e, int depth, void *found)
 {
-    const struct aggregate_search *w = ctx;
-
-    return lacks_aggregate(e, w->levels, w->found);
-}
-
-/* Looks for an aggregate of the query `levels` further out, in subqueries too. */
-static bool lacks_aggregate(struct expr **e, int levels, void *found)
-{
-    struct aggregate_search w = {.levels = levels, .found = found};
-
-    if ((*e)->kind == EXPR_AGGREGATE && (*e)->aggregate.levels_up == levels) {
-        *w.found = *e;
-        return false;
-    }
-    if ((*e)->kind == EXPR_SUBQUERY &&
-        !query_walk((*e)->subquery.query, levels + 1, lacks_aggregate, found))
-        return false;
-    return expr_walk_children(*e, child_lacks_aggregate, &w);
+    if ((*e)->kind != EXPR_AGGREGATE || (*e)->aggregate.levels_up != depth)
+        return WALK_INTO;
+    *(struct expr **)found = *e;
+    return WALK_STOP;
 }
 
 status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out)
@@ -199,7 +179,7 @@ status bind_group_key(struct scope *s, const PgQuery__Node *n, int *out)
     unknown_to_text(s, *out);
     key = s->q->targets[*out].expr;
     TRY_RETURN(require_equality(s, key, node_location(n)));
-    if (!lacks_aggregate(&key, 0, &aggregate))
+    if (!walk_expr(&key, 0, &(struct walker){.expr = stop_at_aggregate, .ctx = &aggregate}))
         return binder_at(
             s->b, aggregate->location,
             status_new(ST_GROUPING_ERROR, "aggregate functions are not allowed in GROUP BY"));

@@ -181,6 +181,13 @@ static void derive_parts(struct derivation *inner, struct expr *e)
     case EXPR_AGGREGATE:
         derive_aggregate(inner, e);
         return;
+    case EXPR_WINDOW:
+        for (size_t i = 0; i < e->window.arg_count; i++)
+            derive_child(&e->window.args[i], inner);
+        for (size_t i = 0; i < e->window.key_count; i++)
+            derive_alone(inner, e->window.keys[i]);
+        derive_alone(inner, e->window.filter);
+        return;
     default:
         expr_walk_children(e, derive_child, inner);
         return;
@@ -213,7 +220,7 @@ static bool derive_child(struct expr **child, void *ctx)
             st_clear(inner.st);
         return false;
     }
-    if (!expr_is_collate(e) && e->kind != EXPR_WINDOW)
+    if (!expr_is_collate(e))
         note_derived(e, inner.d.collation);
     if (expr_is_collate(e))
         merge(around, (struct derived){.strength = COLLATION_EXPLICIT,
@@ -228,17 +235,18 @@ static bool derive_child(struct expr **child, void *ctx)
 
 /* ---- queries ---- */
 
-/* Conflicts take two collations of which one is not the usual. */
-static bool may_conflict(const struct scope *s)
+static enum walk_step stop_at_unusual(struct expr **e, UNUSED int depth, UNUSED void *ctx)
 {
-    if (s->b->collates)
-        return true;
-    for (size_t i = 0; i < s->q->table_count; i++)
-        for (size_t c = 0; c < s->q->tables[i]->column_count; c++)
-            if (s->q->tables[i]->column_collations[c] >= OID_COLLATION_POSIX)
-                return true;
-    return false;
+    return (*e)->collation >= OID_COLLATION_POSIX ? WALK_STOP : WALK_INTO;
 }
+
+/* Inner queries have been asked already. */
+static enum walk_step skip_inner(UNUSED struct query *q, int depth, UNUSED void *ctx)
+{
+    return depth == 0 ? WALK_INTO : WALK_PAST;
+}
+
+static const struct walker find_unusual = {.expr = stop_at_unusual, .query = skip_inner};
 
 static bool is_compared(const struct query *q, int target)
 {
@@ -267,7 +275,8 @@ status check_collations(struct scope *s)
     struct derivation   all = {.b = s->b};
     const struct query *q = s->q;
 
-    if (!may_conflict(s))
+    /* Conflicts take two collations of which one is not the usual. */
+    if (!s->b->collates && walk_query(s->q, 0, &find_unusual))
         return STATUS_OK;
     s->b->collates = true; /* it may reach the queries around this one */
     for (size_t i = 0; i < q->target_count && st_ok(all.st); i++) {
@@ -279,6 +288,8 @@ status check_collations(struct scope *s)
     check_from(&all, q->from);
     derive_alone(&all, q->where);
     derive_alone(&all, q->having);
+    for (size_t i = 0; i < q->returning_count; i++)
+        derive_alone(&all, q->returning[i].expr);
     return all.st;
 }
 
@@ -289,7 +300,7 @@ status common_collation(struct binder *b, struct expr *const *list, size_t count
     bool              needed = b->collates;
 
     for (size_t i = 0; i < count && !needed; i++)
-        needed = list[i]->collation >= OID_COLLATION_POSIX;
+        needed = !walk_expr(&(struct expr *){list[i]}, 0, &find_unusual);
     if (!needed)
         return STATUS_OK;
     for (size_t i = 0; i < count; i++) {

@@ -12,7 +12,7 @@ struct inference {
     struct expr *where;
 };
 
-static status no_arbiter(void)
+status conflict_lacks_arbiter(void)
 {
     return status_new(ST_INVALID_COLUMN_REFERENCE,
                       "there is no unique or exclusion constraint matching the ON CONFLICT "
@@ -51,7 +51,7 @@ static status add_part(struct inference *inf, struct expr *e)
         if (expr_equal(inf->exprs[i], e))
             return STATUS_OK;
     if (inf->column_count + inf->expr_count == INFER_PARTS_MAX)
-        return no_arbiter();
+        return conflict_lacks_arbiter();
     if (column)
         inf->columns[inf->column_count++] = e->column.column;
     else
@@ -237,7 +237,9 @@ static status arbiters_by_inference(struct scope *s, const PgQuery__InferClause 
         if (fits)
             oc->arbiters[oc->arbiter_count++] = t->indexes[i].oid;
     }
-    return oc->arbiter_count > 0 ? STATUS_OK : no_arbiter();
+    /* The index may be made between PREPARE and EXECUTE. A rule's text is printed from the index. */
+    oc->lacks_arbiter = oc->arbiter_count == 0;
+    return oc->lacks_arbiter && s->b->rule_scope != NULL ? conflict_lacks_arbiter() : STATUS_OK;
 }
 
 static status arbiter_by_name(struct scope *s, const PgQuery__InferClause *n,

@@ -8,18 +8,27 @@ static void *array_copy(struct arena *a, const void *items, size_t count, size_t
 
 #define OWN(a, items, count) ((items) = array_copy((a), (items), (count), sizeof *(items)))
 
-static bool copy_subqueries(struct expr **e, void *a)
+/* What expr_copy() shares. */
+static bool copy_shared(struct expr **place, void *a)
 {
-    if ((*e)->kind == EXPR_SUBQUERY)
-        (*e)->subquery.query = query_copy(a, (*e)->subquery.query);
-    return expr_walk_children(*e, copy_subqueries, a);
+    struct expr *e = *place;
+
+    if (e->kind == EXPR_SUBQUERY) {
+        e->subquery.query = query_copy(a, e->subquery.query);
+        OWN(a, e->subquery.ops, e->subquery.left_count);
+    } else if (e->kind == EXPR_ROW_COMPARE) {
+        OWN(a, e->row_compare.ops, e->row_compare.count);
+    } else if (e->kind == EXPR_AGGREGATE) {
+        OWN(a, e->aggregate.order, e->aggregate.order_count);
+    }
+    return expr_walk_children(e, copy_shared, a);
 }
 
 struct expr *expr_copy_deep(struct arena *a, const struct expr *e)
 {
     struct expr *copy = expr_copy(a, e);
 
-    copy_subqueries(&copy, a);
+    copy_shared(&copy, a);
     return copy;
 }
 
@@ -41,6 +50,11 @@ static struct table_ref *copy_table(struct arena *a, struct table_ref *t)
     OWN(a, t, 1);
     t->query = query_copy(a, t->query);
     OWN(a, t->column_privileges, t->table != NULL ? t->table->column_count + 1 : 0);
+    if (t->kind == TABLE_REF_SUBQUERY && t->query == NULL) { /* the result of a set operation */
+        OWN(a, t->column_types, t->column_count);
+        OWN(a, t->column_typmods, t->column_count);
+        OWN(a, t->column_collations, t->column_count);
+    }
     OWN(a, t->barriers, t->barrier_count);
     OWN(a, t->values, t->value_row_count);
     for (size_t i = 0; i < t->value_row_count; i++)
@@ -61,6 +75,7 @@ static struct set_op *copy_set_op(struct arena *a, struct set_op *op)
 {
     if (OWN(a, op, 1) == NULL)
         return NULL;
+    OWN(a, op->types, op->column_count);
     op->left_op = copy_set_op(a, op->left_op);
     op->right_op = copy_set_op(a, op->right_op);
     op->left_query = query_copy(a, op->left_query);
@@ -89,6 +104,9 @@ struct query *query_copy(struct arena *a, const struct query *from)
     q->target_capacity = q->target_count;
     q->row_check_capacity = q->row_check_count;
     OWN(a, q->targets, q->target_count);
+    OWN(a, q->group, q->group_count);
+    OWN(a, q->distinct_on, q->distinct_on_count);
+    OWN(a, q->sort, q->sort_count);
     OWN(a, q->assignments, q->assignment_count);
     OWN(a, q->returning, q->returning_count);
     OWN(a, q->row_checks, q->row_check_count);

@@ -192,6 +192,7 @@ static bool equal_subquery(const struct expr *a, const struct expr *b)
 {
     if (a->subquery.kind != b->subquery.kind || a->subquery.negated != b->subquery.negated ||
         a->subquery.only_true != b->subquery.only_true ||
+        a->subquery.set_column != b->subquery.set_column ||
         !equal_arrays(a->subquery.left, b->subquery.left, a->subquery.left_count,
                       b->subquery.left_count))
         return false;

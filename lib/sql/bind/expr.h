@@ -206,6 +206,11 @@ struct expr {
             bool              negated; /* NOT IN: for printing; the NOT is an EXPR_NOT around */
             bool              correlated;
             bool              only_true; /* ANY that was EXISTS: what is unknown counts as false */
+            /* SET (a, b) = (SELECT ...): a scalar subquery for each column, all with one `set_list`.
+             * The planner gives them one plan: the first runs it, and the others `follow`. */
+            const void       *set_list;
+            size_t            set_column; /* from 0 */
+            bool              follows;
             /* The planner's: position in plan->subplans; the values it is handed, as expressions of
              * this level, and where in the executor's array of outer values they go. */
             struct plan_node *plan;

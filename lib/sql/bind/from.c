@@ -362,6 +362,7 @@ static struct table_ref *cte_ref(struct scope *s, const char *name, int index, i
     t->query = NULL;
     t->cte = index;
     t->cte_levels_up = levels;
+    t->cte_name = at->q->ctes[index].name;
     t->reads_itself = at->recursing_cte == index + 1;
     if (levels > 0 && at->q->ctes[index].search_cycle != NULL)
         t->unlisted_count = at->q->ctes[index].search_cycle->added_count;

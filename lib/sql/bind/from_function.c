@@ -170,6 +170,8 @@ static status bind_from_function(struct scope *s, struct from_function *f)
                                     "set-returning functions must appear at top level of FROM"));
     if (f->call->type == OID_UNKNOWN)
         TRY_RETURN(coerce_type(s->b, f->call, OID_TEXT, -1, CAST_IMPLICIT, true, -1, &f->call));
+    if (f->call->collation != 0)
+        TRY_RETURN(common_collation(s->b, &f->call, 1, true, &(uint32_t){0}));
     fn = with_out_columns(f->call);
     TRY_RETURN(record_shape_of(s->b->c, s->b->a, f->call->type, &f->shape));
     if (f->definition_count > 0)

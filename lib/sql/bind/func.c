@@ -348,42 +348,32 @@ static status check_set_allowed(struct scope *s, const struct call *c)
 /* The innermost queries that an aggregate's columns, and the aggregates in it, are of: how many
  * levels out, -1: none. */
 struct lowest_level {
-    int          base, column, aggregate;
+    int          column, aggregate;
     struct expr *nested; /* the one of level `aggregate` */
 };
-
-static bool lowest_level_child(struct expr **child, void *ctx);
-
-static bool lowest_level_in_query(struct expr **e, int levels, void *ctx)
-{
-    struct lowest_level *l = ctx;
-    int                  base = l->base;
-
-    l->base = levels;
-    lowest_level_child(e, l);
-    l->base = base;
-    return true;
-}
 
 static bool is_lower(int level, int than)
 {
     return level >= 0 && (than < 0 || level < than);
 }
 
-static bool lowest_level_child(struct expr **child, void *ctx)
+static enum walk_step note_level(struct expr **place, int depth, void *ctx)
 {
     struct lowest_level *l = ctx;
-    struct expr         *e = *child;
+    struct expr         *e = *place;
 
-    if (e->kind == EXPR_COLUMN && is_lower(e->column.levels_up - l->base, l->column))
-        l->column = e->column.levels_up - l->base;
-    if (e->kind == EXPR_AGGREGATE && is_lower(e->aggregate.levels_up - l->base, l->aggregate)) {
-        l->aggregate = e->aggregate.levels_up - l->base;
+    if (e->kind == EXPR_COLUMN && is_lower(e->column.levels_up - depth, l->column))
+        l->column = e->column.levels_up - depth;
+    if (e->kind == EXPR_AGGREGATE && is_lower(e->aggregate.levels_up - depth, l->aggregate)) {
+        l->aggregate = e->aggregate.levels_up - depth;
         l->nested = e;
     }
-    if (e->kind == EXPR_SUBQUERY)
-        query_walk(e->subquery.query, l->base + 1, lowest_level_in_query, l);
-    return expr_walk_children(e, lowest_level_child, l);
+    return WALK_INTO;
+}
+
+static void note_levels(struct expr **e, struct lowest_level *l)
+{
+    (void)walk_expr(e, 0, &(struct walker){.expr = note_level, .ctx = l});
 }
 
 /* An aggregate belongs to the innermost query that one of its columns is from, which may be around
@@ -396,12 +386,11 @@ status place_aggregate(struct scope *s, struct expr *e)
     int                 level;
 
     for (size_t i = direct; i < e->aggregate.arg_count + e->aggregate.sort_arg_count; i++)
-        lowest_level_child(&e->aggregate.args[i], &l);
-    if (e->aggregate.filter != NULL)
-        lowest_level_child(&e->aggregate.filter, &l);
+        note_levels(&e->aggregate.args[i], &l);
+    note_levels(&e->aggregate.filter, &l);
     level = is_lower(l.aggregate, l.column) ? l.aggregate : MAX(l.column, 0);
     for (size_t i = 0; i < direct; i++)
-        lowest_level_child(&e->aggregate.args[i], &l);
+        note_levels(&e->aggregate.args[i], &l);
     if (is_lower(l.column, level))
         return binder_at(s->b, e->location,
                          status_new(ST_GROUPING_ERROR,
@@ -568,7 +557,8 @@ static status make_aggregate(struct scope *s, const struct call *c, const struct
     e->aggregate.arg_count = count;
     e->aggregate.star = n->agg_star;
     e->aggregate.distinct = n->agg_distinct;
-    e->collation = e->collation != 0 ? collation_of(args, count) : 0;
+    if (e->collation != 0 && collation_of(args, count) != 0)
+        e->collation = collation_of(args, count);
     TRY_RETURN(check_distinct_arguments(s, e));
     TRY_RETURN(n->agg_within_group ? order_within_group(s, n, e) : bind_aggregate_order(s, n, e));
     TRY_RETURN(bind_where(s, n->agg_filter, CLAUSE_FILTER, &e->aggregate.filter));

@@ -11,17 +11,7 @@ struct grouping {
     status        st;
 };
 
-static bool check_child(struct expr **child, void *ctx);
-
-static bool check_in_query(struct expr **e, int levels, void *ctx)
-{
-    struct grouping *outer = ctx,
-                    inner = {.s = outer->s, .capacity = outer->capacity, .levels = levels};
-
-    check_child(e, &inner);
-    outer->st = inner.st;
-    return st_ok(outer->st);
-}
+static bool check_expr(struct grouping *g, struct expr *e, int depth);
 
 /* At deeper levels only plain columns can match: the expression's own levels have moved. */
 static bool is_among_keys(const struct grouping *g, const struct expr *e, size_t key_count)
@@ -91,7 +81,7 @@ static void group_by_dependent(struct grouping *g, const struct expr *e)
     q->group[q->group_count++] = target;
 }
 
-static bool report_column(struct grouping *g, const struct expr *e)
+static void report_column(struct grouping *g, const struct expr *e)
 {
     const struct table_ref *t = g->s->q->tables[e->column.table];
     const char *column = e->column.column > 0 ? t->column_names[e->column.column - 1] : "*";
@@ -106,15 +96,16 @@ static bool report_column(struct grouping *g, const struct expr *e)
                            "subquery uses ungrouped column \"%s.%s\" from outer query", t->alias,
                            column);
     g->st = binder_at(g->s->b, e->location, g->st);
-    return false;
 }
 
 /* The arguments of an aggregate are of single rows, but those in front of WITHIN GROUP are of the
  * group. */
 static bool check_aggregate(struct grouping *g, struct expr *e)
 {
+    int depth = g->levels;
+
     for (size_t i = 0; i < aggregate_direct_count(e); i++)
-        if (!check_child(&e->aggregate.args[i], g))
+        if (!check_expr(g, e->aggregate.args[i], depth))
             return false;
     for (size_t i = 0; expr_is_grouping(e) && i < e->aggregate.arg_count; i++) {
         if (is_among_keys(g, e->aggregate.args[i], g->s->q->group_written_count))
@@ -128,29 +119,31 @@ static bool check_aggregate(struct grouping *g, struct expr *e)
     return true;
 }
 
-static bool check_child(struct expr **child, void *ctx)
+static enum walk_step check_node(struct expr **place, int depth, void *ctx)
 {
     struct grouping *g = ctx;
-    struct expr     *e = *child;
+    struct expr     *e = *place;
 
+    g->levels = depth;
     if (e->kind == EXPR_CONST || e->kind == EXPR_PARAM)
-        return true;
-    if (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up >= g->levels)
-        return e->aggregate.levels_up > g->levels || check_aggregate(g, e);
+        return WALK_PAST;
+    if (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up >= depth)
+        return e->aggregate.levels_up > depth || check_aggregate(g, e) ? WALK_PAST : WALK_STOP;
     if (is_among_keys(g, e, g->s->q->group_count))
-        return true;
-    if (e->kind == EXPR_COLUMN) {
-        if (e->column.levels_up != g->levels)
-            return true;
-        if (!key_is_grouped(g->s->q, e->column.table))
-            return report_column(g, e);
-        group_by_dependent(g, e);
-        return true;
+        return WALK_PAST;
+    if (e->kind != EXPR_COLUMN || e->column.levels_up != depth)
+        return WALK_INTO;
+    if (!key_is_grouped(g->s->q, e->column.table)) {
+        report_column(g, e);
+        return WALK_STOP;
     }
-    if (e->kind == EXPR_SUBQUERY &&
-        !query_walk(e->subquery.query, g->levels + 1, check_in_query, g))
-        return false;
-    return expr_walk_children(e, check_child, g);
+    group_by_dependent(g, e);
+    return WALK_PAST;
+}
+
+static bool check_expr(struct grouping *g, struct expr *e, int depth)
+{
+    return walk_expr(&e, depth, &(struct walker){.expr = check_node, .ctx = g});
 }
 
 status check_grouping(struct scope *s)
@@ -160,13 +153,8 @@ status check_grouping(struct scope *s)
     struct grouping g = {.s = s, .capacity = &capacity};
 
     /* The list may grow, and move, while it is walked: a hidden column is a grouped one. */
-    for (size_t i = 0; i < q->target_count; i++) {
-        struct expr *e = q->targets[i].expr;
-
-        if (!check_child(&e, &g))
+    for (size_t i = 0; i < q->target_count; i++)
+        if (!check_expr(&g, q->targets[i].expr, 0))
             return g.st;
-    }
-    if (q->having != NULL && !check_child(&q->having, &g))
-        return g.st;
-    return STATUS_OK;
+    return check_expr(&g, q->having, 0) ? STATUS_OK : g.st;
 }

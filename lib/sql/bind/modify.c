@@ -153,6 +153,9 @@ static status multi_value(struct scope *s, const PgQuery__MultiAssignRef *m, str
         return binder_at(
             s->b, source->sub_link->location,
             status_new(ST_SYNTAX_ERROR, "number of columns does not match number of values"));
+    /* The parse tree has a copy of the subquery for each column, all at one place of the text. */
+    (*out)->subquery.set_list = (const char *)s->b->text.data + source->sub_link->location;
+    (*out)->subquery.set_column = (size_t)m->colno - 1;
     return STATUS_OK;
 }
 
@@ -187,9 +190,8 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
         /* Only INSERT falls back on the defaults of what the named view reads. */
         const char *text = view_chain_default(s, 1, column->number);
 
-        return text != NULL
-                   ? bind_view_default(s, column, text, out)
-                   : bind_assigned_value(s, column, expr_null(s->b->a, column->type, -1), out);
+        return text != NULL ? bind_view_default(s, column, text, out)
+                            : bind_type_default(s->b, column->type, column->typmod, out);
     }
     if (is_default)
         return bind_column_default(s, s->target_desc, column, out);
@@ -273,7 +275,7 @@ status bind_returning(struct scope *s, PgQuery__Node *const *nodes, size_t count
     if (s->q->returning_count == 0)
         return status_new(ST_SYNTAX_ERROR, "RETURNING must have at least one column");
     resolve_unknown_targets(s, s->q->returning, s->q->returning_count);
-    return STATUS_OK;
+    return check_collations(s);
 }
 
 status bind_update(struct scope *s, const PgQuery__UpdateStmt *n)

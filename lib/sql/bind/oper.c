@@ -366,7 +366,8 @@ status operator_apply(struct scope *s, const struct operator_def *op, struct exp
     e->call.op = op;
     e->call.args = args;
     e->call.arg_count = count;
-    e->collation = e->collation != 0 ? collation_of_args(args, count) : 0;
+    if (e->collation != 0 && collation_of_args(args, count) != 0)
+        e->collation = collation_of_args(args, count);
     *out = e;
     return STATUS_OK;
 }

@@ -64,6 +64,7 @@ struct table_ref {
     struct expr      ***values; /* VALUES: rows of column_count expressions */
     size_t              value_row_count;
     int                 cte, cte_levels_up;
+    const char         *cte_name;       /* CTE: the very pointer that is the name of that query */
     bool                reads_itself;   /* CTE: in the recursive term of that very query */
     size_t              unlisted_count; /* CTE: the last columns, which * leaves out */
     struct join_column *join_columns;   /* JOIN: column_count of them */
@@ -159,7 +160,7 @@ struct locking_clause {
 
 struct cte {
     const char   *name;
-    struct query *query;
+    struct query *query; /* NULL once the planner has put it in the place of its reference */
     int           ref_count;
     /* WITH x (a, b): names for the first columns; table_refs have them already. */
     const char  **column_names;
@@ -170,6 +171,8 @@ struct cte {
     struct query              *recursive;
     bool                       recursive_all;
     const struct search_cycle *search_cycle; /* NULL: neither clause */
+    /* UNION: what is compared in place of each column, over slots. NULL: the columns. */
+    struct expr              **distinct_keys;
 };
 
 /* INSERT and UPDATE: one assigned column. */
@@ -197,6 +200,7 @@ struct on_conflict {
     size_t             set_count;
     struct expr       *where;
     bool               names_constraint; /* ON CONSTRAINT was written; for printing a rule */
+    bool               lacks_arbiter;    /* no index fits the target: the execution fails */
     int                excluded_table; /* its entry in query->tables: same columns as the target */
 };
 
@@ -301,7 +305,11 @@ static inline bool query_writes(const struct query *q)
     return q->kind != QUERY_SELECT && q->kind != QUERY_VALUES;
 }
 
+/* The error for on_conflict.lacks_arbiter. */
+status conflict_lacks_arbiter(void) MUST_CHECK;
+
 /* Does it call a volatile function, in a subquery at any depth either? */
 bool expr_calls_volatile(struct expr *e);
+bool query_calls_volatile(struct query *q);
 
 #endif

@@ -36,13 +36,45 @@ static struct expr *column_value(struct arena *a, const struct query *q, int row
     for (size_t i = 0; row == RULE_NEW && i < q->assignment_count; i++)
         if (q->assignments[i].column == column)
             return expr_copy_deep(a, q->assignments[i].value);
-    if (q->kind == QUERY_INSERT) /* a generated column */
+    if (q->kind == QUERY_INSERT) /* a column of a view that the statement leaves out */
         return expr_null(a, t->column_types[column - 1], -1);
     e = expr_new(a, EXPR_COLUMN, t->column_types[column - 1], t->column_typmods[column - 1], -1);
     e->collation = t->column_collations[column - 1];
     e->column.table = q->target_table;
     e->column.column = column;
     return e;
+}
+
+static bool to_new_value(struct expr **column, void *query)
+{
+    const struct query *q = query;
+
+    *column = column_value(q->arena, q, RULE_NEW, (*column)->column.column);
+    return true;
+}
+
+/* NEW has the values of generated columns: let `q` assign them too. */
+static status assign_generated(struct binder *b, struct query *q)
+{
+    const struct table_desc *t = q->tables[q->target_table]->table;
+    struct assignment       *all;
+
+    if (q->kind == QUERY_DELETE)
+        return STATUS_OK;
+    all = ARENA_ARRAY(b->a, struct assignment, q->assignment_count + t->column_count);
+    for (size_t i = 0; i < q->assignment_count; i++)
+        all[i] = q->assignments[i];
+    q->assignments = all;
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++) {
+        struct expr *e;
+
+        if (c->dropped || !c->generated_stored)
+            continue;
+        TRY_RETURN(bind_expression_text(b->c, b->a, c->default_text, t, c->type, c->typmod, &e));
+        (void)expr_walk_columns(&e, to_new_value, q);
+        all[q->assignment_count++] = (struct assignment){c->number, e};
+    }
+    return STATUS_OK;
 }
 
 static struct expr *row_of_type(struct arena *a, const struct table_desc *t, uint32_t type)
@@ -160,17 +192,32 @@ static status read_target(struct scope *rule, struct query *q, int target)
     return expand_view(rule, t->table, &t->query);
 }
 
+static struct expr *with_collation(struct arena *a, struct expr *arg, uint32_t collation)
+{
+    struct expr *e = expr_new(a, EXPR_CAST, arg->type, arg->typmod, -1);
+
+    e->collation = collation;
+    e->cast.arg = arg;
+    e->cast.method = CAST_RELABEL;
+    e->cast.collates = true;
+    return e;
+}
+
 static status become_subquery(struct scope *rule, const struct action *x)
 {
     struct query  *q = x->fired_by;
     struct target *targets = ARENA_ARRAY(q->arena, struct target, x->count + 1);
     int            target = q->target_table;
 
+    TRY_RETURN(assign_generated(x->b, q));
     for (size_t i = 0; i < x->count; i++) {
         const struct expr *e = x->carried[i].column;
 
         targets[i].expr =
             x->carried[i].is_of_rule ? rule_value(q->arena, q, e) : expr_copy(q->arena, e);
+        /* The action reads it as the column that it was bound for. */
+        if (targets[i].expr->collation != e->collation)
+            targets[i].expr = with_collation(q->arena, targets[i].expr, e->collation);
         targets[i].name = x->carried[i].is_of_rule && e->column.column > 0
                               ? q->tables[target]->column_names[e->column.column - 1]
                               : "?column?";
@@ -369,28 +416,31 @@ static bool to_statement(struct expr **place, void *query)
     return true;
 }
 
-void rule_exclude_rows(const struct scope *rule, struct query *q)
+status rule_exclude_rows(const struct scope *rule, struct query *q)
 {
     struct expr *test = expr_new(q->arena, EXPR_BOOL_TEST, OID_BOOL, -1, -1), *both;
     uint32_t     owner = rule->q->tables[RULE_OLD]->table->owner_oid;
+    struct query with_generated = *q;
 
     note_own_reads(q);
+    TRY_RETURN(assign_generated(rule->b, &with_generated));
     test->unary.test = TEST_NOT_TRUE;
     test->unary.arg = expr_copy_deep(q->arena, rule->q->where);
     (void)set_role_of_subqueries(&test, &owner);
-    (void)expr_walk_columns(&test, to_statement, q);
+    (void)expr_walk_columns(&test, to_statement, &with_generated);
     q->has_subqueries |= rule->q->has_subqueries;
     for (size_t i = 0; i < q->cte_count; i++) /* a value of NEW may read it once more */
         q->ctes[i].ref_count *= 2;
     if (q->where == NULL) {
         q->where = test;
-        return;
+        return STATUS_OK;
     }
     both = expr_new(q->arena, EXPR_AND, OID_BOOL, -1, -1);
     both->list.args = ARENA_ARRAY(q->arena, struct expr *, 2);
     both->list.args[both->list.count++] = q->where;
     both->list.args[both->list.count++] = test;
     q->where = both;
+    return STATUS_OK;
 }
 
 struct query *rule_nothing(struct binder *b, const struct query *replaced)

@@ -160,7 +160,7 @@ static status keep(struct expansion *x, const struct origin *o, const struct que
         if (q->returning_count > 0)
             return refuse_returning(q);
         TRY_RETURN(bind_stored_rule(x->b, t, &t->rules[i], 0, &rule));
-        rule_exclude_rows(rule, rest);
+        TRY_RETURN(rule_exclude_rows(rule, rest));
     }
     return t->view_text != NULL ? write_through_view(x, o, q) : emit(x, o, rest);
 }

@@ -151,6 +151,10 @@ static status make_sequence(struct scope *w, const struct search_cycle *sc, stru
         TRY_RETURN(bind_operator(w, NULL, "+", field, depth, -1, &depth));
     }
     *out = chosen_row(w, depth, &sc->search);
+    (*out)->list.names = ARENA_ARRAY(w->b->a, const char *, sc->search.count + 2);
+    (*out)->list.names[0] = "*DEPTH*";
+    for (size_t i = 0; i < sc->search.count; i++)
+        (*out)->list.names[i + 1] = sc->search.names[i];
     return STATUS_OK;
 }
 

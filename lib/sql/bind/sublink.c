@@ -21,49 +21,9 @@ static size_t visible_count(const struct query *q)
     return n;
 }
 
-struct outer_use {
-    bool found;
-};
-
-struct outer_walk {
-    int  levels;
-    bool found;
-};
-
-static bool outer_child(struct expr **child, void *ctx);
-
-static bool outer_in_query(struct expr **e, int levels, void *ctx)
+static enum walk_step stop_at_outer(struct expr **e, int depth, UNUSED void *ctx)
 {
-    struct outer_walk w = {.levels = levels};
-
-    outer_child(e, &w);
-    ((struct outer_use *)ctx)->found |= w.found;
-    return !w.found;
-}
-
-static bool outer_child(struct expr **child, void *ctx)
-{
-    struct outer_walk *w = ctx;
-    struct expr       *e = *child;
-
-    if ((e->kind == EXPR_COLUMN && e->column.levels_up > w->levels) ||
-        (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up > w->levels))
-        w->found = true;
-    if (e->kind == EXPR_SUBQUERY) {
-        struct outer_use inner = {false};
-
-        query_walk(e->subquery.query, w->levels + 1, outer_in_query, &inner);
-        w->found |= inner.found;
-    }
-    return !w->found && expr_walk_children(e, outer_child, w);
-}
-
-static bool is_correlated(struct query *q)
-{
-    struct outer_use use = {false};
-
-    query_walk(q, 0, outer_in_query, &use);
-    return use.found;
+    return expr_levels_up(*e) > depth ? WALK_STOP : WALK_INTO;
 }
 
 static struct expr *subquery_expr(struct scope *s, enum subquery_kind kind, struct query *q,
@@ -73,7 +33,7 @@ static struct expr *subquery_expr(struct scope *s, enum subquery_kind kind, stru
 
     e->subquery.kind = kind;
     e->subquery.query = q;
-    e->subquery.correlated = is_correlated(q);
+    e->subquery.correlated = !walk_query(q, 0, &(struct walker){.expr = stop_at_outer});
     s->q->has_subqueries = true;
     return e;
 }

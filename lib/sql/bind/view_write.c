@@ -159,13 +159,13 @@ static status read_step(struct scope *s, const struct table_desc *view, struct v
 
 static bool deepen(struct expr **e, void *ctx);
 
-static bool deepen_in_query(struct expr **e, int levels, void *deepest)
+static enum walk_step deepen_in_query(struct expr **e, int levels, void *deepest)
 {
     int depth = 0;
 
     (void)deepen(e, &depth);
     *(int *)deepest = MAX(*(int *)deepest, depth + levels);
-    return true;
+    return WALK_PAST;
 }
 
 /* Raise *ctx to the depth of the expression, its subqueries included. */
@@ -174,7 +174,8 @@ static bool deepen(struct expr **e, void *ctx)
     int depth = 0;
 
     if ((*e)->kind == EXPR_SUBQUERY)
-        (void)query_walk((*e)->subquery.query, 1, deepen_in_query, &depth);
+        (void)walk_query((*e)->subquery.query, 1,
+                         &(struct walker){.expr = deepen_in_query, .ctx = &depth});
     (void)expr_walk_children(*e, deepen, &depth);
     *(int *)ctx = MAX(*(int *)ctx, depth + 1);
     return true;

@@ -1,38 +1,33 @@
+#include "sql/bind/walk.h"
+
 #include "sql/bind/bind_internal.h"
 
-struct walk {
-    int         levels;
+/* ---- the parts of one query ---- */
+
+struct parts {
     query_visit visit;
+    inner_visit inner;
     void       *ctx;
-    void (*enter)(struct query *q, int levels, void *ctx); /* NULL, or called for each query */
-    inner_visit inner; /* NULL, or called for each inner query in place of walking it */
 };
 
-static bool walk_query(struct query *q, const struct walk *w);
-
-static bool walk_inner(struct query *q, const struct walk *w)
+static bool walk_inner(struct query *q, const struct parts *w)
 {
-    struct walk inner = *w;
-
-    if (q != NULL && w->inner != NULL)
-        return w->inner(q, NULL, w->ctx);
-    inner.levels++;
-    return q == NULL || walk_query(q, &inner);
+    return q == NULL || w->inner(q, NULL, w->ctx);
 }
 
-static bool walk_one(struct expr **e, struct walk *w)
+static bool walk_one(struct expr **e, const struct parts *w)
 {
-    return *e == NULL || w->visit(e, w->levels, w->ctx);
+    return *e == NULL || w->visit(e, 0, w->ctx);
 }
 
-static bool walk_from(struct from_node *f, struct walk *w)
+static bool walk_from(struct from_node *f, const struct parts *w)
 {
     if (f == NULL || f->kind == FROM_TABLE)
         return true;
     return walk_from(f->left, w) && walk_from(f->right, w) && walk_one(&f->on, w);
 }
 
-static bool walk_targets(struct target *targets, size_t count, struct walk *w)
+static bool walk_targets(struct target *targets, size_t count, const struct parts *w)
 {
     for (size_t i = 0; i < count; i++)
         if (!walk_one(&targets[i].expr, w))
@@ -40,10 +35,10 @@ static bool walk_targets(struct target *targets, size_t count, struct walk *w)
     return true;
 }
 
-static bool walk_table(struct table_ref *t, struct walk *w)
+static bool walk_table(struct table_ref *t, const struct parts *w)
 {
-    if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
-        return w->inner != NULL ? w->inner(t->query, t, w->ctx) : walk_inner(t->query, w);
+    if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL && !w->inner(t->query, t, w->ctx))
+        return false;
     if (!walk_one(&t->visible, w))
         return false;
     for (size_t i = 0; i < t->barrier_count; i++)
@@ -58,7 +53,7 @@ static bool walk_table(struct table_ref *t, struct walk *w)
     return true;
 }
 
-static bool walk_assignments(struct assignment *sets, size_t count, struct walk *w)
+static bool walk_assignments(struct assignment *sets, size_t count, const struct parts *w)
 {
     for (size_t i = 0; i < count; i++)
         if (!walk_one(&sets[i].value, w))
@@ -66,7 +61,7 @@ static bool walk_assignments(struct assignment *sets, size_t count, struct walk 
     return true;
 }
 
-static bool walk_set_op(struct set_op *op, struct walk *w)
+static bool walk_set_op(struct set_op *op, const struct parts *w)
 {
     if (op == NULL)
         return true;
@@ -74,7 +69,7 @@ static bool walk_set_op(struct set_op *op, struct walk *w)
            walk_inner(op->left_query, w) && walk_inner(op->right_query, w);
 }
 
-static bool walk_clauses(struct query *q, struct walk *w)
+static bool walk_clauses(struct query *q, const struct parts *w)
 {
     return walk_from(q->from, w) && walk_one(&q->where, w) &&
            walk_targets(q->targets, q->target_count, w) && walk_one(&q->having, w) &&
@@ -83,12 +78,10 @@ static bool walk_clauses(struct query *q, struct walk *w)
            walk_targets(q->returning, q->returning_count, w);
 }
 
-static bool walk_query(struct query *q, const struct walk *how)
+bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx)
 {
-    struct walk w = *how;
+    const struct parts w = {visit, inner, ctx};
 
-    if (w.enter != NULL)
-        w.enter(q, w.levels, w.ctx);
     for (size_t i = 0; i < q->table_count; i++)
         if (!walk_table(q->tables[i], &w))
             return false;
@@ -111,18 +104,56 @@ static bool walk_query(struct query *q, const struct walk *how)
     return walk_clauses(q, &w);
 }
 
-bool query_walk(struct query *q, int levels, query_visit visit, void *ctx)
-{
-    struct walk w = {.levels = levels, .visit = visit, .ctx = ctx};
+/* ---- whole trees ---- */
 
-    return walk_query(q, &w);
+struct position {
+    const struct walker *w;
+    int                  depth;
+};
+
+static bool visit_expr(struct expr **place, void *ctx)
+{
+    const struct position *at = ctx;
+    enum walk_step         step =
+        at->w->expr != NULL ? at->w->expr(place, at->depth, at->w->ctx) : WALK_INTO;
+    struct expr *e = *place;
+
+    if (step != WALK_INTO)
+        return step == WALK_PAST;
+    if (e->kind == EXPR_SUBQUERY && !walk_query(e->subquery.query, at->depth + 1, at->w))
+        return false;
+    for (size_t i = 0; e->kind == EXPR_SUBQUERY && i < e->subquery.arg_count; i++)
+        if (!visit_expr(&e->subquery.args[i], ctx))
+            return false;
+    return expr_walk_children(e, visit_expr, ctx);
 }
 
-bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, void *ctx)
+static bool visit_clause(struct expr **e, UNUSED int levels, void *ctx)
 {
-    struct walk w = {.visit = visit, .ctx = ctx, .inner = inner};
+    return visit_expr(e, ctx);
+}
 
-    return walk_query(q, &w);
+static bool visit_inner(struct query *q, UNUSED struct table_ref *t, void *ctx)
+{
+    const struct position *at = ctx;
+
+    return walk_query(q, at->depth + 1, at->w);
+}
+
+bool walk_query(struct query *q, int depth, const struct walker *w)
+{
+    enum walk_step step = q == NULL          ? WALK_PAST
+                          : w->query != NULL ? w->query(q, depth, w->ctx)
+                                             : WALK_INTO;
+
+    if (step != WALK_INTO)
+        return step == WALK_PAST;
+    return query_walk_level(q, visit_clause, visit_inner, &(struct position){w, depth});
+}
+
+bool walk_expr(struct expr **e, int depth, const struct walker *w)
+{
+    return *e == NULL || visit_expr(e, &(struct position){w, depth});
 }
 
 /* ---- the columns of one level ---- */
@@ -130,40 +161,29 @@ bool query_walk_level(struct query *q, query_visit visit, inner_visit inner, voi
 struct own_columns {
     column_visit visit;
     void        *ctx;
-    int          levels;
 };
 
-static bool own_column_child(struct expr **child, void *ctx);
-
-static bool own_column_in_query(struct expr **e, int levels, void *ctx)
-{
-    struct own_columns inner = *(const struct own_columns *)ctx;
-
-    inner.levels = levels;
-    return own_column_child(e, &inner);
-}
-
-static bool own_column_child(struct expr **child, void *ctx)
+static enum walk_step visit_own_column(struct expr **place, int depth, void *ctx)
 {
     const struct own_columns *w = ctx;
-    struct expr              *e = *child;
 
-    if (e->kind == EXPR_COLUMN)
-        return e->column.levels_up != w->levels || w->visit(child, w->ctx);
-    if (e->kind == EXPR_SUBQUERY &&
-        !query_walk(e->subquery.query, w->levels + 1, own_column_in_query, ctx))
-        return false;
-    return expr_walk_children(e, own_column_child, ctx);
+    if ((*place)->kind != EXPR_COLUMN)
+        return WALK_INTO;
+    return (*place)->column.levels_up != depth || w->visit(place, w->ctx) ? WALK_PAST : WALK_STOP;
 }
 
 bool query_walk_columns(struct query *q, column_visit visit, void *ctx)
 {
-    return query_walk(q, 0, own_column_in_query, &(struct own_columns){visit, ctx, 0});
+    struct own_columns own = {visit, ctx};
+
+    return walk_query(q, 0, &(struct walker){.expr = visit_own_column, .ctx = &own});
 }
 
 bool expr_walk_columns(struct expr **e, column_visit visit, void *ctx)
 {
-    return *e == NULL || own_column_child(e, &(struct own_columns){visit, ctx, 0});
+    struct own_columns own = {visit, ctx};
+
+    return walk_expr(e, 0, &(struct walker){.expr = visit_own_column, .ctx = &own});
 }
 
 static bool move_column(struct expr **column, void *table)
@@ -179,154 +199,75 @@ void expr_move_to_table(struct expr *e, int table)
 
 /* ---- shifting levels ---- */
 
-struct shift {
-    int by;
-    int levels; /* from which level on: how deep inside subqueries of the expression */
-};
-
-static bool shift_child(struct expr **child, void *ctx);
-
-static bool shift_in_query(struct expr **e, int levels, void *ctx)
+int expr_levels_up(const struct expr *e)
 {
-    struct shift inner = {.by = ((struct shift *)ctx)->by, .levels = levels};
-
-    return shift_child(e, &inner);
+    return e->kind == EXPR_COLUMN      ? e->column.levels_up
+           : e->kind == EXPR_AGGREGATE ? e->aggregate.levels_up
+                                       : -1;
 }
 
-/* References to CTEs count query levels too. */
-static void shift_cte_refs(struct query *q, int levels, void *ctx)
+static enum walk_step shift_expr(struct expr **place, int depth, void *by)
+{
+    struct expr *e = *place;
+
+    if (expr_levels_up(e) >= depth)
+        *(e->kind == EXPR_COLUMN ? &e->column.levels_up : &e->aggregate.levels_up) += *(int *)by;
+    return WALK_INTO;
+}
+
+static enum walk_step shift_cte_refs(struct query *q, int depth, void *by)
 {
     for (size_t i = 0; i < q->table_count; i++)
-        if (q->tables[i]->kind == TABLE_REF_CTE && q->tables[i]->cte_levels_up >= levels)
-            q->tables[i]->cte_levels_up += ((struct shift *)ctx)->by;
-}
-
-static void shift_query(struct query *q, int levels, struct shift *s)
-{
-    struct walk w = {.levels = levels, .visit = shift_in_query, .ctx = s, .enter = shift_cte_refs};
-
-    walk_query(q, &w);
-}
-
-static bool shift_child(struct expr **child, void *ctx)
-{
-    struct shift *s = ctx;
-    struct expr  *e = *child;
-
-    if (e->kind == EXPR_COLUMN && e->column.levels_up >= s->levels)
-        e->column.levels_up += s->by;
-    if (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up >= s->levels)
-        e->aggregate.levels_up += s->by;
-    if (e->kind == EXPR_SUBQUERY)
-        shift_query(e->subquery.query, s->levels + 1, s);
-    return expr_walk_children(e, shift_child, s);
+        if (q->tables[i]->kind == TABLE_REF_CTE && q->tables[i]->cte_levels_up >= depth)
+            q->tables[i]->cte_levels_up += *(int *)by;
+    return WALK_INTO;
 }
 
 void query_shift_outer(struct query *q, int by)
 {
-    struct shift s = {.by = by};
+    (void)walk_query(q, 1, &(struct walker){shift_expr, shift_cte_refs, &by});
+}
 
-    shift_query(q, 1, &s);
+void expr_shift(struct expr *e, int from, int by)
+{
+    if (by != 0)
+        (void)walk_expr(&e, from, &(struct walker){shift_expr, shift_cte_refs, &by});
 }
 
 struct expr *expr_shift_levels(struct arena *a, const struct expr *e, int by)
 {
-    struct expr *copy = expr_copy(a, e);
-    struct shift s = {.by = by};
+    struct expr *copy = expr_copy_deep(a, e);
 
-    if (by != 0)
-        shift_child(&copy, &s);
+    expr_shift(copy, 0, by);
     return copy;
 }
 
 /* ---- questions ---- */
 
-struct has_columns {
-    int  levels;
-    bool found;
-};
-
-static bool has_columns_child(struct expr **child, void *ctx);
-
-static bool has_columns_in_query(struct expr **e, int levels, void *ctx)
+static enum walk_step stop_at_column(struct expr **e, int depth, UNUSED void *ctx)
 {
-    struct has_columns *outer = ctx;
-    struct has_columns  inner = {.levels = levels};
-
-    has_columns_child(e, &inner);
-    outer->found |= inner.found;
-    return !outer->found;
-}
-
-static bool has_columns_child(struct expr **child, void *ctx)
-{
-    struct has_columns *h = ctx;
-    struct expr        *e = *child;
-
-    if (e->kind == EXPR_COLUMN && e->column.levels_up == h->levels)
-        h->found = true;
-    if (e->kind == EXPR_SUBQUERY && !h->found)
-        query_walk(e->subquery.query, h->levels + 1, has_columns_in_query, h);
-    return !h->found && expr_walk_children(e, has_columns_child, h);
+    return (*e)->kind == EXPR_COLUMN && (*e)->column.levels_up == depth ? WALK_STOP : WALK_INTO;
 }
 
 bool expr_has_columns(struct expr *e, int levels)
 {
-    struct has_columns h = {.levels = levels};
-
-    has_columns_child(&e, &h);
-    return h.found;
+    return !walk_expr(&e, levels, &(struct walker){.expr = stop_at_column});
 }
 
-struct cte_search {
-    int  levels; /* how deep inside of the expression the walk is */
-    int  below;
-    bool found;
-};
-
-static bool reads_cte_child(struct expr **child, void *ctx);
-
-static bool reads_cte_in_query(struct expr **e, int levels, void *ctx)
+static enum walk_step stop_at_cte_ref(struct query *q, int depth, void *below)
 {
-    struct cte_search *search = ctx;
-    int                outer = search->levels;
-
-    search->levels = levels;
-    reads_cte_child(e, search);
-    search->levels = outer;
-    return true;
-}
-
-static void note_cte_refs(struct query *q, int levels, void *ctx)
-{
-    struct cte_search *search = ctx;
-
     for (size_t i = 0; i < q->table_count; i++) {
-        int level = q->tables[i]->cte_levels_up - levels;
+        int level = q->tables[i]->cte_levels_up - depth;
 
-        search->found |= q->tables[i]->kind == TABLE_REF_CTE && level >= 0 && level < search->below;
+        if (q->tables[i]->kind == TABLE_REF_CTE && level >= 0 && level < *(int *)below)
+            return WALK_STOP;
     }
-}
-
-static bool reads_cte_child(struct expr **child, void *ctx)
-{
-    const struct cte_search *search = ctx;
-    struct walk              w = {.levels = search->levels + 1,
-                                  .visit = reads_cte_in_query,
-                                  .ctx = ctx,
-                                  .enter = note_cte_refs};
-
-    if ((*child)->kind == EXPR_SUBQUERY)
-        walk_query((*child)->subquery.query, &w);
-    return expr_walk_children(*child, reads_cte_child, ctx);
+    return WALK_INTO;
 }
 
 bool expr_reads_cte_within(struct expr *e, int levels)
 {
-    struct cte_search search = {.below = levels};
-
-    reads_cte_child(&e, &search);
-    return search.found;
+    return !walk_expr(&e, 0, &(struct walker){.query = stop_at_cte_ref, .ctx = &levels});
 }
 
 struct find {
@@ -374,29 +315,19 @@ bool expr_is_collate(const struct expr *e)
     return e->kind == EXPR_CAST && e->cast.collates;
 }
 
-static bool is_volatile_child(struct expr **child, void *found);
-
-static bool is_volatile_in_query(struct expr **e, int levels, void *found)
+static enum walk_step stop_at_volatile(struct expr **e, UNUSED int depth, UNUSED void *ctx)
 {
-    (void)levels;
-    return is_volatile_child(e, found);
-}
-
-static bool is_volatile_child(struct expr **child, void *found)
-{
-    struct expr *e = *child;
-
-    if (e->kind == EXPR_SUBQUERY)
-        query_walk(e->subquery.query, 0, is_volatile_in_query, found);
-    else if (expr_own_volatility(e) == VOLATILITY_VOLATILE)
-        *(bool *)found = true;
-    return !*(bool *)found && expr_walk_children(e, is_volatile_child, found);
+    return (*e)->kind != EXPR_SUBQUERY && expr_own_volatility(*e) == VOLATILITY_VOLATILE
+               ? WALK_STOP
+               : WALK_INTO;
 }
 
 bool expr_calls_volatile(struct expr *e)
 {
-    bool found = false;
+    return !walk_expr(&e, 0, &(struct walker){.expr = stop_at_volatile});
+}
 
-    is_volatile_child(&e, &found);
-    return found;
+bool query_calls_volatile(struct query *q)
+{
+    return !walk_query(q, 0, &(struct walker){.expr = stop_at_volatile});
 }

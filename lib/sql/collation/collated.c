@@ -10,6 +10,7 @@
 #include "sql/func/text.h"
 #include "sql/func/text_unicode.h"
 #include "sql/types/array.h"
+#include "sql/types/record.h"
 #include "sql/types/string.h"
 
 /* ICU works on a text in one go, which cannot be cancelled. */
@@ -244,6 +245,139 @@ FN(collated_array)
     return array_build_shaped(call->arena, type_by_oid(OID_COLLATED), view.dimensions, view.lengths,
                               view.lower, values, are_null, &out->s);
 }
+
+/* ---- rows ---- */
+
+static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row,
+                          datum *out);
+
+/* A text or a row, by its entry in a recipe. */
+static status collate_single(struct fn_call *call, const struct type *how, slice entry, datum *v)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    if (how->oid == OID_RECORD)
+        return collate_row(call, v->s, entry, false, v);
+    TRY_RETURN(collator_open(arena_cstr(call->arena, slice_from(entry, 1)),
+                             *(const char *)entry.data - '0', &c));
+    return collate(call, &c, v->s, v);
+}
+
+/* *type becomes that of the result. A field of a record may not be what the recipe expects. */
+static status collate_field(struct fn_call *call, const struct type *how, slice entry,
+                            uint32_t *type, datum *v, bool null)
+{
+    const struct type *t = type_base(type_by_oid(*type));
+    uint32_t           single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    bool               is_row = how->oid == OID_RECORD;
+    struct array_view  view;
+    datum             *values;
+    bool              *are_null;
+
+    if (is_row ? !type_is_record(single) : type_by_oid(single)->category != 'S')
+        return STATUS_OK;
+    *type = t->category == 'A' ? (is_row ? OID_RECORD_ARRAY : OID_COLLATED_ARRAY)
+                               : (is_row ? OID_RECORD : OID_COLLATED);
+    if (null || t->category != 'A')
+        return null ? STATUS_OK : collate_single(call, how, entry, v);
+    TRY_RETURN(array_unpack(call->arena, v->s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate_single(call, how, entry, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(is_row ? OID_RECORD : OID_COLLATED),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &v->s);
+}
+
+static status keep_row(struct fn_call *call, slice row, datum *out)
+{
+    char *value;
+
+    TRY_RETURN(text_alloc(call, 5 + row.size, &value));
+    memset(value, 0, 5);
+    memcpy(value + 5, row.data, row.size);
+    out->s = slice_make(value, 5 + row.size);
+    return STATUS_OK;
+}
+
+static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row, datum *out)
+{
+    struct record_shape shape = {.type = OID_RECORD};
+    struct record_view  fields, entries;
+    const struct type  *type, *how;
+    datum              *values, entry;
+    bool               *nulls, is_plain;
+
+    TRY_RETURN(record_open(row, &fields));
+    TRY_RETURN(record_open(recipe, &entries));
+    shape.types = ARENA_ARRAY(call->arena, uint32_t, fields.count + 1);
+    values = ARENA_ARRAY(call->arena, datum, fields.count + 1);
+    nulls = ARENA_ARRAY(call->arena, bool, fields.count + 1);
+    for (size_t i = 0; record_next(&fields, &type, &values[i], &nulls[i]); shape.count = ++i) {
+        shape.types[i] = type->oid;
+        if (record_next(&entries, &how, &entry, &is_plain) && !is_plain)
+            TRY_RETURN(collate_field(call, how, entry.s, &shape.types[i], &values[i], nulls[i]));
+    }
+    if (keeps_row) {
+        shape.types[shape.count] = OID_COLLATED;
+        nulls[shape.count] = false;
+        TRY_RETURN(keep_row(call, row, &values[shape.count++]));
+    }
+    return record_build_shaped(call->arena, &shape, values, nulls, &out->s);
+}
+
+FN(collated_row)
+{
+    return collate_row(call, args[0].s, args[1].s, true, out);
+}
+
+FN(collated_rows)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate_row(call, values[i].s, args[1].s, true, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(OID_RECORD), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &out->s);
+}
+
+static status kept_row_of(slice collated, datum *out)
+{
+    struct record_view fields;
+    const struct type *type;
+    bool               null;
+
+    TRY_RETURN(record_open(collated, &fields));
+    while (record_next(&fields, &type, out, &null))
+        continue;
+    out->s = text_of(*out);
+    return STATUS_OK;
+}
+
+FN(collated_fields)
+{
+    return kept_row_of(args[0].s, out);
+}
+
+FN(collated_fields_of_each)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(kept_row_of(values[i].s, &values[i]));
+    return array_build_shaped(call->arena,
+                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+}
+
+/* ---- case ---- */
 
 /* lower(), upper() and initcap() by the rules of a language. */
 FN(collated_case)

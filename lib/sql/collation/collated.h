@@ -4,7 +4,12 @@
  *
  *     how many of the following bytes compare u32le | sort key | 0 | text
  *
- * The text takes part in the comparison if the collation is deterministic. */
+ * The text takes part in the comparison if the collation is deterministic.
+ *
+ * A row becomes a record with such values in the place of its texts, and with one more of which no byte
+ * compares: it holds the row as it was. A recipe is a record that says of each field what to do with
+ * it, or with its elements: null is nothing, a text is a digit of flags and a locale, and a record is
+ * the recipe for a row within the row. */
 #ifndef LINERA_SQL_COLLATION_COLLATED_H
 #define LINERA_SQL_COLLATION_COLLATED_H
 
@@ -14,11 +19,15 @@
 enum {
     OID_COLLATED = 2000999000,
     OID_COLLATED_ARRAY,
-    FN_COLLATED = OID_COLLATED + 100, /* (text, locale, flags) */
-    FN_COLLATED_ARRAY,                /* the same for each element */
-    FN_COLLATED_TEXT,                 /* back */
-    FN_COLLATED_TEXTS,                /* back, for each element */
-    FN_COLLATED_CASE,                 /* (text, locale, flags) */
+    FN_COLLATED = OID_COLLATED + 100,     /* (text, locale, flags) */
+    FN_COLLATED_ARRAY,                    /* the same for each element */
+    FN_COLLATED_TEXT,                     /* back */
+    FN_COLLATED_TEXTS,                    /* back, for each element */
+    FN_COLLATED_CASE,                     /* (text, locale, flags) */
+    FN_COLLATED_ROW = OID_COLLATED + 112, /* (row, recipe) */
+    FN_COLLATED_ROWS,                     /* the same for each element */
+    FN_COLLATED_FIELDS,                   /* back */
+    FN_COLLATED_FIELDS_OF_EACH,           /* back, for each element */
 };
 
 /* Flags. */

@@ -27,6 +27,7 @@ struct agg_call {
     size_t                       direct_count; /* the first ones, computed on the group's keys */
     struct eval                **args;
     struct eval                 *filter;
+    bool                        *passes; /* by row of the input batch: FILTER lets it through */
     const struct column        **columns;
     datum                       *values;
     bool                        *nulls;
@@ -59,10 +60,12 @@ struct agg_op {
     bool                  built, done;
     const struct batch   *input; /* sorted: being read */
     size_t                input_at;
-    struct arena         *keys;     /* of the input batch */
-    struct arena         *sorted;   /* groups of the batch being handed out */
-    struct arena         *held;     /* rows that the current group holds */
-    bool                 *filtered; /* by call: its FILTER leaves the row at hand out */
+    struct arena         *keys;   /* of the input batch */
+    struct arena         *sorted; /* groups of the batch being handed out */
+    struct arena         *held;   /* rows that the current group holds */
+    struct batch          cut;    /* sorted: `input` up to a row that fails */
+    size_t                failing_row;
+    status                failure; /* of that row */
     /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
     struct row_shape      input_shape;
     struct hash_parts    *parts; /* NULL: all groups fit */
@@ -108,8 +111,10 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
         types[i] = e->aggregate.args[i]->type;
         TRY_RETURN(eval_compile(&x->eval, e->aggregate.args[i], &g->args[i]));
     }
-    if (e->aggregate.filter != NULL)
+    if (e->aggregate.filter != NULL) {
         TRY_RETURN(eval_compile(&x->eval, e->aggregate.filter, &g->filter));
+        g->passes = ARENA_ARRAY(x->arena, bool, x->eval.batch_rows);
+    }
     row_shape_from_types(x, types, g->all_count, &g->shape);
     g->holds = e->aggregate.distinct || e->aggregate.order_count > 0;
     g->call = (struct fn_call){.context = x->c,
@@ -198,7 +203,6 @@ static status agg_open(struct op *op)
         if (o->calls[i].holds)
             plan_held_order(o, &o->calls[i]);
     }
-    o->filtered = ARENA_ARRAY(x->arena, bool, o->call_count);
     if (op->node->aggregate.may_spill)
         open_parts(o);
     o->keys = arena_new(arena_heap(op->arena), &x->account);
@@ -230,6 +234,7 @@ static void agg_close(struct op *op)
 {
     struct agg_op *o = (struct agg_op *)op;
 
+    st_clear(o->failure);
     forget_parts(o);
     if (o->held != NULL)
         forget_held(o);
@@ -250,6 +255,8 @@ static status agg_rewind(struct op *op)
 {
     struct agg_op *o = (struct agg_op *)op;
 
+    st_clear(o->failure);
+    o->failure = STATUS_OK;
     o->built = o->done = false;
     o->input = NULL;
     o->emit_at = 0;
@@ -311,15 +318,14 @@ static status update(struct agg_call *g, struct arena *a, void *state, const dat
 }
 
 /* One input row goes to its group; args are computed for the whole batch already. */
-static status add_row(struct agg_op *o, struct arena *state_arena, struct group *group, size_t row,
-                      const bool *filtered)
+static status add_row(struct agg_op *o, struct arena *state_arena, struct group *group, size_t row)
 {
     struct arena *a = state_arena;
 
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
 
-        if (g->plan->grouping != NULL || (g->filter != NULL && filtered[i]))
+        if (g->plan->grouping != NULL || (g->filter != NULL && !g->passes[row]))
             continue;
         if (g->holds) {
             struct column columns[FUNCTION_ARGS_MAX + 1];
@@ -478,14 +484,20 @@ static status compute_filtered(struct agg_op *o, struct agg_call *g, const struc
     uint16_t    *rows = arena_alloc(o->keys, o->op.x->eval.batch_rows * sizeof *rows);
 
     TRY_RETURN(eval_filter(g->filter, &narrowed, rows, o->keys));
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        g->passes[batch_live_row(b, i)] = false;
+    for (size_t i = 0; i < narrowed.selected_count; i++)
+        g->passes[rows[i]] = true;
     for (size_t k = g->direct_count; k < g->all_count; k++)
         TRY_RETURN(eval_batch(g->args[k], b->columns, narrowed.selected, narrowed.selected_count,
                               o->keys, &g->columns[k]));
     return STATUS_OK;
 }
 
-static status compute_batch(struct agg_op *o, const struct batch *b)
+static status compute_batch(void *aggregate, const struct batch *b)
 {
+    struct agg_op *o = aggregate;
+
     arena_reset(o->keys);
     for (size_t i = 0; i < o->group_count; i++)
         TRY_RETURN(eval_batch(o->groups[i], b->columns, b->selected, batch_live_count(b), o->keys,
@@ -495,20 +507,6 @@ static status compute_batch(struct agg_op *o, const struct batch *b)
             TRY_RETURN(compute_filtered(o, &o->calls[i], b));
         else
             TRY_RETURN(compute_args(o, &o->calls[i], b));
-    }
-    return STATUS_OK;
-}
-
-static status filters_of_row(struct agg_op *o, const struct batch *b, size_t row, bool *filtered)
-{
-    struct eval_row r = {.columns = b->columns, .row = row};
-
-    for (size_t i = 0; i < o->call_count; i++) {
-        bool holds = true;
-
-        if (o->calls[i].filter != NULL)
-            TRY_RETURN(eval_condition(o->calls[i].filter, &r, o->keys, &holds));
-        filtered[i] = !holds;
     }
     return STATUS_OK;
 }
@@ -621,8 +619,7 @@ static status take_rows(struct agg_op *o, const struct batch *b, size_t set)
             TRY_RETURN(hashed_group(o, b, row, set, &g));
         if (g == NULL)
             continue;
-        TRY_RETURN(filters_of_row(o, b, row, o->filtered));
-        TRY_RETURN(add_row(o, o->op.arena, g, row, o->filtered));
+        TRY_RETURN(add_row(o, o->op.arena, g, row));
     }
     TRY_RETURN(stop_growing(o));
     TRY_RETURN(spill_held(o));
@@ -707,7 +704,8 @@ static status next_hashed(struct agg_op *o, size_t *n)
     while (*n < o->op.x->eval.batch_rows && o->emit_at < row_table_count(o->table)) {
         struct group *g = row_table_at(o->table, o->emit_at++)->extra;
 
-        TRY_RETURN(finish_group(o, o->op.arena, g, (*n)++));
+        TRY_RETURN(finish_group(o, o->op.arena, g, *n));
+        ++*n;
     }
     return STATUS_OK;
 }
@@ -737,12 +735,36 @@ static bool same_group(struct agg_op *o)
     return true;
 }
 
-static status fetch_sorted(struct agg_op *o)
+static status end_sorted_group(struct agg_op *o, size_t *n)
 {
-    status st = spill_held(o);
+    TRY_RETURN(finish_group(o, o->sorted, o->current, *n));
+    o->current = NULL;
+    ++*n;
+    return STATUS_OK;
+}
 
-    if (st_ok(st))
-        st = op_next(o->op.left, &o->input);
+/* The row that fails may begin a group: then the group before it is whole. */
+static status fail_sorted(struct agg_op *o, size_t *n)
+{
+    struct eval_row row = {.columns = o->cut.columns, .row = o->failing_row};
+
+    if (o->current != NULL && is_row_error(o->failure)) {
+        for (size_t i = 0; i < o->group_count; i++)
+            TRY_RETURN(eval_one(o->groups[i], &row, o->keys, &o->key_values[i], &o->key_nulls[i]));
+        if (!same_group(o))
+            TRY_RETURN(end_sorted_group(o, n));
+    }
+    return status_copy(o->failure);
+}
+
+static status fetch_sorted(struct agg_op *o, size_t *n)
+{
+    status st;
+
+    if (!st_ok(o->failure))
+        return fail_sorted(o, n);
+    TRY_RETURN(spill_held(o));
+    st = op_next(o->op.left, &o->input);
     o->input_at = 0;
     if (st == STATUS_NO_DATA) {
         o->input = NULL;
@@ -750,35 +772,32 @@ static status fetch_sorted(struct agg_op *o)
         return STATUS_OK;
     }
     TRY_RETURN(st);
-    return compute_batch(o, o->input);
+    if (o->op.x->eval.effects > 0)
+        return compute_batch(o, o->input);
+    o->cut = *o->input;
+    o->failure = compute_until_failure(&o->cut, compute_batch, o);
+    o->failing_row = batch_live_row(o->input, st_ok(o->failure) ? 0 : batch_live_count(&o->cut));
+    o->input = &o->cut;
+    return batch_live_count(&o->cut) > 0 ? STATUS_OK : fail_sorted(o, n);
 }
 
 /* Read groups until a batch of them is finished. No group is open between two calls, so that the
  * arena of a batch's groups can be emptied by the next. */
 static status next_sorted(struct agg_op *o, size_t *n)
 {
-    bool filtered[FUNCTION_ARGS_MAX];
-
-    if (o->call_count > FUNCTION_ARGS_MAX)
-        return status_new(ST_TOO_MANY_COLUMNS, "a sorted grouping computes at most %d aggregates",
-                          FUNCTION_ARGS_MAX);
     for (;;) {
         if (o->input == NULL || o->input_at == batch_live_count(o->input)) {
             if (!o->done)
-                TRY_RETURN(fetch_sorted(o));
+                TRY_RETURN(fetch_sorted(o, n));
             if (o->done) {
-                if (o->current != NULL)
-                    TRY_RETURN(finish_group(o, o->sorted, o->current, (*n)++));
-                o->current = NULL;
-                return STATUS_OK;
+                return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
             }
         }
         size_t row = batch_live_row(o->input, o->input_at);
 
         load_key(o, row);
         if (o->current != NULL && !same_group(o)) {
-            TRY_RETURN(finish_group(o, o->sorted, o->current, (*n)++));
-            o->current = NULL;
+            TRY_RETURN(end_sorted_group(o, n));
             if (*n == o->op.x->eval.batch_rows)
                 return STATUS_OK;
         }
@@ -786,8 +805,7 @@ static status next_sorted(struct agg_op *o, size_t *n)
             o->current = group_new(o, o->sorted);
             o->current->key = keep_key(o, o->sorted);
         }
-        TRY_RETURN(filters_of_row(o, o->input, row, filtered));
-        TRY_RETURN(add_row(o, o->sorted, o->current, row, filtered));
+        TRY_RETURN(add_row(o, o->sorted, o->current, row));
         o->input_at++;
     }
 }
@@ -797,16 +815,18 @@ static status agg_next(struct op *op, const struct batch **out)
     struct agg_op          *o = (struct agg_op *)op;
     enum aggregate_strategy strategy = op->node->aggregate.strategy;
     size_t                  n = 0;
+    status                  st;
 
     if (strategy == AGG_SORTED) {
         ASSERT(o->current == NULL);
         arena_reset(o->sorted);
-        TRY_RETURN(next_sorted(o, &n));
+        st = next_sorted(o, &n);
     } else {
         if (!o->built)
             TRY_RETURN(build_groups(o));
-        TRY_RETURN(strategy == AGG_PLAIN ? next_plain(o, &n) : next_hashed(o, &n));
+        st = strategy == AGG_PLAIN ? next_plain(o, &n) : next_hashed(o, &n);
     }
+    TRY_RETURN(op_hold(op, st, n));
     if (n == 0)
         return STATUS_NO_DATA;
     o->raw.rows = n;

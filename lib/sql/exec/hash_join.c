@@ -68,6 +68,7 @@ static void hash_close(struct op *op)
 {
     struct join_op *o = (struct join_op *)op;
 
+    join_close(op);
     forget_parts(o);
     arena_free(o->keys);
     arena_free(o->left_rows);
@@ -351,6 +352,7 @@ static status fetch_part_left(struct join_op *o)
 {
     status st;
 
+    TRY_RETURN(join_take_failure(o));
     arena_reset(o->left_rows);
     st = spill_read_batch(o->left_reader, o->left_rows, &o->left_batch);
     o->left_done = st == STATUS_NO_DATA;
@@ -428,6 +430,21 @@ static status hash_rest(struct join_op *o, const struct batch **out)
     return STATUS_OK;
 }
 
+static status compute_left_keys(void *join, const struct batch *b)
+{
+    struct join_op *o = join;
+
+    return compute_keys(o, o->left_keys, b);
+}
+
+static status start_left(struct join_op *o)
+{
+    struct batch b = *o->left;
+    status       st = compute_until_failure(&b, compute_left_keys, o);
+
+    return st_ok(st) ? STATUS_OK : join_fail_at(o, batch_live_count(&b), st);
+}
+
 /* Rows of what is in the table: all, or one part; NO_DATA behind the last. */
 static status next_of_table(struct join_op *o, const struct batch **out)
 {
@@ -438,7 +455,7 @@ static status next_of_table(struct join_op *o, const struct batch **out)
             TRY_RETURN(o->left_reader != NULL ? fetch_part_left(o) : join_fetch_left(o));
             if (o->left == NULL)
                 break;
-            TRY_RETURN(compute_keys(o, o->left_keys, o->left));
+            TRY_RETURN(start_left(o));
         }
         n = o->unmatched_phase ? 0 : hash_candidates(o);
         if (n > 0) {

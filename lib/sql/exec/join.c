@@ -21,7 +21,7 @@ status join_open(struct op *op)
 {
     struct join_op   *o = (struct join_op *)op;
     struct execution *x = op->x;
-    size_t            rows = x->eval.batch_rows;
+    size_t            rows = x->eval.batch_rows, effects = x->eval.effects;
 
     o->left_count = op->node->left->output_count;
     o->right_count = op->node->right->output_count;
@@ -32,8 +32,14 @@ status join_open(struct op *op)
     o->entries = ARENA_ARRAY(x->arena, struct row_entry *, rows);
     o->matched = ARENA_ARRAY(x->arena, bool, rows);
     if (op->node->join.condition != NULL)
-        return eval_compile(&x->eval, op->node->join.condition, &o->condition);
+        TRY_RETURN(eval_compile(&x->eval, op->node->join.condition, &o->condition));
+    o->may_repeat = x->eval.effects == effects;
     return STATUS_OK;
+}
+
+void join_close(struct op *op)
+{
+    st_clear(join_take_failure((struct join_op *)op));
 }
 
 status join_compile_list(struct execution *x, struct expr *const *list, size_t count,
@@ -47,11 +53,82 @@ status join_compile_list(struct execution *x, struct expr *const *list, size_t c
 
 void join_reset(struct join_op *o)
 {
+    st_clear(join_take_failure(o));
     o->left = NULL;
     o->left_done = o->unmatched_phase = o->in_row = o->built = false;
     o->entry = NULL;
     o->right = NULL;
     o->rest_at = 0;
+}
+
+/* ---- rows that fail ---- */
+
+status join_fail_at(struct join_op *o, size_t position, status st)
+{
+    if (!is_row_error(st))
+        return st;
+    st_clear(o->failure); /* of a later row */
+    o->failure = st;
+    o->cut = *o->left;
+    batch_cut(&o->cut, position);
+    o->left = &o->cut;
+    if (o->left_at >= position) {
+        o->left_at = position;
+        o->in_row = false;
+        o->right = NULL;
+    }
+    return STATUS_OK;
+}
+
+status join_take_failure(struct join_op *o)
+{
+    status st = o->failure;
+
+    o->failure = STATUS_OK;
+    return st;
+}
+
+static bool is_settled(const struct join_op *o, size_t left_row)
+{
+    return (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI)) && o->matched[left_row];
+}
+
+/* The condition has failed for some candidate: ask them in turn, as far as they count. */
+static status filter_singly(struct join_op *o, struct batch *b)
+{
+    size_t settled = SIZE_MAX; /* the left row of the last pair that holds */
+
+    b->selected = o->selection;
+    b->selected_count = 0;
+    for (size_t at = 0, position = 0; at < b->rows; at++) {
+        struct eval_row pair = {.columns = b->columns, .row = at};
+        bool            holds = false;
+        status          st;
+
+        if (is_settled(o, o->origin[at]) || o->origin[at] == settled)
+            continue;
+        st = eval_condition(o->condition, &pair, o->op.rows, &holds);
+        if (!st_ok(st)) {
+            while (batch_live_row(o->left, position) != o->origin[at])
+                position++;
+            return join_fail_at(o, position, st);
+        }
+        if (holds)
+            o->selection[b->selected_count++] = (uint16_t)at;
+        if (holds && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI)))
+            settled = o->origin[at];
+    }
+    return STATUS_OK;
+}
+
+static status filter_candidates(struct join_op *o, struct batch *b)
+{
+    status st = eval_filter(o->condition, b, o->selection, o->op.rows);
+
+    if (!is_row_error(st) || !o->may_repeat)
+        return st;
+    st_clear(st);
+    return filter_singly(o, b);
 }
 
 /* ---- candidates ---- */
@@ -80,7 +157,7 @@ status join_judge(struct join_op *o, size_t count, struct batch *out)
     o->raw.selected = NULL;
     *out = o->raw;
     if (o->condition != NULL)
-        TRY_RETURN(eval_filter(o->condition, out, o->selection, o->op.rows));
+        TRY_RETURN(filter_candidates(o, out));
     if (joins_kind(o, JOIN_INNER) || joins_kind(o, JOIN_CROSS))
         return STATUS_OK;
     for (size_t i = 0, n = batch_live_count(out); i < n; i++) {
@@ -125,8 +202,10 @@ void join_start_left(struct join_op *o)
 
 status join_fetch_left(struct join_op *o)
 {
-    status st = op_next(o->op.left, &o->left);
+    status st;
 
+    TRY_RETURN(join_take_failure(o));
+    st = op_next(o->op.left, &o->left);
     if (st == STATUS_NO_DATA) {
         o->left_done = true;
         o->left = NULL;
@@ -249,6 +328,16 @@ static void take_candidates(struct join_op *o, size_t row, bool one, size_t *n)
     }
 }
 
+/* The candidates so far may settle the row. If they do not, the inner side fails again. */
+static status fail_in_row(struct join_op *o, status st, size_t candidates)
+{
+    o->right = NULL;
+    if (candidates == 0 || !is_row_error(st))
+        return join_fail_at(o, o->left_at, st);
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static status loop_candidates(struct join_op *o, size_t *n)
 {
     bool one = o->condition == NULL && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI));
@@ -257,8 +346,16 @@ static status loop_candidates(struct join_op *o, size_t *n)
     while (*n < o->op.x->eval.batch_rows && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
 
-        if (o->right == NULL)
-            TRY_RETURN(advance_right(o, row));
+        if (is_settled(o, row)) {
+            end_row(o);
+            continue;
+        }
+        if (o->right == NULL) {
+            status st = advance_right(o, row);
+
+            if (!st_ok(st))
+                return fail_in_row(o, st, *n);
+        }
         if (o->right == NULL) {
             if (extend && !o->row_matched) {
                 join_put_left(o, row, *n);
@@ -315,5 +412,8 @@ static status loop_next(struct op *op, const struct batch **out)
     return STATUS_NO_DATA;
 }
 
-const struct op_class op_nested_loop = {
-    .size = sizeof(struct join_op), .open = loop_open, .rewind = loop_rewind, .next = loop_next};
+const struct op_class op_nested_loop = {.size = sizeof(struct join_op),
+                                        .open = loop_open,
+                                        .rewind = loop_rewind,
+                                        .next = loop_next,
+                                        .close = join_close};

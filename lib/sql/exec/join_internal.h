@@ -19,6 +19,9 @@ struct join_op {
     bool                 *matched; /* by row of the left batch */
     bool                  left_done, unmatched_phase;
     size_t                unmatched_at;
+    bool                  may_repeat; /* the condition has no effects */
+    struct batch          cut;        /* `left` without the row that fails and those behind it */
+    status                failure;    /* of that row */
     /* hash */
     struct eval         **left_keys, **right_keys;
     const struct column **key_columns;
@@ -55,6 +58,7 @@ static inline bool wants_unmatched(const struct join_op *o)
 }
 
 status join_open(struct op *op);
+void   join_close(struct op *op);
 void   join_reset(struct join_op *o);
 status join_compile_list(struct execution *x, struct expr *const *list, size_t count,
                          struct eval ***out);
@@ -67,6 +71,11 @@ status join_judge(struct join_op *o, size_t count, struct batch *out);
 size_t join_collect_unmatched(struct join_op *o);
 /* The next left batch from the input, or left_done. */
 status join_fetch_left(struct join_op *o);
+/* The left row at `position` fails with `st`. If it is a row error, the rows before it are joined
+ * first, and the result is OK. */
+status join_fail_at(struct join_op *o, size_t position, status st);
+/* The error that join_fail_at() has kept, or OK. */
+status join_take_failure(struct join_op *o);
 /* o->left is a new batch. */
 void   join_start_left(struct join_op *o);
 

@@ -416,24 +416,42 @@ static status candidates(struct merge_op *o, size_t *n)
 
 /* ---- judging ---- */
 
-static status ask_condition(struct merge_op *o, size_t count)
+static status filter_pairs(void *merge, const struct batch *pairs)
+{
+    struct merge_op     *o = merge;
+    const struct column *holds;
+
+    TRY_RETURN(eval_batch(o->condition, pairs->columns, pairs->selected, pairs->selected_count,
+                          o->op.rows, &holds));
+    for (size_t i = 0; i < pairs->selected_count; i++) {
+        size_t at = pairs->selected[i];
+
+        o->passed[at] = !holds->nulls[at] && holds->values[at].b;
+    }
+    return STATUS_OK;
+}
+
+/* *count falls to the candidates before one that fails. */
+static status ask_condition(struct merge_op *o, size_t *count)
 {
     struct batch b = o->raw;
-    size_t       pairs = 0;
+    status       st;
 
-    for (size_t i = 0; i < count; i++) {
+    b.selected = o->selection;
+    b.selected_count = 0;
+    for (size_t i = 0; i < *count; i++) {
         o->passed[i] = o->condition == NULL;
         if (o->what[i] == PAIR)
-            o->selection[pairs++] = (uint16_t)i;
+            o->selection[b.selected_count++] = (uint16_t)i;
     }
-    if (o->condition == NULL || pairs == 0)
+    if (o->condition == NULL || b.selected_count == 0)
         return STATUS_OK;
-    b.selected = o->selection;
-    b.selected_count = pairs;
-    TRY_RETURN(eval_filter(o->condition, &b, o->selection, o->op.rows));
-    for (size_t i = 0; i < b.selected_count; i++)
-        o->passed[o->selection[i]] = true;
-    return STATUS_OK;
+    if (o->op.x->eval.effects > 0)
+        return filter_pairs(o, &b);
+    st = compute_until_failure(&b, filter_pairs, o);
+    if (!st_ok(st))
+        *count = o->selection[b.selected_count];
+    return op_hold(&o->op, st, *count);
 }
 
 static bool keeps_pair(struct merge_op *o, size_t at)
@@ -454,7 +472,7 @@ static status judge(struct merge_op *o, size_t count)
 
     o->raw.rows = count;
     o->raw.selected = NULL;
-    TRY_RETURN(ask_condition(o, count));
+    TRY_RETURN(ask_condition(o, &count));
     for (size_t i = 0; i < count; i++) {
         bool keep = o->what[i] == PAIR         ? keeps_pair(o, i)
                     : o->what[i] == LEFT_ALONE ? !o->matched[o->origin[i]]
@@ -473,13 +491,15 @@ static status merge_next(struct op *op, const struct batch **out)
 {
     struct merge_op *o = (struct merge_op *)op;
     size_t           n;
+    status           st;
 
     for (;;) {
         /* The candidates of last time are done with, but not their newest group. */
         if (o->group_arena == o->arenas[o->fill])
             o->fill ^= 1;
         arena_reset(o->arenas[o->fill]);
-        TRY_RETURN(candidates(o, &n));
+        st = candidates(o, &n);
+        TRY_RETURN(op_hold(op, st, n));
         if (n == 0)
             return STATUS_NO_DATA;
         TRY_RETURN(judge(o, n));
@@ -487,6 +507,8 @@ static status merge_next(struct op *op, const struct batch **out)
             *out = &o->judged;
             return STATUS_OK;
         }
+        if (!st_ok(op->failure))
+            return status_copy(op->failure);
         arena_reset(op->rows);
         TRY_RETURN(mem_account_check(&op->x->account));
     }

@@ -104,6 +104,9 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     op->rows = arena_new(arena_heap(x->arena), &x->account);
     *out = op; /* closed by the caller even when what follows fails */
     TRY_RETURN(sql_check_stack(x->eval.c));
+    if (n->kind == PLAN_MODIFY && n->modify->on_conflict != NULL &&
+        n->modify->on_conflict->lacks_arbiter)
+        return conflict_lacks_arbiter();
     if (x->stats != NULL)
         x->stats[n->id] = &op->stats;
     if (n->left != NULL)
@@ -113,6 +116,7 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     size_t effects_before = x->eval.effects;
     TRY_RETURN(compile_outputs(op));
     op->has_effects = x->eval.effects > effects_before;
+    op->may_repeat = !op->has_effects;
     if (op->has_effects && op->outputs != NULL)
         find_value_takers(op);
     return class->open != NULL ? class->open(op) : STATUS_OK;
@@ -126,6 +130,7 @@ void op_close(struct op *op)
         op->class->close(op);
     op_close(op->left);
     op_close(op->right);
+    st_clear(op->failure);
     scan_cache_free(op->cache);
     arena_free(op->arena);
     arena_free(op->rows);
@@ -146,8 +151,62 @@ bool is_data_exception(status st)
     return !st_ok(st) && strncmp(status_sqlstate(st), "22", 2) == 0;
 }
 
+bool is_row_error(status st)
+{
+    const char *state = st_ok(st) ? "" : status_sqlstate(st);
+
+    return state[0] == '2' && state[1] >= '1' && state[1] <= '3';
+}
+
+status op_hold(struct op *op, status st, size_t rows)
+{
+    if (rows == 0 || !is_row_error(st))
+        return st;
+    st_clear(op->failure);
+    op->failure = st;
+    return STATUS_OK;
+}
+
+void batch_cut(struct batch *b, size_t count)
+{
+    if (b->selected != NULL)
+        b->selected_count = count;
+    else
+        b->rows = count;
+}
+
+status compute_until_failure(struct batch *b, status (*compute)(void *ctx, const struct batch *b),
+                             void         *ctx)
+{
+    status failure = compute(ctx, b), st;
+    size_t good = 0, bad = batch_live_count(b); /* so many first rows are computed, or fail */
+
+    if (st_ok(failure))
+        return STATUS_OK;
+    while (is_row_error(failure) && good + 1 < bad) {
+        size_t count = (good + bad) / 2;
+
+        batch_cut(b, count);
+        st = compute(ctx, b);
+        *(st_ok(st) ? &good : &bad) = count;
+        if (!st_ok(st)) {
+            st_clear(failure);
+            failure = st;
+        }
+    }
+    batch_cut(b, is_row_error(failure) ? good : 0);
+    st = batch_live_count(b) > 0 ? compute(ctx, b) : STATUS_OK;
+    if (st_ok(st))
+        return failure;
+    st_clear(failure);
+    batch_cut(b, 0);
+    return st;
+}
+
 status op_rewind(struct op *op)
 {
+    st_clear(op->failure);
+    op->failure = STATUS_OK;
     op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
@@ -165,8 +224,11 @@ status op_rewind(struct op *op)
 
 static status next_raw(struct op *op, const struct batch **out)
 {
-    status st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
+    status st;
 
+    if (UNLIKELY(!st_ok(op->failure)))
+        return status_copy(op->failure);
+    st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
     op->full_passes += st == STATUS_NO_DATA;
     return st;
 }
@@ -233,21 +295,13 @@ static status compute_next_row(struct op *op, bool *any)
     return compute(op, one, any);
 }
 
-static bool may_compute_twice(const struct plan_node *n)
-{
-    for (size_t i = 0; i < n->output_count; i++)
-        if (expr_volatility(n->outputs[i]) == VOLATILITY_VOLATILE)
-            return false;
-    return n->filter == NULL || expr_volatility(n->filter) != VOLATILITY_VOLATILE;
-}
-
 /* A batch that fails is repeated row by row: LIMIT or EXISTS may stop before the bad row. */
 static status compute_batch(struct op *op, const struct batch *raw, bool *any)
 {
     if (!op->has_effects || batch_live_count(raw) <= 1) {
         status st = compute(op, *raw, any);
 
-        if (!is_data_exception(st) || batch_live_count(raw) <= 1 || !may_compute_twice(op->node))
+        if (!is_row_error(st) || batch_live_count(raw) <= 1 || !op->may_repeat)
             return st;
         st_clear(st);
     }
@@ -299,7 +353,14 @@ static status next_instrumented(struct op *op, const struct batch **out)
 
 status op_next(struct op *op, const struct batch **out)
 {
-    return op->x->instrument ? next_instrumented(op, out) : next_rows(op, out);
+    status st = op->x->instrument ? next_instrumented(op, out) : next_rows(op, out);
+
+    if (st_ok(st) || st == STATUS_NO_DATA || !is_row_error(st))
+        return st;
+    op->input_left = 0;
+    st_clear(op->failure);
+    op->failure = st;
+    return status_copy(st);
 }
 
 /* ---- rows ---- */

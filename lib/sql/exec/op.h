@@ -56,6 +56,8 @@ struct op {
     struct arena           *rows;      /* until the next batch */
     struct op_stats         stats;
     bool                    has_effects; /* its expressions must run row by row */
+    bool                    may_repeat;  /* they have no effects, and may be computed again */
+    status                  failure;     /* op_hold(): the answer until the next rewind */
     struct batch            input;       /* raw rows that are computed one by one */
     size_t                  input_left;  /* live rows of `input` that still wait */
     uint16_t                input_row;   /* the selection of one row */
@@ -115,6 +117,19 @@ bool   is_data_exception(status st);
 status op_rewind(struct op *op) MUST_CHECK;
 status op_next(struct op *op, const struct batch **out) MUST_CHECK;
 void   op_close(struct op *op);
+
+/* Rows are computed in batches, but LIMIT, EXISTS and FETCH may stop before a row that fails. So an
+ * operator gives the rows before it first, and then the error, as often as it is asked. */
+/* Is it an error that the values of one row cause? Accepts OK. */
+bool   is_row_error(status st);
+/* If `st` is such an error and `rows` rows are ready, keep it for the next call and return OK. */
+status op_hold(struct op *op, status st, size_t rows) MUST_CHECK;
+/* Run `compute`, which has no effects, on *b. If a row fails, *b is cut to the rows before it, which are
+ * computed, and the error is returned. Other errors leave no rows. */
+status compute_until_failure(struct batch *b, status (*compute)(void *ctx, const struct batch *b),
+                             void         *ctx) MUST_CHECK;
+/* Keep the first `count` live rows. */
+void   batch_cut(struct batch *b, size_t count);
 
 /* Columns of `count` types for the execution's batch size, in the execution's arena. */
 void batch_init(struct execution *x, struct batch *b, const uint32_t *types, size_t count);

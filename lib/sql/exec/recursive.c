@@ -20,8 +20,27 @@ struct recursive_op {
     size_t            fresh; /* which of the rounds takes rows; the other is the working one */
     struct row_shape  shape;
     struct batch      raw;
-    struct row_table *seen; /* UNION: every row given so far */
+    struct row_table *seen; /* UNION: every row given so far, or its keys */
+    struct eval     **keys; /* NULL: rows are compared as they are */
+    struct row_shape  key_shape;
+    struct kept_row   key;
 };
+
+static status open_keys(struct recursive_op *o, struct expr *const *keys)
+{
+    struct execution *x = o->op.x;
+    uint32_t         *types = ARENA_ARRAY(x->arena, uint32_t, o->shape.count);
+
+    o->keys = ARENA_ARRAY(x->arena, struct eval *, o->shape.count);
+    o->key.values = ARENA_ARRAY(x->arena, datum, o->shape.count);
+    o->key.nulls = ARENA_ARRAY(x->arena, bool, o->shape.count);
+    for (size_t i = 0; i < o->shape.count; i++) {
+        types[i] = keys[i]->type;
+        TRY_RETURN(eval_compile(&x->eval, keys[i], &o->keys[i]));
+    }
+    row_shape_from_types(x, types, o->shape.count, &o->key_shape);
+    return STATUS_OK;
+}
 
 static status recursive_open(struct op *op)
 {
@@ -32,6 +51,8 @@ static status recursive_open(struct op *op)
     row_shape_from_types(op->x, n->raw_types, n->raw_count, &o->shape);
     for (size_t i = 0; i < ARRAY_LEN(o->rounds); i++)
         o->rounds[i].arena = arena_new(arena_heap(op->arena), &op->x->account);
+    if (n->recursive_union.keys != NULL)
+        TRY_RETURN(open_keys(o, n->recursive_union.keys));
     TRY_RETURN(op_new(op->x, n->children[0], &o->first));
     return op_new(op->x, n->children[1], &o->step);
 }
@@ -60,7 +81,7 @@ static status recursive_rewind(struct op *op)
     for (size_t i = 0; i < ARRAY_LEN(o->rounds); i++)
         round_reset(&o->rounds[i]);
     if (op->node->recursive_union.distinct)
-        o->seen = row_table_new(op->arena, o->shape.types, o->shape.count);
+        o->seen = row_table_new(op->arena, op->node->recursive_union.types, o->shape.count);
     return op_rewind(o->first);
 }
 
@@ -68,6 +89,15 @@ static void round_add(struct round *r, struct kept_row row)
 {
     ARENA_GROW(r->arena, r->rows, r->count, r->capacity);
     r->rows[r->count++] = row;
+}
+
+static status compute_key(struct recursive_op *o, const struct batch *b, size_t at)
+{
+    struct eval_row row = {.columns = b->columns, .row = at};
+
+    for (size_t i = 0; o->keys != NULL && i < o->shape.count; i++)
+        TRY_RETURN(eval_one(o->keys[i], &row, o->op.rows, &o->key.values[i], &o->key.nulls[i]));
+    return STATUS_OK;
 }
 
 /* Keep a row for the next round; false when UNION has given it before. */
@@ -78,10 +108,12 @@ static bool take_row(struct recursive_op *o, const struct batch *b, size_t at, s
 
     *row = row_keep(o->seen != NULL ? o->op.arena : r->arena, &o->shape, b->columns, at);
     if (o->seen != NULL) {
-        hash = row_table_hash(o->seen, row->values, row->nulls);
-        if (row_table_find(o->seen, hash, row->values, row->nulls) != NULL)
+        const struct kept_row *key = o->keys != NULL ? &o->key : row;
+
+        hash = row_table_hash(o->seen, key->values, key->nulls);
+        if (row_table_find(o->seen, hash, key->values, key->nulls) != NULL)
             return false;
-        row_table_add(o->seen, hash, *row);
+        row_table_add(o->seen, hash, key == row ? *row : row_copy(o->op.arena, &o->key_shape, key));
     }
     round_add(r, *row);
     return true;
@@ -118,9 +150,12 @@ static status recursive_next(struct op *op, const struct batch **out)
             continue;
         }
         TRY_RETURN(st);
-        for (size_t i = 0; i < batch_live_count(b); i++)
+        arena_reset(op->rows);
+        for (size_t i = 0; i < batch_live_count(b); i++) {
+            TRY_RETURN(compute_key(o, b, batch_live_row(b, i)));
             if (take_row(o, b, batch_live_row(b, i), &row))
                 row_put(&row, o->shape.count, o->raw.columns, o->raw.rows++);
+        }
     }
     *out = &o->raw;
     return STATUS_OK;

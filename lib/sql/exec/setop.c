@@ -461,10 +461,10 @@ static status project_set_next(struct op *op, const struct batch **out)
         if (!o->in_row)
             TRY_RETURN(start_row(o));
         while (n < op->x->eval.batch_rows) {
-            bool any;
+            bool any = false;
 
-            TRY_RETURN(step_row(o, n, &any));
-            if (!any) {
+            TRY_RETURN(op_hold(op, step_row(o, n, &any), n));
+            if (!any || !st_ok(op->failure)) {
                 o->in_row = false;
                 break;
             }

@@ -146,8 +146,13 @@ static status values_next(struct op *op, const struct batch **out)
 
     /* A row that calls nextval() is used before the next one takes a number: when an INSERT fails
      * there, the others have taken none. */
-    while (n < (o->is_volatile ? 1 : op->x->eval.batch_rows) && o->at < op->node->values.row_count)
-        TRY_RETURN(values_row(o, o->at++, n++));
+    while (n < (o->is_volatile ? 1 : op->x->eval.batch_rows) &&
+           o->at < op->node->values.row_count) {
+        TRY_RETURN(op_hold(op, values_row(o, o->at++, n), n));
+        if (!st_ok(op->failure))
+            break;
+        n++;
+    }
     if (n == 0)
         return STATUS_NO_DATA;
     o->raw.rows = n;
@@ -416,7 +421,8 @@ struct kept_op {
     struct spill_file   *file;
     struct spill_tape   *tape;
     struct spill_reader *reader;
-    size_t               tape_at; /* rows read from it */
+    size_t               tape_at;     /* rows read from it */
+    bool                 input_fails; /* behind the kept rows */
 };
 
 static void kept_add(struct kept_op *o, struct kept_row r)
@@ -605,8 +611,10 @@ static status materialize_fill(struct kept_op *o)
         TRY_RETURN(mem_account_check(&o->op.x->account));
         TRY_RETURN(sql_check_interrupts(o->op.x->c));
     }
-    if (st != STATUS_NO_DATA)
+    if (st != STATUS_NO_DATA && !is_row_error(st))
         return st;
+    o->input_fails = st != STATUS_NO_DATA;
+    st_clear(st);
     o->filled = true;
     return o->tape != NULL ? spill_finish(o->tape) : STATUS_OK;
 }
@@ -614,10 +622,12 @@ static status materialize_fill(struct kept_op *o)
 static status materialize_next(struct op *op, const struct batch **out)
 {
     struct kept_op *o = (struct kept_op *)op;
+    status          st;
 
     if (!o->filled)
         TRY_RETURN(materialize_fill(o));
-    return kept_next(o, out);
+    st = kept_next(o, out);
+    return st == STATUS_NO_DATA && o->input_fails ? op_next(op->left, out) : st;
 }
 
 const struct op_class op_materialize = {.size = sizeof(struct kept_op),

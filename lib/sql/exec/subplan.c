@@ -28,8 +28,8 @@ struct subplan_state {
     size_t                count, capacity;
     struct row_table     *table; /* hashed: the distinct rows without nulls */
     bool                  has_null_row;
-    bool                  too_large; /* to be kept: its rows are made for each outer row */
-    struct spill_file    *file;      /* WITH: rows behind those in memory */
+    bool                  is_not_kept; /* its rows are made for each outer row */
+    struct spill_file    *file;        /* WITH: rows behind those in memory */
     struct spill_tape    *tape;
     struct arena         *memo;   /* holds `inputs` and their `value` */
     struct kept_row       inputs; /* of the last run; see struct subplan */
@@ -164,7 +164,7 @@ void subplans_next_round(struct execution *x, size_t from, size_t end)
 
         if (s == NULL || !s->plan->changes_by_round)
             continue;
-        s->computed = s->started = s->has_null_row = s->too_large = false;
+        s->computed = s->started = s->has_null_row = s->is_not_kept = false;
         arena_reset(s->kept);
         s->rows = NULL;
         s->count = s->capacity = 0;
@@ -231,6 +231,15 @@ static status next_rows(struct subplan_site *site, const struct batch **out)
     return eval_breathe(site->context, (*out)->rows * ROW_COST);
 }
 
+/* SET (a, b) = (SELECT ...): the row stays for the subqueries that follow. */
+static void keep_set_list(struct subplan_state *s, const struct batch *b, size_t row)
+{
+    arena_reset(s->kept);
+    s->rows = NULL;
+    s->capacity = 0;
+    add_row(s, row_keep(s->kept, &s->shape, b->columns, row));
+}
+
 static status scalar_value(struct subplan_site *site, struct arena *a, datum *out, bool *null)
 {
     const struct batch *b;
@@ -238,6 +247,7 @@ static status scalar_value(struct subplan_site *site, struct arena *a, datum *ou
     bool                seen = false;
 
     *null = true;
+    site->state->count = 0;
     for (; st_ok(st); st = next_rows(site, &b)) {
         size_t row = batch_live_row(b, 0);
 
@@ -245,6 +255,10 @@ static status scalar_value(struct subplan_site *site, struct arena *a, datum *ou
             return status_new(ST_CARDINALITY_VIOLATION,
                               "more than one row returned by a subquery used as an expression");
         seen = true;
+        if (site->state->shape.count > 1 && site->expr->subquery.set_list != NULL) {
+            keep_set_list(site->state, b, row);
+            continue;
+        }
         *null = b->columns[0].nulls[row];
         if (!*null)
             *out = site->state->shape.is_slice[0]
@@ -368,27 +382,30 @@ static status quantify(struct subplan_site *site, const datum *left, const bool 
     return STATUS_OK;
 }
 
-/* All rows, unless they are more than an operator may hold. */
+/* All rows, unless they are more than an operator may hold, or one fails that may never be reached. */
 static status keep_all(struct subplan_site *site)
 {
     struct subplan_state *s = site->state;
     struct execution     *x = site->context->execution;
     const struct batch   *b;
-    status                st;
+    status                st = STATUS_OK;
 
     s->computed = true;
     TRY_RETURN(op_rewind(s->root));
-    while (st_ok(st = op_next(s->root, &b))) {
+    while (!s->is_not_kept && st_ok(st = op_next(s->root, &b))) {
         TRY_RETURN(keep_rows(x, s, b, false));
-        if (spill_wanted(s->root, arena_size(s->kept))) {
-            s->too_large = true;
-            s->rows = NULL;
-            s->count = s->capacity = 0;
-            arena_reset(s->kept);
-            return STATUS_OK;
-        }
+        s->is_not_kept = spill_wanted(s->root, arena_size(s->kept));
     }
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    if (!st_ok(st) && !is_row_error(st))
+        return st;
+    st_clear(st);
+    s->is_not_kept = true;
+    s->rows = NULL;
+    s->count = s->capacity = 0;
+    arena_reset(s->kept);
+    return STATUS_OK;
 }
 
 static status quantified_kept(struct subplan_site *site, const datum *left, const bool *left_nulls,
@@ -422,7 +439,7 @@ static status quantified(struct subplan_site *site, const datum *left, const boo
     *null = false;
     if (!s->plan->uses_outer && !s->computed)
         TRY_RETURN(keep_all(site));
-    if (!s->plan->uses_outer && !s->too_large)
+    if (!s->plan->uses_outer && !s->is_not_kept)
         return quantified_kept(site, left, left_nulls, a, out, null);
     TRY_RETURN(op_rewind(s->root));
     while (st_ok(st = next_rows(site, &b))) {
@@ -687,15 +704,13 @@ static status run_if_changed(struct subplan_site *site, const struct eval_row *r
     return STATUS_OK;
 }
 
-status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
-                    datum *out, bool *null)
+static status run_unless_kept(struct subplan_site *site, const struct eval_row *row,
+                              struct arena *a, datum *out, bool *null)
 {
     struct execution     *x = site->context->execution;
-    struct subplan_state *s;
+    struct subplan_state *s = site->state;
     bool                  once;
 
-    TRY_RETURN(state_of(x, site->expr->subquery.plan_id, &site->state));
-    s = site->state;
     if (s->plan->input_count > 0)
         return run_if_changed(site, row, a, out, null);
     once = !s->plan->uses_outer && site->expr->subquery.left_count == 0;
@@ -711,5 +726,23 @@ status subplan_eval(struct subplan_site *site, const struct eval_row *row, struc
         s->value = *out;
         s->null = *null;
     }
+    return STATUS_OK;
+}
+
+status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                    datum *out, bool *null)
+{
+    const struct expr          *e = site->expr;
+    const struct subplan_state *s;
+
+    TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
+    s = site->state;
+    if (!e->subquery.follows)
+        TRY_RETURN(run_unless_kept(site, row, a, out, null));
+    if (e->subquery.set_list == NULL || s->shape.count == 1)
+        return STATUS_OK;
+    *null = s->count == 0 || s->rows[0].nulls[e->subquery.set_column];
+    if (!*null)
+        *out = copy_value(a, e->type, s->rows[0].values[e->subquery.set_column], false);
     return STATUS_OK;
 }

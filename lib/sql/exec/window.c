@@ -312,10 +312,13 @@ static status window_next(struct op *op, const struct batch **out)
 
         if (st == STATUS_NO_DATA && n > 0)
             break;
-        TRY_RETURN(st);
+        TRY_RETURN(op_hold(op, st, n));
+        if (!st_ok(op->failure))
+            break;
     } while (++n < op->x->eval.batch_rows && arena_size(op->rows) < bytes_max &&
              !must_wait_for_input(&o->rows));
-    release_rows(o);
+    if (st_ok(op->failure))
+        release_rows(o);
     o->raw.rows = n;
     *out = &o->raw;
     return sql_turn(op->x->c);

@@ -7,10 +7,59 @@
 #include "sql/exec/write.h"
 #include "sql/plan/planner_internal.h"
 
+/* SET (a, b) = (SELECT ...): the subqueries that run, one for each list. */
+struct set_lists {
+    struct level *lv;
+    struct exprs  firsts;
+    status        st;
+};
+
+/* The binder has made SELECT column FROM (SELECT ...); let it give all columns. */
+static void select_all_columns(struct arena *a, struct query *q)
+{
+    const struct table_ref *t = q->tables[0];
+
+    q->target_count = q->target_capacity = t->column_count;
+    q->targets = ARENA_ARRAY(a, struct target, t->column_count);
+    for (size_t i = 0; i < t->column_count; i++)
+        q->targets[i] = (struct target){.expr = expr_column(a, t, 0, (int16_t)(i + 1)),
+                                        .name = t->column_names[i]};
+}
+
+/* Assignments are computed in the order of this walk. */
+static bool plan_set_list(struct expr **place, void *ctx)
+{
+    struct set_lists *w = ctx;
+    struct expr      *e = *place;
+
+    if (e->kind != EXPR_SUBQUERY || e->subquery.set_list == NULL)
+        return expr_walk_children(e, plan_set_list, ctx);
+    for (size_t i = 0; i < w->firsts.count; i++) {
+        const struct expr *first = w->firsts.items[i];
+
+        if (first->subquery.set_list == e->subquery.set_list) {
+            e->subquery.follows = true;
+            e->subquery.query = first->subquery.query;
+            e->subquery.plan = first->subquery.plan;
+            e->subquery.plan_id = first->subquery.plan_id;
+            return true;
+        }
+    }
+    select_all_columns(w->lv->p->a, e->subquery.query);
+    exprs_add(w->lv->p->a, &w->firsts, e);
+    w->st = prepare_expr(w->lv, place);
+    return st_ok(w->st);
+}
+
 static status prepare_assignments(struct level *lv, struct assignment *s, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    struct set_lists lists = {.lv = lv};
+
+    for (size_t i = 0; i < count; i++) {
+        if (!plan_set_list(&s[i].value, &lists))
+            return lists.st;
         TRY_RETURN(prepare_expr(lv, &s[i].value));
+    }
     return STATUS_OK;
 }
 

@@ -199,6 +199,7 @@ struct plan_node {
         struct {
             bool                distinct;
             const struct type **types;                       /* of the columns, for `distinct` */
+            struct expr       **keys;                        /* cte.distinct_keys */
             size_t              subplans_from, subplans_end; /* those of the recursive term */
         } recursive_union; /* children: the first term, the recursive one */
         struct {

@@ -1004,7 +1004,6 @@ status rel_setup(struct level *lv, struct rel *r)
             r->stats = statistics_without_values(lv->p->a, r->stats);
         return STATUS_OK;
     case TABLE_REF_SUBQUERY:
-        push_into_subquery(lv, r);
         return plan_subquery_in_from(lv, r);
     case TABLE_REF_FUNCTION:
         return prepare_lateral_expr(lv, r, &ref->function);

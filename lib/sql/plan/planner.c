@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/collation/apply.h"
+#include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
 
 struct level *level_new(struct planner *p, struct level *parent, struct query *q)
@@ -435,9 +436,13 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
 status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
                       const struct plan_values *v, struct plan **out)
 {
-    struct plan **companions = ARENA_ARRAY(a, struct plan *, q->companion_count);
+    struct plan     **companions = ARENA_ARRAY(a, struct plan *, q->companion_count);
+    struct planner    whole = {.c = c, .a = a};
+    struct tree_check check;
 
+    TRY_RETURN(tree_check_begin(&check, &whole, NULL, q));
     TRY_RETURN(collate_query(c, a, q));
+    TRY_RETURN(tree_check_after(&check, "applying collations"));
     TRY_RETURN(plan_one(c, a, q, v, out));
     (*out)->companions = companions;
     for (size_t i = 0; i < q->companion_count; i++) {

@@ -7,6 +7,7 @@
 #ifndef LINERA_SQL_PLAN_PLANNER_INTERNAL_H
 #define LINERA_SQL_PLAN_PLANNER_INTERNAL_H
 
+#include "sql/bind/walk.h"
 #include "sql/catalog/statistics.h"
 #include "sql/plan/node.h"
 
@@ -114,8 +115,9 @@ struct planner {
     struct outer_value *outer;
     size_t              subplan_capacity, table_capacity, guess_capacity;
     size_t              initplan_count;
-    size_t              copied_nodes; /* growth.c */
-    size_t              outer_scans;  /* so many scans are of a WITH that depends on an outer row */
+    size_t              copied_nodes;  /* growth.c */
+    size_t              checked_nodes; /* check.c */
+    size_t              outer_scans; /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
     const struct plan_values *values; /* of the parameters; NULL: not known */
     int      secret_depth; /* more than 0 inside of a policy, and of a view with secrets */
@@ -148,11 +150,11 @@ struct expr *expr_column(struct arena *a, const struct table_ref *ref, int table
 
 /* expr_walk_children(), and the values a subquery is handed. */
 bool plan_walk_children(struct expr *e, bool (*visit)(struct expr **child, void *ctx), void *ctx);
-/* A copy that can be changed. */
+/* A copy that can be changed. Subqueries that have a plan share it and their query. */
 struct expr *plan_copy_expr(struct arena *a, const struct expr *e);
 
-/* Replace columns (and aggregates of an outer level) everywhere in a query, its inner queries
- * included: `fn` gets each with the depth below `q` at which it stands. */
+/* Replace columns and aggregates everywhere in a query, by walk_query(): `fn` gets each with the depth
+ * below `q` at which it stands. What takes a column's place is not walked. */
 typedef struct expr *map_fn(struct expr *e, int depth, void *ctx);
 void                 query_map_columns(struct query *q, int depth, map_fn *fn, void *ctx);
 struct expr         *expr_map_columns(struct expr *e, int depth, map_fn *fn, void *ctx);
@@ -189,9 +191,9 @@ bool   query_is_simple(const struct query *q);
 int    query_adopt_tables(struct level *lv, struct query *sub);
 
 /* unread.c: FROM subqueries give nulls for the columns that the level does not read. */
-void drop_unread_columns(struct level *lv);
-/* Remove LEFT JOINs below *place whose right side is one row of aggregates that nothing reads. */
-void drop_unread_joins(struct query *q, struct from_node **place);
+status drop_unread_columns(struct level *lv) MUST_CHECK;
+/* Remove LEFT JOINs whose right side is one row of aggregates that nothing reads. */
+status drop_unread_joins(struct level *lv) MUST_CHECK;
 
 /* growth.c: pay for putting the expressions of the subquery `table` in the place of its columns,
  * in `within` or, if that is NULL, in the whole level. False: the plan would grow too much. */

@@ -101,6 +101,11 @@ static uint64_t nonnullable(const struct level *lv, struct expr *e)
     }
 }
 
+static uint64_t rejected_nulls(const struct level *lv, struct expr *condition)
+{
+    return condition != NULL && !lv->p->c->settings.no_rewrites ? nonnullable(lv, condition) : 0;
+}
+
 /* `strong`: relations whose null-extended rows some condition above throws away. */
 static void reduce_outer_joins(struct level *lv, struct from_node *f, uint64_t strong)
 {
@@ -125,7 +130,7 @@ static void reduce_outer_joins(struct level *lv, struct from_node *f, uint64_t s
         f->right = t;
         f->join = JOIN_LEFT;
     }
-    on = f->on != NULL ? nonnullable(lv, f->on) : 0;
+    on = rejected_nulls(lv, f->on);
     switch (f->join) {
     case JOIN_INNER:
     case JOIN_CROSS:
@@ -533,13 +538,15 @@ status build_join_tree(struct level *lv, struct join_node **out)
         TRY_RETURN(place_guards(lv, &lv->rels[i]));
     TRY_RETURN(prepare_from(lv, q->from));
     TRY_RETURN(prepare_expr(lv, &q->where));
-    reduce_outer_joins(lv, q->from, q->where != NULL ? nonnullable(lv, q->where) : 0);
+    reduce_outer_joins(lv, q->from, rejected_nulls(lv, q->where));
     tree = build(lv, q->from);
     top = jn_new(lv, JN_GROUP);
     group_add(lv, top, tree);
     exprs_add_conjuncts(lv->p->a, &top->quals, q->where);
-    spread_ors(lv, &top->quals);
-    complete_equalities(lv, top);
+    if (!lv->p->c->settings.no_rewrites) {
+        spread_ors(lv, &top->quals);
+        complete_equalities(lv, top);
+    }
     place_all(lv, top);
     if (lv->rel_count > 1)
         find_merge_exprs(lv, top);

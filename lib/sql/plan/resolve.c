@@ -34,6 +34,11 @@ static int provided_at(const struct fix *f, const struct expr *e)
         if (f->provides[i]->kind == e->kind && expr_equal(f->provides[i], e))
             return (int)i;
     }
+    /* The sort key of `x COLLATE y` is made of x. */
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->provides[i]->kind == EXPR_CAST && expr_equal(expr_strip(f->provides[i]), e))
+            return (int)i;
+    }
     return -1;
 }
 

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/planted.h"
+#include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
 
 enum { PULL_UP_DEPTH_MAX = 1000 };
@@ -45,39 +47,18 @@ static size_t from_tables(const struct from_node *f)
 
 /* ---- adopting tables ---- */
 
-struct adopt {
-    int offset;
-};
-
-/* Columns of the adopted query at its own level get new table numbers; those of levels around it
- * come one level closer. */
-static struct expr *adopt_column(struct expr *e, int depth, void *ctx)
+static bool renumber_column(struct expr **column, void *offset)
 {
-    const struct adopt *ad = ctx;
-
-    if (e->kind == EXPR_AGGREGATE) {
-        if (e->aggregate.levels_up > depth)
-            e->aggregate.levels_up--;
-        return e;
-    }
-    if (e->column.levels_up == depth)
-        e->column.table += ad->offset;
-    else if (e->column.levels_up > depth)
-        e->column.levels_up--;
-    return e;
+    (*column)->column.table += *(const int *)offset;
+    return true;
 }
 
-/* CTE references count query levels too. */
-static void adopt_cte_refs(struct query *q, int depth)
+/* The planted bug: in the subqueries of expressions, references to WITH queries keep their level. */
+static enum walk_step undo_cte_shift(struct query *q, int depth, UNUSED void *ctx)
 {
-    for (size_t i = 0; i < q->table_count; i++) {
-        struct table_ref *t = q->tables[i];
-
-        if (t->kind == TABLE_REF_CTE && t->cte_levels_up > depth)
-            t->cte_levels_up--;
-        if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
-            adopt_cte_refs(t->query, depth + 1);
-    }
+    for (size_t i = 0; i < q->table_count; i++)
+        q->tables[i]->cte_levels_up += q->tables[i]->cte_levels_up >= depth;
+    return WALK_INTO;
 }
 
 static void from_shift(struct from_node *f, int offset)
@@ -94,19 +75,21 @@ static void from_shift(struct from_node *f, int offset)
 int query_adopt_tables(struct level *lv, struct query *sub)
 {
     struct query      *q = lv->q;
-    struct adopt       ad = {.offset = (int)q->table_count};
+    int                offset = (int)q->table_count;
     struct table_ref **tables =
         ARENA_ARRAY(lv->p->a, struct table_ref *, q->table_count + sub->table_count);
 
-    query_map_columns(sub, 0, adopt_column, &ad);
-    adopt_cte_refs(sub, 0);
-    from_shift(sub->from, ad.offset);
+    (void)query_walk_columns(sub, renumber_column, &offset);
+    query_shift_outer(sub, -1);
+    if (PLANTED((lv->p->c->planner_bugs & PLANNER_BUG_CTE_LEVEL) != 0))
+        (void)walk_expr(&sub->where, 0, &(struct walker){.query = undo_cte_shift});
+    from_shift(sub->from, offset);
     memcpy(tables, q->tables, q->table_count * sizeof *tables);
     memcpy(tables + q->table_count, sub->tables, sub->table_count * sizeof *tables);
     q->tables = tables;
     q->table_count += sub->table_count;
     q->has_subqueries |= sub->has_subqueries;
-    return ad.offset;
+    return offset;
 }
 
 /* ---- pulling up ---- */
@@ -119,21 +102,13 @@ struct substitute {
     bool                    nullable;
 };
 
-static struct expr *raise_column(struct expr *e, int depth, void *ctx)
-{
-    int levels = *(int *)ctx;
-
-    if (e->kind == EXPR_COLUMN && e->column.levels_up >= depth)
-        e->column.levels_up += levels;
-    return e;
-}
-
 /* A copy of `e` for a place `levels` query levels further in. */
 static struct expr *copy_raised(struct arena *a, const struct expr *e, int levels)
 {
     struct expr *copy = plan_copy_expr(a, e);
 
-    return levels == 0 ? copy : expr_map_columns(copy, 0, raise_column, &levels);
+    expr_shift(copy, 0, levels);
+    return copy;
 }
 
 static struct expr *whole_row(struct substitute *s, struct expr *e, int depth)
@@ -193,6 +168,38 @@ static int targets_depth(const struct query *q)
     for (size_t i = 0; i < q->target_count; i++)
         (void)depth_of_child(&q->targets[i].expr, &deepest);
     return deepest;
+}
+
+struct grouped_use {
+    int                 table;
+    const struct query *sub;
+};
+
+static enum walk_step stop_at_computed(struct expr **place, int depth, void *ctx)
+{
+    const struct grouped_use *u = ctx;
+    const struct expr        *e = *place;
+
+    if (depth == 0 || e->kind != EXPR_COLUMN || e->column.levels_up != depth ||
+        e->column.table != u->table)
+        return WALK_INTO;
+    return e->column.column <= 0 || u->sub->targets[e->column.column - 1].expr->kind != EXPR_COLUMN
+               ? WALK_STOP
+               : WALK_PAST;
+}
+
+/* Above the grouping a subquery is handed keys, and not the columns that a key is computed from. */
+static bool hands_computed_key(struct query *q, int table)
+{
+    struct grouped_use  u = {table, q->tables[table]->query};
+    const struct walker w = {.expr = stop_at_computed, .ctx = &u};
+
+    if (q->group_count == 0)
+        return false;
+    for (size_t i = 0; i < q->target_count; i++)
+        if (!walk_expr(&q->targets[i].expr, 0, &w))
+            return true;
+    return !walk_expr(&q->having, 0, &w);
 }
 
 static bool may_pull_up(struct level *lv, const struct table_ref *ref, bool nullable)
@@ -269,17 +276,11 @@ static void inline_cte(struct level *lv, struct table_ref *ref)
         return;
     cte = &lv->q->ctes[ref->cte];
     if (cte->materialize == CTE_MATERIALIZED || cte->ref_count != 1 || cte->recursive != NULL ||
-        cte->query->kind == QUERY_INSERT || cte->query->kind == QUERY_UPDATE ||
-        cte->query->kind == QUERY_DELETE)
-        return;
-    for (size_t i = 0; i < cte->query->target_count; i++) {
-        if (expr_calls_volatile(cte->query->targets[i].expr))
-            return;
-    }
-    if (cte->query->lock_count > 0)
+        query_writes(cte->query) || cte->query->lock_count > 0 || query_calls_volatile(cte->query))
         return;
     ref->kind = TABLE_REF_SUBQUERY;
     ref->query = cte->query;
+    cte->query = NULL;
     cte->ref_count = 0;
 }
 
@@ -296,7 +297,7 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
 
         inline_cte(lv, ref);
         if (may_pull_up(lv, ref, nullable) && !is_locked(lv->q, f->table) &&
-            afford_copies(lv, f->table, NULL)) {
+            !hands_computed_key(lv->q, f->table) && afford_copies(lv, f->table, NULL)) {
             pull_up(lv, place, nullable, hoist);
             pull_up_from(lv, place, nullable, hoist); /* what came up may itself contain some */
         }
@@ -311,12 +312,14 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
 }
 
 /* A condition of HAVING on group keys alone can filter the rows, where an index may serve it. */
-static void having_to_where(struct arena *a, struct query *q)
+static status having_to_where(struct level *lv)
 {
-    struct exprs all = {0}, kept = {0};
+    struct arena *a = lv->p->a;
+    struct query *q = lv->q;
+    struct exprs  all = {0}, kept = {0};
 
     if (q->having == NULL || q->group_count == 0 || q->grouping_set_count > 0)
-        return;
+        return STATUS_OK;
     exprs_add_conjuncts(a, &all, q->having);
     for (size_t i = 0; i < all.count; i++) {
         if (expr_is_stable(all.items[i]) && !expr_has_kind(all.items[i], EXPR_AGGREGATE))
@@ -325,18 +328,47 @@ static void having_to_where(struct arena *a, struct query *q)
             exprs_add(a, &kept, all.items[i]);
     }
     q->having = exprs_and(a, &kept);
+    return STATUS_OK;
+}
+
+static status pull_up_subqueries(struct level *lv)
+{
+    pull_up_from(lv, &lv->q->from, false, true);
+    return STATUS_OK;
+}
+
+static bool has_inner_queries(const struct query *q)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->kind == TABLE_REF_SUBQUERY || q->tables[i]->kind == TABLE_REF_CTE)
+            return true;
+    return q->has_subqueries;
 }
 
 status rewrite_query(struct level *lv)
 {
+    static const struct {
+        const char *name;
+        status (*run)(struct level *lv);
+    } rewrites[] = {
+        {"moving HAVING to WHERE", having_to_where},
+        {"dropping unread columns", drop_unread_columns},
+        {"pulling up subqueries", pull_up_subqueries},
+        {"making joins of subqueries", rewrite_sublinks},
+        /* A joined subquery may bring simple ones of its own. */
+        {"dropping unread columns", drop_unread_columns},
+        {"pulling up subqueries", pull_up_subqueries},
+        {"dropping unread joins", drop_unread_joins},
+    };
+    struct tree_check check;
+
     drop_window_definitions(lv);
-    having_to_where(lv->p->a, lv->q);
-    drop_unread_columns(lv);
-    pull_up_from(lv, &lv->q->from, false, true);
-    TRY_RETURN(rewrite_sublinks(lv));
-    /* A joined subquery may bring simple ones of its own. */
-    drop_unread_columns(lv);
-    pull_up_from(lv, &lv->q->from, false, true);
-    drop_unread_joins(lv->q, &lv->q->from);
+    if (lv->p->c->settings.no_rewrites || (lv->q->having == NULL && !has_inner_queries(lv->q)))
+        return STATUS_OK;
+    TRY_RETURN(tree_check_begin(&check, lv->p, lv->parent, lv->q));
+    for (size_t i = 0; i < ARRAY_LEN(rewrites); i++) {
+        TRY_RETURN(rewrites[i].run(lv));
+        TRY_RETURN(tree_check_after(&check, rewrites[i].name));
+    }
     return STATUS_OK;
 }

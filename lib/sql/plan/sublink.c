@@ -31,9 +31,8 @@ struct find_outer {
 static struct expr *find_outer(struct expr *e, int depth, void *ctx)
 {
     struct find_outer *f = ctx;
-    int                up = e->kind == EXPR_COLUMN ? e->column.levels_up : e->aggregate.levels_up;
 
-    f->found |= up > depth;
+    f->found |= expr_levels_up(e) > depth;
     return e;
 }
 
@@ -44,7 +43,7 @@ struct sides {
 static struct expr *note_side(struct expr *e, int depth, void *ctx)
 {
     struct sides *s = ctx;
-    int           up = e->kind == EXPR_COLUMN ? e->column.levels_up : e->aggregate.levels_up;
+    int           up = expr_levels_up(e);
 
     s->inside |= up == depth;
     s->outside |= up > depth;
@@ -319,14 +318,6 @@ static bool has_index_on(const struct query *q, struct expr *e)
     return false;
 }
 
-static struct expr *one_level_out(struct expr *e, int depth, void *ctx)
-{
-    (void)ctx;
-    if (e->kind == EXPR_COLUMN && e->column.levels_up > depth)
-        e->column.levels_up--;
-    return e;
-}
-
 void exists_to_any(struct level *lv, struct expr *e)
 {
     struct arena *a = lv->p->a;
@@ -347,7 +338,8 @@ void exists_to_any(struct level *lv, struct expr *e)
         if (!ties_outside(all.items[i], &x, &y) || has_index_on(q, x))
             return;
         exprs_add(a, &inner, x);
-        exprs_add(a, &outer, expr_map_columns(plan_copy_expr(a, y), 0, one_level_out, NULL));
+        exprs_add(a, &outer, plan_copy_expr(a, y));
+        expr_shift(outer.items[outer.count - 1], 1, -1);
         exprs_add(a, &ops, all.items[i]);
     }
     if (inner.count == 0 || inner.count > FUNCTION_ARGS_MAX)
@@ -355,7 +347,7 @@ void exists_to_any(struct level *lv, struct expr *e)
     q->where = exprs_and(a, &rest);
     q->targets = ARENA_ARRAY(a, struct target, inner.count);
     q->target_count = inner.count;
-    q->sort_count = 0;
+    q->sort_count = q->distinct_on_count = 0;
     q->distinct = false;
     e->subquery.kind = SUBQUERY_ANY;
     e->subquery.only_true = true;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
 
 struct level *level_up(struct level *lv, int levels)
@@ -139,8 +140,13 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     struct query     *q = e->subquery.query;
 
     if (e->subquery.kind == SUBQUERY_EXISTS) {
+        struct tree_check check;
+
+        TRY_RETURN(tree_check_begin(&check, lv->p, lv, q));
         simplify_exists(q);
-        exists_to_any(lv, e);
+        if (!lv->p->c->settings.no_rewrites)
+            exists_to_any(lv, e);
+        TRY_RETURN(tree_check_after(&check, "simplifying EXISTS"));
     }
     TRY_RETURN(plan_inner(lv, q, &inner, &node));
     TRY_RETURN(add_subplan(lv->p, node, inner, &s));
@@ -170,22 +176,13 @@ struct prepare {
     status        st;
 };
 
-/* What is said some levels further in, in the owner's terms. */
-static struct expr *come_out(struct expr *e, int depth, void *levels)
-{
-    int *up = e->kind == EXPR_COLUMN ? &e->column.levels_up : &e->aggregate.levels_up;
-
-    if (*up >= depth + *(int *)levels)
-        *up -= *(int *)levels;
-    return e;
-}
-
 static struct expr *take_outer(struct level *lv, int levels, struct expr *e)
 {
     struct level *owner = level_up(lv, levels);
-    struct expr  *there = expr_map_columns(plan_copy_expr(lv->p->a, e), 0, come_out, &levels);
+    struct expr  *there = plan_copy_expr(lv->p->a, e);
     int           slot;
 
+    expr_shift(there, levels, -levels);
     if (there->kind == EXPR_COLUMN && there->column.column == 0)
         there = whole_row_expr(lv->p->a, owner->q, there);
     slot = outer_slot(lv->p, owner, there);
@@ -283,9 +280,15 @@ status prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e)
 
 status plan_subquery_in_from(struct level *lv, struct rel *r)
 {
-    struct level *inner;
-    status        st;
+    struct level     *inner;
+    struct tree_check check;
+    status            st;
 
+    if (r->quals.count > 0 && !lv->p->c->settings.no_rewrites) {
+        TRY_RETURN(tree_check_begin(&check, lv->p, lv, r->ref->query));
+        push_into_subquery(lv, r);
+        TRY_RETURN(tree_check_after(&check, "moving conditions into a subquery"));
+    }
     lv->p->secret_depth += r->ref->has_secrets;
     st = plan_inner(lv, r->ref->query, &inner, &r->subquery);
     lv->p->secret_depth -= r->ref->has_secrets;
@@ -321,6 +324,7 @@ static struct plan_node *recursive_union(struct level *lv, const struct cte *cte
     n->recursive_union.types = ARENA_ARRAY(a, const struct type *, cte->query->target_count);
     n->want = ARENA_ARRAY(a, struct expr *, cte->query->target_count);
     n->recursive_union.distinct = !cte->recursive_all;
+    n->recursive_union.keys = cte->distinct_keys;
     for (size_t i = 0; i < cte->query->target_count; i++) {
         const struct expr *from = cte->query->targets[i].expr;
         struct expr       *e;
@@ -331,7 +335,8 @@ static struct plan_node *recursive_union(struct level *lv, const struct cte *cte
         e->collation = from->collation;
         e->column.column = (int16_t)(n->raw_count + 1);
         n->raw_types[n->raw_count] = from->type;
-        n->recursive_union.types[n->raw_count] = type_by_oid(from->type);
+        n->recursive_union.types[n->raw_count] =
+            type_by_oid(cte->distinct_keys != NULL ? cte->distinct_keys[i]->type : from->type);
         n->want[n->raw_count++] = e;
     }
     n->want_count = n->raw_count;
@@ -370,7 +375,7 @@ status plan_ctes(struct level *lv)
         struct level     *inner;
         struct plan_node *node;
 
-        if (cte->ref_count == 0 && !query_writes(cte->query))
+        if (cte->query == NULL || (cte->ref_count == 0 && !query_writes(cte->query)))
             continue; /* inlined, or never read: PostgreSQL does not run it either */
         TRY_RETURN(plan_inner(lv, cte->query, &inner, &node));
         if (cte->recursive != NULL)

@@ -85,14 +85,14 @@ static void drop_unread(struct arena *a, struct query *q, const bool *read, bool
     }
 }
 
-void drop_unread_columns(struct level *lv)
+status drop_unread_columns(struct level *lv)
 {
     struct query *q = lv->q;
     struct unread u = {.q = q, .read = ARENA_ARRAY(lv->p->a, bool *, q->table_count + 1)};
     bool          any = false;
 
     if (q->from == NULL)
-        return;
+        return STATUS_OK;
     for (size_t i = 0; i < q->table_count; i++) {
         if ((int)i == q->source_table || !may_drop_columns(q->tables[i]))
             continue;
@@ -100,12 +100,13 @@ void drop_unread_columns(struct level *lv)
         any = true;
     }
     if (!any)
-        return;
+        return STATUS_OK;
     query_map_columns(q, 0, note_read, &u);
     for (size_t i = 0; i < q->table_count; i++) {
         if (u.read[i] != NULL)
             drop_unread(lv->p->a, q->tables[i]->query, u.read[i], !q->tables[i]->lateral);
     }
+    return STATUS_OK;
 }
 
 /* ---- joins ---- */
@@ -127,22 +128,20 @@ static struct expr *count_use(struct expr *e, int depth, void *ctx)
 /* A subquery of one row at most, without effects. */
 static bool is_plain_aggregate(const struct table_ref *t)
 {
-    struct expr whole = {.kind = EXPR_SUBQUERY, .subquery.query = t->query};
-
     return t->kind == TABLE_REF_SUBQUERY && t->query->has_aggregates &&
            t->query->group_count == 0 && t->query->grouping_set_count == 0 &&
-           !t->query->has_set_calls && !expr_calls_volatile(&whole);
+           !t->query->has_set_calls && !query_calls_volatile(t->query);
 }
 
-void drop_unread_joins(struct query *q, struct from_node **place)
+static void drop_joins_below(struct query *q, struct from_node **place)
 {
     struct from_node *f = *place;
     struct table_use  all, in_condition;
 
     if (f == NULL || f->kind == FROM_TABLE)
         return;
-    drop_unread_joins(q, &f->left);
-    drop_unread_joins(q, &f->right);
+    drop_joins_below(q, &f->left);
+    drop_joins_below(q, &f->right);
     if (f->join != JOIN_LEFT || f->right->kind != FROM_TABLE ||
         !is_plain_aggregate(q->tables[f->right->table]))
         return;
@@ -151,4 +150,10 @@ void drop_unread_joins(struct query *q, struct from_node **place)
     expr_map_columns(f->on, 0, count_use, &in_condition);
     if (all.count == in_condition.count)
         *place = f->left;
+}
+
+status drop_unread_joins(struct level *lv)
+{
+    drop_joins_below(lv->q, &lv->q->from);
+    return STATUS_OK;
 }

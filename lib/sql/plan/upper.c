@@ -802,7 +802,8 @@ status plan_set_operation(struct level *lv, struct plan_node **out)
         TRY_RETURN(prepare_expr(lv, &q->targets[i].expr));
     TRY_RETURN(prepare_expr(lv, &q->limit));
     TRY_RETURN(prepare_expr(lv, &q->offset));
-    if (q->sort_count > 0 && q->limit != NULL && !q->limit_with_ties)
+    if (q->sort_count > 0 && q->limit != NULL && !q->limit_with_ties &&
+        !lv->p->c->settings.no_rewrites)
         limit_operands(lv, q->set_op,
                        small_count(q->limit) + (q->offset != NULL ? small_count(q->offset) : 0));
     TRY_RETURN(plan_set_op_node(lv, q->set_op, &n));

@@ -133,6 +133,8 @@ struct expr *plan_copy_expr(struct arena *a, const struct expr *e)
         struct expr *copy = ARENA_NEW(a, struct expr);
 
         *copy = *e;
+        if (e->subquery.plan == NULL)
+            copy->subquery.query = query_copy(a, e->subquery.query);
         copy->subquery.left = copy_list(a, e->subquery.left, e->subquery.left_count);
         copy->subquery.args = copy_list(a, e->subquery.args, e->subquery.arg_count);
         return copy;
@@ -206,102 +208,29 @@ bool expr_is_fixed(const struct level *lv, struct expr *e)
 struct map_walk {
     map_fn *fn;
     void   *ctx;
-    int     depth;
 };
 
-static bool map_visit(struct expr **e, void *ctx)
+static enum walk_step map_visit(struct expr **place, int depth, void *ctx)
 {
-    struct map_walk *w = ctx;
-    struct expr     *x = *e;
+    const struct map_walk *w = ctx;
+    enum expr_kind         kind = (*place)->kind;
 
-    if (x->kind == EXPR_SUBQUERY && x->subquery.query != NULL)
-        query_map_columns(x->subquery.query, w->depth + 1, w->fn, w->ctx);
-    if (!plan_walk_children(x, map_visit, ctx))
-        return false;
-    if (x->kind == EXPR_COLUMN || x->kind == EXPR_AGGREGATE)
-        *e = w->fn(x, w->depth, w->ctx);
-    return true;
+    if (kind == EXPR_COLUMN || kind == EXPR_AGGREGATE)
+        *place = w->fn(*place, depth, w->ctx);
+    return kind == EXPR_COLUMN ? WALK_PAST : WALK_INTO;
 }
 
 struct expr *expr_map_columns(struct expr *e, int depth, map_fn *fn, void *ctx)
 {
-    struct map_walk w = {.fn = fn, .ctx = ctx, .depth = depth};
+    struct map_walk w = {fn, ctx};
 
-    if (e != NULL)
-        map_visit(&e, &w);
+    (void)walk_expr(&e, depth, &(struct walker){.expr = map_visit, .ctx = &w});
     return e;
-}
-
-static void map_from(struct from_node *f, int depth, map_fn *fn, void *ctx)
-{
-    if (f == NULL || f->kind == FROM_TABLE)
-        return;
-    map_from(f->left, depth, fn, ctx);
-    map_from(f->right, depth, fn, ctx);
-    f->on = expr_map_columns(f->on, depth, fn, ctx);
-}
-
-static void map_targets(struct target *t, size_t count, int depth, map_fn *fn, void *ctx)
-{
-    for (size_t i = 0; i < count; i++)
-        t[i].expr = expr_map_columns(t[i].expr, depth, fn, ctx);
-}
-
-static void map_assignments(struct assignment *s, size_t count, int depth, map_fn *fn, void *ctx)
-{
-    for (size_t i = 0; i < count; i++)
-        s[i].value = expr_map_columns(s[i].value, depth, fn, ctx);
-}
-
-static void map_set_op(struct set_op *s, int depth, map_fn *fn, void *ctx)
-{
-    if (s == NULL)
-        return;
-    map_set_op(s->left_op, depth, fn, ctx);
-    map_set_op(s->right_op, depth, fn, ctx);
-    if (s->left_query != NULL)
-        query_map_columns(s->left_query, depth + 1, fn, ctx);
-    if (s->right_query != NULL)
-        query_map_columns(s->right_query, depth + 1, fn, ctx);
-}
-
-static void map_table(struct table_ref *t, int depth, map_fn *fn, void *ctx)
-{
-    if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL)
-        query_map_columns(t->query, depth + 1, fn, ctx);
-    t->visible = expr_map_columns(t->visible, depth, fn, ctx);
-    for (size_t i = 0; i < t->barrier_count; i++)
-        t->barriers[i] = expr_map_columns(t->barriers[i], depth, fn, ctx);
-    if (t->function != NULL)
-        t->function = expr_map_columns(t->function, depth, fn, ctx);
-    for (size_t i = 0; i < t->value_row_count; i++) {
-        for (size_t k = 0; k < t->column_count; k++)
-            t->values[i][k] = expr_map_columns(t->values[i][k], depth, fn, ctx);
-    }
 }
 
 void query_map_columns(struct query *q, int depth, map_fn *fn, void *ctx)
 {
-    for (size_t i = 0; i < q->table_count; i++)
-        map_table(q->tables[i], depth, fn, ctx);
-    for (size_t i = 0; i < q->cte_count; i++) {
-        query_map_columns(q->ctes[i].query, depth + 1, fn, ctx);
-        if (q->ctes[i].recursive != NULL)
-            query_map_columns(q->ctes[i].recursive, depth + 1, fn, ctx);
-    }
-    map_set_op(q->set_op, depth, fn, ctx);
-    map_from(q->from, depth, fn, ctx);
-    q->where = expr_map_columns(q->where, depth, fn, ctx);
-    map_targets(q->targets, q->target_count, depth, fn, ctx);
-    q->having = expr_map_columns(q->having, depth, fn, ctx);
-    q->limit = expr_map_columns(q->limit, depth, fn, ctx);
-    q->offset = expr_map_columns(q->offset, depth, fn, ctx);
-    map_assignments(q->assignments, q->assignment_count, depth, fn, ctx);
-    if (q->on_conflict != NULL) {
-        map_assignments(q->on_conflict->sets, q->on_conflict->set_count, depth, fn, ctx);
-        q->on_conflict->where = expr_map_columns(q->on_conflict->where, depth, fn, ctx);
-    }
-    for (size_t i = 0; i < q->row_check_count; i++)
-        q->row_checks[i].condition = expr_map_columns(q->row_checks[i].condition, depth, fn, ctx);
-    map_targets(q->returning, q->returning_count, depth, fn, ctx);
+    struct map_walk w = {fn, ctx};
+
+    (void)walk_query(q, depth, &(struct walker){.expr = map_visit, .ctx = &w});
 }

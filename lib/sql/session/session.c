@@ -522,6 +522,8 @@ static bool *avoided_by(struct sql_settings *o, enum setting_id id)
         return &o->no_mergejoin;
     case SETTING_ENABLE_NESTLOOP:
         return &o->no_nestloop;
+    case SETTING_ENABLE_REWRITES:
+        return &o->no_rewrites;
     case SETTING_ENABLE_SEQSCAN:
         return &o->no_seqscan;
     case SETTING_ENABLE_INDEXSCAN:

@@ -28,7 +28,7 @@ static status check_plan(struct sql_context *c, const struct planned *p,
     for (size_t i = 0; i < count; i++)
         fits &= columns[i].type == q->type;
     for (size_t i = 0; i < p->query->cte_count; i++)
-        fits &= !query_writes(p->query->ctes[i].query);
+        fits &= p->query->ctes[i].query == NULL || !query_writes(p->query->ctes[i].query);
     for (size_t i = 0; i < p->table_count; i++)
         facts_note_relation(c, p->table_oids[i], false);
     return fits && !query_writes(p->query) ? STATUS_OK

@@ -1,0 +1,46 @@
+-- ICU collations reach the fields of rows, functions in FROM, hypothetical rows and recursive queries.
+create collation loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create type tag as (rank int, word text collate "en-x-icu");
+create type shelf as (tags tag[], best tag, names varchar(9)[] collate "en-x-icu");
+create type blurred as (word text collate loose);
+create table words (word text collate "en-x-icu", t tag unique, other text collate loose);
+insert into words select w, row(1, w)::tag, w from unnest(array['z', 'Y', 'x', 'Z', 'y', 'X']) w;
+
+select t from words order by t;
+select t from words where t > row(1, 'x')::tag order by t desc;
+select greatest(t, row(1, 'y')::tag), nullif(t, row(1, 'y')::tag) from words order by word;
+select max(array[t]), array_agg(t order by t), array_agg(word order by t desc) from words;
+select t, rank() over (order by t) from words order by 2;
+select w from words w order by w;
+select s from (select word, 1 from words) s order by s;
+select r from (select row(0, upper(word) || word) as r from words) s order by r desc;
+select row(array[t], null, null)::shelf as s from words order by s;
+select row(null, t, null)::shelf as s from words order by s;
+select row(null, null, array[word])::shelf as s from words order by s;
+select word from words where t <= all (select t from words);
+select count(distinct row(other)::blurred), count(*) filter (where row(other)::blurred = row('x')::blurred) from words;
+select count(*) from (select row(other)::blurred from words group by 1) s;
+select count(*) from (select row(other)::blurred from words union select row('q')::blurred) s;
+select x from (select coalesce((t).word) as x from words) s order by x;
+
+select part from words, unnest(array[word]) part order by part;
+select part from words, regexp_split_to_table(coalesce(word), ',') part order by part;
+select x from words, lateral (select coalesce(word) as x) s order by x;
+select x from (select first_value(coalesce(word)) over (partition by word) as x from words) s order by x;
+with gone as (update words set other = other returning coalesce(word) as x) select x from gone order by x;
+select rank('y') within group (order by word), dense_rank('Z') within group (order by other), cume_dist('X', 1) within group (order by word desc, 1) from words;
+
+with recursive r (w, n) as (select 'a' collate loose, 0 union select upper(w), n from r) select count(*) from r;
+with recursive r (w) as (select other from words union select lower(w) from r) select count(*) from r;
+with recursive r (w) as (select 'a'::text collate loose union all select upper(w) from r) cycle w set seen using path select w, seen from r;
+with recursive r (w, n) as (select word, 0 from words union all select w, n + 1 from r where n < 1) search depth first by w set o select w, n from r order by o;
+with recursive r (w) as (select 'k' union all select w from r where false) search breadth first by w set o select row_to_json(o) from r;
+
+-- A volatile target is computed once, also where its sort key is needed.
+create sequence letters;
+with base as (select 64 as n) select chr((table base) + nextval('letters')::int % 2 * 32 + length(word) + ascii(word) % 8) collate "en-x-icu" from words order by 1 limit (select 5 from base);
+select currval('letters');
+
+-- An operator whose operands have no collation gives the default one.
+create table firsts as select '["a"]'::jsonb ->> 0 as x, '{"k": 1}'::json #>> '{k}' as y;
+select collation for (x), collation for ('[1]'::json ->> 0) from firsts;

@@ -1,0 +1,60 @@
+-- Subqueries that the planner merges into the query around them.
+create table item (id int primary key, shelf int);
+insert into item values (1, 10), (2, 10), (3, 20), (4, null);
+
+-- A WITH query is read from each part of a subquery that is merged.
+with pick as (select 10 n) select * from (select id from item where shelf in (table pick)) s;
+with pick as (select 10 n), found as (select id from item where shelf > (table pick)) select * from found;
+with pick as (select 10 n) select * from (select id from item join (values ((table pick))) v (n) on n = shelf) s;
+with pick as (select 10 n) select * from (select id from item, generate_series(9, (table pick)) g where g = shelf) s;
+with pick as (select 10 n) select * from (select id from item, (with own as (table pick) table own) o where n = shelf) s;
+with pick as (select 10 n) select * from (select a.id from item a left join item b on b.shelf = (table pick) and a.id = b.id) s;
+with pick as (select 10 n) select id from item where not exists (select from (table pick except select 0) u where n = shelf);
+with pick as (select 10 n) select (with pick2 as (select 20 n) select sum(id) from (select id from item where shelf in (table pick2)) s), (table pick);
+with pick as (select 10 n) select (select sum(item.shelf + (table pick))) from item;
+with pick as (select 10 n) delete from item using (select id from item where shelf = (table pick) + 1) s where s.id = item.id;
+-- A WITH query that takes the place of its reference reads an outer row.
+select (with one as (select o.id + i.id as total from item i) select max(total) from one) from item o;
+
+-- A subquery reads a key that a merged subquery computes.
+select half, (select half + 1) from (select id / 2 as half from item) s group by half;
+select half from (select id / 2 as half from item) s group by half having exists (select from item where id = half);
+select (select s::text) from (select shelf from item) s group by s;
+select shelf, (select (select total) from (select min(item.id) + i.id as total from item i where i.id = 4) s) from item group by shelf;
+
+-- The subquery of a list in SET runs once for a row, or once in all if it reads no column.
+create sequence tickets;
+create table stub (id int primary key, a bigint, b bigint, list bigint[]);
+insert into stub values (1), (2);
+update stub set (a, b) = (select n, n from nextval('tickets') n) returning *;
+update stub set (b, a) = (select n + id, n from nextval('tickets') n) returning b - a;
+update stub set list[1] = 0, (a, list[2]) = (select n, n + 0 * id from nextval('tickets') n) returning a = list[2];
+update stub set (a, b) = (select 1, 2 where id = 2), (id, list) = (select id + 10, array[id]) returning *;
+update stub set (a, b) = (select id, id from item);
+insert into stub values (11) on conflict (id) do update set (a, b) = (select n, n + excluded.id from nextval('tickets') n) returning b - a;
+merge into stub using (values (11), (12)) v (k) on id = k when matched then update set (a, b) = (select n, n + k from nextval('tickets') n);
+select id, b - a from stub;
+
+-- The index that ON CONFLICT needs may be made after PREPARE.
+prepare put as insert into item values (9, 9) on conflict (shelf, id) do nothing;
+execute put;
+create unique index on item (id, shelf);
+execute put;
+
+-- NEW has the values of generated columns.
+create table box (side int, area int generated always as (side * side) stored);
+create table seen (event text, area int, whole text);
+create rule note_insert as on insert to box do also insert into seen values ('insert', new.area, new::text);
+create rule note_update as on update to box do also insert into seen values ('update', new.area - old.area, new::text);
+create rule too_large as on insert to box where new.area > 50 do instead nothing;
+insert into box values (2), (9);
+update box set side = side + 1;
+table seen;
+table box;
+
+-- DEFAULT through a view falls back on the default of a domain, not on that of the table.
+create domain portion as int default 7;
+create table plate (a portion, b portion default 8, c int default 9);
+create view served as select * from plate;
+insert into plate values (1, 1, 1);
+update served set a = default, b = default, c = default returning *;
