@@ -14,6 +14,7 @@
 #include "sql/catalog/encode_access.h"
 #include "sql/catalog/encode_groups.h"
 #include "sql/catalog/encode_query.h"
+#include "sql/catalog/encode_terms.h"
 
 enum { FORMAT_CURRENT = 1, DESCRIPTOR_VERSION_FIELD = 3 };
 
@@ -350,6 +351,7 @@ static Linera__Catalog__Statistics *encode_statistics(struct arena              
 
     linera__catalog__statistics__init(m);
     encode_groups(a, d, m);
+    encode_terms(a, d, m);
     m->rows = d->rows;
     m->n_columns = d->column_count;
     m->columns = arena_zalloc(a, d->column_count, sizeof(Linera__Catalog__ColumnStatistics *));
@@ -535,6 +537,7 @@ static void decode_statistics(struct arena *a, const Linera__Catalog__Statistics
 {
     d->rows = m->rows >= 0 ? m->rows : 0; /* no NaN either */
     decode_groups(a, m, d);
+    decode_terms(a, m, d);
     d->columns = arena_zalloc(a, m->n_columns, sizeof *d->columns);
     for (size_t i = 0; i < m->n_columns; i++) {
         const Linera__Catalog__ColumnStatistics *from = m->columns[i];

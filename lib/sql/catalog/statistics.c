@@ -28,11 +28,43 @@ const struct column_statistics *column_statistics_of(const struct table_statisti
     return NULL;
 }
 
+const struct term_statistics *term_statistics_of(const struct table_statistics *s,
+                                                 uint32_t                       index_oid)
+{
+    for (size_t i = 0; s != NULL && i < s->index_count; i++)
+        if (s->indexes[i].index_oid == index_oid)
+            return &s->indexes[i];
+    return NULL;
+}
+
 status catalog_remove_statistics(struct catalog_view *v, uint32_t table_oid)
 {
     if (view_peek(v, OBJECT_STATISTICS, table_oid) == NULL)
         return STATUS_OK;
     return catalog_remove(v, OBJECT_STATISTICS, table_oid);
+}
+
+/* ---- sets of rows ---- */
+
+unsigned row_set_count(const struct row_set *s)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(s->words); i++)
+        count += (unsigned)__builtin_popcountll(s->words[i]);
+    return count;
+}
+
+void row_set_unite(struct row_set *s, const struct row_set *other)
+{
+    for (size_t i = 0; i < ARRAY_LEN(s->words); i++)
+        s->words[i] |= other->words[i];
+}
+
+void row_set_intersect(struct row_set *s, const struct row_set *other)
+{
+    for (size_t i = 0; i < ARRAY_LEN(s->words); i++)
+        s->words[i] &= other->words[i];
 }
 
 /* ---- changes ---- */
@@ -104,6 +136,25 @@ void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t r
     }
     n->rows += rows;
     n->growth += growth;
+}
+
+bool catalog_lacks_term_statistics(struct catalog_view *v, const struct table_desc *t)
+{
+    const struct table_statistics *s = catalog_statistics(v, t->oid);
+
+    for (size_t i = 1; s != NULL && s->rows >= CHANGES_MIN && i < t->index_count; i++)
+        if (index_is_inverted(&t->indexes[i]) && term_statistics_of(s, t->indexes[i].oid) == NULL)
+            return true;
+    return false;
+}
+
+/* As if it had grown so much that no pause holds. */
+void catalog_outdate_statistics(struct catalog_view *v, uint32_t table_oid)
+{
+    const struct table_statistics *s = catalog_statistics(v, table_oid);
+    int64_t rows = s != NULL ? (int64_t)(CHANGES_MIN + GROWTH_FACTOR * s->rows) : 0;
+
+    catalog_note_changes(v, table_oid, (uint64_t)rows, rows);
 }
 
 static void count(struct catalog *c, const struct own_changes *own)

@@ -11,7 +11,7 @@
 #include "base/sort.h"
 #include "env/env.h"
 #include "sql/catalog/statistics_object.h"
-#include "sql/exec/table.h"
+#include "sql/exec/term_sample.h"
 
 enum {
     SAMPLE_ROWS = 10000,
@@ -32,6 +32,8 @@ struct sample {
 
 static void keep_row(struct sample *s, struct table_row *to, const struct table_row *from)
 {
+    if (s->layout->has_inverted)
+        to->key = arena_copy(s->a, from->key);
     for (size_t i = 0; i < s->layout->column_count; i++) {
         const struct type *t = s->layout->types[i];
 
@@ -359,6 +361,31 @@ static status analyze_objects(const struct sample *s, struct table_statistics *o
     return STATUS_OK;
 }
 
+/* ---- inverted indexes ---- */
+
+/* The sample lacks long values, so some of its rows are read again. */
+static status analyze_terms(struct sample *s, struct table_statistics *out)
+{
+    const struct table_layout *l = s->layout;
+    slice                     *keys = ARENA_ARRAY(s->a, slice, s->count + 1);
+    struct table              *table = NULL;
+    status                     st = table_open(s->c, s->a, l, &table);
+
+    for (size_t i = 0; i < s->count; i++) {
+        size_t place = env_rand_below(s->c->env, i + 1);
+
+        keys[i] = keys[place];
+        keys[place] = s->rows[i].key;
+    }
+    out->indexes = ARENA_ARRAY(s->a, struct term_statistics, l->index_count);
+    for (size_t i = 1; st_ok(st) && i < l->index_count; i++)
+        if (index_is_inverted(l->indexes[i].desc))
+            st = term_sample_take(table, i, keys, MIN(s->count, (size_t)TERM_SAMPLE_ROWS), s->a,
+                                  &out->indexes[out->index_count++]);
+    table_close(table);
+    return st;
+}
+
 status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
 {
     struct sample          *s = ARENA_NEW(a, struct sample);
@@ -378,5 +405,7 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
         TRY_RETURN(sql_turn(c));
     }
     TRY_RETURN(analyze_objects(s, &out));
+    if (s->layout->has_inverted)
+        TRY_RETURN(analyze_terms(s, &out));
     return catalog_put_statistics(c->catalog, t->oid, &out);
 }

@@ -38,7 +38,8 @@ struct ddl_result {
     const char *tag;      /* command tag, a constant: "CREATE TABLE" */
     bool        has_rows; /* the tag is followed by a row count: "SELECT 12" */
     uint64_t    rows;
-    uint64_t    job; /* finishes the change; 0: none */
+    uint64_t    job;                  /* finishes the change; 0: none */
+    uint32_t    table_with_new_terms; /* CREATE INDEX has given it an inverted index; 0: none */
 };
 
 /* Run one statement in c->txn. `text` is the text that was parsed, for positions; `hooks` may be NULL.

@@ -282,6 +282,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
     x->key_id = t->next_key_id++;
     *draft_add_index(d, t) = *x;
+    d->result->table_with_new_terms = index_is_inverted(x) ? t->oid : 0;
     if (d->job != NULL)
         return online_begin_index(d, t);
     return fill(d, t, t->index_count - 1);

@@ -1,6 +1,8 @@
 /* Statistics are collected again once a table has changed enough. One fiber of the server, woken by
  * commits, makes a job for one table at a time. The job has one step, at READ COMMITTED, which gives
  * way to any transaction that waits for it. A failure is tried again after further changes. */
+#include "sql/session/auto_analyze.h"
+
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/env.h"
@@ -40,7 +42,8 @@ status auto_analyze_step(void *server, struct job_step *step)
 struct request {
     struct txn_system *txns;
     uint32_t           table_oid;
-    uint64_t           job; /* 0: the table is gone */
+    bool               for_terms; /* only if an inverted index lacks statistics */
+    uint64_t           job;       /* 0: there is nothing to do */
 };
 
 static status add_job(struct sql_context *c, struct arena *a, void *arg)
@@ -51,7 +54,7 @@ static status add_job(struct sql_context *c, struct arena *a, void *arg)
 
     q->job = 0;
     TRY_RETURN(catalog_hold_by_oid(c->catalog, q->table_oid, HOLD_READ, &t));
-    if (t == NULL)
+    if (t == NULL || (q->for_terms && !catalog_lacks_term_statistics(c->catalog, t)))
         return STATUS_OK;
     TRY_RETURN(job_new(c->env, q->txns, a, ANALYZE_JOB_KIND,
                        slice_cstr(arena_printf(a, "ANALYZE %s", t->name)), &j));
@@ -61,15 +64,21 @@ static status add_job(struct sql_context *c, struct arena *a, void *arg)
     return job_write(c->env, c->txn, a, j);
 }
 
-static status analyze(struct sql_server *server, uint32_t oid)
+static status analyze(struct sql_server *server, uint32_t oid, bool for_terms)
 {
-    struct request q = {.txns = server->txns, .table_oid = oid};
+    struct request q = {.txns = server->txns, .table_oid = oid, .for_terms = for_terms};
     status         outcome = STATUS_OK;
 
     TRY_RETURN(background_run(&server->background, &(struct background_options){0}, add_job, &q));
     if (q.job != 0)
         TRY_RETURN(job_runner_wait(server->jobs, q.job, &outcome));
     return outcome;
+}
+
+void auto_analyze_terms(struct sql_server *server, uint32_t table_oid)
+{
+    if (server->options.auto_analyze)
+        st_clear(analyze(server, table_oid, true));
 }
 
 static void analyze_main(struct env *env, void *arg)
@@ -84,7 +93,7 @@ static void analyze_main(struct env *env, void *arg)
             st_clear(env_wait(env, &server->analyze_due, 0));
             continue;
         }
-        st = analyze(server, oid);
+        st = analyze(server, oid, false);
         if (!st_ok(st) && !server->analyze_stopping)
             log_warn(env_log(env), "statistics could not be taken", kv_u64("table", oid),
                      kv_status(st));

@@ -1,8 +1,10 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
+#include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
 #include "sql/exec/write.h"
 #include "sql/parse/fingerprint.h"
+#include "sql/session/auto_analyze.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
 
@@ -187,13 +189,18 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
 {
     struct lone_change x = {.s = s, .node = node, .text = text, .mark = s->sink->mark(s->sink)};
     struct ddl_result *r = &x.result;
+    bool               is_alone = is_whole_transaction(s);
 
-    if (is_whole_transaction(s))
+    if (is_alone)
         TRY_RETURN(retry_run(&(struct retry){0}, s->server->env, attempt_alone, &x));
     else
         TRY_RETURN(execute(s, node, text, false, r));
     if (r->job != 0)
         TRY_RETURN(await_job(s, r->job));
+    if (r->table_with_new_terms != 0 && is_alone)
+        auto_analyze_terms(s->server, r->table_with_new_terms);
+    else if (r->table_with_new_terms != 0)
+        catalog_outdate_statistics(s->view, r->table_with_new_terms);
     *tag = r->has_rows ? arena_printf(s->scratch, "%s %llu", r->tag, (unsigned long long)r->rows)
                        : r->tag;
     return STATUS_OK;
