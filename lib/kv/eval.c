@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/borrowed_value.h"
+#include "kv/deletions.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/eval_internal.h"
@@ -397,6 +398,8 @@ static status scan_guarded(struct evaluator *e, const struct kv_read *read, stru
         options.ts = uncertainty_limit(e, read);
         TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, options.ts));
     } while (options.ts < uncertainty_limit(e, read));
+    if (UNLIKELY(scan->deleted_after != 0))
+        return deletions_scan(e, scan, read->ts);
     /* With an uncertainty interval the newest version up to its top matters, tombstones too. */
     options.mode = options.ts > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
     if (UNLIKELY(e->latches.open_count > 0) && !stage_has_bug(e, STAGE_BUG_NO_VALUES))

@@ -112,6 +112,9 @@ struct kv_scan {
     bool                reverse, with_ts;
     size_t              rows_max, bytes_max; /* at least one row is read whatever its size */
     struct engine_pins *pins;                /* keep wide values in place; NULL: all are copied */
+    /* Not 0: give all tombstones that are newer than this, in no order, and nothing else. The limits
+     * and the uncertainty interval do not count. */
+    hlc_ts              deleted_after;
     /* Results; rows and resume are in the arena. */
     struct arena       *arena;
     struct kv_row      *rows;

@@ -374,6 +374,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     m.at = q.at = &at;
     m.reverse = scan->reverse;
     m.with_ts = scan->with_ts;
+    m.deleted_after = scan->deleted_after;
     m.rows_max = scan->rows_max;
     m.bytes_max = scan->bytes_max;
     q.request.of_case = KV__REQUEST__OF_SCAN;
@@ -478,6 +479,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     m.without_value = l->arena == NULL;
     m.note = l->note;
     m.read_ts = l->read_ts;
+    m.asks_deletions = l->asks_deletions;
     m.stage = t->owner.stage;
     q.request.of_case = KV__REQUEST__OF_LOCK;
     q.request.lock = &m;
@@ -495,6 +497,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     l->granted = got->granted;
     l->waited |= got->waited;
     l->noted_ts = got->noted_ts;
+    l->has_no_deletions = got->has_no_deletions;
     take_version(&l->newest, got->newest);
     if (l->granted && l->note && l->noted_ts < MAX(l->read_ts, l->newest.ts))
         return ask_malformed(&q);

@@ -190,22 +190,24 @@ status MAY_YIELD kv_span_size(struct kv *kv, slice start, slice end, uint64_t *s
 /* ---- locks ---- */
 
 struct kv_lock {
-    slice               key;
-    uint64_t            hash;
-    enum lock_strength  strength;
-    enum lock_wait      wait;
-    uint64_t            timeout_us;
-    bool                read;      /* give the newest version, too */
-    struct arena       *arena;     /* where its value goes; NULL: it is not wanted */
-    bool                note;      /* kv_note_read() will follow ... */
-    hlc_ts              read_ts;   /* ... at this time, if the version is not newer; 0: none yet */
-    bool                was_seen;  /* the key has a value at read_ts: see eval_get_newest_seen() */
-    bool                only_here; /* do nothing if another store has the lease */
+    slice              key;
+    uint64_t           hash;
+    enum lock_strength strength;
+    enum lock_wait     wait;
+    uint64_t           timeout_us;
+    bool               read;      /* give the newest version, too */
+    struct arena      *arena;     /* where its value goes; NULL: it is not wanted */
+    bool               note;      /* kv_note_read() will follow ... */
+    hlc_ts             read_ts;   /* ... at this time, if the version is not newer; 0: none yet */
+    bool               was_seen;  /* the key has a value at read_ts: see eval_get_newest_seen() */
+    bool               only_here; /* do nothing if another store has the lease */
+    bool               asks_deletions; /* another store is to fill in `has_no_deletions` */
     /* Results. */
-    bool                granted, waited;
-    bool                is_elsewhere; /* with `only_here`: nothing was done */
-    bool                is_released; /* granted, read and given back by a batch: see kv_item.keep */
-    struct engine_value newest;      /* when granted and read */
+    bool               granted, waited;
+    bool has_no_deletions;      /* deletions_of_key() finds none after read_ts; false: not known */
+    bool is_elsewhere;          /* with `only_here`: nothing was done */
+    bool is_released;           /* granted, read and given back by a batch: see kv_item.keep */
+    struct engine_value newest; /* when granted and read */
     /* Up to here the read is recorded already, which is not below any time that this node's clock
      * showed before the call; 0: kv_note_read() must do it. */
     hlc_ts              noted_ts;

@@ -2,6 +2,7 @@
  * (kv_local.c), pack. */
 #include "base/assert.h"
 #include "kv/batch_internal.h"
+#include "kv/deletions.h"
 #include "kv/hash.h"
 #include "kv/clocks.h"
 #include "kv/holders.h"
@@ -110,6 +111,7 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
     struct kv_read read;
     struct kv_scan scan = {.reverse = m->reverse,
                            .with_ts = m->with_ts,
+                           .deleted_after = m->deleted_after,
                            .rows_max = m->rows_max,
                            .bytes_max = MIN(m->bytes_max, (uint64_t)ROWS_BYTES_MAX),
                            .arena = s->arena};
@@ -233,6 +235,19 @@ static status note_read(struct served *s, const Kv__Lock *m, struct kv_lock *l)
     return STATUS_OK;
 }
 
+/* Saves the holder of a hot row a round trip. After an error it asks by itself. */
+static void MAY_YIELD look_for_deletions(struct served *s, struct kv_lock *l)
+{
+    struct kv_read read = {
+        .ts = l->newest.ts, .limit = l->newest.ts, .txn_id = s->q->txn_id, .untracked = true};
+    struct kv_scan scan = deletions_of_key(s->arena, l->key, l->read_ts);
+    bool           moved;
+    status         st = local_scan(s->kv, &read, &scan, &moved);
+
+    l->has_no_deletions = st_ok(st) && !moved && scan.ended == KV_SCAN_DONE && scan.row_count == 0;
+    st_clear(st);
+}
+
 static void put_locked(struct served *s, const struct kv_lock *l, uint64_t served_us)
 {
     Kv__Locked  *out = ARENA_NEW(s->arena, Kv__Locked);
@@ -242,6 +257,7 @@ static void put_locked(struct served *s, const struct kv_lock *l, uint64_t serve
     out->granted = l->granted;
     out->waited = l->waited;
     out->noted_ts = l->noted_ts;
+    out->has_no_deletions = l->has_no_deletions;
     out->stamp = stamp_put(s->arena, &stamp);
     out->served_us = served_us;
     if (l->granted && l->read)
@@ -266,6 +282,8 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
     s->answer->visit = v->visit;
     v->owner.stage = MAX(v->owner.stage, m->stage);
     TRY_RETURN(local_lock(s->kv, &v->owner, &l, &moved));
+    if (!moved && l.granted && m->asks_deletions && l.read_ts != 0 && l.newest.ts > l.read_ts)
+        look_for_deletions(s, &l);
     if (!moved && l.granted && m->read && m->note)
         TRY_RETURN(note_read(s, m, &l));
     /* The gateway counts the promises of the stamp from this moment. */

@@ -34,7 +34,7 @@ struct txn_expected_lock {
     enum lock_strength strength;
     enum lock_keep     keep;     /* as txn_get_for_if() will say */
     bool               may_skip; /* LOCK_SKIP will be asked for */
-    bool               was_seen; /* txn_lock_seen() will be called */
+    bool               was_seen; /* as txn_get_row_for() will say */
     bool is_insert; /* txn_insert() will be called, which reads nothing in private storage */
     bool by_get;    /* txn_get() comes first, and takes the lock too */
     /* With by_get: all keys of the list are read before the first is locked. So behind a conflict
@@ -99,7 +99,7 @@ struct txn_objector {
     uint64_t tag;
 };
 /* As txn_insert() without the existing value, for a caller that fails if the key exists. If that is
- * found out later, `o` makes the error. */
+ * found out later, `o` makes the error. Locks FOR NO KEY UPDATE: checks of foreign keys pass. */
 status MAY_YIELD txn_insert_later(struct txn *t, slice key, slice value, struct txn_objector *o,
                                   struct txn_existing *out) MUST_CHECK;
 /* The transaction's newest write of the key, also of the running statement; in `a`. NO_DATA: it has

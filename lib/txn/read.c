@@ -166,7 +166,8 @@ static status get_version(struct txn *t, struct kv_read *read, slice key, uint64
     return STATUS_OK;
 }
 
-static status get_stored(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
+static status get_stored(struct txn *t, slice key, bool notes_row, struct arena *a, slice *value,
+                         bool *found)
 {
     struct kv_read      read = {.untracked = txn_is_private(t, key), .as_of = t->as_of};
     struct engine_value v;
@@ -184,12 +185,13 @@ static status get_stored(struct txn *t, slice key, struct arena *a, slice *value
     *found = v.found && !v.tombstone;
     if (*found)
         *value = v.value;
-    if (!read.untracked)
+    if (!read.untracked && (notes_row || !*found))
         txn_note_point(t, txn_plain_reads(t), key);
     return STATUS_OK;
 }
 
-status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
+static status get(struct txn *t, slice key, bool notes_row, struct arena *a, slice *value,
+                  bool *found)
 {
     struct own_write own;
 
@@ -203,7 +205,19 @@ status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *fo
             return STATUS_OK;
         }
     }
-    return get_stored(t, key, a, value, found);
+    return get_stored(t, key, notes_row, a, value, found);
+}
+
+status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
+{
+    return get(t, key, true, a, value, found);
+}
+
+status txn_find_key(struct txn *t, slice key, struct arena *a, bool *found)
+{
+    slice value;
+
+    return get(t, key, t->isolation != TXN_SERIALIZABLE, a, &value, found);
 }
 
 /* SNAPSHOT met a version newer than its snapshot. PostgreSQL fails when the snapshot has a row
@@ -244,6 +258,21 @@ static status give_locked(struct txn *t, const struct kv_lock *l, bool takes_new
     return l->newest.found ? STATUS_OK : txn_confirm_absence(t);
 }
 
+/* SERIALIZABLE, for txn_lock_key(). The row was there at `seen_ts`, and the lock keeps it. If nobody
+ * has deleted it in between, it is there at any commit timestamp. */
+static status give_key(struct txn *t, const struct kv_lock *l, hlc_ts seen_ts, struct txn_row *out)
+{
+    out->found = txn_lock_found(l);
+    out->value = l->newest.value;
+    out->changed = l->newest.ts > seen_ts;
+    t->has_read = true;
+    if (out->found && out->changed)
+        TRY_RETURN(trail_is_unbroken(t, l, seen_ts, &out->found));
+    if (out->found)
+        return STATUS_OK;
+    return out->changed ? txn_fail(t, txn_concurrent_update(true)) : give_locked(t, l, false, out);
+}
+
 static void give_own(const struct txn *t, const struct own_write *own, struct arena *a,
                      struct txn_row *out)
 {
@@ -281,14 +310,17 @@ void txn_unlock_since(struct txn *t, uint32_t mark)
         unlock_from(t, stage);
 }
 
-static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct txn_row *out)
+status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
+                         struct txn_row *out)
 {
     slice            key = q->key;
     struct arena    *a = q->arena;
     struct own_write own;
-    struct kv_lock   l;
+    hlc_ts           seen_ts = t->read_ts;
     bool             stored;
 
+    l->has_no_deletions = false;
+    l->newest.ts = 0;
     *out = (struct txn_row){0};
     TRY_RETURN(txn_enter(t));
     if (t->as_of)
@@ -308,12 +340,13 @@ static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct tx
         if (stored)
             return txn_get(t, key, a, &out->value, &out->found);
     } else if (stored || t->batches == NULL || !txn_holds(t, key, q->strength)) {
-        TRY_RETURN(txn_take_lock(t, q, &l));
-        out->skipped = !l.granted;
+        TRY_RETURN(txn_take_lock(t, q, l));
+        out->skipped = !l->granted;
         if (out->skipped)
             return STATUS_OK;
         if (stored)
-            return give_locked(t, &l, q->takes_newer, out);
+            return q->keeps_floor ? give_key(t, l, seen_ts, out)
+                                  : give_locked(t, l, q->takes_newer, out);
     }
     if (!stored)
         give_own(t, &own, a, out);
@@ -331,27 +364,17 @@ status txn_get_for_if(struct txn *t, slice key, enum lock_strength strength, enu
 {
     struct txn_lock_request q = {
         .key = key, .strength = strength, .wait = wait, .arena = a, .keep = keep};
+    struct kv_lock l;
 
-    return lock_and_give(t, &q, out);
+    return txn_lock_and_give(t, &q, &l, out);
 }
 
 status txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *out)
 {
     struct txn_lock_request q = {
         .key = key, .strength = LOCK_KEY_SHARE, .wait = LOCK_WAIT, .arena = a, .takes_newer = true};
+    struct kv_lock l;
 
-    return lock_and_give(t, &q, out);
-}
-
-status txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
-{
-    struct txn_lock_request q = {.key = key,
-                                 .strength = LOCK_UPDATE,
-                                 .wait = LOCK_WAIT,
-                                 .arena = a,
-                                 .was_seen = true,
-                                 .keep = t->isolation == TXN_READ_COMMITTED ? LOCK_KEEP_IF_FOUND
-                                                                            : LOCK_KEEP};
-
-    return lock_and_give(t, &q, out);
+    q.keeps_floor = q.asks_deletions = t->isolation == TXN_SERIALIZABLE && t->read_ts != 0;
+    return txn_lock_and_give(t, &q, &l, out);
 }

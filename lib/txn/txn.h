@@ -203,18 +203,18 @@ struct txn_row {
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;
-/* The same with LOCK_KEY_SHARE, for a caller that cares only for the row's key. SNAPSHOT too gives a
- * newer version as `changed`. */
+/* txn_get() for a key whose row the caller will keep by txn_lock_key(). Only its absence counts as
+ * read. */
+status MAY_YIELD txn_find_key(struct txn *t, slice key, struct arena *a, bool *found) MUST_CHECK;
+/* txn_get_for() with LOCK_KEY_SHARE, for a caller that has just found the row, and cares only that it
+ * exists. Every level gives a newer version as `changed`, SERIALIZABLE only one of the same row. It
+ * does not count as read, so whoever deletes the row must look at all that is committed. */
 status MAY_YIELD txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *out)
-    MUST_CHECK;
-/* The same with LOCK_UPDATE, for a row that the running statement has read. It costs less, and
- * gives the value only if the row has `changed`. */
-status MAY_YIELD txn_lock_seen(struct txn *t, slice key, struct arena *a, struct txn_row *out)
     MUST_CHECK;
 
 /* Whether the transaction is so large that it also locks the rows between those that it changes. */
 bool             txn_locks_spans(const struct txn *t);
-/* Such a transaction will call txn_lock_seen() for rows of [first, last], keys of one index. If
+/* Such a transaction will lock rows of [first, last] that it has seen (trail.h), keys of one index. If
  * nobody else has locked or changed anything there, one lock and one check serve for all of them. */
 status MAY_YIELD txn_lock_seen_span(struct txn *t, slice first, slice last) MUST_CHECK;
 

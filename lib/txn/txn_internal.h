@@ -113,11 +113,12 @@ struct txn {
     uint32_t             defer_depth; /* of txn_defer_begin() */
     uint32_t             steps;       /* calls of txn_step() */
     uint32_t             asked_stage; /* of locks, when one was last asked for */
+    uint32_t       followed_in; /* trail.c: `steps` + 1 when a statement last followed a move */
     /* exempt.c */
-    struct readset       loose_reads; /* empty unless a cursor keeps them */
-    size_t               loose_cursor_count;
-    bool                 is_loose;
-    bool                 has_shared_writes;
+    struct readset loose_reads; /* empty unless a cursor keeps them */
+    size_t         loose_cursor_count;
+    bool           is_loose;
+    bool           has_shared_writes;
     struct private_span *unshared;
     /* adaptive.c */
     struct txn_trace    *trace;  /* NULL: not followed */
@@ -238,9 +239,10 @@ struct txn_lock_request {
     bool               read;  /* the newest version too, for validation and the commit timestamp */
     struct arena      *arena; /* for its value; NULL: it is not wanted */
     bool               note;  /* txn_note_locked() may follow */
-    bool               was_seen;    /* see txn_lock_seen() */
-    bool               takes_newer; /* see txn_lock_key() */
-    bool               only_here;   /* as in struct kv_lock */
+    bool               was_seen;                  /* see txn_get_row_for() */
+    bool               takes_newer;               /* see txn_lock_key() */
+    bool               only_here, asks_deletions; /* as in struct kv_lock */
+    bool               keeps_floor; /* the commit need not follow the newest version */
     enum lock_keep     keep;        /* see txn_get_for_if() */
 };
 /* Take the lock; out->granted is false when it was skipped. */
@@ -260,6 +262,16 @@ status MAY_YIELD txn_note_locked(struct txn *t, const struct kv_lock *l) MUST_CH
  * ask. */
 void txn_node_note(const struct txn *t, struct keymap_node *n, enum lock_strength strength,
                    bool any_version);
+
+/* ---- read.c: locking reads ---- */
+/* txn_get_for() in full. *l is the store's answer if the row has `changed`. */
+status MAY_YIELD txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
+                                   struct txn_row *out) MUST_CHECK;
+
+/* ---- trail.c ---- */
+/* Whether the locked key has had one and the same row from `since` up to its newest version. */
+status MAY_YIELD trail_is_unbroken(struct txn *t, const struct kv_lock *l, hlc_ts since, bool *out)
+    MUST_CHECK;
 
 /* ---- spill.c: write sets that are larger than memory ---- */
 

@@ -16,7 +16,8 @@ status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_l
                             .note = q->note,
                             .read_ts = t->read_ts,
                             .was_seen = q->was_seen && t->read_ts != 0,
-                            .only_here = q->only_here};
+                            .only_here = q->only_here,
+                            .asks_deletions = q->asks_deletions};
     if (UNLIKELY(t->lock_timeout_us == TXN_NO_WAIT_US) && q->wait == LOCK_WAIT) {
         out->wait = LOCK_NOWAIT;
         out->timeout_us = 0;
@@ -24,7 +25,7 @@ status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_l
     t->asked_stage = t->kv.owner.stage;
     st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
-    if (st_ok(st) && out->granted && q->read && out->newest.found)
+    if (st_ok(st) && out->granted && q->read && out->newest.found && !q->keeps_floor)
         t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);
     return txn_fail(t, st);
 }
@@ -38,7 +39,7 @@ static status take_fetched_lock(struct txn *t, const struct txn_lock_request *q,
         return STATUS_OK;
     *out = (struct kv_lock){.key = q->key, .hash = q->hash, .strength = q->strength};
     TRY_RETURN(ahead_lock(t, q, out, is_known));
-    if (out->granted && out->newest.found)
+    if (out->granted && out->newest.found && !q->keeps_floor)
         t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);
     return STATUS_OK;
 }
@@ -350,7 +351,7 @@ static status insert(struct txn *t, slice key, slice value, struct arena *a, str
     struct own_write own;
 
     *out = (struct txn_existing){0};
-    place_init(&p, key, LOCK_UPDATE);
+    place_init(&p, key, o != NULL ? LOCK_NO_KEY_UPDATE : LOCK_UPDATE);
     p.request.arena = a;
     p.request.note = true;
     TRY_RETURN(txn_check_write(t, key, value));

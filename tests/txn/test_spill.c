@@ -6,6 +6,14 @@
 #include "range/keys.h"
 #include "tests/common/engine_world.h"
 #include "tests/common/txn_model.h"
+#include "txn/trail.h"
+
+static status lock_seen(struct txn *t, const char *key, struct arena *a, struct txn_row *out)
+{
+    slice at = slice_cstr(key);
+
+    return txn_get_row_for(t, &at, LOCK_UPDATE, LOCK_WAIT, true, a, out);
+}
 
 static void open_fixture(struct txn_fixture *f, struct engine_world *w)
 {
@@ -107,12 +115,12 @@ static void spans_at_once(struct engine_world *w)
 
     lock_span(t, ROW("c"), ROW("e"));
     DIALOGUE(&f, "b begin", "b lock " ROW("d") " keyshare nowait -> 55P03", "b rollback");
-    assert_st_ok(txn_lock_seen(t, slice_cstr(ROW("d")), f.arena, &row));
+    assert_st_ok(lock_seen(t, ROW("d"), f.arena, &row));
     assert_true(row.found && !row.changed);
     assert_st_ok(txn_delete(t, slice_cstr(ROW("d"))));
 
     lock_span(t, ROW("g"), ROW("i")); /* a row has changed there */
-    assert_st_ok(txn_lock_seen(t, slice_cstr(ROW("h")), f.arena, &row));
+    assert_st_ok(lock_seen(t, ROW("h"), f.arena, &row));
     assert_true(row.found && row.changed);
 
     {
@@ -122,8 +130,7 @@ static void spans_at_once(struct engine_world *w)
         assert_st_ok(txn_lock(other, slice_cstr(ROW("n")), LOCK_KEY_SHARE, LOCK_WAIT, NULL));
         lock_span(t, ROW("m"), ROW("o"));
         txn_set_lock_timeout(t, 1);
-        assert_st_code(txn_lock_seen(t, slice_cstr(ROW("n")), f.arena, &row),
-                       ST_LOCK_NOT_AVAILABLE);
+        assert_st_code(lock_seen(t, ROW("n"), f.arena, &row), ST_LOCK_NOT_AVAILABLE);
         txn_free(other);
     }
     assert_st_ok(txn_commit(t));

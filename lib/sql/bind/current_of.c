@@ -87,7 +87,7 @@ const struct cursor_key *query_add_cursor_keys(struct query *q, size_t *count)
 
 /* ---- the condition ---- */
 
-/* Arguments: the cursor, the table, the part of its key. */
+/* Arguments: the cursor, the table, the part of its key. *key is NULL if the row is gone. */
 static status find_key(struct fn_call *call, const datum *args, const datum **key)
 {
     return call->context->facts->cursor_key(call->context, args[0].s, (uint32_t)args[1].i, key);
@@ -98,9 +98,11 @@ static status current_part(struct fn_call *call, const datum *args, const bool *
 {
     const datum *key = NULL;
 
-    (void)nulls, (void)null;
+    (void)nulls;
     TRY_RETURN(find_key(call, args, &key));
-    *out = datum_copy(call->arena, type_by_oid(call->result_type), key[args[2].i]);
+    *null = key == NULL;
+    if (key != NULL)
+        *out = datum_copy(call->arena, type_by_oid(call->result_type), key[args[2].i]);
     return STATUS_OK;
 }
 

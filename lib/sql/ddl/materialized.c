@@ -62,9 +62,10 @@ static status insert_distinct(struct refresh *r)
     struct table_conflict conflict;
     struct txn_row        lock;
 
-    TRY_RETURN(table_insert_or_find(r->new_.table, &r->new_.row,
-                                    &(struct table_arbiters){&r->new_.key->desc->oid, 1, LOCK_KEEP},
-                                    r->scratch, &conflict));
+    TRY_RETURN(table_insert_or_find(
+        r->new_.table, &r->new_.row,
+        &(struct table_arbiters){&r->new_.key->desc->oid, 1, LOCK_UPDATE, LOCK_KEEP}, r->scratch,
+        &conflict));
     if (!conflict.found)
         return STATUS_OK;
     TRY_RETURN(table_get_for(r->new_.table, conflict.row_key, LOCK_UPDATE, LOCK_WAIT, r->scratch,

@@ -340,10 +340,13 @@ static const struct index_layout *parent_index(const struct table_layout    *l,
     return NULL;
 }
 
-/* If another transaction has removed the row or put a different one under its key, it may have moved. */
+/* If another transaction has removed the row or put a different one under its key, it may have moved.
+ * SERIALIZABLE moves its snapshot instead of saying that a row has changed. */
 static void note_lock(struct write_session *s, const struct txn_row *lock, bool matches)
 {
-    s->has_vanished |= !matches && !lock->own_command && (!lock->found || lock->changed);
+    s->has_vanished |=
+        !matches && !lock->own_command &&
+        (!lock->found || lock->changed || txn_isolation(s->c->txn) == TXN_SERIALIZABLE);
 }
 
 /* Is there a row with this key? It is locked FOR KEY SHARE, so that it stays until the end. */
@@ -353,19 +356,16 @@ static status find_parent(struct write_target *parent, const struct constraint_d
     const struct table_layout *l = parent->plan->layout;
     const struct index_layout *ix = parent_index(l, k);
     datum                      parts[INDEX_KEY_PARTS_MAX];
-    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false};
     struct table_row           row;
     struct txn_row             lock;
-    slice                      key;
 
     if (ix == NULL || !parts_of_key(ix, k, k->ref_columns, values, parts))
         return status_new(ST_INTERNAL, "foreign key \"%s\" has no index to look into", k->name);
     arena_reset(parent->scratch);
-    TRY_RETURN(table_find_unique(parent->table, ix, parts, nulls, parent->scratch, &key, found));
+    table_row_init(l, parent->scratch, &row);
+    TRY_RETURN(table_lock_key(parent->table, ix, parts, parent->scratch, &row, &lock, found));
     if (!*found)
         return STATUS_OK;
-    table_row_init(l, parent->scratch, &row);
-    TRY_RETURN(table_lock_key(parent->table, key, parent->scratch, &row, &lock));
     *found = lock.found;
     /* The row may be newer than the look-up, and have another key. */
     for (size_t i = 0; *found && i < k->column_count; i++) {
@@ -373,7 +373,7 @@ static status find_parent(struct write_target *parent, const struct constraint_d
 
         *found = !row.nulls[at] && l->types[at]->compare(row.values[at], values[i]) == 0;
     }
-    if (!*found && lock.changed && txn_isolation(parent->session->c->txn) == TXN_SNAPSHOT)
+    if (!*found && lock.changed && txn_isolation(parent->session->c->txn) != TXN_READ_COMMITTED)
         return txn_concurrent_update(!lock.found);
     note_lock(parent->session, &lock, *found);
     return STATUS_OK;
@@ -614,11 +614,23 @@ static status revise_row(struct write_session *s, struct write_target *child,
     return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
 }
 
+enum lock_strength fk_child_strength(const struct write_target *child, const struct fk_event *e)
+{
+    bool changes_key =
+        (fk_action_of(e) == FK_CASCADE && e->deletes) || child->plan->generated_count > 0;
+
+    if (!fk_changes_children(e))
+        return LOCK_KEY_SHARE;
+    for (size_t i = 0; i < e->constraint->column_count; i++)
+        changes_key |= table_is_key_column(child->plan->layout, e->constraint->columns[i]);
+    return changes_key ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
+}
+
 /* Lock a row that may point at the parent. If it does, change it or fail. */
 static status visit_row(struct write_session *s, struct write_target *child,
                         const struct fk_event *e, slice key, struct arena *a)
 {
-    enum lock_strength      strength = fk_changes_children(e) ? LOCK_UPDATE : LOCK_KEY_SHARE;
+    enum lock_strength      strength = fk_child_strength(child, e);
     const struct key_match *m;
     struct table_row        row;
     struct txn_row          lock;
@@ -655,13 +667,13 @@ static status give_way_to_job(struct sql_context *c, const struct fk_event *e)
                        (unsigned long long)e->child->job);
 }
 
-static void expect_rows(struct write_session *s, struct write_target *child, const slice *keys,
-                        size_t count)
+static void expect_rows(struct write_session *s, struct write_target *child,
+                        const struct fk_event *e, const slice *keys, size_t count)
 {
     if (count < 2 || !table_is_far(child->table))
         return;
     txn_expect_list(s->c->txn);
-    fk_expect_rows(child, keys, MIN(count, (size_t)EXPECTED_ROWS_MAX));
+    fk_expect_rows(child, e, keys, MIN(count, (size_t)EXPECTED_ROWS_MAX));
 }
 
 static status visit_rows(struct write_session *s, struct write_target *child,
@@ -676,7 +688,7 @@ static status visit_rows(struct write_session *s, struct write_target *child,
     for (size_t i = 0; i < rows->count; i++) {
         arena_reset(a);
         if (i % EXPECTED_ROWS_MAX == 0 && fk_changes_children(e))
-            expect_rows(s, child, rows->keys + i, rows->count - i);
+            expect_rows(s, child, e, rows->keys + i, rows->count - i);
         TRY_RETURN(visit_row(s, child, e, rows->keys[i], a));
     }
     return STATUS_OK;
@@ -697,10 +709,10 @@ static void renew_view(struct write_session *s)
 }
 
 /* A row that has vanished may live on under another primary key, which only a new search shows.
- * SERIALIZABLE would have failed for its earlier one. False: there is nothing new to see. */
+ * False: there is nothing new to see. */
 static bool reveal_vanished(struct write_session *s)
 {
-    if (!s->has_vanished || txn_isolation(s->c->txn) == TXN_SERIALIZABLE)
+    if (!s->has_vanished)
         return false;
     renew_view(s);
     return true;

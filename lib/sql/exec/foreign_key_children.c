@@ -218,7 +218,7 @@ static status locate_children(struct write_session *s, const struct write_target
         fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &c->search.match));
     TRY_RETURN(search_index(s, l, &c->search, parts, &ix, &c->are_none));
     c->has_index = ix != NULL;
-    c->scan.is_current = txn_isolation(s->c->txn) == TXN_SNAPSHOT;
+    c->scan.is_current = txn_isolation(s->c->txn) != TXN_READ_COMMITTED;
     c->scan.moment = &s->moment;
     c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
     if (ix == NULL)
@@ -249,8 +249,8 @@ static status search_spans(struct write_session *s, struct write_target *child,
     return STATUS_OK;
 }
 
-/* SNAPSHOT would miss children that were added since its snapshot, and nothing at its commit would
- * notice. So it looks at what is committed at a moment after the parent was locked; such a child is a
+/* A snapshot misses children that were added since, and nothing at the commit would notice. So the
+ * search looks at what is committed at a moment after the parent was locked. At SNAPSHOT such a child is a
  * conflict. One moment serves the whole search, or a child could escape it by a new primary key. */
 static status search_children(struct write_session *s, struct write_target *child,
                               struct children *c, bool first_only, struct found_rows *out)
@@ -394,10 +394,10 @@ status fk_find_children(struct write_session *s, struct write_target *child, str
 
 /* ---- rows at other nodes ---- */
 
-static status expect_span(struct write_target *child, const struct table_scan *scan,
-                          enum fk_pass pass)
+static status expect_span(const struct fk_event *e, struct write_target *child,
+                          const struct table_scan *scan, enum fk_pass pass)
 {
-    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
+    struct txn_expected_lock how = table_row_lock(child->table, fk_child_strength(child, e));
 
     if (pass == FK_PASS_ROWS)
         return table_expect_rows_at(child->table, scan->index, scan->start, &how);
@@ -405,21 +405,22 @@ static status expect_span(struct write_target *child, const struct table_scan *s
     return STATUS_OK;
 }
 
-static status expect_shards(struct write_target *child, const struct table_scan *scan,
-                            enum fk_pass pass)
+static status expect_shards(const struct fk_event *e, struct write_target *child,
+                            const struct table_scan *scan, enum fk_pass pass)
 {
     for (unsigned i = 0; i < scan->index->desc->shard_count; i++) {
         SCOPED(buf) struct buf start = {0}, end = {0};
         struct table_scan      part = shard_scan(scan, i, &start, &end);
 
-        TRY_RETURN(expect_span(child, &part, pass));
+        TRY_RETURN(expect_span(e, child, &part, pass));
     }
     return STATUS_OK;
 }
 
-void fk_expect_rows(struct write_target *child, const slice *keys, size_t count)
+void fk_expect_rows(struct write_target *child, const struct fk_event *e, const slice *keys,
+                    size_t count)
 {
-    struct txn_expected_lock how = table_row_lock(child->table, LOCK_UPDATE);
+    struct txn_expected_lock how = table_row_lock(child->table, fk_child_strength(child, e));
 
     for (size_t i = 0; i < count; i++)
         table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
@@ -436,13 +437,13 @@ status fk_expect_children(struct write_session *s, struct write_target *child, s
         if (st_ok(st) && shares_scan(&c, e))
             st = pass == FK_PASS_ROWS ? search_table(s, child, &c, e, false) : STATUS_OK;
         else if (st_ok(st) && c.has_index)
-            st = c.is_in_all_shards ? expect_shards(child, &c.scan, pass)
-                                    : expect_span(child, &c.scan, pass);
+            st = c.is_in_all_shards ? expect_shards(e, child, &c.scan, pass)
+                                    : expect_span(e, child, &c.scan, pass);
         children_deinit(&c);
     }
     /* As many as an index would show. The event lists further ones when it runs. */
     if (st_ok(st) && pass == FK_PASS_ROWS && was_scanned(s, e, true))
-        fk_expect_rows(child, e->children->rows.keys,
+        fk_expect_rows(child, e, e->children->rows.keys,
                        MIN(e->children->rows.count, (size_t)TXN_PREVIEW_ROWS_MAX));
     return st;
 }

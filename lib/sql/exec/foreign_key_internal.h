@@ -43,6 +43,10 @@ status MAY_YIELD fk_note_revised(struct write_target *child, const struct constr
 status MAY_YIELD fk_expect_children(struct write_session *s, struct write_target *child,
                                     struct fk_event *e, enum fk_pass pass) MUST_CHECK;
 /* Add the locks of children that an action will change. */
-void             fk_expect_rows(struct write_target *child, const slice *keys, size_t count);
+void fk_expect_rows(struct write_target *child, const struct fk_event *e, const slice *keys,
+                    size_t count);
+
+/* How the event locks the rows that point at its parent. */
+enum lock_strength fk_child_strength(const struct write_target *child, const struct fk_event *e);
 
 #endif

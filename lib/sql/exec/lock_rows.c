@@ -156,10 +156,10 @@ static status lock_one(struct lock_op *o, size_t lock, size_t at, bool *take)
 
     if (o->raw.columns[position].nulls[at])
         return STATUS_OK; /* the null-extended side of an outer join */
-    TRY_RETURN(table_get_for(o->tables[lock], o->raw.columns[position].values[at].s,
-                             strength_of(l->strength), wait_of(l->wait), o->op.rows, &o->rows[lock],
-                             &row));
-    *take = !row.skipped && table_row_remains(&row);
+    TRY_RETURN(table_get_row_for(o->tables[lock], &o->raw.columns[position].values[at].s,
+                                 strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
+                                 &o->rows[lock], &row));
+    *take = row.found;
     return *take && row.changed ? look_again(o, at, take) : STATUS_OK;
 }
 

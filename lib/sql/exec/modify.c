@@ -37,6 +37,10 @@ struct modify_op {
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
     bool done;
+    /* How an update locks its row. One that finds its key changed under the weaker lock asks for the
+     * stronger. If it has to wait for that, it begins the row again. */
+    enum lock_strength strength;
+    bool               must_redo;
 };
 
 static status compile_all(struct op *op, struct expr *const *list, size_t count, struct eval ***out)
@@ -47,6 +51,28 @@ static status compile_all(struct op *op, struct expr *const *list, size_t count,
     return STATUS_OK;
 }
 
+/* Clients often assign a key the value that it has. That must not hold up checks of foreign keys, so
+ * the values decide where such checks can come. An operator seldom gives the same value. */
+static bool changes_key(const struct modify_op *o, int16_t column, const struct expr *value)
+{
+    const struct table_layout *l = o->plan->layout;
+
+    return column > 0 && table_is_key_column(l, column) &&
+           (l->desc->inbound_count == 0 || (value->kind == EXPR_CALL && value->call.op != NULL));
+}
+
+static enum lock_strength first_strength(const struct modify_op *o)
+{
+    const struct plan_modify *m = o->plan;
+    bool                      is_strong = false;
+
+    for (size_t i = 0; m->on_conflict != NULL && i < m->on_conflict->set_count; i++)
+        is_strong |= changes_key(o, m->on_conflict->sets[i].column, m->on_conflict->sets[i].value);
+    for (size_t i = 0; m->kind != QUERY_INSERT && m->locks_key && i < m->assignment_count; i++)
+        is_strong |= changes_key(o, m->assignments[i].column, m->assignments[i].value);
+    return is_strong ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
+}
+
 static status open_conflict(struct modify_op *o)
 {
     const struct on_conflict *k = o->plan->on_conflict;
@@ -55,7 +81,7 @@ static status open_conflict(struct modify_op *o)
     if (k == NULL)
         return STATUS_OK;
     o->arbiters =
-        (struct table_arbiters){k->arbiters, k->arbiter_count,
+        (struct table_arbiters){k->arbiters, k->arbiter_count, o->strength,
                                 k->action == CONFLICT_UPDATE ? LOCK_KEEP : LOCK_KEEP_IF_ABSENT};
     if (k->action != CONFLICT_UPDATE)
         return STATUS_OK;
@@ -121,6 +147,7 @@ static status modify_open(struct op *op)
     o->checks = ARENA_ARRAY(x->arena, struct eval *, m->check_count);
     for (size_t i = 0; i < m->check_count; i++)
         TRY_RETURN(eval_compile(&x->eval, m->checks[i].condition, &o->checks[i]));
+    o->strength = first_strength(o);
     TRY_RETURN(open_conflict(o));
     o->effects = x->eval.effects - effects;
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
@@ -248,6 +275,21 @@ static status assign(struct modify_op *o, size_t first, size_t count)
     return STATUS_OK;
 }
 
+/* Whether checks of foreign keys may rely on a value that the update changes, and its lock lets them pass. */
+static bool needs_stronger_lock(const struct modify_op *o, const struct table_row *row)
+{
+    const struct table_layout *l = o->plan->layout;
+
+    if (o->strength == LOCK_UPDATE || l->desc->inbound_count == 0)
+        return false;
+    for (size_t i = 0; i < l->column_count; i++) {
+        if (!o->old.nulls[i] && table_is_key_column(l, (int16_t)(i + 1)) &&
+            (row->nulls[i] || !table_same_image(l->types[i], o->old.values[i], row->values[i])))
+            return true;
+    }
+    return false;
+}
+
 /* Update the locked row to o->row, or delete it if `row` is NULL. A WITH query may have written it
  * while its conditions and new values were computed: then that change stands. */
 static status write_locked(struct modify_op *o, struct table_row *row)
@@ -257,7 +299,11 @@ static status write_locked(struct modify_op *o, struct table_row *row)
     if (o->has_rivals)
         TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_NO_KEY_UPDATE,
                                  LOCK_WAIT, o->op.rows, NULL, &lock));
-    if (lock.own_command)
+    if (!lock.own_command && row != NULL && needs_stronger_lock(o, row))
+        TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_UPDATE,
+                                 o->has_rivals ? LOCK_WAIT : LOCK_SKIP, o->op.rows, NULL, &lock));
+    o->must_redo = lock.skipped;
+    if (lock.skipped || (lock.own_command && o->has_rivals))
         return STATUS_OK;
     TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
                            : write_delete(o->target, &o->old));
@@ -289,11 +335,6 @@ static status meet_own_row(struct modify_op *o, bool *again)
                        "duplicate constrained values.");
 }
 
-static enum lock_strength update_strength(const struct modify_op *o)
-{
-    return o->plan->locks_key || o->plan->kind == QUERY_INSERT ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
-}
-
 /* For RETURNING: see bind/xmax.h. */
 static void wide_xmax(struct modify_op *o, bool is_updated)
 {
@@ -310,8 +351,8 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
     struct txn_row            lock;
     bool                      holds = true;
 
-    TRY_RETURN(table_get_for(write_target_table(o->target), key, update_strength(o), LOCK_WAIT,
-                             o->op.rows, &o->old, &lock));
+    TRY_RETURN(table_get_for(write_target_table(o->target), key, o->strength, LOCK_WAIT, o->op.rows,
+                             &o->old, &lock));
     *again = !lock.found;
     if (!lock.found)
         return STATUS_OK;
@@ -379,7 +420,7 @@ static status insert_row(struct modify_op *o, size_t first, size_t count)
 
 static enum lock_strength change_strength(const struct modify_op *o)
 {
-    return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o);
+    return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength;
 }
 
 /* Lock the row and read what it holds now. *take: it is (still) one to change. */
@@ -390,14 +431,12 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
     struct table      *table = write_target_table(o->target);
     struct txn_row     lock;
 
-    o->old.key = key;
-    if (o->has_seen_rows && !o->needs_columns)
-        TRY_RETURN(table_lock_seen(table, key, o->op.rows, &lock));
-    else
-        TRY_RETURN(table_get_for(table, key, strength, LOCK_WAIT, o->op.rows,
+    TRY_RETURN(table_get_row_for(table, &key, strength, LOCK_WAIT,
+                                 o->has_seen_rows && !o->needs_columns, o->op.rows,
                                  o->needs_columns ? &o->old : NULL, &lock));
+    o->old.key = key;
     /* A second match of UPDATE ... FROM changes nothing. */
-    *take = table_row_remains(&lock) && !lock.own_command;
+    *take = lock.found && !lock.own_command;
     if (!*take || !o->needs_columns)
         return STATUS_OK;
     wide_target(o, &o->old);
@@ -489,15 +528,14 @@ static status merge_matched(struct modify_op *o, slice key, bool *is_matched)
     TRY_RETURN(choose_before_lock(o, key, &action));
     if (action == NULL)
         return STATUS_OK;
-    o->old.key = key;
-    TRY_RETURN(table_get_for(write_target_table(o->target), key,
-                             action->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o),
-                             LOCK_WAIT, o->op.rows, &o->old, &lock));
+    TRY_RETURN(table_get_row_for(write_target_table(o->target), &key,
+                                 action->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength,
+                                 LOCK_WAIT, false, o->op.rows, &o->old, &lock));
     if (lock.own_command)
         return status_hint(
             status_new(ST_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time"),
             "Ensure that not more than one source row matches any one target row.");
-    *is_matched = table_row_remains(&lock);
+    *is_matched = lock.found;
     if (*is_matched)
         wide_target(o, &o->old);
     if (*is_matched && lock.changed)
@@ -588,7 +626,7 @@ static status expect_probes(struct modify_op *o, const struct batch *b,
 
 static status expect_conflicts(struct modify_op *o, const struct batch *b)
 {
-    struct txn_expected_lock how = table_row_lock(write_target_table(o->target), LOCK_UPDATE);
+    struct txn_expected_lock how = table_row_lock(write_target_table(o->target), o->strength);
 
     for (size_t i = 0; i < o->plan->assignment_count; i++) {
         if (expr_volatility(o->plan->assignments[i].value) == VOLATILITY_VOLATILE)
@@ -628,8 +666,7 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
             TRY_RETURN(choose_before_lock(o, keys->values[at].s, &action));
         if (action == NULL)
             continue;
-        how =
-            table_row_lock(table, action->kind == QUERY_DELETE ? LOCK_UPDATE : update_strength(o));
+        how = table_row_lock(table, action->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength);
         table_expect_lock(table, primary_of(o), keys->values[at].s, &how);
     }
     return STATUS_OK;
@@ -671,12 +708,29 @@ static bool is_assigned(const struct modify_op *o, const struct batch *b, size_t
 
 /* ---- running ---- */
 
-static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
+static status attempt_row(struct modify_op *o, const struct batch *b, size_t at)
 {
     wide_input(o, b, at);
     if (o->plan->kind == QUERY_INSERT)
         return insert_row(o, 0, o->plan->assignment_count);
     return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : change_row(o, b, at);
+}
+
+/* Waiting for the stronger lock with the weaker one would keep its holder from updating the row. */
+static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
+{
+    struct txn *txn = o->op.x->c->txn;
+    uint32_t    mark = o->plan->layout->desc->inbound_count > 0 ? txn_lock_mark(txn) : 0;
+    status      st = attempt_row(o, b, at);
+
+    if (LIKELY(!o->must_redo) || !st_ok(st))
+        return st;
+    txn_unlock_since(txn, mark);
+    o->must_redo = false;
+    o->strength = o->arbiters.strength = LOCK_UPDATE;
+    st = attempt_row(o, b, at);
+    o->strength = o->arbiters.strength = LOCK_NO_KEY_UPDATE;
+    return st;
 }
 
 /* The input may have run ahead, but ON CONFLICT and RETURNING need this row's parameters. */
@@ -773,7 +827,9 @@ static status modify_all(struct modify_op *o)
     struct table     *table = write_target_table(o->target);
     status            st;
 
+    /* modify_row() could not give back a lock that came with the scan's read. */
     if (o->op.left->node->kind == PLAN_SCAN &&
+        (!o->plan->locks_key || o->strength == LOCK_UPDATE) &&
         (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_DELETE)) {
         struct txn_expected_lock how = modify_row_lock(&o->op);
 

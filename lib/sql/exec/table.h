@@ -108,6 +108,9 @@ void   table_close(struct table *t);
 /* Note what each statement reads of the layout, unless `f` is NULL. */
 void   table_note_layout(struct footprint *f, const struct table_layout *l);
 
+/* Whether the column is part of a unique index, so that a foreign key may point at it. */
+bool table_is_key_column(const struct table_layout *l, int16_t column);
+
 const struct table_layout *table_layout_of(const struct table *t);
 
 /* ---- keys ---- */
@@ -141,19 +144,28 @@ status table_get(struct table *t, slice row_key, struct arena *a, const bool *wa
 status           table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                                enum lock_wait wait, struct arena *a, struct table_row *row,
                                struct txn_row *lock) MUST_CHECK;
-/* table_get_for() with LOCK_KEY_SHARE; at SNAPSHOT as txn_lock_key(). */
-status MAY_YIELD table_lock_key(struct table *t, slice row_key, struct arena *a,
-                                struct table_row *row, struct txn_row *lock) MUST_CHECK;
+/* The same for the row that the statement's snapshot has at *row_key: see txn_get_row_for(). */
+status MAY_YIELD table_get_row_for(struct table *t, slice *row_key, enum lock_strength strength,
+                                   enum lock_wait wait, bool was_seen, struct arena *a,
+                                   struct table_row *row, struct txn_row *lock) MUST_CHECK;
+/* Find the row that a unique index holds under these values, none of them null, and lock it FOR KEY
+ * SHARE: see txn_lock_key(). *is_seen: the snapshot has one, so `row` and *lock are filled in. */
+status MAY_YIELD table_lock_key(struct table *t, const struct index_layout *ix, const datum *parts,
+                                struct arena *a, struct table_row *row, struct txn_row *lock,
+                                bool *is_seen) MUST_CHECK;
+/* Replace the values of a primary key by those that its row has now: see txn_find_moved(). New ones are
+ * in `a`; NULL: the row is gone. */
+struct txn_sighting;
+status MAY_YIELD table_follow(struct txn *txn, const struct table_layout *l,
+                              const struct txn_sighting *seen, bool is_locked, struct arena *a,
+                              const datum **key) MUST_CHECK;
 /* The row as the transaction has last inserted or updated it, also in the running statement. `row`
  * may be NULL. */
 status MAY_YIELD table_get_written(struct table *t, slice row_key, struct arena *a,
                                    struct table_row *row, bool *found) MUST_CHECK;
-/* Before table_lock_seen() of the rows of a batch, whose keys are in `keys`: see
+/* Before table_get_row_for() of the seen rows of a batch, whose keys are in `keys`: see
  * txn_lock_seen_span(). */
 status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)
-    MUST_CHECK;
-/* Lock a row that the statement has read, in order to delete it: see txn_lock_seen(). */
-status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
     MUST_CHECK;
 
 /* The row that a unique index holds under these part values; found = false when there is none or a
@@ -174,10 +186,6 @@ struct table_scan {
 status table_scan_open(struct table *t, const struct table_scan *s, struct txn_cursor **out)
     MUST_CHECK;
 
-/* Whether table_get_for() has found the row that the statement's snapshot shows, or a later version
- * of it: not nothing, and not another row that has taken its key. */
-bool table_row_remains(const struct txn_row *lock);
-
 /* Before a schema change reads the rows, while it keeps writers out: have it see those that were
  * committed after its snapshot. As txn_catch_up(). MAY_YIELD. */
 status table_catch_up(struct table *t) MUST_CHECK;
@@ -195,9 +203,10 @@ status table_insert(struct table *t, struct table_row *row) MUST_CHECK;
  * writes nothing and hands back the clashing row's identity in `a`; *conflict tells. own_command:
  * it was the running statement that wrote it. Other clashes are errors. */
 struct table_arbiters {
-    const uint32_t *oids;  /* of indexes */
-    size_t          count; /* 0: any */
-    enum lock_keep  keep;  /* LOCK_KEEP_IF_ABSENT: the caller unlocks what it clashes with */
+    const uint32_t    *oids;     /* of indexes */
+    size_t             count;    /* 0: any */
+    enum lock_strength strength; /* of the lock on a row that it clashes with */
+    enum lock_keep     keep;     /* LOCK_KEEP_IF_ABSENT: the caller unlocks what it clashes with */
 };
 struct table_conflict {
     bool  found;

@@ -108,7 +108,7 @@ status table_expect_probes(struct table *t, const struct table_row *row,
                            const struct table_arbiters    *arbiters,
                            const struct txn_expected_lock *how)
 {
-    struct txn_expected_lock probe = {.strength = LOCK_UPDATE, .keep = arbiters->keep};
+    struct txn_expected_lock probe = {.strength = arbiters->strength, .keep = arbiters->keep};
 
     for (size_t i = how != NULL; i < t->layout->index_count; i++) {
         const struct index_layout *ix = &t->layout->indexes[i];

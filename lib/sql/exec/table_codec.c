@@ -148,11 +148,11 @@ void row_mark_successor(struct buf *value)
     value->data[at + 1] = 0;
 }
 
-bool table_row_remains(const struct txn_row *lock)
+bool row_is_successor(slice value)
 {
-    size_t at = lock->found && lock->changed ? count_last_byte(lock->value) : 0;
+    size_t at = count_last_byte(value);
 
-    return lock->found && (at == 0 || lock->value.data[at] != 0);
+    return at > 0 && value.data[at] == 0;
 }
 
 /* ---- entries ---- */

@@ -61,6 +61,7 @@ void row_encode_key(const struct table_layout *l, const struct table_row *row, s
 void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
 /* Mark an encoded row as the successor of a deleted one with the same key. */
 void row_mark_successor(struct buf *value);
+bool row_is_successor(slice value);
 
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;

@@ -2,8 +2,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/version.h"
 #include "range/keys.h"
+#include "sql/catalog/change.h"
 #include "sql/exec/table_internal.h"
+#include "txn/trail.h"
 
 static slice row_full_key(struct table *t, slice row_key)
 {
@@ -52,15 +55,83 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     return STATUS_OK;
 }
 
-status table_lock_key(struct table *t, slice row_key, struct arena *a, struct table_row *row,
-                      struct txn_row *lock)
+status table_get_row_for(struct table *t, slice *row_key, enum lock_strength strength,
+                         enum lock_wait wait, bool was_seen, struct arena *a, struct table_row *row,
+                         struct txn_row *lock)
 {
-    if (txn_isolation(t->txn) != TXN_SNAPSHOT)
-        return table_get_for(t, row_key, LOCK_KEY_SHARE, LOCK_WAIT, a, row, lock);
-    slice key = row_full_key(t, row_key);
+    slice key = row_full_key(t, *row_key);
 
+    TRY_RETURN(txn_get_row_for(t->txn, &key, strength, wait, was_seen, a, lock));
+    if (lock->found && lock->changed)
+        lock->found = !row_is_successor(lock->value); /* a node of version 2 leaves no sign */
+    if (!lock->found)
+        return STATUS_OK;
+    if (key.data != t->key_old.data)
+        *row_key = slice_from(key, t->layout->indexes[0].prefix.size);
+    return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+}
+
+/* A node of version 2 that deletes a parent at SERIALIZABLE looks for children only in its snapshot.
+ * It relies on their checks having read the parent. */
+static bool must_read_parent(const struct table *t)
+{
+    const struct txn_system *txns = t->c->catalog != NULL ? catalog_view_txns(t->c->catalog) : NULL;
+
+    return txn_isolation(t->txn) == TXN_SERIALIZABLE && txns != NULL &&
+           !gate_is_open(txns, GATE_KEY_CHECKS);
+}
+
+status table_lock_key(struct table *t, const struct index_layout *ix, const datum *parts,
+                      struct arena *a, struct table_row *row, struct txn_row *lock, bool *is_seen)
+{
+    bool  nulls[INDEX_KEY_PARTS_MAX] = {false};
+    bool  reads_row = txn_isolation(t->txn) == TXN_READ_COMMITTED || must_read_parent(t);
+    slice key;
+
+    if (ix->desc->primary && !reads_row) {
+        buf_set(&t->key, ix->prefix);
+        table_encode_parts(ix, parts, nulls, ix->part_count, &t->key, NULL);
+        TRY_RETURN(txn_find_key(t->txn, buf_slice(&t->key), a, is_seen));
+        key = slice_from(buf_slice(&t->key), ix->prefix.size);
+    } else {
+        TRY_RETURN(table_find_unique(t, ix, parts, nulls, a, &key, is_seen));
+    }
+    if (!*is_seen)
+        return STATUS_OK;
+    if (reads_row)
+        return table_get_for(t, key, LOCK_KEY_SHARE, LOCK_WAIT, a, row, lock);
+    key = row_full_key(t, key);
     TRY_RETURN(txn_lock_key(t->txn, key, a, lock));
     return lock->found ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+}
+
+status table_follow(struct txn *txn, const struct table_layout *l, const struct txn_sighting *seen,
+                    bool is_locked, struct arena *a, const datum **key)
+{
+    const struct index_layout *ix = &l->indexes[0];
+    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false};
+    SCOPED(buf) struct buf     old = {0};
+    struct table_row           row;
+    datum                     *parts;
+    slice                      now;
+
+    buf_init(&old, arena_heap(a));
+    buf_append_slice(&old, ix->prefix);
+    table_encode_parts(ix, *key, nulls, ix->part_count, &old, NULL);
+    now = buf_slice(&old);
+    TRY_RETURN(txn_find_moved(txn, seen, is_locked, a, &now));
+    if (now.size == 0)
+        *key = NULL;
+    if (now.size == 0 || now.data == old.data)
+        return STATUS_OK;
+    table_row_init(l, a, &row);
+    buf_reset(&old);
+    buf_put_varint(&old, l->column_count); /* a row that has nothing but its key */
+    TRY_RETURN(table_decode_entry(l, ix, a, now, buf_slice(&old), NULL, &row));
+    *key = parts = ARENA_ARRAY(a, datum, ix->part_count);
+    for (size_t i = 0; i < ix->part_count; i++)
+        parts[i] = row.values[ix->parts[i].column - 1];
+    return STATUS_OK;
 }
 
 status table_get_written(struct table *t, slice row_key, struct arena *a, struct table_row *row,
@@ -88,16 +159,6 @@ status table_lock_seen_batch(struct table *t, const struct batch *b, const struc
         return STATUS_OK;
     buf_set(&t->key, row_full_key(t, first));
     return txn_lock_seen_span(t->txn, buf_slice(&t->key), row_full_key(t, last));
-}
-
-status table_lock_seen(struct table *t, slice row_key, struct arena *a, struct txn_row *lock)
-{
-    uint32_t mark = mark_locks(t);
-
-    TRY_RETURN(txn_lock_seen(t->txn, row_full_key(t, row_key), a, lock));
-    if (!lock->found && mark != 0)
-        txn_unlock_since(t->txn, mark);
-    return STATUS_OK;
 }
 
 status table_find_unique(struct table *t, const struct index_layout *ix, const datum *parts,

@@ -10,6 +10,7 @@
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/table_internal.h"
 #include "sql/exec/table_shards.h"
+#include "txn/trail.h"
 
 /* ---- texts ---- */
 
@@ -146,6 +147,8 @@ static status write_primary(struct table *t, struct table_row *row, struct arena
                                                             buf_slice(&t->value), NULL, existing)
                                                : insert_unique(t, existing));
         *exists = existing->exists;
+        if (existing->own_deletion)
+            TRY_RETURN(txn_leave_sign(t->txn, buf_slice(&t->key), SLICE_EMPTY));
         if (!*exists || !t->layout->desc->has_row_id)
             return STATUS_OK;
         assign_key(t, a, row);
@@ -237,7 +240,8 @@ status table_insert(struct table *t, struct table_row *row)
 /* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
  * insert. */
 static status probe_unique(struct table *t, size_t index, struct table_row *row,
-                           enum lock_keep keep, struct arena *a, struct table_conflict *out)
+                           const struct table_arbiters *how, struct arena *a,
+                           struct table_conflict *out)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
     struct entry               e;
@@ -250,7 +254,8 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     buf_append_slice(&t->key, ix->prefix);
     table_encode_parts(ix, e.values, e.nulls, ix->part_count, &t->key, NULL);
     memset(&lock, 0, sizeof lock);
-    TRY_RETURN(txn_get_for_if(t->txn, buf_slice(&t->key), LOCK_UPDATE, LOCK_WAIT, keep, a, &lock));
+    TRY_RETURN(
+        txn_get_for_if(t->txn, buf_slice(&t->key), how->strength, LOCK_WAIT, how->keep, a, &lock));
     if (lock.is_unseen && lock.value.size > 0)
         return txn_concurrent_update(false);
     if (!lock.found)
@@ -283,7 +288,7 @@ status table_insert_or_find(struct table *t, struct table_row *row,
         if (d->enforces != 0)
             TRY_RETURN(exclusion_probe(t, i, row, a, out));
         else if (d->unique)
-            TRY_RETURN(probe_unique(t, i, row, arbiters->keep, a, out));
+            TRY_RETURN(probe_unique(t, i, row, arbiters, a, out));
     }
     return out->found ? STATUS_OK : table_insert(t, row);
 }
@@ -373,7 +378,9 @@ static status move_primary(struct table *t, const struct table_row *old, struct 
 
     TRY_RETURN(delete_primary(t, old->key));
     TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
-    return exists ? primary_violation(t, row) : STATUS_OK;
+    if (exists)
+        return primary_violation(t, row);
+    return txn_leave_sign(t->txn, buf_slice(&t->key_old), buf_slice(&t->key));
 }
 
 status table_update(struct table *t, const struct table_row *old, struct table_row *row)

@@ -5,9 +5,12 @@
  * volatile functions run once. WITH HOLD keeps the rest at the commit. */
 #include "sql/bind/authorize.h"
 #include "sql/bind/current_of.h"
+#include "sql/catalog/catalog.h"
 #include "sql/exec/cursor_rows.h"
+#include "sql/exec/table.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
+#include "txn/trail.h"
 
 enum {
     CURSOR_BINARY = 1 << 0,
@@ -27,10 +30,13 @@ struct cursor {
     struct cursor_rows *rows;     /* NULL: none are kept */
     uint64_t            skipped;  /* rows before the first that is kept */
 
-    const struct cursor_key *keys;
-    size_t                   key_count;
-    struct arena            *key_arena; /* of `current` */
-    datum                   *current;   /* the keys of the current row, by column */
+    const struct cursor_key    *keys;
+    size_t                      key_count;
+    struct arena               *key_arena; /* of `current` */
+    datum                      *current;   /* the keys of the current row, by column */
+    struct txn_sighting         declared;
+    bool                        locks_rows;
+    const struct table_layout **layouts; /* by key; each is NULL until it is needed */
 };
 
 /* Where the rows of one FETCH go. */
@@ -155,6 +161,9 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     x->run.is_lasting = true;
     TRY_RETURN(runner_open_planned(&x->run));
     TRY_RETURN(execution_keep_view(x->run.execution));
+    TRY_RETURN(txn_sighting_now(s->txn, &k->declared));
+    k->locks_rows = q->lock_count > 0;
+    k->layouts = ARENA_ARRAY(x->run.arena, const struct table_layout *, k->key_count);
     describe_columns(x);
     if (options & CURSOR_BINARY)
         make_binary(x);
@@ -482,11 +491,27 @@ static status not_usable(const char *cursor, const char *why)
     return status_new(ST_INVALID_CURSOR_STATE, "cursor \"%s\" %s", cursor, why);
 }
 
+/* The key that the row has by now. */
+static status current_key(struct sql_context *c, const struct portal *x, size_t at,
+                          const datum **key)
+{
+    const struct cursor     *k = x->cursor;
+    const struct table_desc *t;
+
+    *key = &k->current[k->keys[at].first];
+    TRY_RETURN(catalog_table_by_oid(c->catalog, k->keys[at].table_oid, &t));
+    if (t == NULL || t->has_row_id)
+        return STATUS_OK;
+    if (k->layouts[at] == NULL || k->layouts[at]->desc != t)
+        TRY_RETURN(table_layout_new(c, x->run.arena, t, &k->layouts[at]));
+    return table_follow(c->txn, k->layouts[at], &k->declared, k->locks_rows, k->key_arena, key);
+}
+
 status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
 {
     const struct portal *x = hmap_get(&c->session->portals, name);
     const struct cursor *k = x != NULL ? x->cursor : NULL;
-    size_t               found = 0, first = 0;
+    size_t               found = 0, at = 0;
 
     if (x == NULL)
         return cursor_missing(arena_cstr(c->session->scratch, name));
@@ -495,13 +520,12 @@ status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid,
     for (size_t i = 0; k != NULL && i < k->key_count; i++) {
         if (k->keys[i].table_oid == table_oid) {
             found++;
-            first = k->keys[i].first;
+            at = i;
         }
     }
     if (found != 1)
         return not_usable(x->name, "is not a simply updatable scan of the table");
     if (k->passed == 0 || k->is_at_end)
         return not_usable(x->name, "is not positioned on a row");
-    *key = &k->current[first];
-    return STATUS_OK;
+    return current_key(c, x, at, key);
 }
