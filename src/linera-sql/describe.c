@@ -120,7 +120,7 @@ static const struct listing {
      NULL, "n.nspname|pg_catalog.pg_get_userbyid(d.defaclrole)", NULL, NULL, "1, 2, 3"},
     {"dp", "Access privileges",
      "SELECT n.nspname AS \"Schema\", c.relname AS \"Name\", CASE c.relkind WHEN 'r' THEN 'table' "
-     "WHEN 'v' THEN 'view' ELSE 'sequence' END AS \"Type\", "
+     "WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'sequence' END AS \"Type\", "
      "array_to_string(c.relacl, E'\\n') AS \"Access privileges\", "
      "coalesce((SELECT string_agg(a.attname || E':\\n  ' || array_to_string(a.attacl, E'\\n  '), "
      "E'\\n' "
@@ -134,7 +134,7 @@ static const struct listing {
                "FROM pg_catalog.pg_policy p WHERE p.polrelid = c.oid), '') AS \"Policies\" "
                "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = "
                "c.relnamespace "
-               "WHERE c.relkind IN ('r', 'v', 'S')",
+               "WHERE c.relkind IN ('r', 'v', 'm', 'S')",
      "n.nspname", "c.relname",
      "n.nspname NOT LIKE 'pg\\_%' AND pg_catalog.pg_table_is_visible(c.oid)", NULL, "1, 2"},
     {"df", "List of functions",
@@ -219,7 +219,48 @@ static const struct listing {
      NULL, "d.datname", NULL, NULL, "1"},
 };
 
-static bool run_list(struct shell *s, const struct listing *l, const char *text, bool system)
+#define DESCRIPTION(oid, catalog)                                                                  \
+    "pg_catalog.obj_description(" oid ", '" catalog "') AS \"Description\""
+#define PRIVILEGES(list) "array_to_string(" list ", E'\\n') AS \"Access privileges\", "
+
+/* The columns that + adds to a list; NULL: none. */
+static const char *more_columns(const struct listing *l)
+{
+    static const struct {
+        const char *command, *columns;
+    } more[] = {
+        {"df", DESCRIPTION("p.oid", "pg_proc")},
+        {"dT", PRIVILEGES("t.typacl") DESCRIPTION("t.oid", "pg_type")},
+        {"dD", PRIVILEGES("t.typacl") DESCRIPTION("t.oid", "pg_type")},
+        {"dO", DESCRIPTION("c.oid", "pg_collation")},
+        {"dn", PRIVILEGES("n.nspacl") DESCRIPTION("n.oid", "pg_namespace")},
+        {"du", "pg_catalog.shobj_description(r.oid, 'pg_authid') AS \"Description\""},
+        {"l",
+         PRIVILEGES(
+             "d.datacl") "pg_catalog.shobj_description(d.oid, 'pg_database') AS \"Description\""},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(more); i++)
+        if (strcmp(more[i].command, l->command) == 0)
+            return more[i].columns;
+    return NULL;
+}
+
+/* The last column of a list has a quoted name, and FROM follows it. */
+static void put_select(struct shell *s, struct buf *sql, const struct listing *l, bool verbose)
+{
+    const char *more = verbose ? more_columns(l) : NULL, *from = strstr(l->select, "\" FROM ");
+
+    if (more != NULL)
+        buf_printf(sql, "%.*s\", %s%s", (int)(from - l->select), l->select, more, from + 1);
+    else
+        buf_append_cstr(sql, l->select);
+    if (verbose && more == NULL)
+        shell_error(s, "warning: + adds nothing to \\%s", l->command);
+}
+
+static bool run_list(struct shell *s, const struct listing *l, const char *text, bool system,
+                     bool verbose)
 {
     struct pattern p;
     struct buf     sql;
@@ -227,7 +268,7 @@ static bool run_list(struct shell *s, const struct listing *l, const char *text,
 
     pattern_init(&p, text);
     buf_init(&sql, NULL);
-    buf_append_cstr(&sql, l->select);
+    put_select(s, &sql, l, verbose);
     put_pattern(s, &sql, &p, l->schema, l->name, l->visible);
     if (!p.given && !system && l->hidden != NULL)
         buf_printf(&sql, " AND %s", l->hidden);
@@ -259,7 +300,8 @@ static void put_kinds(struct buf *sql, const char *letters)
     }
 }
 
-static bool list_relations(struct shell *s, const char *letters, const char *text, bool system)
+static bool list_relations(struct shell *s, const char *letters, const char *text, bool system,
+                           bool verbose)
 {
     struct pattern p;
     struct buf     sql;
@@ -271,11 +313,17 @@ static bool list_relations(struct shell *s, const char *letters, const char *tex
     buf_printf(&sql,
                "SELECT n.nspname AS \"Schema\", c.relname AS \"Name\", CASE c.relkind "
                "WHEN 'r' THEN 'table' WHEN 'p' THEN 'partitioned table' WHEN 'v' THEN 'view' "
-               "WHEN 'i' THEN 'index' WHEN 'S' THEN 'sequence' END AS \"Type\", "
-               "pg_catalog.pg_get_userbyid(c.relowner) AS \"Owner\"%s "
+               "WHEN 'i' THEN 'index' WHEN 'S' THEN 'sequence' "
+               "WHEN 'm' THEN 'materialized view' END AS \"Type\", "
+               "pg_catalog.pg_get_userbyid(c.relowner) AS \"Owner\"%s%s "
                "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n "
                "ON n.oid = c.relnamespace %s WHERE c.relkind IN (",
                indexes ? ", c2.relname AS \"Table\"" : "",
+               verbose ? ", CASE c.relpersistence WHEN 't' THEN 'temporary' WHEN 'u' THEN "
+                         "'unlogged' ELSE 'permanent' END AS \"Persistence\", "
+                         "pg_catalog.pg_size_pretty(pg_catalog.pg_table_size(c.oid)) AS "
+                         "\"Size\", " DESCRIPTION("c.oid", "pg_class")
+                       : "",
                indexes ? "LEFT JOIN pg_catalog.pg_index i ON i.indexrelid = c.oid "
                          "LEFT JOIN pg_catalog.pg_class c2 ON c2.oid = i.indrelid"
                        : "");
@@ -318,10 +366,10 @@ bool do_list(struct shell *s, const char *name, const char **args)
     for (size_t i = 0; i < ARRAY_LEN(lists) && !found; i++) {
         found = strcmp(lists[i].command, command) == 0;
         if (found)
-            go_on = run_list(s, &lists[i], pattern, system);
+            go_on = run_list(s, &lists[i], pattern, system, strchr(name, '+') != NULL);
     }
     if (!found && command[1 + strspn(command + 1, "tvism")] == '\0')
-        go_on = list_relations(s, command + 1, pattern, system);
+        go_on = list_relations(s, command + 1, pattern, system, strchr(name, '+') != NULL);
     else if (!found)
         go_on = shell_failed(s, "unknown command \\%s; \\? lists them", name);
     free(pattern);
@@ -494,7 +542,7 @@ bool do_describe(struct shell *s, const char *name, const char **args)
     bool           good = true;
 
     if (text == NULL)
-        return list_relations(s, "", NULL, strchr(name, 'S') != NULL);
+        return list_relations(s, "", NULL, strchr(name, 'S') != NULL, strchr(name, '+') != NULL);
     pattern_init(&p, text);
     buf_init(&sql, NULL);
     buf_append_cstr(&sql, "SELECT c.oid, n.nspname, c.relname, c.relkind "

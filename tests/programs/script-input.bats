@@ -81,3 +81,15 @@ END
     [ "$(linera-sql -F ndjson --nested -c "select array[1] a; select row(1, null) r")" = $'{"a":[1]}\n{"r":{"f1":"1","f2":null}}' ]
     [ "$(linera-sql -F ndjson -c "select array[1] a, '1'::json j")" = '{"a":"{1}","j":"1"}' ]
 }
+
+@test "+ adds descriptions to lists, and materialized views have their type" {
+    local command
+    q "create materialized view m as select 1; create domain d int; create schema s; create role r; create collation c from \"C\";
+        comment on materialized view m is 'noted'; comment on domain d is 'noted'; comment on schema s is 'noted';
+        comment on role r is 'noted'; comment on collation c is 'noted'; comment on database postgres is 'noted'"
+    for command in 'dm+ m' 'dD+ d' 'dT+ d' 'dn+ s' 'du+ r' 'dO+ c' 'l+ postgres'; do
+        [[ $(linera-sql -c "\\$command") == *$'\tnoted' ]]
+    done
+    linera-sql -c '\df+ abs' -c '\di+' -c '\dv+' -c '\ds+'
+    [ "$(linera-sql -c '\dm' -c '\dp m' | cut -f 3 | uniq)" = 'materialized view' ]
+}
