@@ -1,6 +1,7 @@
 /* Roles as logins see them. */
 #include "base/hmap.h"
 #include "base/log.h"
+#include "cluster/audit_classes.h"
 #include "cluster/version.h"
 #include "login/login_internal.h"
 #include "sql/access/access.h"
@@ -38,6 +39,15 @@ static void read_groups(const struct catalog_view *v, struct login_attempt *t, s
     role_set_deinit(&set);
 }
 
+/* A refused login has no session that could read the role's setting. */
+static void read_audit_classes(const struct role_desc *role, struct login_attempt *t)
+{
+    for (size_t i = 0; i < role->settings.count; i++)
+        if (strcmp(role->settings.items[i].name, "linera.audit") ==
+            0) /* a newer node may know more classes */
+            st_clear(audit_classes_parse(role->settings.items[i].value, &t->audit_classes));
+}
+
 status account_read(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
 {
     const struct role_desc *role;
@@ -55,6 +65,7 @@ status account_read(struct sql_context *c, struct login_attempt *t, struct rule_
         .password = arena_strdup(t->arena, role->verifier),
     };
     read_groups(c->catalog, t, q);
+    read_audit_classes(role, t);
     return STATUS_OK;
 }
 

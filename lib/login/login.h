@@ -68,7 +68,7 @@ struct login_attempt {
     const char *method; /* for logs: "trust", "cert", "scram-sha-256", "token" ...; may be NULL */
     const char *reason; /* of a refusal, for logs and never for the client; may be NULL */
 
-    /* Of the session that the attempt has opened, for the audit log; else 0. */
+    /* For the audit log: of the session that the attempt has opened, or else 0 and the role's classes. */
     uint32_t process_id;
     unsigned audit_classes;
 };

@@ -345,3 +345,12 @@ SQL
     run --separate-stderr -1 admin audit verify
     [[ $stderr == *"node $third has given no answer"* ]]
 }
+
+@test "a role's own classes record its refused logins" {
+    start_node
+    q "create role watched login password 'right'; create role other login; alter role watched set linera.audit = 'refused'"
+    admin settings set auth.rules $'host all postgres all trust\nhost all all all scram-sha-256'
+    PGPASSWORD=wrong run -2 as watched 'select 1'
+    PGPASSWORD=wrong run -2 as other 'select 1'
+    [ "$(LINERA_USER=postgres entries '.user, .outcome' --class login)" = 'watched|refused' ]
+}
