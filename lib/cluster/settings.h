@@ -26,6 +26,8 @@
       "what counts as recent load; lasting load is 18 times that")                                 \
     X("range.merge_kib", "65536", 0, 1 << 30,                                                      \
       "quiet neighbours merge if they are smaller together; 0: never")                             \
+    X(SHARDS_SETTING, "1", 1, 64,                                                                  \
+      "shards of a new table that names none, each in a range of its own")                         \
     X("range.pin_leases", "0", 0, 1000000000, "the node that is to hold all leases; 0: none")      \
     X("range.replicas", "3", 1, 7, "replicas that each range should have, an odd number")          \
     X("range.split_by_load", "1", 0, 2,                                                            \
@@ -38,6 +40,7 @@
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")
 
+#define SHARDS_SETTING     "range.new_table_shards"
 #define HOST_NAMES_SETTING "http.host_names"
 
 /* Settings that are texts; the check of a new value is in settings.c.

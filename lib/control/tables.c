@@ -296,6 +296,18 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
     return STATUS_OK;
 }
 
+struct sharded_table *tables_list_sharded(const struct tables *t, struct arena *a, uint64_t shards,
+                                          size_t *count)
+{
+    struct sharded_table *found = ARENA_ARRAY(a, struct sharded_table, t->count + 1);
+
+    *count = 0;
+    for (size_t i = 0; i < t->count; i++)
+        if (t->list[i]->indexes[0].shard_count == shards)
+            found[(*count)++] = (struct sharded_table){t->list[i]->storage_id, t->list[i]->oid};
+    return found;
+}
+
 status tables_find_newest(struct catalog *c, struct arena *a, const char *name, slice *start,
                           slice *end)
 {

@@ -41,6 +41,14 @@ struct indexed_table {
 status tables_next_indexed(const struct tables *t, struct arena *a, const char *name,
                            uint64_t oid_min, struct indexed_table *out) MUST_CHECK;
 
+struct sharded_table {
+    uint64_t storage_id;
+    uint32_t oid;
+};
+/* The tables whose rows have so many shards, in `a`. */
+struct sharded_table *tables_list_sharded(const struct tables *t, struct arena *a, uint64_t shards,
+                                          size_t *count);
+
 /* The first key of the rows, or of an index's entries, whose key begins with these values, as
  * texts; without values that of the table or index. A sharded index has one such key in each shard.
  * Errors as tables_find(), and those of the values' types. SYNTAX_ERROR: there are more values than

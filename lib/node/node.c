@@ -15,6 +15,7 @@
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
+#include "control/spreader.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "env/memory.h"
@@ -595,7 +596,7 @@ static status start_sql(struct node *n)
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
     n->control.sql = n->sql;
-    return STATUS_OK;
+    return is_in_memory(n) ? STATUS_OK : spreader_start(&n->control, &n->spreader);
 }
 
 static const char *reached_at(const struct node_options *o, const char *host)
@@ -767,6 +768,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
     http_server_stop(n->http);
+    spreader_stop(n->spreader);
     login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);

@@ -53,6 +53,7 @@ struct node {
     struct refusals     *refusals;
     struct crash_record  last_life; /* of the process before this one */
     struct catalog      *catalog;
+    struct spreader     *spreader; /* NULL in memory */
     struct sql_server   *sql;
     struct pgwire_server *pgwire;
     struct http_server   *http;

@@ -188,3 +188,18 @@ has_replicas() {
     [ "$status" -eq 1 ]
     [[ "$stderr" == *'there is no cluster in'* ]]
 }
+
+# leaders TABLE: how many ranges it has, and on how many nodes their leases are.
+leaders() { linera-admin range list --table "$1" -F ndjson | jq -sr '"\(length) \(map(.leaseholder) | unique | length)"'; }
+has_leaders() { [ "$(leaders "$1")" = "$2" ]; }
+
+@test "options alone start a cluster, and with --shards its new tables spread over so many ranges" {
+    run -2 linera-cluster --shards=65
+    eval "$(linera-cluster --nodes=4 --shards=6 -- --user postgres --log-level warn 3>&-)"
+    at 2 'create table keyed (k serial primary key); create table plain as select 1 a; create table whole (a int) with (shards = 1)'
+    at 3 'insert into keyed select generate_series(1, 100)'
+    until_true 60 has_leaders keyed '6 4'
+    until_true 60 has_leaders plain '6 4'
+    has_leaders whole '1 1'
+    [ "$(at 4 'select sum(k) from keyed')" = 5050 ]
+}

@@ -6,6 +6,7 @@
 #include "cluster/version.h"
 #include "control/call.h"
 #include "control/cursor.h"
+#include "control/split.h"
 #include "control/state.h"
 #include "control/tables.h"
 #include "range/keys.h"
@@ -205,22 +206,6 @@ status serve_ranges(struct call *c)
 
 /* ---- changes ---- */
 
-/* Let a range begin at `key`, and set *id to it. A script cannot know where ranges have split by
- * themselves: if `d` begins there for that reason, the bound becomes the operator's. */
-static status split(const struct call *c, const struct range_desc *d, slice key, uint64_t *id)
-{
-    bool is_automatic = false;
-
-    if (slice_eq(d->start, key))
-        TRY_RETURN(range_id_is_automatic(c->plane->txns, d->id, &is_automatic));
-    if (is_automatic) {
-        *id = d->id;
-        return range_id_unmark(c->plane->txns, d->id);
-    }
-    TRY_RETURN(range_id_new(c->plane->txns, false, id));
-    return ranges_split(c->plane->ranges, d->id, key, *id);
-}
-
 status serve_range_split(struct call *c)
 {
     struct range_state range;
@@ -229,7 +214,7 @@ status serve_range_split(struct call *c)
 
     TRY_RETURN(key_parse(c->arena, call_text(c, "key"), &key));
     TRY_RETURN(ranges_get(c->plane->ranges, c->arena, range_of(c), &range));
-    TRY_RETURN(split(c, &range.desc, key, &id));
+    TRY_RETURN(split_range(c->plane, &range.desc, key, &id));
     return answer_range(c, id);
 }
 
@@ -249,25 +234,6 @@ static status find_row(const struct call *c, slice keys[SHARDS_MAX], size_t *key
     return st;
 }
 
-/* *id stays as it is if an operator has split there before. */
-static status split_at(const struct call *c, slice key, uint64_t *id)
-{
-    struct range_state *range;
-    size_t              count;
-    bool                is_automatic;
-
-    TRY_RETURN(
-        ranges_list(c->plane->ranges, c->arena, key, key_next(c->arena, key), 1, &range, &count));
-    if (count == 0)
-        return status_new(ST_WRONG_STATE, "no range answers for that key");
-    if (slice_eq(range->desc.start, key)) {
-        TRY_RETURN(range_id_is_automatic(c->plane->txns, range->desc.id, &is_automatic));
-        if (!is_automatic)
-            return STATUS_OK;
-    }
-    return split(c, &range->desc, key, id);
-}
-
 /* A sharded index is split in each shard. A call that has failed halfway can be repeated. */
 status serve_table_split(struct call *c)
 {
@@ -277,7 +243,7 @@ status serve_table_split(struct call *c)
 
     TRY_RETURN(find_row(c, keys, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(split_at(c, keys[i], &last));
+        TRY_RETURN(split_at(c->plane, keys[i], &last));
     return last != 0 ? answer_range(c, last)
                      : status_new(ST_WRONG_STATE, "a range begins there already");
 }

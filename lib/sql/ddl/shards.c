@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "cluster/setting_read.h"
+#include "cluster/settings.h"
 #include "cluster/version.h"
 #include "sql/ddl/alter.h"
 
@@ -38,6 +40,22 @@ status shards_settle(const struct ddl *d, struct index_desc *x)
     return gate_require(catalog_view_txns(d->v), GATE_SHARDED_KEYS);
 }
 
+/* The number becomes an option of the index, as if it had been written: dumps keep it. */
+static status take_default(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
+{
+    const char *count;
+
+    if (t->is_temporary || !gate_is_open(catalog_view_txns(d->v), GATE_SHARDED_KEYS))
+        return STATUS_OK;
+    TRY_RETURN(cluster_setting_read(d->c->txn, d->a, SHARDS_SETTING, &count));
+    if (strtoul(count, NULL, 10) < 2)
+        return STATUS_OK;
+    x->options_text = x->options_text != NULL
+                          ? arena_printf(d->a, "%s," NAME "=%s", x->options_text, count)
+                          : arena_printf(d->a, NAME "=%s", count);
+    return shards_settle(d, x);
+}
+
 status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__Node *const *options,
                            size_t count)
 {
@@ -46,7 +64,7 @@ status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__N
     uint32_t           own = written_count(x->options_text);
 
     if (at == count)
-        return STATUS_OK;
+        return own == 0 ? take_default(d, t, x) : STATUS_OK;
     TRY_RETURN(options_set(d, &options[at], 1, OPTIONS_OF_TABLE, &x->options_text));
     if (own != 0 && own != written_count(x->options_text))
         return status_new(ST_INVALID_TABLE_DEFINITION,

@@ -9,7 +9,8 @@
 
 /* Set x->shard_count from x->options_text. WRONG_STATE: a node of the cluster cannot read shards. */
 status shards_settle(const struct ddl *d, struct index_desc *x) MUST_CHECK;
-/* Apply the checked WITH (...) of a new table, which has its first index and no rows. */
+/* Apply the checked WITH (...) of a new table, which has its first index and no rows. A table that
+ * names no number gets that of the cluster's setting. */
 status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__Node *const *options,
                            size_t count) MUST_CHECK;
 /* A new primary key takes the shards of the row ids that it replaces, unless it names its own. */

@@ -1,0 +1,15 @@
+/* lib/control/spreader.h: tables with as many shards as range.new_table_shards get a range for each,
+ * spread over the nodes. The leaseholder of the first range does it, a moment after the commit. */
+#ifndef LINERA_CONTROL_SPREADER_H
+#define LINERA_CONTROL_SPREADER_H
+
+#include "control/plane.h"
+
+struct spreader;
+
+/* The plane is borrowed, and has a store and a catalog. On success *out belongs to the caller. */
+status         spreader_start(const struct control_plane *p, struct spreader **out) MUST_CHECK;
+/* Accepts NULL. */
+void MAY_YIELD spreader_stop(struct spreader *s);
+
+#endif
