@@ -60,7 +60,7 @@ refused() { run -2 linera-node --store "$STORE" --sql 127.0.0.1:0 --http 127.0.0
         case $(readlink "$fd") in
         *linera-spill-*)
             spilled=$((spilled + $(stat -Lc %s "$fd")))
-            ! grep -qaE "planted-|secret-4" "$fd"
+            refute grep -qaE "planted-|secret-4" "$fd"
             ;;
         esac
     done

@@ -91,6 +91,7 @@ END
 }
 
 @test "privileges, policies, roles and their settings are listed as psql lists them" {
+    needs_psql_15
     start_node
     psql -X -q -v ON_ERROR_STOP=1 -f "$BATS_TEST_DIRNAME/scripts/privileges.sql"
     local command

@@ -7,7 +7,7 @@ setup() {
     unset "${!VAULT_@}" "${!AWS_@}"
     export VAULT_TOKEN=test-token AWS_REGION=eu-west-1 AWS_ACCESS_KEY_ID=TESTID AWS_SECRET_ACCESS_KEY=test/secret+key AWS_SESSION_TOKEN=session/+=
     PATH=$ROOT/examples:$PATH
-    cd "$BATS_TEST_TMPDIR"
+    cd "$BATS_TEST_TMPDIR" || return
     mkfifo port
     "$BATS_TEST_DIRNAME/key-server" >port 2>requests 3>&- &
     SERVER_PID=$!

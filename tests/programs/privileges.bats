@@ -11,6 +11,7 @@ setup() { export LINERA_CLUSTER; }
 as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL: the rows, or the error's code
 
 @test "roles and privileges answer as PostgreSQL 15 does" {
+    needs_psql_15
     start_node
     local name
     for name in roles privileges; do

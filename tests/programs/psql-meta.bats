@@ -13,6 +13,7 @@ setup() {
 }
 
 @test "psql's backslash commands show user objects as PostgreSQL 15 does" {
+    needs_psql_15
     psql -X -q -d every <"$ROOT/tests/sql/psql-meta.psql" 2>&1 |
         sed -E 's/[0-9]+ (bytes|kB|MB)/SIZE/g' >"$BATS_TEST_TMPDIR/out"
     diff -u "$ROOT/tests/sql/psql-meta.out" "$BATS_TEST_TMPDIR/out"
