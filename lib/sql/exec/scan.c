@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/sort.h"
 #include "range/shard.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/guard.h"
@@ -248,6 +249,65 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+static int compare_span_with_key(const void *span, const void *key, UNUSED void *ctx)
+{
+    return slice_cmp(((const struct span *)span)->start, *(const slice *)key);
+}
+
+/* Keep only the keys that this child finds too. They are in order. */
+static status keep_found_keys(struct scan_op *o, struct op *finder)
+{
+    bool               *is_found = ARENA_ARRAY(o->op.arena, bool, o->span_count);
+    const struct batch *b;
+    size_t              kept = 0;
+    status              st;
+
+    finder->is_loose = o->op.is_loose;
+    TRY_RETURN(op_rewind(finder));
+    while (st_ok(st = op_next(finder, &b))) {
+        for (size_t i = 0; i < batch_live_count(b); i++) {
+            slice  key = b->columns[0].values[batch_live_row(b, i)].s;
+            size_t at = sort_lower_bound(o->spans, o->span_count, sizeof *o->spans, &key,
+                                         compare_span_with_key, NULL);
+
+            if (at < o->span_count && slice_eq(o->spans[at].start, key))
+                is_found[at] = true;
+        }
+        TRY_RETURN(eval_breathe(&o->op.x->eval, b->rows * KEY_COST));
+    }
+    for (size_t i = 0; i < o->span_count; i++)
+        if (is_found[i])
+            o->spans[kept++] = o->spans[i];
+    o->span_count = kept;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status unite_finders(struct scan_op *o)
+{
+    for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
+        TRY_RETURN(add_found_keys(o, o->finders[i]));
+    order_spans(o);
+    return STATUS_OK;
+}
+
+/* The first child whose keys are few enough gives the candidates. */
+static status intersect_finders(struct scan_op *o)
+{
+    size_t i = 0, count = o->op.node->child_count;
+
+    do {
+        arena_reset(o->op.arena);
+        o->spans = NULL;
+        o->span_capacity = 0;
+        o->by_points = true;
+        TRY_RETURN(add_found_keys(o, o->finders[i++]));
+    } while (!o->by_points && i < count);
+    order_spans(o);
+    for (; i < count && o->span_count > 1; i++)
+        TRY_RETURN(keep_found_keys(o, o->finders[i]));
+    return STATUS_OK;
+}
+
 /* A null matches nothing. */
 static status add_operands(struct scan_op *o, size_t bound, struct term_condition *out)
 {
@@ -315,11 +375,12 @@ static status compute_spans(struct scan_op *o)
     if (UNLIKELY(o->index->desc->shard_count > 0))
         o->shard_count = scan_shards_per_span(&o->op.node->scan);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
-    for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
-        TRY_RETURN(add_found_keys(o, o->finders[i]));
-    if (o->finders == NULL || !o->by_points)
-        TRY_RETURN(add_bound_spans(o));
-    if (o->finders != NULL || o->index->desc->shard_count > 0)
+    if (o->finders != NULL)
+        TRY_RETURN(o->op.node->scan.intersects ? intersect_finders(o) : unite_finders(o));
+    if (o->finders != NULL && o->by_points)
+        return STATUS_OK;
+    TRY_RETURN(add_bound_spans(o));
+    if (o->index->desc->shard_count > 0)
         order_spans(o);
     return STATUS_OK;
 }

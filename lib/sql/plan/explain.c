@@ -132,7 +132,7 @@ const char *explain_scan_name(const struct plan_node *n)
     bool primary = n->scan.index == &n->scan.layout->indexes[0];
 
     if (n->child_count > 0)
-        return "Key Union Scan";
+        return n->scan.intersects ? "Key Intersection Scan" : "Key Union Scan";
     if (index_is_inverted(n->scan.index->desc))
         return "Inverted Index Scan";
     if (primary && n->scan.bound_count == 0 && !n->scan.reverse && !n->scan.merges_shards)

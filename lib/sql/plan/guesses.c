@@ -6,7 +6,7 @@
  * again, and a plan is kept when they say about the same. */
 #include "base/assert.h"
 #include "sql/exec/eval.h"
-#include "sql/plan/planner_internal.h"
+#include "sql/plan/searches.h"
 #include "sql/types/array.h"
 
 enum { GUESSES_MAX = 64 };
@@ -179,6 +179,7 @@ void note_guess(struct level *lv, const struct plan_guess *g)
         const struct plan_guess *x = &plan->guesses[i];
 
         if (x->table_oid == g->table_oid && x->column == g->column && x->order == g->order &&
+            x->index == g->index && x->operator_name == g->operator_name &&
             expr_equal(x->value, g->value) &&
             (g->order != '!' || type_by_oid(g->type)->compare(x->exact, g->exact) == 0))
             return;
@@ -220,7 +221,7 @@ bool plan_suits(struct sql_context *c, const struct plan *p, const struct plan_v
                 return false;
             continue;
         }
-        rows = guess_rows(c, g, null ? NULL : &value);
+        rows = (g->order == 't' ? guess_search_rows : guess_rows)(c, g, null ? NULL : &value);
         if (!about_the_same(rows, g->rows))
             return false;
     }

@@ -129,7 +129,7 @@ const struct table_statistics *statistics_without_values(struct arena           
         return NULL;
     out = ARENA_NEW(a, struct table_statistics);
     *out = *s;
-    out->group_count = 0;
+    out->group_count = out->index_count = 0;
     out->columns = ARENA_ARRAY(a, struct column_statistics, s->column_count + 1);
     for (size_t i = 0; i < s->column_count; i++) {
         const struct column_statistics *c = &s->columns[i];

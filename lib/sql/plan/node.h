@@ -79,6 +79,7 @@ struct plan_scan {
     struct expr       *condition; /* what the bounds say, for EXPLAIN */
     bool               reverse;
     bool               merges_shards; /* gives the order of a sharded index */
+    bool               intersects;    /* a row must be found by all children, not by any */
     bool               covering;      /* the index alone gives all columns */
     bool               unique_point;  /* each key gives at most one row */
     bool               keys_only;     /* only the rows' keys are wanted: nothing is read */
@@ -320,15 +321,19 @@ struct plan_modify {
 };
 
 /* An estimate that another value of a parameter would change: rows for which `column order value`
- * holds. Or, with order '!', whether the value is a constant that an index was made with. */
+ * holds. Or, with order '!', whether the value is a constant that an index was made with. Or, with
+ * order 't', the rows that a search of `index` finds: `column` is then the position of its part, and
+ * `type` that of the value. */
 struct plan_guess {
-    uint32_t     table_oid, type; /* type: of the column */
-    int16_t      column;
-    char         order; /* 'a': = ANY (value) */
-    struct expr *value; /* over parameters */
-    double       rows;
-    datum        exact;
-    bool         is_exact;
+    uint32_t                   table_oid, type; /* type: of the column */
+    int16_t                    column;
+    char                       order; /* 'a': = ANY (value) */
+    struct expr               *value; /* over parameters */
+    double                     rows;
+    datum                      exact;
+    bool                       is_exact;
+    const struct index_layout *index;
+    const char                *operator_name;
 };
 
 struct plan {

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/exec/terms.h"
 #include "sql/plan/joins_internal.h"
+#include "sql/plan/searches.h"
 
 static double clamp_rows(double rows)
 {
@@ -19,9 +20,11 @@ struct index_match {
     struct exprs      used;  /* conditions that the bounds come from */
     struct exprs      loose; /* those of them that the bounds do not say exactly */
     double            selectivity, seeks;
-    bool              all_equal; /* every part is EQUAL or IN */
-    bool              has_in;
-    bool              wants_order; /* of a sharded index too, which costs a merge */
+    double            keys; /* of the bounds' combinations, so many may exist */
+    double entries;   /* of an inverted index: the part of its rows that it reads entries for */
+    bool   all_equal; /* every part is EQUAL or IN */
+    bool   has_in;
+    bool   wants_order; /* of a sharded index too, which costs a merge */
 };
 
 static struct expr *part_expr(struct level *lv, const struct rel *r, const struct layout_part *p)
@@ -193,8 +196,9 @@ static bool match_or(struct level *lv, const struct rel *r, const struct layout_
 static bool match_null(struct level *lv, const struct rel *r, const struct layout_part *p,
                        struct expr *e, bool primary, struct part_bound *b)
 {
+    /* A composite also IS NULL when all its fields are, and then its key is that of a value. */
     if (primary || e->kind != EXPR_NULL_TEST || e->unary.negated ||
-        !matches_part(lv, r, p, e->unary.arg))
+        type_is_record(e->unary.arg->type) || !matches_part(lv, r, p, e->unary.arg))
         return false;
     b->kind = PART_IS_NULL;
     b->value_count = 0;
@@ -324,6 +328,19 @@ static bool match_range(struct level *lv, const struct rel *r, const struct inde
     return w.side_count > 0;
 }
 
+/* A further list multiplies the seeks, until it is cheaper to walk the entries that the earlier parts
+ * allow. */
+static void count_list(const struct rel *r, const struct part_bound *b, struct index_match *m)
+{
+    double values = b->in_array ? 10 : (double)MAX(b->value_count, 1);
+    double entries = clamp_rows(r->raw_rows * m->selectivity);
+
+    m->seeks =
+        m->has_in ? MIN(m->seeks * values, m->seeks + entries * COST_ROW / COST_SEEK) : values;
+    m->keys = m->has_in ? MIN(m->keys * values, entries) : values;
+    m->has_in = true;
+}
+
 static bool match_point(struct level *lv, const struct rel *r, const struct index_layout *ix,
                         const struct layout_part *p, const struct exprs *conds, uint64_t outer_rels,
                         struct index_match *m)
@@ -336,10 +353,9 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
         if (match_equal(lv, r, p, e, outer_rels, b)) {
             m->selectivity *= condition_selectivity(lv, e, 0.005);
         } else if (match_in(lv, r, p, e, outer_rels, b) || match_or(lv, r, p, e, outer_rels, b)) {
+            count_list(r, b, m);
             m->selectivity *=
                 condition_selectivity(lv, e, MIN(0.5, 0.005 * (double)b->value_count));
-            m->seeks *= b->in_array ? 10 : (double)MAX(b->value_count, 1);
-            m->has_in = true;
         } else if (match_null(lv, r, p, e, ix->desc->primary, b)) {
             m->selectivity *= condition_selectivity(lv, e, 0.005);
             m->all_equal = false;
@@ -354,9 +370,6 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
 }
 
 /* ---- inverted indexes ---- */
-
-/* There are no statistics of terms. People search for few rows, however large the table is. */
-#define SEARCH_ROWS 50.0
 
 /* `part op value` in either writing, for an operator that the part's terms serve. */
 static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
@@ -390,21 +403,25 @@ static bool match_list(struct level *lv, const struct rel *r, const struct layou
     return true;
 }
 
+/* The work of a search tells which terms hidden rows have. */
+static bool may_search(const struct rel *r, struct expr *e)
+{
+    return r->guards.count == 0 || e->guard != 0 || expr_is_leakproof(e);
+}
+
 /* Each condition on any part narrows the search. The rows are tested again. */
 static void match_terms(struct level *lv, const struct rel *r, const struct index_layout *ix,
                         const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
 {
-    size_t searches = 0;
+    double least = 1; /* entries of the condition that has the fewest */
 
     m->all_equal = false;
     for (size_t i = 0; i < conds->count && m->bound_count < ARRAY_LEN(m->bounds); i++) {
         struct expr *e = conds->items[i];
 
-        /* The work of a search tells which terms hidden rows have. */
-        if (r->guards.count > 0 && e->guard == 0 && !expr_is_leakproof(e))
-            continue;
-        for (size_t part = 0; part < ix->part_count; part++) {
-            struct part_bound b = {0};
+        for (size_t part = 0; part < ix->part_count && may_search(r, e); part++) {
+            struct part_bound      b = {0};
+            struct search_estimate search = {0};
 
             if (!match_operator(lv, r, &ix->parts[part], e, outer_rels, &b) &&
                 !match_list(lv, r, &ix->parts[part], e, outer_rels, &b))
@@ -413,15 +430,19 @@ static void match_terms(struct level *lv, const struct rel *r, const struct inde
             b.part = part;
             m->bounds[m->bound_count++] = b;
             if (ix->parts[part].terms == TERMS_SCALAR)
-                m->selectivity *= selectivity(lv, e);
+                search.found = selectivity(lv, e);
             else
-                m->selectivity *= searches++ == 0 ? MIN(0.005, SEARCH_ROWS / r->raw_rows) : 0.5;
+                search = estimate_search(lv, r, ix, &b);
+            m->selectivity *= search.found;
+            m->entries += search.entries;
+            least = MIN(least, MAX(search.entries, search.found));
             m->seeks++;
             exprs_add(lv->p->a, &m->used, e);
             exprs_add(lv->p->a, &m->loose, e);
             break;
         }
     }
+    m->entries = MIN(m->entries, least * (double)m->bound_count); /* the others skip ahead */
 }
 
 /* ---- all indexes ---- */
@@ -431,7 +452,7 @@ static void match_index(struct level *lv, const struct rel *r, const struct inde
 {
     memset(m, 0, sizeof *m);
     m->selectivity = 1;
-    m->seeks = 1;
+    m->seeks = m->keys = 1;
     m->all_equal = true;
     if (index_is_inverted(ix->desc)) {
         match_terms(lv, r, ix, conds, outer_rels, m);
@@ -477,6 +498,30 @@ static bool index_is_usable(struct level *lv, const struct rel *r, const struct 
     return ix->desc->state == INDEX_PUBLIC && predicate_holds(lv, r, ix, &r->quals);
 }
 
+bool search_selectivity(struct level *lv, struct expr *e, double *out)
+{
+    uint64_t          rels = e->call.op != NULL ? expr_rels(lv, e) : 0;
+    const struct rel *r =
+        rels != 0 && (rels & (rels - 1)) == 0 ? &lv->rels[__builtin_ctzll(rels)] : NULL;
+
+    if (r == NULL || r->layout == NULL || !r->layout->has_inverted || !may_search(r, e))
+        return false;
+    for (size_t i = 1; i < r->layout->index_count; i++) {
+        const struct index_layout *ix = &r->layout->indexes[i];
+
+        for (size_t part = 0; index_is_inverted(ix->desc) && part < ix->part_count; part++) {
+            struct part_bound b = {.part = part};
+
+            if (ix->parts[part].terms != TERMS_SCALAR &&
+                match_operator(lv, r, &ix->parts[part], e, 0, &b) && index_is_usable(lv, r, ix)) {
+                *out = estimate_search(lv, r, ix, &b).kept;
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static double predicate_selectivity(struct level *lv, const struct rel *r,
                                     const struct index_layout *ix)
 {
@@ -500,10 +545,8 @@ static bool has_partial_index(struct level *lv, const struct rel *r)
 
 /* ---- scan nodes ---- */
 
-static bool covers_needed(const struct rel *r, const struct index_layout *ix,
-                          const struct exprs *used)
+static bool covers_needed(const struct rel *r, const struct index_layout *ix)
 {
-    (void)used;
     for (size_t i = 0; i < r->layout->column_count; i++) {
         if (r->needed[i] && !ix->covers[i])
             return false;
@@ -532,16 +575,20 @@ static bool column_not_null(const struct rel *r, int16_t column)
     return column > 0 && r->layout->desc->columns[column - 1].not_null;
 }
 
-/* The order an index gives: its parts behind those that are fixed. */
+/* The order an index gives: its parts behind those that are fixed. An inverted index gives the
+ * order of the table. */
 static void scan_order(struct level *lv, struct rel *r, const struct index_layout *ix,
                        const struct index_match *m, bool reverse, struct plan_node *n)
 {
     size_t fixed = 0;
+    bool   is_search = index_is_inverted(ix->desc);
 
-    if (m->has_in || index_is_inverted(ix->desc) ||
+    if (is_search)
+        ix = &r->layout->indexes[0];
+    if (m->has_in || (is_search && reverse) ||
         (ix->desc->shard_count > 0 && !n->scan.merges_shards))
         return;
-    while (fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
+    while (!is_search && fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
         fixed++;
     n->order = ARENA_ARRAY(lv->p->a, struct path_key, ix->part_count);
     for (size_t i = fixed; i < ix->part_count; i++) {
@@ -613,9 +660,9 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     s->reverse = reverse;
     s->merges_shards =
         ix->desc->shard_count > 0 && m->wants_order && !m->has_in && !scan_names_shards(s);
-    s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix, &m->used);
+    s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix);
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
-    matched = s->unique_point ? m->seeks : clamp_rows(r->raw_rows * m->selectivity);
+    matched = s->unique_point ? m->keys : clamp_rows(r->raw_rows * m->selectivity);
     n->filter = rest_filter(lv, conds, &m->used);
     n->rows = n->filter != NULL ? clamp_rows(matched * selectivity(lv, n->filter)) : matched;
     for (size_t i = 0; i < m->loose.count; i++) /* `matched` has counted them */
@@ -627,6 +674,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     n->total = m->seeks * COST_SEEK + matched * COST_ROW +
                (s->covering ? 0 : matched * COST_LOOKUP) +
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
+    n->total += m->entries * r->raw_rows * predicate_selectivity(lv, r, ix) * COST_OPERATOR;
     n->total += avoided(is_switched_off(&lv->p->c->settings, s));
     cost_shards(n, m->seeks, matched);
     scan_order(lv, r, ix, m, reverse, n);
@@ -637,6 +685,18 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
 
 /* Each arm is matched with all conditions and becomes an operator; joins plan look-ups many times. */
 enum { OR_ARMS_MAX = 256, JOIN_OR_ARMS_MAX = 16, OR_CONDITIONS_MAX = 32 };
+
+/* A scan that gives only the keys of rows, perhaps too many: its parent filters. */
+static struct plan_node *finder_node(struct level *lv, const struct rel *r,
+                                     const struct index_layout *ix, struct index_match *m)
+{
+    struct rel   keys_only = *r;
+    struct exprs none = {0};
+
+    keys_only.needed = ARENA_ARRAY(lv->p->a, bool, r->layout->column_count);
+    m->loose = none;
+    return scan_node(lv, &keys_only, ix, m, &none, false);
+}
 
 /* Read the rows that any of `finders` finds, each once, and filter them by all conditions. */
 static struct plan_node *union_node(struct level *lv, struct rel *r, const struct exprs *conds,
@@ -662,11 +722,9 @@ static struct plan_node *union_node(struct level *lv, struct rel *r, const struc
 static struct plan_node *arm_path(struct level *lv, struct rel *r, struct expr *arm,
                                   const struct exprs *others, uint64_t outer_rels)
 {
-    struct exprs      own = {0}, conds = {0}, none = {0};
-    struct rel        keys_only = *r;
+    struct exprs      own = {0}, conds = {0};
     struct plan_node *best = NULL;
 
-    keys_only.needed = ARENA_ARRAY(lv->p->a, bool, r->layout->column_count);
     exprs_add_conjuncts(lv->p->a, &own, arm);
     exprs_add_all(lv->p->a, &conds, &own);
     exprs_add_all(lv->p->a, &conds, others);
@@ -683,8 +741,7 @@ static struct plan_node *arm_path(struct level *lv, struct rel *r, struct expr *
             uses_arm |= exprs_have(&own, m.used.items[k]);
         if (!uses_arm)
             continue;
-        m.loose = none; /* the union filters */
-        n = scan_node(lv, &keys_only, ix, &m, &none, false);
+        n = finder_node(lv, r, ix, &m);
         if (best == NULL || n->total < best->total)
             best = n;
     }
@@ -711,6 +768,73 @@ static struct plan_node *or_path(struct level *lv, struct rel *r, const struct e
             return NULL;
     }
     return union_node(lv, r, conds, arms, e->list.count);
+}
+
+/* For fewer rows a second index saves less than its round trip costs. The executor keeps no more
+ * keys than the maximum. */
+enum { INTERSECTED_ROWS_MIN = 50, INTERSECTED_ROWS_MAX = 25000, INTERSECTED_MAX = 4 };
+
+/* The cheapest finder for conditions that are not `taken`; its own are added to those. */
+static struct plan_node *next_finder(struct level *lv, struct rel *r, struct exprs *taken)
+{
+    struct exprs      rest = {0}, used = {0};
+    struct plan_node *best = NULL;
+
+    for (size_t i = 0; i < r->quals.count; i++)
+        if (!exprs_have(taken, r->quals.items[i]))
+            exprs_add(lv->p->a, &rest, r->quals.items[i]);
+    for (size_t i = 0; i < r->layout->index_count && rest.count > 0; i++) {
+        const struct index_layout *ix = &r->layout->indexes[i];
+        struct index_match         m;
+        struct plan_node          *n;
+
+        if (!index_is_usable(lv, r, ix))
+            continue;
+        match_index(lv, r, ix, &rest, 0, &m);
+        n = m.bound_count > 0 ? finder_node(lv, r, ix, &m) : NULL;
+        if (n != NULL && (best == NULL || n->total < best->total)) {
+            best = n;
+            used = m.used;
+        }
+    }
+    exprs_add_all(lv->p->a, taken, &used);
+    return best;
+}
+
+/* Further indexes are added while each costs less than the look-ups that it saves. */
+static void add_intersection_path(struct level *lv, struct rel *r, struct path_set *out)
+{
+    struct plan_node **finders, *n;
+    struct exprs       taken = {0};
+    size_t             count = 1;
+    double             found;
+
+    if (r->stats == NULL || r->quals.count < 2 || r->quals.count > OR_CONDITIONS_MAX ||
+        lv->p->c->settings.no_bitmapscan ||
+        path_cheapest(out)->total < INTERSECTED_ROWS_MIN * COST_LOOKUP)
+        return;
+    finders = ARENA_ARRAY(lv->p->a, struct plan_node *, INTERSECTED_MAX);
+    finders[0] = next_finder(lv, r, &taken);
+    if (finders[0] == NULL || finders[0]->rows > INTERSECTED_ROWS_MAX)
+        return;
+    for (found = finders[0]->rows; count < INTERSECTED_MAX && found >= INTERSECTED_ROWS_MIN;
+         count++) {
+        double left;
+
+        n = finders[count] = next_finder(lv, r, &taken);
+        left = n != NULL ? found * n->rows / r->raw_rows : found;
+        if (n == NULL || n->total + n->rows * COST_OPERATOR >= (found - left) * COST_LOOKUP)
+            break;
+        found = left;
+    }
+    if (count < 2)
+        return;
+    n = union_node(lv, r, &r->quals, finders, count);
+    n->scan.intersects = true;
+    for (size_t i = 0; i < count; i++)
+        n->startup += finders[i]->rows * COST_OPERATOR;
+    n->total = n->startup + MAX(found, n->rows) * (COST_LOOKUP + COST_OPERATOR);
+    path_add(lv, out, n);
 }
 
 /* The first row that an index gives for min() or max(); NULL if it does not order the argument. */
@@ -834,18 +958,6 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
     return best;
 }
 
-/* Estimates know little of the operators that an inverted index serves, and expect many rows. Below a
- * LIMIT, a scan of the table would then seem to end at once. */
-static void agree_on_rows(struct path_set *s)
-{
-    for (size_t i = 0; i < s->count; i++) {
-        const struct plan_node *n = s->paths[i];
-
-        for (size_t k = 0; index_is_inverted(n->scan.index->desc) && k < s->count; k++)
-            s->paths[k]->rows = MIN(s->paths[k]->rows, n->rows);
-    }
-}
-
 static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
 {
     for (size_t i = 0; i < r->layout->index_count; i++)
@@ -856,7 +968,7 @@ static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
         if (n != NULL)
             path_add(lv, out, n);
     }
-    agree_on_rows(out);
+    add_intersection_path(lv, r, out);
     if (lv->extremes.count > 0)
         add_extremes_path(lv, r, out);
 }

@@ -119,7 +119,8 @@ struct planner {
     size_t              checked_nodes; /* check.c */
     size_t              outer_scans; /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
-    const struct plan_values *values; /* of the parameters; NULL: not known */
+    const struct plan_values *values;   /* of the parameters; NULL: not known */
+    struct known_search      *searches; /* searches.c */
     int      secret_depth; /* more than 0 inside of a policy, and of a view with secrets */
     unsigned breaths;
     uint64_t yielded_us; /* monotonic: when others last had their turn; 0: not yet */

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "sql/plan/dependence.h"
 #include "sql/plan/joins_internal.h"
+#include "sql/plan/searches.h"
 #include "sql/types/array.h"
 
 #define EQUAL_DEFAULT 0.005
@@ -417,6 +418,8 @@ double selectivity(struct level *lv, struct expr *e)
     case EXPR_CALL:
         if (as_comparison(lv, e, &c))
             return comparison_fraction(&c);
+        if (search_selectivity(lv, e, &s))
+            return s;
         return e->call.op != NULL && e->call.op->order == '=' ? EQUAL_DEFAULT : RANGE_DEFAULT;
     case EXPR_ARRAY_OP:
         return array_selectivity(lv, e);

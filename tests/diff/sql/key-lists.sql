@@ -1,0 +1,45 @@
+-- Lists on several columns of one key, short enough to be read one by one and long enough to be walked.
+create table grid (a int, b int, c text, v int, primary key (a, b));
+insert into grid select i / 60, i % 60, 'c' || i % 97, nullif(i % 11, 0) from generate_series(0, 5999) i;
+create index on grid (c, b desc, v);
+create index on grid (v, b, a desc);
+analyze grid;
+set enable_seqscan = off;
+create view evens as select generate_series(0, 400, 2) n;
+create view few as select generate_series(-700, 700, 17) n;
+create view names as select 'c' || generate_series(0, 300, 3) n;
+select count(*), sum(a * 100 + b) from grid where a in (3, 1, 3, null) and b in (59, 0, 60, 0);
+select count(*), sum(a * 100 + b) from grid where a = any (array(table evens)) and b = any (array(table few));
+select count(*), sum(a * 100 + b) from grid where a = any (array(table few)) and b = any (array(table evens union all table evens));
+select count(*) from grid where a = any (array(table evens)) and b = any ('{}'::int[]);
+select count(*) from grid where a = any (array(table evens)) and b = any (array(select generate_series(100, 200)));
+select count(*), sum(a) from grid where c = any (array(table names)) and b = any (array(table evens));
+select count(*), sum(a) from grid where c = any (array(table names)) and b = any (array(table evens)) and v > 7;
+select count(*), sum(a) from grid where c = any (array(table names)) and b = any (array(table evens)) and v <= 2;
+select count(*), sum(a) from grid where c = any (array(table names)) and b = any (array(table evens)) and v is null;
+select count(*) from grid where c = any (array(table names)) and b = any (array(table evens)) and v > 5 and v < 5;
+select count(*), sum(b) from grid where v = any (array(table evens)) and b = any (array(table few)) and a between 10 and 40;
+select count(*), sum(b) from grid where v is null and b = any (array(table evens)) and a = any (array(table few));
+select g, (select count(*) from grid where a = any (array(select generate_series(g, 90))) and b = any (array(table few)))
+  from generate_series(0, 90, 30) g order by g;
+begin;
+update grid set v = -1 where a = any (array(table evens)) and b = any (array(table few));
+delete from grid where a = any (array(table few)) and b = any (array(table evens));
+select count(*), sum(v) from grid where a = any (array(table evens)) and b = any (array(table few));
+select count(*) from (select from grid where a = any (array(table evens)) and b = any (array(table evens)) for update) s;
+commit;
+select count(*), sum(v) from grid;
+-- A composite whose fields are all null IS NULL, with an index too.
+create type pair as (x int, y text);
+create domain named_pair as pair;
+create table pairs (id int primary key, p pair, d named_pair);
+insert into pairs values (1, '(,)', '(,)'), (2, null, null), (3, '(1,)', '(1,)'), (4, '(1,z)', '(1,z)');
+create index on pairs (p);
+create index on pairs (d);
+create index on pairs (id, p);
+select id from pairs where p is null order by id;
+select id from pairs where d is null order by id;
+select id from pairs where id = 1 and p is null;
+select id from pairs where p is null or id = 4 order by id;
+select id from pairs where p is not distinct from null order by id;
+delete from pairs where p is null;
