@@ -705,13 +705,12 @@ static bool repeats_index(const struct table_desc *t, const PgQuery__Constraint 
         bool                     same = x->oid != 0 && x->include_count == 0;
         size_t                   count = k->n_keys == 0 ? 1 : k->n_keys;
 
-        same = same && x->part_count == count && x->nulls_not_distinct == !!k->nulls_not_distinct &&
-               has_timing(t, x, k);
+        same = same && x->part_count == count && x->nulls_not_distinct == !!k->nulls_not_distinct;
         for (size_t j = 0; same && j < count; j++)
             same = x->parts[j].column != 0 &&
                    ddl_equal(t->columns[x->parts[j].column - 1].name,
                              k->n_keys == 0 ? column : ddl_node_string(k->keys[j]));
-        if (same)
+        if (same && has_timing(t, x, k))
             return true;
     }
     return false;
@@ -737,6 +736,7 @@ status constraint_add_all(const struct ddl *d, struct table_desc *t, const struc
                  repeats_index(t, p->node, p->column)))
                 continue;
             TRY_RETURN(constraint_add(d, t, p->node, p->column, &ignored));
+            TRY_RETURN(sql_turn(d->c));
         }
     }
     return STATUS_OK;

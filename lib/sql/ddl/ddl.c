@@ -220,7 +220,13 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
 status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
 {
-    struct ddl d = {.c = c, .a = a, .v = c->catalog, .text = text, .hooks = hooks, .result = out};
+    struct ddl d = {.c = c,
+                    .a = a,
+                    .v = c->catalog,
+                    .text = text,
+                    .hooks = hooks,
+                    .result = out,
+                    .memory = &(struct draft_memory){.a = a}};
     size_t     mark = catalog_change_mark(d.v);
     status     st;
 

@@ -1,4 +1,5 @@
 /* CREATE DOMAIN and ALTER DOMAIN. exec/domain.c enforces the constraints. */
+#include "base/sort.h"
 #include "sql/ddl/named.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/table.h"
@@ -24,12 +25,19 @@ status type_refuse_depth(const struct ddl *d, uint32_t type)
 /* ---- checks ---- */
 
 /* NULL: there is none. */
+static int compare_check_name(const void *check, const void *name, UNUSED void *ctx)
+{
+    return strcmp(((const struct domain_check *)check)->name, name);
+}
+
+/* The checks are in the order of their names. */
 static struct domain_check *check_named(const struct named_desc *n, const char *name)
 {
-    for (size_t i = 0; i < n->type.check_count; i++)
-        if (ddl_equal(n->type.checks[i].name, name))
-            return &n->type.checks[i];
-    return NULL;
+    const struct type_desc *t = &n->type;
+    size_t at = sort_lower_bound(t->checks, t->check_count, sizeof *t->checks, name,
+                                 compare_check_name, NULL);
+
+    return at < t->check_count && ddl_equal(t->checks[at].name, name) ? &t->checks[at] : NULL;
 }
 
 static status no_such_check(const struct ddl *d, const struct named_desc *n, const char *name)
@@ -57,20 +65,26 @@ static void remove_check(struct type_desc *t, struct domain_check *check)
     memmove(check, check + 1, (size_t)(t->checks + --t->check_count - check) * sizeof *check);
 }
 
-static const char *free_check_name(const struct ddl *d, const struct named_desc *n)
+/* Names with a number below *number are known to be taken. */
+static const char *free_check_name(const struct ddl *d, const struct named_desc *n,
+                                   unsigned *number)
 {
-    const char *name = object_name_make(d->a, n->name, NULL, "check");
+    for (;; ++*number) {
+        const char *name = object_name_make(
+            d->a, n->name, NULL, *number == 0 ? "check" : arena_printf(d->a, "check%u", *number));
 
-    for (unsigned i = 1; check_named(n, name) != NULL; i++)
-        name = object_name_make(d->a, n->name, NULL, arena_printf(d->a, "check%u", i));
-    return name;
+        if (check_named(n, name) == NULL)
+            return name;
+    }
 }
 
 static status add_check(const struct ddl *d, struct named_desc *n, const PgQuery__Constraint *k,
-                        struct domain_check *out)
+                        unsigned *number, struct domain_check *out)
 {
-    *out = (struct domain_check){.name = given(k->conname) ? k->conname : free_check_name(d, n),
+    *out = (struct domain_check){.name =
+                                     given(k->conname) ? k->conname : free_check_name(d, n, number),
                                  .validated = !k->skip_validation};
+    TRY_RETURN(sql_turn(d->c));
     if (k->is_no_inherit)
         return status_new(ST_INVALID_OBJECT_DEFINITION,
                           "check constraints for domains cannot be marked NO INHERIT");
@@ -136,6 +150,7 @@ static status take_constraints(const struct ddl *d, const PgQuery__CreateDomainS
 {
     bool                has_default = false, has_nullability = false;
     struct domain_check check;
+    unsigned            number = 0;
 
     n->type.checks = ARENA_ARRAY(d->a, struct domain_check, s->n_constraints + 1);
     for (size_t i = 0; i < s->n_constraints; i++) {
@@ -143,7 +158,7 @@ static status take_constraints(const struct ddl *d, const PgQuery__CreateDomainS
         bool                       not_null = k->contype == CONSTRAINT(NOTNULL);
 
         if (k->contype == CONSTRAINT(CHECK)) {
-            TRY_RETURN(add_check(d, n, k, &check));
+            TRY_RETURN(add_check(d, n, k, &number, &check));
         } else if (k->contype == CONSTRAINT(DEFAULT)) {
             if (has_default)
                 return status_new(ST_SYNTAX_ERROR, "multiple default expressions");
@@ -313,7 +328,7 @@ static status alter_add(const struct ddl *d, struct named_desc *n, const PgQuery
 
     if (k->contype != CONSTRAINT(CHECK))
         return refuse_constraint(k);
-    TRY_RETURN(add_check(d, n, k, &check));
+    TRY_RETURN(add_check(d, n, k, &(unsigned){0}, &check));
     return check.validated ? validate(d, n, check.text) : STATUS_OK;
 }
 

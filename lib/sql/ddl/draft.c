@@ -3,22 +3,34 @@
 
 #include <stdio.h>
 
-/* Room for one more element; the new one is zeroed. */
-static void *grow(struct arena *a, void *array, size_t count, size_t size)
-{
-    char *grown = arena_alloc(a, (count + 1) * size);
+#include "base/hmap.h"
 
-    if (count > 0)
-        memcpy(grown, array, count * size);
-    memset(grown + count * size, 0, size);
-    return grown;
+static struct draft_memory *memory_of(const struct ddl *d)
+{
+    return d->memory != NULL && d->memory->a == d->a ? d->memory
+                                                     : ARENA_NEW(d->a, struct draft_memory);
+}
+
+/* Room for one more element; the new one is zeroed. */
+static void *grow(struct arena *a, struct draft_room *room, void *array, size_t count, size_t size)
+{
+    if (array != room->array || count != room->count || count == room->capacity) {
+        room->capacity = count + count / 4 + 1;
+        room->array = arena_alloc(a, room->capacity * size);
+        if (count > 0)
+            memcpy(room->array, array, count * size);
+    }
+    memset((char *)room->array + count * size, 0, size);
+    room->count = count + 1;
+    return room->array;
 }
 
 struct column_desc *draft_add_column(const struct ddl *d, struct table_desc *t)
 {
     struct column_desc *column;
 
-    t->columns = grow(d->a, t->columns, t->column_count, sizeof *t->columns);
+    t->columns =
+        grow(d->a, &memory_of(d)->columns, t->columns, t->column_count, sizeof *t->columns);
     column = &t->columns[t->column_count++];
     column->number = (int16_t)t->column_count;
     column->typmod = -1;
@@ -27,19 +39,21 @@ struct column_desc *draft_add_column(const struct ddl *d, struct table_desc *t)
 
 struct index_desc *draft_add_index(const struct ddl *d, struct table_desc *t)
 {
-    t->indexes = grow(d->a, t->indexes, t->index_count, sizeof *t->indexes);
+    t->indexes = grow(d->a, &memory_of(d)->indexes, t->indexes, t->index_count, sizeof *t->indexes);
     return &t->indexes[t->index_count++];
 }
 
 struct constraint_desc *draft_add_constraint(const struct ddl *d, struct table_desc *t)
 {
-    t->constraints = grow(d->a, t->constraints, t->constraint_count, sizeof *t->constraints);
+    t->constraints = grow(d->a, &memory_of(d)->constraints, t->constraints, t->constraint_count,
+                          sizeof *t->constraints);
     return &t->constraints[t->constraint_count++];
 }
 
 void draft_add_inbound(const struct ddl *d, struct table_desc *t, uint32_t table, uint32_t fk)
 {
-    t->inbound = grow(d->a, t->inbound, t->inbound_count, sizeof *t->inbound);
+    t->inbound =
+        grow(d->a, &memory_of(d)->inbound, t->inbound, t->inbound_count, sizeof *t->inbound);
     t->inbound[t->inbound_count].table_oid = table;
     t->inbound[t->inbound_count++].constraint_oid = fk;
 }
@@ -158,8 +172,17 @@ static bool draft_has_index(const struct table_desc *t, const char *name)
 static const char *choose_name(const struct ddl *d, const struct table_desc *t, const char *name2,
                                const char *label, bool relation, bool constraint)
 {
-    for (unsigned n = 0;; n++) {
-        const char *name = object_name_make(d->a, t->name, name2, label_with(d->a, label, n));
+    struct draft_memory *m = memory_of(d);
+    const char          *plain = object_name_make(d->a, t->name, name2, label);
+    size_t               at = hash_bytes(plain, strlen(plain), 0) % ARRAY_LEN(m->names);
+
+    if (m->names[at].plain == NULL || m->names[at].table != t->oid ||
+        !ddl_equal(m->names[at].plain, plain))
+        m->names[at].number = 0;
+    m->names[at].plain = plain;
+    m->names[at].table = t->oid;
+    for (unsigned *n = &m->names[at].number;; ++*n) {
+        const char *name = object_name_make(d->a, t->name, name2, label_with(d->a, label, *n));
 
         if (relation &&
             (catalog_relation_exists(d->v, t->schema_oid, name) || draft_has_index(t, name)))

@@ -14,6 +14,21 @@
 #include "txn/txn.h"
 
 /* One statement at work. */
+/* What keeps a statement that adds thousands of columns or constraints from copying, or trying, all
+ * the earlier ones for each. */
+struct draft_memory {
+    struct arena *a; /* it serves only this one */
+    struct draft_room {
+        void  *array;
+        size_t count, capacity;
+    } columns, indexes, constraints, inbound;
+    struct {
+        const char *plain; /* the name without a number */
+        uint32_t    table;
+        unsigned    number; /* the last that was chosen */
+    } names[32];
+};
+
 struct ddl {
     struct sql_context     *c;
     struct arena           *a;
@@ -23,6 +38,7 @@ struct ddl {
     struct ddl_result      *result;
     struct alteration      *alteration; /* ALTER TABLE at work (alter.h), else NULL */
     job_record             *job;        /* takes over the work on rows (online.h); NULL: none */
+    struct draft_memory    *memory;     /* may be NULL */
 };
 
 /* PostgreSQL's NAMEDATALEN - 1. */

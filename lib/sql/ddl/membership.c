@@ -1,4 +1,5 @@
 /* GRANT and REVOKE of roles. A membership is stored in the member. */
+#include "base/hmap.h"
 #include "sql/ddl/privileges.h"
 #include "sql/parse/dialect.h"
 
@@ -19,21 +20,48 @@ static size_t position_of(const struct role_desc *r, uint32_t role)
     return at;
 }
 
-/* Put `r` with `m` in place of its membership in `role`; NULL: without one. */
-static status put_membership(const struct ddl *d, struct role_desc *r, uint32_t role,
-                             const struct membership *m)
-{
-    struct membership *list = ARENA_ARRAY(d->a, struct membership, r->membership_count + 1);
-    size_t             count = 0;
+/* A role whose memberships a statement changes. It is stored once, at the end. */
+struct member {
+    struct role_desc   role;
+    struct membership *list; /* of role.memberships, once they have changed */
+    size_t             capacity;
+};
 
-    for (size_t i = 0; i < r->membership_count; i++)
-        if (r->memberships[i].role != role)
-            list[count++] = r->memberships[i];
+/* `m` takes the place of the membership in `role`; NULL: it goes. */
+static void set_membership(const struct ddl *d, struct member *member, uint32_t role,
+                           const struct membership *m)
+{
+    struct role_desc *r = &member->role;
+    size_t            at = position_of(r, role);
+
+    if (member->capacity <= r->membership_count) {
+        member->capacity = 2 * r->membership_count + 1;
+        member->list = ARENA_ARRAY(d->a, struct membership, member->capacity);
+        for (size_t i = 0; i < r->membership_count; i++)
+            member->list[i] = r->memberships[i];
+        r->memberships = member->list;
+    }
+    if (at < r->membership_count)
+        memmove(&member->list[at], &r->memberships[at + 1],
+                (--r->membership_count - at) * sizeof *m);
     if (m != NULL)
-        list[count++] = *m;
-    r->memberships = list;
-    r->membership_count = count;
-    return catalog_put_role(d->v, r);
+        member->list[r->membership_count++] = *m;
+}
+
+/* Ends the work on `members`, struct member by OID, which has come to `st`. */
+static status put_members(const struct ddl *d, struct umap *members, status st)
+{
+    uint64_t oid;
+    void    *value;
+
+    for (size_t at = 0; st_ok(st) && umap_next(members, &at, &oid, &value);) {
+        struct member *member = value;
+
+        st = member->list != NULL ? catalog_put_role(d->v, &member->role) : STATUS_OK;
+        st = st_ok(st) ? sql_turn(d->c) : st;
+    }
+    umap_deinit(members);
+    return st;
 }
 
 static status check_admin(const struct ddl *d, const struct membership_change *m)
@@ -55,9 +83,12 @@ static status check_admin(const struct ddl *d, const struct membership_change *m
     return STATUS_OK;
 }
 
-static status join(const struct ddl *d, const struct membership_change *m, struct role_desc *member)
+/* Each member gets each role, so a ring through several new memberships implies one through a single
+ * one. The stored memberships are enough to find it. */
+static status join(const struct ddl *d, const struct membership_change *m, struct member *changed)
 {
-    size_t at = position_of(member, m->role);
+    const struct role_desc *member = &changed->role;
+    size_t                  at = position_of(member, m->role);
 
     if (member->oid == OID_ROLE_DATABASE_OWNER)
         return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" cannot be a member of any role",
@@ -66,17 +97,18 @@ static status join(const struct ddl *d, const struct membership_change *m, struc
         return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" is a member of role \"%s\"",
                           name_of(d, m->role), member->name);
     if (at == member->membership_count || (m->admin_option && !member->memberships[at].is_admin))
-        return put_membership(d, member, m->role,
-                              &(struct membership){m->role, m->grantor, m->admin_option});
-    ddl_notice(d, status_new(ST_SUCCESS, "role \"%s\" is already a member of role \"%s\"",
-                             member->name, name_of(d, m->role)));
+        set_membership(d, changed, m->role,
+                       &(struct membership){m->role, m->grantor, m->admin_option});
+    else
+        ddl_notice(d, status_new(ST_SUCCESS, "role \"%s\" is already a member of role \"%s\"",
+                                 member->name, name_of(d, m->role)));
     return STATUS_OK;
 }
 
-static status leave(const struct ddl *d, const struct membership_change *m,
-                    struct role_desc *member)
+static status leave(const struct ddl *d, const struct membership_change *m, struct member *changed)
 {
-    size_t at = position_of(member, m->role);
+    const struct role_desc *member = &changed->role;
+    size_t                  at = position_of(member, m->role);
 
     if (at == member->membership_count) {
         ddl_warning(d, status_new(ST_SUCCESS, "role \"%s\" is not a member of role \"%s\"",
@@ -85,14 +117,16 @@ static status leave(const struct ddl *d, const struct membership_change *m,
     }
     struct membership plain = {m->role, member->memberships[at].grantor, false};
 
-    return put_membership(d, member, m->role, m->admin_option ? &plain : NULL);
+    set_membership(d, changed, m->role, m->admin_option ? &plain : NULL);
+    return STATUS_OK;
 }
 
-status membership_change_one(const struct ddl *d, const struct membership_change *m,
-                             uint32_t member)
+static status change_one(const struct ddl *d, const struct membership_change *m, uint32_t member,
+                         struct umap *members)
 {
-    struct role_desc copy;
+    struct member *changed = umap_get(members, member);
 
+    TRY_RETURN(sql_turn(d->c));
     TRY_RETURN(privileges_require(d));
     TRY_RETURN(role_hold(d, m->role));
     TRY_RETURN(check_admin(d, m));
@@ -103,38 +137,63 @@ status membership_change_one(const struct ddl *d, const struct membership_change
     /* One transaction at a time adds members: two could close a ring that neither sees. */
     if (m->is_grant)
         TRY_RETURN(catalog_hold_for_update(d->v, OBJECT_ROLE, OID_ROLE_PUBLIC));
-    TRY_RETURN(role_for_update(d, member, &copy));
-    return m->is_grant ? join(d, m, &copy) : leave(d, m, &copy);
+    if (changed == NULL) {
+        changed = ARENA_NEW(d->a, struct member);
+        TRY_RETURN(role_for_update(d, member, &changed->role));
+        umap_put(members, member, changed);
+    }
+    return m->is_grant ? join(d, m, changed) : leave(d, m, changed);
+}
+
+static status change_all(const struct ddl *d, const struct membership_change *m,
+                         PgQuery__Node *const *names, size_t count, struct umap *members)
+{
+    uint32_t *oids;
+
+    TRY_RETURN(roles_hold(d, names, count, false, &oids));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(change_one(d, m, oids[i], members));
+    return STATUS_OK;
+}
+
+status membership_change_one(const struct ddl *d, const struct membership_change *m,
+                             uint32_t member)
+{
+    struct umap changed;
+
+    umap_init(&changed, arena_heap(d->a));
+    return put_members(d, &changed, change_one(d, m, member, &changed));
 }
 
 status membership_change(const struct ddl *d, const struct membership_change *m,
                          PgQuery__Node *const *members, size_t count)
 {
-    uint32_t *oids;
+    struct umap changed;
 
-    TRY_RETURN(roles_hold(d, members, count, false, &oids));
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(membership_change_one(d, m, oids[i]));
-    return STATUS_OK;
+    umap_init(&changed, arena_heap(d->a));
+    return put_members(d, &changed, change_all(d, m, members, count, &changed));
 }
 
 status membership_forget(const struct ddl *d, uint32_t role)
 {
     const struct role_desc **all;
-    struct role_desc         copy;
     size_t                   count;
 
     TRY_RETURN(catalog_list_roles(d->v, d->a, &all, &count));
     for (size_t i = 0; i < count; i++) {
+        struct member m = {0};
+
         if (position_of(all[i], role) == all[i]->membership_count)
             continue;
-        TRY_RETURN(role_for_update(d, all[i]->oid, &copy));
-        TRY_RETURN(put_membership(d, &copy, role, NULL));
+        TRY_RETURN(role_for_update(d, all[i]->oid, &m.role));
+        set_membership(d, &m, role, NULL);
+        TRY_RETURN(catalog_put_role(d->v, &m.role));
     }
     return STATUS_OK;
 }
 
-status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
+static status grant_roles(const struct ddl *d, const PgQuery__GrantRoleStmt *s,
+                          struct umap *members)
 {
     struct membership_change m = {.grantor = d->c->user_oid,
                                   .is_grant = s->is_grant,
@@ -152,7 +211,15 @@ status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
                               "column names cannot be included in GRANT/REVOKE ROLE");
         TRY_RETURN(role_named(d, p->priv_name, &role));
         m.role = role->oid;
-        TRY_RETURN(membership_change(d, &m, s->grantee_roles, s->n_grantee_roles));
+        TRY_RETURN(change_all(d, &m, s->grantee_roles, s->n_grantee_roles, members));
     }
     return STATUS_OK;
+}
+
+status ddl_grant_role(const struct ddl *d, const PgQuery__GrantRoleStmt *s)
+{
+    struct umap changed;
+
+    umap_init(&changed, arena_heap(d->a));
+    return put_members(d, &changed, grant_roles(d, s, &changed));
 }
