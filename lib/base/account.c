@@ -55,7 +55,7 @@ void mem_account_copy(struct mem_account *a, void *to, const void *from, size_t 
     for (size_t at = 0, n; at < size; at += n) {
         n = a != NULL ? MIN(size - at, (size_t)MEM_PIECE) : size;
         memcpy((char *)to + at, (const char *)from + at, n);
-        if (n == MEM_PIECE)
+        if (n >= MEM_PIECE / 16)
             mem_account_pause(a);
     }
 }

@@ -8,9 +8,10 @@
 enum { RUN = 12 }; /* shorter runs are sorted by insertion */
 
 struct sorter {
-    size_t           size;
-    sort_compare_fn *compare;
-    void            *ctx;
+    size_t              size;
+    sort_compare_fn    *compare;
+    void               *ctx;
+    struct mem_account *account; /* pauses; may be NULL */
 };
 
 static void insertion_sort(const struct sorter *s, char *base, size_t count, char *spare)
@@ -36,69 +37,63 @@ static void merge(const struct sorter *s, const char *from, size_t mid, size_t c
 
     /* Already in order, as sorted input is: one comparison instead of a merge. */
     if (mid == count || s->compare(b - s->size, b, s->ctx) <= 0) {
-        memcpy(to, from, count * s->size);
+        mem_account_copy(s->account, to, from, count * s->size);
         return;
     }
-    while (a < a_end && b < b_end) {
+    for (size_t i = 0; a < a_end && b < b_end; i++) {
         const char **less = s->compare(a, b, s->ctx) <= 0 ? &a : &b;
 
         memcpy(to, *less, s->size);
         *less += s->size;
         to += s->size;
+        mem_account_step(s->account, i);
     }
-    memcpy(to, a, (size_t)(a_end - a));
-    memcpy(to + (a_end - a), b, (size_t)(b_end - b));
+    mem_account_copy(s->account, to, a, (size_t)(a_end - a));
+    mem_account_copy(s->account, to + (a_end - a), b, (size_t)(b_end - b));
 }
 
-void sort_stable(struct heap *heap, void *base, size_t count, size_t size, sort_compare_fn *compare,
-                 void *ctx)
+static void sort(const struct sorter *s, struct heap *heap, void *base, size_t count)
 {
-    struct sorter s = {.size = size, .compare = compare, .ctx = ctx};
-    char         *from = base, *spare, *to;
+    size_t size = s->size;
+    char  *from = base, *spare, *to;
 
     if (count < 2)
         return;
     spare = to = heap_must_alloc(heap, count, size);
-    for (size_t i = 0; i < count; i += RUN)
-        insertion_sort(&s, from + i * size, count - i < RUN ? count - i : RUN, to);
+    for (size_t i = 0; i < count; i += RUN) {
+        insertion_sort(s, from + i * size, count - i < RUN ? count - i : RUN, to);
+        if (i % (RUN * 256) == RUN * 255)
+            mem_account_pause(s->account);
+    }
     for (size_t run = RUN; run < count; run *= 2) {
         char *swap = from;
 
         for (size_t i = 0; i < count; i += 2 * run) {
             size_t n = count - i < 2 * run ? count - i : 2 * run;
 
-            merge(&s, from + i * size, n < run ? n : run, n, to + i * size);
+            merge(s, from + i * size, n < run ? n : run, n, to + i * size);
+            if (i / 4096 != (i + n) / 4096)
+                mem_account_pause(s->account);
         }
         from = to;
         to = swap;
     }
     if (from != (char *)base)
-        memcpy(base, from, count * size);
+        mem_account_copy(s->account, base, from, count * size);
     heap_free(spare);
 }
 
-struct turns {
-    sort_compare_fn    *compare;
-    void               *ctx;
-    struct mem_account *account;
-    size_t              steps;
-};
-
-static int compare_in_turns(const void *a, const void *b, void *ctx)
+void sort_stable(struct heap *heap, void *base, size_t count, size_t size, sort_compare_fn *compare,
+                 void *ctx)
 {
-    struct turns *t = ctx;
-
-    mem_account_step(t->account, t->steps++);
-    return t->compare(a, b, t->ctx);
+    sort(&(struct sorter){size, compare, ctx, NULL}, heap, base, count);
 }
 
 status sort_in_turns(struct arena *a, void *base, size_t count, size_t size,
                      sort_compare_fn *compare, void *ctx)
 {
-    struct turns t = {.compare = compare, .ctx = ctx, .account = arena_account(a)};
-
-    TRY_RETURN(mem_account_room(t.account, count * size));
-    sort_stable(arena_heap(a), base, count, size, compare_in_turns, &t);
+    TRY_RETURN(mem_account_room(arena_account(a), count * size));
+    sort(&(struct sorter){size, compare, ctx, arena_account(a)}, arena_heap(a), base, count);
     return STATUS_OK;
 }
 

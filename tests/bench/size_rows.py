@@ -198,7 +198,7 @@ ROWS = [
     Row("objects: types", 100, "<<\n~create type c%i as (a int)>>"),
     Row("objects: enum labels", 1000, "create type e as enum (<<,~'l%i'>>)\nselect max(l::text::e) from unnest(enum_range(null::e)) l"),
     Row("objects: checks of a domain", 200, "create domain d int << ~check (value > -%i)>>\nselect a::d from t"),
-    Row("objects: comments", 100, "<<\n~comment on column w.c%i is 'x'>>", WIDE),
+    Row("objects: comments", 100, "<<\n~comment on table t%i is 'x'>>", TABLES),
     Row("objects: roles", 200, "<<\n~create role r%i>>"),
     Row("objects: roles in one DROP", 100, "drop role <<,~r%i>>", ROLES),
     Row("objects: members of a role", 200, "create role g; grant g to <<,~r%i>>", ROLES),

@@ -1,25 +1,40 @@
 #include "sql/bind/row_equality.h"
 
+#include "base/hmap.h"
 #include "sql/bind/parts.h"
 #include "sql/types/user.h"
 
-/* *out: the first type without an order among `type`, its elements and its fields; 0: none. Types
- * nest only so deep that the recursion is safe. */
-static status find_unordered(struct binder *b, uint32_t type, uint32_t *out)
+/* Types nest only so deep that the recursion is safe. `seen` has the composite types that were
+ * visited: the ways to one double with each level that has two fields of it. */
+static status search_unordered(struct binder *b, uint32_t type, struct umap *seen, uint32_t *out)
 {
     const struct type         *t = type_by_oid(type_base_oid(type));
     const struct record_shape *fields;
 
     *out = t->compare == NULL ? type : 0;
-    if (*out != 0)
+    if (*out != 0 || umap_has(seen, t->oid))
         return STATUS_OK;
     if (t->category == 'A')
-        return find_unordered(b, t->element_oid, out);
+        return search_unordered(b, t->element_oid, seen, out);
     TRY_RETURN(sql_check_interrupts(b->c));
     TRY_RETURN(record_shape_of(b->c, b->a, t->oid, &fields));
+    if (fields != NULL)
+        umap_put(seen, t->oid, NULL);
     for (size_t i = 0; fields != NULL && i < fields->count && *out == 0; i++)
-        TRY_RETURN(find_unordered(b, fields->types[i], out));
+        TRY_RETURN(search_unordered(b, fields->types[i], seen, out));
     return STATUS_OK;
+}
+
+/* *out: the first type without an order among `type`, its elements and its fields; 0: none. */
+static status find_unordered(struct binder *b, uint32_t type, uint32_t *out)
+{
+    struct umap seen;
+    status      st;
+
+    umap_init(&seen, arena_heap(b->a));
+    st = search_unordered(b, type, &seen, out);
+    umap_deinit(&seen);
+    return st;
 }
 
 static status require_of_parts(struct binder *b, uint32_t type, int location)

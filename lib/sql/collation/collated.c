@@ -380,27 +380,44 @@ FN(collated_fields_of_each)
 /* ---- case ---- */
 
 /* lower(), upper() and initcap() by the rules of a language. */
+struct case_job {
+    const char *locale;
+    int64_t     flags;
+    slice       text;
+    char       *result;
+    int32_t     room, size;
+    UErrorCode  error;
+};
+
+static void change_case(void *arg)
+{
+    struct case_job *j = arg;
+    UCaseMap        *map = ucasemap_open(j->locale, 0, &j->error);
+    int32_t          size = (int32_t)j->text.size;
+
+    if (j->flags & COLLATED_TITLE)
+        j->size = ucasemap_utf8ToTitle(map, j->result, j->room, j->text.data, size, &j->error);
+    else
+        j->size = (j->flags & COLLATED_UPPER ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
+            map, j->result, j->room, j->text.data, size, &j->error);
+    ucasemap_close(map);
+}
+
 FN(collated_case)
 {
-    slice      text = args[0].s;
-    size_t     room = 3 * text.size + 1; /* no character grows by more */
-    UErrorCode error = U_ZERO_ERROR;
-    UCaseMap  *map;
-    char      *result;
-    int32_t    size;
+    slice           text = args[0].s;
+    struct case_job j = {
+        .locale = arena_cstr(call->arena, args[1].s), .flags = args[2].i, .text = text};
 
     TRY_RETURN(check_size(text));
-    TRY_RETURN(text_alloc(call, room, &result));
-    map = ucasemap_open(arena_cstr(call->arena, args[1].s), 0, &error);
-    if (args[2].i & COLLATED_TITLE)
-        size =
-            ucasemap_utf8ToTitle(map, result, (int32_t)room, text.data, (int32_t)text.size, &error);
+    j.room = (int32_t)(3 * text.size + 1); /* no character grows by more */
+    TRY_RETURN(text_alloc(call, (size_t)j.room, &j.result));
+    if (text.size > INLINE_LENGTH_MAX && call->context->env != NULL)
+        env_offload(call->context->env, ENV_LANE_CPU, change_case, &j);
     else
-        size = (args[2].i & COLLATED_UPPER ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
-            map, result, (int32_t)room, text.data, (int32_t)text.size, &error);
-    ucasemap_close(map);
-    if (U_FAILURE(error))
-        return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(error));
-    out->s = slice_make(result, (size_t)size);
+        change_case(&j);
+    if (U_FAILURE(j.error))
+        return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(j.error));
+    out->s = slice_make(j.result, (size_t)j.size);
     return fn_work(call, 64 + text.size);
 }

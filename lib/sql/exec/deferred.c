@@ -190,8 +190,10 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
     }
     if (events != NULL)
         TRY_RETURN(fk_expect(s, events, &rest));
-    for (struct fk_event *e = events; e != NULL; e = e->next)
+    for (struct fk_event *e = events; e != NULL; e = e->next) {
         TRY_RETURN(fk_run(s, e));
+        TRY_RETURN(sql_turn(s->c));
+    }
     return STATUS_OK;
 }
 

@@ -17,14 +17,20 @@ static uint32_t take_lower(slice *text)
     return utf8_take(text, &c) ? (uint32_t)u_tolower((UChar32)c) : 0;
 }
 
-int citext_compare(datum a, datum b)
+static int compare(struct mem_account *account, slice a, slice b)
 {
-    for (;;) {
-        uint32_t left = take_lower(&a.s), right = take_lower(&b.s);
+    for (size_t i = 0;; i++) {
+        uint32_t left = take_lower(&a), right = take_lower(&b);
 
         if (left != right || left == 0)
             return (left > right) - (left < right);
+        mem_account_step(account, i);
     }
+}
+
+int citext_compare(datum a, datum b)
+{
+    return compare(NULL, a.s, b.s);
 }
 
 uint64_t citext_hash(datum v)
@@ -52,17 +58,19 @@ status citext_key_decode(struct arena *a, slice *key, datum *out)
     return text_key_decode(a, key, out);
 }
 
-FN_ORDER(citext)
+#define ORDER_OF_ARGS compare(arena_account(call->arena), args[0].s, args[1].s)
+
+FN_ORDER_BY(citext, ORDER_OF_ARGS)
 
 FN(citext_smaller)
 {
-    *out = args[citext_compare(args[0], args[1]) >= 0];
+    *out = args[ORDER_OF_ARGS >= 0];
     return STATUS_OK;
 }
 
 FN(citext_larger)
 {
-    *out = args[citext_compare(args[0], args[1]) <= 0];
+    *out = args[ORDER_OF_ARGS <= 0];
     return STATUS_OK;
 }
 

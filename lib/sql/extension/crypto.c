@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "sql/func/implement.h"
 #include "sql/func/text.h"
+#include "sql/types/string.h"
 
 enum {
     INLINE_SIZE_MAX = 256 << 10, /* more is work for a thread */
@@ -51,7 +52,7 @@ static void compute_hash(void *arg)
 /* (data, [key,] algorithm) */
 FN(pg_digest)
 {
-    slice          name = args[call->arg_count - 1].s;
+    slice          name = name_cut(args[call->arg_count - 1].s);
     struct hashing h = {.hash = EVP_get_digestbyname(arena_cstr(call->arena, name)),
                         .data = args[0].s,
                         .key = call->arg_count == 3 ? &args[1].s : NULL};

@@ -1,10 +1,15 @@
 /* Functions that many types have under names of their own, by the table of types. */
 #include "sql/func/implement.h"
-#include "sql/types/type.h"
+#include "sql/types/array.h"
+#include "sql/types/ops.h"
 
 static int compare(const struct fn_call *call, const datum *args)
 {
-    return type_by_oid(call->arg_types[0])->compare(args[0], args[1]);
+    const struct type *t = type_by_oid(call->arg_types[0]);
+
+    return t->compare == array_compare
+               ? array_compare_in_turns(arena_account(call->arena), args[0], args[1])
+               : t->compare(args[0], args[1]);
 }
 
 FN(any_cmp)

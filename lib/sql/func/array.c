@@ -29,7 +29,7 @@ static status open_comparable(slice packed, struct array_view *out)
     {                                                                                              \
         struct array_view v;                                                                       \
                                                                                                    \
-        out->b = array_compare(args[0], args[1]) op 0;                                             \
+        out->b = array_compare_in_turns(arena_account(call->arena), args[0], args[1]) op 0;        \
         return open_comparable(args[0].s, &v);                                                     \
     }
 
@@ -248,10 +248,10 @@ FN(array_cat)
     TRY_RETURN(
         arena_try_alloc(call->arena, (a.count + b.count) * sizeof *values, (void **)&values));
     TRY_RETURN(arena_try_alloc(call->arena, a.count + b.count, (void **)&value_nulls));
-    while (array_next(&a, values + n, value_nulls + n))
-        n++;
-    while (array_next(&b, values + n, value_nulls + n))
-        n++;
+    for (;
+         array_next(&a, values + n, value_nulls + n) || array_next(&b, values + n, value_nulls + n);
+         n++)
+        TRY_RETURN(fn_work(call, 1));
     if (n != a.count + b.count)
         return status_new(ST_CORRUPT, "a stored array is damaged");
     return array_build_shaped(call->arena, a.element, shape.dimensions, shape.lengths, shape.lower,
@@ -513,7 +513,8 @@ FN(array_to_text_null)
 }
 
 /* A null separator cuts after each character, an empty one not at all. */
-static bool next_field(slice *s, const slice *separator, bool *done, slice *field)
+static bool next_field(struct fn_call *call, slice *s, const slice *separator, bool *done,
+                       slice *field)
 {
     size_t at;
 
@@ -526,7 +527,7 @@ static bool next_field(slice *s, const slice *separator, bool *done, slice *fiel
         *done = s->size == 0;
         return true;
     }
-    if (separator->size == 0 || !text_find(*s, *separator, 0, &at)) {
+    if (separator->size == 0 || !text_find(call, *s, *separator, 0, &at)) {
         *field = *s;
         *done = true;
         return true;
@@ -544,12 +545,12 @@ static status from_text(struct fn_call *call, slice s, const slice *separator,
     size_t n = 0;
     slice  field;
 
-    for (slice rest = s; next_field(&rest, separator, &done, &field); n++)
+    for (slice rest = s; next_field(call, &rest, separator, &done, &field); n++)
         TRY_RETURN(fn_work(call, 1));
     TRY_RETURN(arena_try_alloc(call->arena, n * sizeof *values, (void **)&values));
     TRY_RETURN(arena_try_alloc(call->arena, n, (void **)&value_nulls));
     done = n == 0;
-    for (size_t i = 0; next_field(&s, separator, &done, &field); i++) {
+    for (size_t i = 0; next_field(call, &s, separator, &done, &field); i++) {
         values[i].s = field;
         value_nulls[i] = for_null != NULL && slice_eq(field, *for_null);
         TRY_RETURN(fn_work(call, 1));

@@ -2,6 +2,7 @@
 #include "sql/types/bits.h"
 
 #include "sql/func/comparisons.h"
+#include "sql/types/fill.h"
 
 FN_COMPARISONS(bit, bits_compare)
 
@@ -144,7 +145,7 @@ FN(bitnot)
     uint8_t *bytes;
 
     TRY_RETURN(bits_new(call->arena, count, &bytes, out));
-    memset(bytes, 0xff, count / 8);
+    fill_in_turns(call->arena, bytes, 0xff, count / 8);
     for (size_t i = count - count % 8; i < count; i++)
         bits_put(bytes, i, true);
     return fold(call, BITS_XOR, bytes, count, args[0]);

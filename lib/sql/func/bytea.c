@@ -4,32 +4,36 @@
 #include "sql/func/implement.h"
 #include "sql/func/text.h"
 
-static slice trim(slice s, slice set, bool front, bool back)
+static status trim(struct fn_call *call, const datum *args, bool front, bool back, slice *out)
 {
-    while (front && s.size > 0 && set.size > 0 && memchr(set.data, s.data[0], set.size) != NULL)
+    slice s = args[0].s, set = args[1].s;
+
+    while (front && s.size > 0 && set.size > 0 && memchr(set.data, s.data[0], set.size) != NULL) {
         s = slice_from(s, 1);
+        TRY_RETURN(fn_work(call, set.size));
+    }
     while (back && s.size > 0 && set.size > 0 &&
-           memchr(set.data, s.data[s.size - 1], set.size) != NULL)
+           memchr(set.data, s.data[s.size - 1], set.size) != NULL) {
         s.size--;
-    return s;
+        TRY_RETURN(fn_work(call, set.size));
+    }
+    *out = s;
+    return STATUS_OK;
 }
 
 FN(byteatrim)
 {
-    out->s = trim(args[0].s, args[1].s, true, true);
-    return STATUS_OK;
+    return trim(call, args, true, true, &out->s);
 }
 
 FN(bytealtrim)
 {
-    out->s = trim(args[0].s, args[1].s, true, false);
-    return STATUS_OK;
+    return trim(call, args, true, false, &out->s);
 }
 
 FN(byteartrim)
 {
-    out->s = trim(args[0].s, args[1].s, false, true);
-    return STATUS_OK;
+    return trim(call, args, false, true, &out->s);
 }
 
 static status overlay(struct fn_call *call, slice s, slice with, int64_t start, int64_t length,

@@ -4,25 +4,27 @@
 
 #include "sql/func/implement.h"
 
-#define FN_ORDER_ONE(type, suffix, op)                                                             \
+#define FN_ORDER_ONE(type, order, suffix, op)                                                      \
     FN(type##_##suffix)                                                                            \
     {                                                                                              \
-        out->b = type##_compare(args[0], args[1]) op 0;                                            \
+        out->b = (order)op 0;                                                                      \
         return STATUS_OK;                                                                          \
     }
 
-/* fn_<type>_eq, _ne, _lt, _le, _gt, _ge and _cmp, by <type>_compare(). */
-#define FN_ORDER(type)                                                                             \
-    FN_ORDER_ONE(type, eq, ==)                                                                     \
-    FN_ORDER_ONE(type, ne, !=)                                                                     \
-    FN_ORDER_ONE(type, lt, <)                                                                      \
-    FN_ORDER_ONE(type, le, <=)                                                                     \
-    FN_ORDER_ONE(type, gt, >)                                                                      \
-    FN_ORDER_ONE(type, ge, >=)                                                                     \
+/* fn_<type>_eq, _ne, _lt, _le, _gt, _ge and _cmp, by the expression `order`. */
+#define FN_ORDER_BY(type, order)                                                                   \
+    FN_ORDER_ONE(type, order, eq, ==)                                                              \
+    FN_ORDER_ONE(type, order, ne, !=)                                                              \
+    FN_ORDER_ONE(type, order, lt, <)                                                               \
+    FN_ORDER_ONE(type, order, le, <=)                                                              \
+    FN_ORDER_ONE(type, order, gt, >)                                                               \
+    FN_ORDER_ONE(type, order, ge, >=)                                                              \
     FN(type##_cmp)                                                                                 \
     {                                                                                              \
-        out->i = type##_compare(args[0], args[1]);                                                 \
+        out->i = (order);                                                                          \
         return STATUS_OK;                                                                          \
     }
+
+#define FN_ORDER(type) FN_ORDER_BY(type, type##_compare(args[0], args[1]))
 
 #endif

@@ -2,6 +2,7 @@
  * after ten letters before they are looked for. */
 #include "sql/func/datetime.h"
 #include "base/ascii.h"
+#include "sql/types/string.h"
 
 enum { UNIT_NAME_MAX = 10 };
 
@@ -57,8 +58,9 @@ enum datetime_unit datetime_unit_find(slice name)
 status datetime_unit_refused(const struct fn_call *call, slice name, bool is_known,
                              const char *type)
 {
-    char *p = arena_alloc(call->arena, name.size + 1);
+    char *p = arena_alloc(call->arena, NAME_BYTES_MAX);
 
+    name = name_cut(name);
     for (size_t i = 0; i < name.size; i++) {
         char c = name.data[i];
 

@@ -147,6 +147,7 @@ FN(json_extract_path)
             return STATUS_OK;
         steps[count] = (struct step){.names_key = true, .key = key.s};
         steps[count].names_position = json_step_position(key.s, &steps[count].position);
+        TRY_RETURN(fn_work(call, 1));
     }
     return extract(call, args[0].s, steps, count, out, null);
 }

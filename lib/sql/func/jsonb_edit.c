@@ -69,6 +69,7 @@ static status make_path(const struct edit *e, size_t level, slice *out)
 
         s.position = (size_t)MAX(position, 0);
         TRY_RETURN(apply(e->call, &empty, s, out));
+        TRY_RETURN(fn_work(e->call, out->size));
     }
     return STATUS_OK;
 }

@@ -20,10 +20,11 @@ static size_t step(slice s, bool bytes)
 
 /* PostgreSQL looks for what follows a % at once, so that a lone escape character there is an error
  * even where the text is too short to come to it; unless the places for _ are already missing. */
-static status check_after_percent(slice s, slice pattern, bool bytes)
+static status check_after_percent(struct fn_call *call, slice s, slice pattern, bool bytes)
 {
     for (; pattern.size > 0 && (pattern.data[0] == '%' || pattern.data[0] == '_');
          pattern = slice_from(pattern, 1)) {
+        TRY_RETURN(fn_work(call, 1));
         if (pattern.data[0] == '%')
             continue;
         if (s.size == 0)
@@ -39,9 +40,11 @@ static status like(struct fn_call *call, slice s, slice pattern, bool bytes, boo
     bool  can_go_back = false;
 
     for (;;) {
+        TRY_RETURN(fn_work(call, 1));
         if (pattern.size > 0 && pattern.data[0] == '%') {
             pattern = slice_from(pattern, 1);
-            TRY_RETURN(check_after_percent(s, pattern, bytes));
+            if (pattern.size > 0 && pattern.data[pattern.size - 1] == '\\')
+                TRY_RETURN(check_after_percent(call, s, pattern, bytes));
             pattern_back = pattern;
             s_back = s;
             can_go_back = true;
@@ -68,7 +71,6 @@ static status like(struct fn_call *call, slice s, slice pattern, bool bytes, boo
         *out = false;
         if (!can_go_back || s_back.size == 0)
             return STATUS_OK;
-        TRY_RETURN(fn_work(call, 1 + s_back.size - s.size));
         s_back = slice_from(s_back, step(s_back, bytes));
         s = s_back;
         pattern = pattern_back;

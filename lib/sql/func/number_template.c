@@ -442,6 +442,7 @@ static void print_along(const struct template *t, struct printing *w)
             put_number_pattern(w, t->nodes[i].pattern->id);
         else
             buf_append_slice(w->out, t->nodes[i].text);
+        mem_account_step(w->out->account, i);
     }
     w->out->size = MIN(w->out->size, w->size_max);
 }
@@ -867,13 +868,14 @@ static bool scan_pattern(struct scan *s, enum number_pattern pattern)
     }
 }
 
-static void scan_along(const struct template *t, struct scan *s)
+static void scan_along(struct mem_account *account, const struct template *t, struct scan *s)
 {
     for (size_t i = 0; i < t->count && s->text.size > 0; i++) {
         if (t->nodes[i].kind != TEMPLATE_PATTERN)
             pass_character(s);
         else if (scan_pattern(s, t->nodes[i].pattern->id))
             pass(s, 1);
+        mem_account_step(account, i);
     }
     s->size -= s->number[s->size - 1] == '.';
     s->number[s->size] = '\0';
@@ -896,7 +898,7 @@ FN(numeric_to_number)
                           s.p.exponent ? "EEEE" : "RN");
     s.number = arena_alloc(call->arena, args[0].s.size + t->count + 3);
     s.number[0] = ' ';
-    scan_along(t, &s);
+    scan_along(arena_account(call->arena), t, &s);
     typmod_args[0] = s.p.before + s.p.multiply + s.read_after;
     typmod_args[1] = s.read_after;
     typmod = (int32_t)((uint32_t)typmod_args[0] << 16 | (uint32_t)typmod_args[1]) + 4;

@@ -558,7 +558,8 @@ static status put_similar(struct buf *b, slice pattern, slice escape)
     int separators = 0;
 
     buf_append_cstr(b, "^(?:");
-    while (pattern.size > 0) {
+    for (size_t i = 0; pattern.size > 0; i++) {
+        mem_account_step(b->account, i);
         if (escape.size > 0 && slice_starts_with(pattern, escape)) {
             pattern = slice_from(pattern, escape.size);
             if (pattern.size == 0)

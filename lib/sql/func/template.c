@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "sql/func/implement.h"
 
 static bool starts(slice t, const char *word)
 {
@@ -91,8 +92,9 @@ static unsigned take_suffix(slice *t)
 }
 
 /* The result lives in `a` and points into `text`. */
-static status template_read(struct arena *a, slice text, const struct template_pattern *patterns,
-                            bool modifiers, struct template *out)
+static status template_read(struct fn_call *call, struct arena *a, slice text,
+                            const struct template_pattern *patterns, bool modifiers,
+                            struct template *out)
 {
     out->count = 0;
     TRY_RETURN(arena_try_alloc(a, (text.size + 1) * sizeof *out->nodes, (void **)&out->nodes));
@@ -108,7 +110,7 @@ static status template_read(struct arena *a, slice text, const struct template_p
         } else if (text.size > 0) {
             text = read_text(text, modifiers, out);
         }
-        mem_account_step(arena_account(a), out->count);
+        TRY_RETURN(fn_work(call, 16));
     }
     out->nodes[out->count] = (struct template_node){0};
     return STATUS_OK;
@@ -128,14 +130,15 @@ status template_of_call(struct fn_call *call, slice text, const struct template_
     if (k == NULL) {
         k = ARENA_NEW(call->call_arena, struct kept);
         k->text = arena_copy(call->call_arena, text);
-        TRY_RETURN(template_read(call->call_arena, k->text, patterns, modifiers, &k->template));
+        TRY_RETURN(
+            template_read(call, call->call_arena, k->text, patterns, modifiers, &k->template));
         call->state = k;
     }
     *out = &k->template;
     if (slice_eq(k->text, text))
         return STATUS_OK;
     *out = t = ARENA_NEW(call->arena, struct template);
-    return template_read(call->arena, text, patterns, modifiers, t);
+    return template_read(call, call->arena, text, patterns, modifiers, t);
 }
 
 const char *ordinal_suffix(slice digits, bool upper)

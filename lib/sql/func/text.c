@@ -317,7 +317,7 @@ FN(text_reverse)
 
 /* ---- searching ---- */
 
-bool text_find(slice s, slice what, size_t from, size_t *at)
+bool text_find(struct fn_call *call, slice s, slice what, size_t from, size_t *at)
 {
     const char *found;
 
@@ -327,7 +327,14 @@ bool text_find(slice s, slice what, size_t from, size_t *at)
         *at = from;
         return true;
     }
-    found = memmem(s.data + from, s.size - from, what.data, what.size);
+    for (size_t step = MAX(what.size, (size_t)MEM_PIECE);; from += step) {
+        size_t size = MIN(s.size - from, step + what.size);
+
+        found = memmem(s.data + from, size, what.data, what.size);
+        if (found != NULL || size == s.size - from)
+            break;
+        mem_account_pause(arena_account(call->arena));
+    }
     if (found != NULL)
         *at = (size_t)(found - s.data);
     return found != NULL;
@@ -338,7 +345,7 @@ FN(textpos)
     size_t at;
 
     out->i = 0;
-    if (text_find(args[0].s, args[1].s, 0, &at))
+    if (text_find(call, args[0].s, args[1].s, 0, &at))
         out->i = (int64_t)utf8_length(slice_make(args[0].s.data, at)) + 1;
     return STATUS_OK;
 }
@@ -347,7 +354,7 @@ FN(byteapos)
 {
     size_t at;
 
-    out->i = text_find(args[0].s, args[1].s, 0, &at) ? (int64_t)at + 1 : 0;
+    out->i = text_find(call, args[0].s, args[1].s, 0, &at) ? (int64_t)at + 1 : 0;
     return STATUS_OK;
 }
 
@@ -365,7 +372,7 @@ FN(replace_text)
 
     buf_init_in(&b, call->arena);
     out->s = s;
-    if (from.size == 0 || !text_find(s, from, 0, &at))
+    if (from.size == 0 || !text_find(call, s, from, 0, &at))
         return STATUS_OK;
     do {
         buf_append(&b, s.data + done, at - done);
@@ -374,7 +381,7 @@ FN(replace_text)
             return text_too_long();
         TRY_RETURN(fn_work(call, 1 + at - done));
         done = at + from.size;
-    } while (text_find(s, from, done, &at));
+    } while (text_find(call, s, from, done, &at));
     buf_append_slice(&b, slice_from(s, done));
     return fn_return_text(call, buf_slice(&b), out);
 }
@@ -395,7 +402,7 @@ FN(split_part)
         return STATUS_OK;
     }
     if (n < 0) {
-        for (from = 0; text_find(s, by, from, &at); from = at + by.size) {
+        for (from = 0; text_find(call, s, by, from, &at); from = at + by.size) {
             count++;
             TRY_RETURN(fn_work(call, 1 + at - from));
         }
@@ -404,12 +411,12 @@ FN(split_part)
             return STATUS_OK;
     }
     for (from = 0; n > 1; n--) {
-        if (!text_find(s, by, from, &at))
+        if (!text_find(call, s, by, from, &at))
             return STATUS_OK;
         TRY_RETURN(fn_work(call, 1 + at - from));
         from = at + by.size;
     }
-    if (!text_find(s, by, from, &at))
+    if (!text_find(call, s, by, from, &at))
         at = s.size;
     out->s = slice_make(s.data + from, at - from);
     return STATUS_OK;
@@ -433,8 +440,9 @@ FN(translate)
         while (!found && utf8_take(&from, &candidate)) {
             has = utf8_take(&to, &replacement);
             found = candidate == c;
+            TRY_RETURN(fn_work(call, 1));
         }
-        TRY_RETURN(fn_work(call, 1 + args[1].s.size));
+        TRY_RETURN(fn_work(call, 1));
         if (!found) {
             memcpy(p + n, next.data, next.size - s.size);
             n += next.size - s.size;

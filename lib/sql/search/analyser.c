@@ -222,6 +222,7 @@ status ts_analyse(struct ts_analyser *z, struct ts_token token, bool stops_at_fi
 
 status ts_next_token(struct ts_analyser *z, struct ts_parser *p, struct ts_token *out)
 {
+    p->account = z->context != NULL ? z->context->account : NULL;
     while (ts_parser_next(p, out)) {
         TRY_RETURN(ts_turn(z->context));
         if (out->text.size <= TS_LEXEME_SIZE_MAX)

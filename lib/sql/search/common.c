@@ -124,7 +124,8 @@ static bool ends_bare_lexeme(slice text, const char *ends, bool is_first)
 
 status ts_take_lexeme(slice *text, const char *ends, const char *type, slice whole, struct buf *out)
 {
-    bool is_quoted = read_char(text, '\''), is_empty = true;
+    bool   is_quoted = read_char(text, '\''), is_empty = true;
+    size_t count = 0;
 
     for (buf_reset(out);; is_empty = false) {
         slice character;
@@ -140,6 +141,7 @@ status ts_take_lexeme(slice *text, const char *ends, const char *type, slice who
         character = utf8_first_character(*text);
         buf_append_slice(out, character);
         *text = slice_from(*text, character.size);
+        mem_account_step(out->account, ++count);
     }
 }
 

@@ -118,6 +118,7 @@ static bool next_token(struct fn_call *call, void **cursor, slice text, struct t
     if (p == NULL)
         *cursor = p = ARENA_NEW(call->call_arena, struct ts_parser);
     p->text = text;
+    p->account = arena_account(call->arena);
     return ts_parser_next(p, out);
 }
 

@@ -3,6 +3,7 @@
 #ifndef LINERA_SQL_SEARCH_PARSER_H
 #define LINERA_SQL_SEARCH_PARSER_H
 
+#include "base/account.h"
 #include "base/slice.h"
 
 /* In the order of their numbers, from 1. */
@@ -49,11 +50,12 @@ struct ts_token {
 
 /* Set `text`, which is borrowed, and zero the rest. */
 struct ts_parser {
-    slice  text;
-    size_t at;
-    bool   is_in_script;   /* or in a style: all but tags is blank */
-    bool   is_in_compound; /* its parts come next */
-    size_t host_end,
+    slice               text;
+    struct mem_account *account; /* pauses within long tokens; may be NULL */
+    size_t              at;
+    bool                is_in_script;   /* or in a style: all but tags is blank */
+    bool                is_in_compound; /* its parts come next */
+    size_t              host_end,
         url_end; /* of the last URL: its parts come next while `at` is before url_end */
 };
 

@@ -259,6 +259,11 @@ static int compare_shape(const struct array_view *a, const struct array_view *b)
 
 int array_compare(datum a, datum b)
 {
+    return array_compare_in_turns(NULL, a, b);
+}
+
+int array_compare_in_turns(struct mem_account *account, datum a, datum b)
+{
     struct array_view va, vb;
     datum             x, y;
     bool              x_null, y_null;
@@ -271,11 +276,14 @@ int array_compare(datum a, datum b)
         st_clear(st);
         return slice_cmp(a.s, b.s);
     }
+    if (slice_eq(a.s, b.s))
+        return 0;
     while (array_next(&va, &x, &x_null) && array_next(&vb, &y, &y_null)) {
         int c = compare_elements(va.element, x, x_null, y, y_null);
 
         if (c != 0)
             return c;
+        mem_account_step(account, va.left);
     }
     return compare_shape(&va, &vb);
 }
@@ -392,7 +400,7 @@ status array_stack(struct arena *a, const datum *arrays, const bool *nulls, size
     for (size_t i = 0; i < count; i++) {
         TRY_RETURN(array_open(arrays[i].s, &v));
         while (n < total && array_next(&v, &values[n], &value_nulls[n]))
-            n++;
+            mem_account_step(arena_account(a), n++);
     }
     if (n != total)
         return status_new(ST_CORRUPT, "a stored array is damaged");

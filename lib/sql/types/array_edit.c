@@ -1,6 +1,7 @@
 #include "sql/types/array_edit.h"
 
 #include "base/assert.h"
+#include "sql/types/fill.h"
 
 /* A block of subscripts, both ends included. */
 struct block {
@@ -58,7 +59,7 @@ static status all_null(struct arena *a, const struct block *b, struct elements *
     TRY_RETURN(count_elements(b, &out->count));
     TRY_RETURN(arena_try_alloc(a, out->count * sizeof *out->values, (void **)&out->values));
     TRY_RETURN(arena_try_alloc(a, out->count, (void **)&out->nulls));
-    memset(out->nulls, 1, out->count);
+    fill_in_turns(a, out->nulls, 1, out->count);
     return STATUS_OK;
 }
 

@@ -362,10 +362,13 @@ status array_receive(struct sql_context *c, struct arena *a, const struct type *
                              .rest = bytes};
 
     TRY_RETURN(receive_shape(&p, &count));
-    p.values = ARENA_ARRAY(a, datum, count + 1);
-    p.nulls = ARENA_ARRAY(a, bool, count + 1);
-    while (p.count < count)
+    TRY_RETURN(arena_try_alloc(a, (count + 1) * sizeof *p.values, (void **)&p.values));
+    TRY_RETURN(arena_try_alloc(a, count + 1, (void **)&p.nulls));
+    while (p.count < count) {
+        p.nulls[p.count] = false;
         TRY_RETURN(receive_element(&p));
+        mem_account_step(arena_account(a), p.count);
+    }
     if (p.rest.size > 0)
         return status_new(ST_INVALID_BINARY, "incorrect binary data format");
     return array_build_shaped(a, p.element, p.dimensions, p.lengths, p.lower, p.values, p.nulls,

@@ -3,6 +3,7 @@
 #include "base/keyenc.h"
 #include "sql/types/reader.h"
 #include "sql/types/string.h"
+#include "sql/types/fill.h"
 
 enum { BITS_COUNT_MAX = INT32_MAX - 7, BITS_TYPMOD_MAX = 83886080 };
 
@@ -19,7 +20,7 @@ status bits_new(struct arena *a, size_t count, uint8_t **bytes, datum *out)
         return status_new(ST_LIMIT_EXCEEDED, "bit string length exceeds the maximum allowed (%d)",
                           BITS_COUNT_MAX);
     TRY_RETURN(arena_try_alloc(a, size + 1, (void **)bytes));
-    memset(*bytes, 0, size);
+    fill_in_turns(a, *bytes, 0, size);
     (*bytes)[size] = (uint8_t)(8 * size - count);
     out->s = slice_make(*bytes, size + 1);
     return STATUS_OK;

@@ -33,6 +33,7 @@ static void put(struct splitter *s)
 
     if (s->out->used + 1 >= FIELDS_SIZE) {
         s->full = true;
+        s->at = s->end;
         return;
     }
     s->out->text[s->out->used++] = ascii_to_lower(c);

@@ -376,7 +376,8 @@ status geometry_output(struct sql_context *c, const struct type *t, datum v, str
             else
                 buf_put_u8(out, (uint8_t)*p);
         }
-        mem_account_step(out->account, next / 2);
+        if (next % 512 == 0)
+            mem_account_pause(out->account);
     }
     if (is_chain(t))
         buf_put_u8(out, geometry_is_closed(v) ? ')' : ']');

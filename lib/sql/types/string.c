@@ -10,6 +10,7 @@
 #include "env/env.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/fill.h"
 
 int text_compare(datum a, datum b)
 {
@@ -194,11 +195,7 @@ status bpchar_apply_typmod(struct arena *a, slice s, int32_t typmod, bool cut, s
         return STATUS_OK;
     TRY_RETURN(arena_try_alloc(a, out->size + length - have + 1, (void **)&padded));
     mem_account_copy(arena_account(a), padded, out->data, out->size);
-    for (size_t done = 0; done < length - have; done += MEM_PIECE) {
-        if (done > 0)
-            mem_account_pause(arena_account(a));
-        memset(padded + out->size + done, ' ', MIN(length - have - done, (size_t)MEM_PIECE));
-    }
+    fill_in_turns(a, padded + out->size, ' ', length - have);
     *out = slice_make(padded, out->size + length - have);
     return STATUS_OK;
 }

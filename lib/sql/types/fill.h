@@ -1,0 +1,16 @@
+/* lib/sql/types/fill.h: memset() for values, which may be of hundreds of megabytes. */
+#ifndef LINERA_SQL_TYPES_FILL_H
+#define LINERA_SQL_TYPES_FILL_H
+
+#include "base/arena.h"
+
+static inline void MAY_YIELD fill_in_turns(struct arena *a, void *to, int byte, size_t size)
+{
+    for (size_t done = 0; done < size; done += MEM_PIECE) {
+        if (done > 0)
+            mem_account_pause(arena_account(a));
+        memset((char *)to + done, byte, MIN(size - done, (size_t)MEM_PIECE));
+    }
+}
+
+#endif
