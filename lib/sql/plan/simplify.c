@@ -1,10 +1,12 @@
 /* Constant folding and the laws of logic that hold for three values. A call that fails on constants
- * stays as it is: whether it is ever reached is decided when the plan runs. */
+ * stays as it is: whether it is ever reached is decided when the plan runs. So does one with a large
+ * result: the executor computes it once, and frees it with the run, while a plan may be kept. */
 #include <string.h>
 
 #include "base/assert.h"
 #include "sql/exec/eval.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/types/type.h"
 
 static bool is_const(const struct expr *e)
 {
@@ -35,26 +37,46 @@ static struct expr *null_like(struct arena *a, const struct expr *e)
     return n;
 }
 
+static size_t value_size(uint32_t type, datum value, bool is_null)
+{
+    return !is_null && type_by_oid(type)->datum_kind == DATUM_SLICE ? value.s.size : 0;
+}
+
+static struct expr *const_like(struct arena *a, const struct expr *e, datum value)
+{
+    struct expr *k =
+        expr_const(a, e->type, datum_copy(a, type_by_oid(e->type), value), e->location);
+
+    k->typmod = e->typmod;
+    k->collation = e->collation;
+    return k;
+}
+
 static void fold(struct level *lv, struct expr **e)
 {
-    struct expr *x = *e, *folded;
-    datum        value;
-    bool         null = false;
-    status       st = eval_constant(lv->p->c, lv->p->a, x, &value, &null);
+    enum { GROWTH_MAX = 16 << 10, WORK_MAX = 1 << 20 }; /* bytes beyond those of the arguments */
+    struct expr       *x = *e;
+    struct mem_account account;
+    struct arena      *work;
+    size_t             given = 0;
+    datum              value = {0};
+    bool               null = false;
+    status             st;
 
-    if (!st_ok(st)) {
-        st_clear(st);
-        return;
+    for (size_t i = 0; i < x->call.arg_count; i++) {
+        const struct expr *arg = x->call.args[i];
+
+        given += value_size(arg->type, arg->constant.value, arg->constant.is_null);
     }
-    if (null) {
-        *e = null_like(lv->p->a, x);
-        return;
-    }
-    folded = expr_const(lv->p->a, x->type, datum_copy(lv->p->a, type_by_oid(x->type), value),
-                        x->location);
-    folded->typmod = x->typmod;
-    folded->collation = x->collation;
-    *e = folded;
+    mem_account_init(&account, arena_account(lv->p->a), "constant", WORK_MAX + 4 * given);
+    work = arena_new(arena_heap(lv->p->a), &account);
+    st = eval_constant(lv->p->c, work, x, &value, &null);
+    if (st_ok(st))
+        st = arena_check(work);
+    if (st_ok(st) && value_size(x->type, value, null) <= given + GROWTH_MAX)
+        *e = null ? null_like(lv->p->a, x) : const_like(lv->p->a, x, value);
+    st_clear(st);
+    arena_free(work);
 }
 
 static void simplify_call(struct level *lv, struct expr **e)
