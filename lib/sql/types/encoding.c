@@ -279,40 +279,84 @@ static bool is_sent_as_text(const struct type *t)
                          t->oid == OID_JSON || t->oid == OID_JSONB);
 }
 
-/* What is malformed is passed on as it is, for the type to refuse. */
-static status recode_array(const struct recoder *r, enum recode_direction d, slice value,
-                           struct buf *out)
+/* What is malformed is passed on as it is, for the type to refuse. So is what nests more deeply than
+ * types may. */
+enum { NESTING_MAX = 256 };
+
+struct recoding {
+    const struct recoder *recoder;
+    enum recode_direction direction;
+    struct buf           *out;
+    int                   depth;
+};
+
+typedef status        recode_part_fn(struct recoding *x, const struct type *t, slice value);
+static recode_part_fn recode_value;
+
+/* Behind a head of that size come parts, each with its size. `t` NULL: with its type before that. */
+static status recode_parts(struct recoding *x, size_t head_size, recode_part_fn *fn,
+                           const struct type *t, slice value)
 {
-    slice head = SLICE_EMPTY, size, element;
+    size_t prefix_size = t != NULL ? 4 : 8;
+    slice  head = SLICE_EMPTY, prefix, part;
 
-    if (value.size >= 12)
-        (void)take_bytes(&value, 12 + 8 * (size_t)get_u32be(value.data), &head);
-    buf_append_slice(out, head);
-    while (head.size > 0 && take_bytes(&value, 4, &size)) {
-        size_t at = out->size;
+    (void)take_bytes(&value, head_size, &head);
+    buf_append_slice(x->out, head);
+    while (head.size > 0 && take_bytes(&value, prefix_size, &prefix)) {
+        size_t start = x->out->size + prefix_size;
 
-        buf_append_slice(out, size);
-        if (!take_bytes(&value, get_u32be(size.data), &element))
+        buf_append_slice(x->out, prefix);
+        if (!take_bytes(&value, get_u32be(prefix.data + prefix_size - 4), &part))
             continue; /* a null */
-        TRY_RETURN(recode(r, d, element, out));
-        if (!out->is_lossy)
-            put_u32be(out->data + at, (uint32_t)(out->size - at - 4));
+        TRY_RETURN(fn(x, t != NULL ? t : type_by_oid(get_u32be(prefix.data)), part));
+        if (!x->out->is_lossy)
+            put_u32be(x->out->data + start - 4, (uint32_t)(x->out->size - start));
     }
-    buf_append_slice(out, value);
+    buf_append_slice(x->out, value);
     return STATUS_OK;
+}
+
+static status recode_range(struct recoding *x, const struct type *t, slice value)
+{
+    return recode_parts(x, 1, recode_value, type_by_oid(t->subtype_oid), value);
+}
+
+static status recode_nested(struct recoding *x, const struct type *t, slice value)
+{
+    if (t->kind == TYPE_DOMAIN)
+        return recode_value(x, type_by_oid(t->base_oid), value);
+    if (t->kind == TYPE_COMPOSITE || t->oid == OID_RECORD)
+        return recode_parts(x, 4, recode_value, NULL, value);
+    if (t->subtype_oid != 0)
+        return t->kind == TYPE_MULTIRANGE ? recode_parts(x, 4, recode_range, t, value)
+                                          : recode_range(x, t, value);
+    if (t->element_oid != 0 && value.size >= 12)
+        return recode_parts(x, 12 + 8 * (size_t)get_u32be(value.data), recode_value,
+                            type_by_oid(t->element_oid), value);
+    buf_append_slice(x->out, value);
+    return STATUS_OK;
+}
+
+static status recode_value(struct recoding *x, const struct type *t, slice value)
+{
+    status st;
+
+    if (is_sent_as_text(t))
+        return recode(x->recoder, x->direction, value, x->out);
+    if (t == NULL || x->depth == NESTING_MAX) {
+        buf_append_slice(x->out, value);
+        return STATUS_OK;
+    }
+    x->depth++;
+    st = recode_nested(x, t, value);
+    x->depth--;
+    return st;
 }
 
 status recode_binary(const struct recoder *r, enum recode_direction d, uint32_t type, slice value,
                      struct buf *out)
 {
-    const struct type *t = type_by_oid(type);
-
-    if (is_sent_as_text(t))
-        return recode(r, d, value, out);
-    if (t != NULL && t->category == 'A' && is_sent_as_text(type_by_oid(t->element_oid)))
-        return recode_array(r, d, value, out);
-    buf_append_slice(out, value);
-    return STATUS_OK;
+    return recode_value(&(struct recoding){r, d, out, 0}, type_by_oid(type), value);
 }
 
 status recode_tail(const struct recoder *r, uint32_t type, struct buf *b, size_t at)
