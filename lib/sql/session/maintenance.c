@@ -1,4 +1,6 @@
 /* ANALYZE, VACUUM and LOCK TABLE, and who may run them on what. */
+#include <strings.h>
+
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
 #include "sql/ddl/ddl.h"
@@ -6,13 +8,88 @@
 
 /* ---- ANALYZE and VACUUM ---- */
 
-static bool wants_analyze(const PgQuery__VacuumStmt *stmt)
+/* ANALYZE takes those before OPTION_ANALYZE. Only that one changes what is done. */
+enum vacuum_option {
+    OPTION_VERBOSE,
+    OPTION_SKIP_LOCKED,
+    OPTION_ANALYZE,
+    OPTION_FREEZE,
+    OPTION_FULL,
+    OPTION_DISABLE_PAGE_SKIPPING,
+    OPTION_INDEX_CLEANUP,
+    OPTION_PROCESS_TOAST,
+    OPTION_TRUNCATE,
+    OPTION_PARALLEL,
+    OPTION_COUNT,
+};
+
+static status read_workers(const PgQuery__Node *arg, bool *out)
 {
+    enum { WORKERS_MAX = 1024 };
+
+    if (arg == NULL || arg->node_case != PG_QUERY__NODE__NODE_INTEGER || arg->integer->ival < 0 ||
+        arg->integer->ival > WORKERS_MAX)
+        return status_new(ST_SYNTAX_ERROR, "parallel option requires a value between 0 and %d",
+                          WORKERS_MAX);
+    *out = arg->integer->ival > 0;
+    return STATUS_OK;
+}
+
+static status read_flag(const PgQuery__DefElem *o, bool allows_auto, bool *out)
+{
+    const char *word = o->arg == NULL                                      ? "on"
+                       : o->arg->node_case == PG_QUERY__NODE__NODE_STRING  ? o->arg->string->sval
+                       : o->arg->node_case != PG_QUERY__NODE__NODE_INTEGER ? ""
+                       : o->arg->integer->ival == 0                        ? "off"
+                       : o->arg->integer->ival == 1                        ? "on"
+                                                                           : "";
+
+    *out = strcasecmp(word, "on") == 0 || strcasecmp(word, "true") == 0;
+    if (*out || strcasecmp(word, "off") == 0 || strcasecmp(word, "false") == 0 ||
+        (allows_auto && strcasecmp(word, "auto") == 0))
+        return STATUS_OK;
+    return status_new(ST_SYNTAX_ERROR, "%s requires a Boolean value", o->defname);
+}
+
+static status read_options(const PgQuery__VacuumStmt *stmt, bool on[OPTION_COUNT])
+{
+    static const char *const names[OPTION_COUNT] = {
+        "verbose",       "skip_locked",   "analyze",  "freeze",  "full", "disable_page_skipping",
+        "index_cleanup", "process_toast", "truncate", "parallel"};
+    int count = stmt->is_vacuumcmd ? OPTION_COUNT : OPTION_ANALYZE;
+
     for (size_t i = 0; i < stmt->n_options; i++) {
-        if (strcmp(stmt->options[i]->def_elem->defname, "analyze") == 0)
-            return true;
+        const PgQuery__DefElem *o = stmt->options[i]->def_elem;
+        int                     k = 0;
+
+        while (k < count && strcmp(names[k], o->defname) != 0)
+            k++;
+        if (k == count)
+            return status_new(ST_SYNTAX_ERROR, "unrecognized %s option \"%s\"",
+                              stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE", o->defname);
+        TRY_RETURN(k == OPTION_PARALLEL ? read_workers(o->arg, &on[k])
+                                        : read_flag(o, k == OPTION_INDEX_CLEANUP, &on[k]));
     }
-    return false;
+    return STATUS_OK;
+}
+
+static status check_options(const PgQuery__VacuumStmt *stmt, bool *analyzes)
+{
+    bool on[OPTION_COUNT] = {[OPTION_ANALYZE] = !stmt->is_vacuumcmd, [OPTION_PROCESS_TOAST] = true};
+    const char *conflict = NULL;
+
+    TRY_RETURN(read_options(stmt, on));
+    *analyzes = on[OPTION_ANALYZE];
+    if (on[OPTION_FULL] && on[OPTION_PARALLEL])
+        conflict = "VACUUM FULL cannot be performed in parallel";
+    else if (on[OPTION_FULL] && on[OPTION_DISABLE_PAGE_SKIPPING])
+        conflict = "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL";
+    else if (on[OPTION_FULL] && !on[OPTION_PROCESS_TOAST])
+        conflict = "PROCESS_TOAST required with VACUUM FULL";
+    for (size_t i = 0; i < stmt->n_rels && !*analyzes; i++)
+        if (stmt->rels[i]->vacuum_relation->n_va_cols > 0)
+            conflict = "ANALYZE option must be specified when a column list is provided";
+    return conflict == NULL ? STATUS_OK : status_new(ST_FEATURE_NOT_SUPPORTED, "%s", conflict);
 }
 
 static status analyze_table(struct sql_session *s, const struct table_desc *t)
@@ -72,11 +149,14 @@ static status check_analyzed_columns(const struct table_desc *t, const PgQuery__
 
 status maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, const char **tag)
 {
+    bool analyzes = false;
+
     *tag = stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE";
+    TRY_RETURN(check_options(stmt, &analyzes));
     if (stmt->is_vacuumcmd)
         TRY_RETURN(need_no_block(s, "VACUUM"));
     if (stmt->n_rels == 0)
-        return !stmt->is_vacuumcmd || wants_analyze(stmt) ? analyze_all(s, stmt) : STATUS_OK;
+        return analyzes ? analyze_all(s, stmt) : STATUS_OK;
     for (size_t i = 0; i < stmt->n_rels; i++) {
         const PgQuery__RangeVar *r = stmt->rels[i]->vacuum_relation->relation;
         const char              *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
@@ -92,7 +172,7 @@ status maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt
         if (!may_maintain(s, stmt, t)) /* the name may mean another table after the wait */
             continue;
         TRY_RETURN(check_analyzed_columns(t, stmt->rels[i]->vacuum_relation));
-        if (!stmt->is_vacuumcmd || wants_analyze(stmt))
+        if (analyzes)
             TRY_RETURN(analyze_table(s, t));
     }
     return STATUS_OK; /* old versions are collected in the background, always: docs/limits.md */
