@@ -308,6 +308,11 @@ status feed_sync(struct feed *f)
     return status_new(ST_CONNECTION_FAILURE, "could not reach the notifications of the cluster");
 }
 
+bool feed_has_subscribers(const struct feed *f)
+{
+    return !list_empty(&f->subscribers);
+}
+
 status feed_subscribe(struct feed *f, struct subscriber *x)
 {
     TRY_RETURN(start(f));

@@ -46,6 +46,7 @@ status MAY_YIELD feed_append(struct feed *f, struct txn *t, const struct notific
 /* Tell all nodes. If it has committed, wait a moment until this node's subscribers have it. */
 void MAY_YIELD   feed_appended(struct feed *f, unsigned lane, bool has_committed);
 
+bool             feed_has_subscribers(const struct feed *f);
 /* Subscribing twice, and leaving twice, do nothing. */
 status           feed_subscribe(struct feed *f, struct subscriber *x) MUST_CHECK;
 void             feed_leave(struct subscriber *x);

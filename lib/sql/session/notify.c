@@ -254,12 +254,20 @@ static status append(struct notifying *n)
     return feed_append(s->server->feed, s->txn, list, count, &n->lane);
 }
 
+/* A commit without writes takes effect at once. If nobody listens then, its notifications need not be
+ * stored. Only a node without peers knows that. */
+static bool is_unheard(const struct sql_session *s)
+{
+    return kv_is_alone(sql_server_kv(s->server)) && !txn_has_writes(s->txn) &&
+           !feed_has_subscribers(s->server->feed);
+}
+
 status notify_before_commit(struct sql_session *s)
 {
     if (LIKELY(notify_mark(s) == 0))
         return STATUS_OK;
     TRY_RETURN(begin_listening(s->notifying));
-    return hmap_count(&s->notifying->sent) > 0 ? append(s->notifying) : STATUS_OK;
+    return hmap_count(&s->notifying->sent) > 0 && !is_unheard(s) ? append(s->notifying) : STATUS_OK;
 }
 
 static void apply(struct notifying *n, const struct command *c)
