@@ -198,6 +198,9 @@ static status next_line(struct row_feed *feed)
         }
         if (f->header) {
             f->header = false;
+            st = string_check(line);
+            if (!st_ok(st))
+                return in_line(f, st);
             st = check_header(f, line);
             if (!st_ok(st))
                 return in_line(f, with_text(st, "", line));
