@@ -2,6 +2,7 @@
  * the same name. */
 #include <strings.h>
 
+#include "sql/access/access.h"
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
@@ -165,6 +166,8 @@ static status nothing_to_do(struct fn_call *call, uint32_t oid, enum index_metho
     if (x->method != method)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a %s index", x->name,
                           method == METHOD_GIN ? "GIN" : "BRIN");
+    if (!access_has_role(call->context->catalog, call->context->user_oid, t->owner_oid))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of index %s", x->name);
     return STATUS_OK;
 }
 
