@@ -92,3 +92,17 @@ bool bind_peek_run(const struct wire *w, struct arena *a, size_t *offset, struct
     st_clear(st);
     return false;
 }
+
+bool bind_execute_follows(const struct wire *w, slice bind)
+{
+    slice  rest = wire_waiting(w), body;
+    size_t name_size = strnlen(bind.data, bind.size) + 1;
+    char   type;
+
+    do {
+        if (!wire_take_message(&rest, &type, &body))
+            return false;
+    } while (type == 'D');
+    return type == 'E' && name_size <= MIN(bind.size, body.size) &&
+           memcmp(bind.data, body.data, name_size) == 0;
+}

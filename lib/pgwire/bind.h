@@ -10,5 +10,7 @@ status bind_take_values(struct arena *a, slice body, struct bind_values *out) MU
 
 /* As result_sink.peek_run. */
 bool bind_peek_run(const struct wire *w, struct arena *a, size_t *offset, struct waiting_run *out);
+/* Behind the Bind with this body: whether its Execute has arrived, with at most Describe before it. */
+bool bind_execute_follows(const struct wire *w, slice bind);
 
 #endif

@@ -139,10 +139,12 @@ static status on_bind(struct connection *c, slice body)
 {
     const char        *portal, *statement;
     struct bind_values v;
+    bool               is_ahead = !bind_execute_follows(&c->wire, body);
 
     TRY_RETURN(take_text(c, &body, &portal));
     TRY_RETURN(take_text(c, &body, &statement));
     TRY_RETURN(bind_take_values(c->scratch, body, &v));
+    v.is_ahead = is_ahead;
     TRY_RETURN(session_bind(c->session, portal, statement, &v));
     wire_begin(&c->wire, '2');
     wire_end(&c->wire);

@@ -53,6 +53,24 @@ static bool sink_rewind(struct result_sink *k, size_t mark)
     return true;
 }
 
+static void sink_retract_rows(struct result_sink *k, size_t mark)
+{
+    struct wire *w = sink_of(k)->wire;
+    slice        rest, body;
+    char         type;
+
+    if (w->sent > mark || w->out.size == 0)
+        return;
+    rest = slice_from(buf_slice(&w->out), mark - (size_t)w->sent);
+    for (slice before = rest; wire_take_message(&rest, &type, &body); before = rest) {
+        if (type != 'N')
+            continue;
+        memmove(w->out.data + (mark - (size_t)w->sent), before.data, before.size - rest.size);
+        mark += before.size - rest.size;
+    }
+    (void)sink_rewind(k, mark);
+}
+
 /* ---- results ---- */
 
 static status sink_describe(struct result_sink *k, const struct result_column *columns,
@@ -406,6 +424,7 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .copy_out_end = sink_copy_out_end,
                  .mark = sink_mark,
                  .rewind = sink_rewind,
+                 .retract_rows = sink_retract_rows,
                  .is_gone = sink_is_gone,
                  .keep_alive = sink_keep_alive,
                  .digest_begin = sink_digest_begin,

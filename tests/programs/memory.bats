@@ -93,3 +93,24 @@ END
     for _ in {1..40}; do query="select a + a as a from ($query) q"; done
     [ "$(q "select a from ($query) q where a > 0")" = $((1 << 40)) ]
 }
+
+@test "a large constant is freed with its statement, and the plans of an idle session give way to another one" {
+    start_node mem: --sql-memory 48MB
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff python3 - "$SQL_PORT" <<'END'
+import sys, wire
+
+def state(client, sql):
+    return client.query(sql)[-1].state
+
+with wire.Client("127.0.0.1", int(sys.argv[1]), "defaultdb") as a, wire.Client("127.0.0.1", int(sys.argv[1]), "defaultdb") as b:
+    large = "select length(repeat('x'::text, '25000000'::int))"
+    for client in a, b, a:
+        assert state(client, large) is None
+    constants = ", ".join(["repeat('x'::text, '16000'::int)"] * 60)  # a megabyte of plan
+    for i in range(15):
+        assert state(a, f"prepare p{i} as select num_nulls(random(), {constants})") is None
+        assert state(a, f"select num_nulls(random(), {constants}) as n{i}") is None
+    assert state(b, large) is None
+    assert a.query("execute p0")[0].rows == [("0",)]
+END
+}

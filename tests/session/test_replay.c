@@ -344,11 +344,36 @@ static void unsent(void **state)
     play(unsent_scene, 1);
 }
 
+/* The COMMIT loses, and its replay would take 20 s. */
+static void late_scene(struct scene *s)
+{
+    uint64_t start_us;
+
+    a_does(s, "set linera.retry_timeout = '300ms'");
+    a_does(s, "begin");
+    a_does(s, "select pg_sleep(CASE WHEN sum(n) = 0 THEN 0 ELSE 20 END) from t");
+    a_does(s, "insert into t values (7, 70)");
+    b_does(s, "update t set n = n + 1 where id = 1");
+    b_does(s, "select * from t");
+    start_us = env_mono_us(s->env);
+    assert_string_equal(a_tries(s, "commit"), "40001");
+    assert_in_range(env_mono_us(s->env) - start_us, 300000, 400000);
+    a_does(s, "select pg_sleep(0.5)");
+    b_has(s, "select count(*) from t", "5");
+}
+
+static void late(void **state)
+{
+    (void)state;
+    play(late_scene, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a conflict in mid-transaction is not seen when its results are the same", unchanged),
         T("nor is one at COMMIT", at_commit),
+        T("a replay ends with linera.retry_timeout, and the conflict stands", late),
         T("nor is one after another transaction has failed", after_error),
         T("40001 when what the client has read is no longer so", seen),
         T("results that have not left for the client are replaced", unsent),

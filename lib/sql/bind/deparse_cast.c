@@ -18,13 +18,16 @@ void deparse_put_type(struct deparse *d, uint32_t type, int32_t typmod)
 
 /* ---- constants ---- */
 
-/* As standard_conforming_strings reads it: a backslash is a character like others. */
+/* For a client, as its standard_conforming_strings reads it. Stored texts have standard strings. */
 static void put_literal(struct deparse *d, slice text)
 {
+    bool escapes =
+        !d->qualify && d->c->session != NULL && !d->c->settings.standard_conforming_strings;
+
     put(d, "'");
     for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] == '\'')
-            put(d, "'");
+        if (text.data[i] == '\'' || (escapes && text.data[i] == '\\'))
+            buf_append(d->out, &text.data[i], 1);
         buf_append(d->out, &text.data[i], 1);
     }
     put(d, "'");

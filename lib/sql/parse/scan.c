@@ -243,7 +243,9 @@ static const char *scan_word(const struct sql_scanner *s, const char *p, struct 
 
     if (next == '\'' && strchr("eEbBxXnN", c) != NULL) {
         out->kind = TOKEN_STRING_SPECIAL;
-        return skip_string(s, p + 2, c == 'e' || c == 'E', out);
+        return skip_string(s, p + 2,
+                           c == 'e' || c == 'E' || (!s->standard_strings && (c == 'n' || c == 'N')),
+                           out);
     }
     if ((c == 'u' || c == 'U') && next == '&' && p + 2 < s->end) {
         out->kind = p[2] == '"' ? TOKEN_QUOTED : TOKEN_STRING_SPECIAL;

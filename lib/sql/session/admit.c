@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "env/env.h"
+#include "sql/parse/respell.h"
 #include "sql/session/session_internal.h"
 
 status statement_admit(struct sql_session *s, slice text)
@@ -25,6 +26,24 @@ status text_admit(struct sql_session *s, slice text)
             return STATUS_OK;
     }
     return statement_admit(s, text);
+}
+
+static void warn_of_backslash(void *session, status warning)
+{
+    struct sql_session *s = session;
+
+    s->context.notice(&s->context, "WARNING", warning);
+}
+
+status text_respell(struct sql_session *s, slice text, slice *out)
+{
+    bool warns;
+
+    *out = text;
+    if (LIKELY(s->context.settings.standard_conforming_strings))
+        return STATUS_OK;
+    warns = settings_get_int(s->settings, SETTING_ESCAPE_STRING_WARNING) != 0;
+    return respell_strings(s->scratch, text, warns ? warn_of_backslash : NULL, s, out);
 }
 
 void sql_server_set_guard(struct sql_server *s, const struct statement_guard *guard)

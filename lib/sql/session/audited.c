@@ -380,6 +380,16 @@ void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text
     record_with_objects(s, e);
 }
 
+void audited_record_bind_error(struct sql_session *s, const struct prepared *p, status st)
+{
+    audited_begin(s);
+    if (s->audit.classes == 0)
+        return;
+    if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+        audited_note_plan(s, p);
+    audited_record(s, p->node, p->text, st);
+}
+
 void audited_record_error(struct sql_session *s, const PgQuery__Node *node, slice text, status st)
 {
     audited_begin(s);

@@ -63,7 +63,8 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
 
     *count = 0;
     for (int id = 0; id < SETTING_COUNT; id++)
-        if (!(setting_def_at((size_t)id)->flags & SETTING_UNLISTED))
+        if (!(setting_def_at((size_t)id)->flags & SETTING_UNLISTED) &&
+            setting_is_visible(c->session, (enum setting_id)id))
             infos[(*count)++] = describe_setting(c->session->settings, a, id);
     sort_stable(NULL, infos, *count, sizeof *infos, compare_settings, NULL);
     return infos;

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/session/session_internal.h"
+#include "sql/statement/retry.h"
 
 enum { LOOK_US = 1000 * 1000 }; /* how long a client may be gone before its statement ends */
 
@@ -121,6 +122,7 @@ static status interrupted(const struct sql_session *s, enum interrupt why)
                                       "the node is short of memory, and this statement holds the "
                                       "most of it"),
                            "Reduce the amount of data the statement keeps, or raise --sql-memory.");
+    case INTERRUPT_RETRY_TIME: /* session_limit_replay() takes it back */
     case INTERRUPT_NONE:
         break;
     }
@@ -135,6 +137,7 @@ status interruptible_end(struct sql_session *s, status st)
 
     s->running = false;
     mem_member_end(&s->account);
+    spare_note(s);
     if (umap_count(&s->silent_nodes) > 0)
         umap_reset(&s->silent_nodes);
     (void)env_set_task(s->server->env, SLICE_EMPTY);
@@ -191,6 +194,52 @@ status session_explain_end(struct sql_session *s, status st)
         return st;
     st_clear(st);
     return status_copy(s->end_reason);
+}
+
+/* ---- the time for repetitions ---- */
+
+uint64_t session_retry_deadline(const struct sql_session *s)
+{
+    uint64_t limit_us = (uint64_t)settings_get_int(s->settings, SETTING_RETRY_TIMEOUT) * 1000;
+
+    return limit_us > 0 ? env_deadline(s->server->env, limit_us) : 0;
+}
+
+bool session_may_retry(struct sql_session *s, const struct retry *retry, status st)
+{
+    if (!retry_allows(retry, st))
+        return false;
+    /* Giving way to a schema change stands for PostgreSQL's wait for a lock, which has no limit. */
+    if (s->context.busy_table != 0)
+        s->retry_until_us = 0;
+    else if (s->retry_until_us == 0)
+        s->retry_until_us = session_retry_deadline(s);
+    return s->retry_until_us == 0 || env_mono_us(s->server->env) < s->retry_until_us;
+}
+
+status session_limit_replay(struct sql_session *s, status (*replay)(struct sql_session *s))
+{
+    uint64_t       deadline_us = s->deadline_us;
+    enum interrupt kind = s->deadline_kind;
+    status         st;
+
+    if (s->retry_until_us == 0 || (deadline_us != 0 && deadline_us <= s->retry_until_us))
+        return replay(s);
+    s->deadline_us = s->retry_until_us;
+    s->deadline_kind = INTERRUPT_RETRY_TIME;
+    session_watch_by(s->server, s->deadline_us);
+    st = replay(s);
+    s->deadline_us = deadline_us;
+    s->deadline_kind = kind;
+    session_watch_by(s->server, deadline_us);
+    if (s->interrupt != INTERRUPT_RETRY_TIME)
+        return st;
+    s->interrupt = INTERRUPT_NONE;
+    env_cancel_clear(s->server->env);
+    if (status_code(st) != ST_CANCELLED)
+        return st;
+    st_clear(st);
+    return status_new(ST_TIMED_OUT, "the time for repetitions is over");
 }
 
 /* ---- idle sessions ---- */

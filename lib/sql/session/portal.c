@@ -8,6 +8,7 @@
  * survived them. */
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/plan/node.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/string.h"
@@ -187,6 +188,14 @@ void session_close_portal(struct sql_session *s, const char *name)
         portal_free(s, hmap_remove(&s->portals, slice_cstr(name)));
 }
 
+bool portal_only_reads(const struct portal *x)
+{
+    const struct query_access *access =
+        x->run.planned != NULL ? x->run.planned->plan->query->access : NULL;
+
+    return access != NULL && !access->writes;
+}
+
 const struct result_column *portal_columns(const struct portal *x, size_t *count)
 {
     if (x->run.planned != NULL && x->columns == NULL)
@@ -351,6 +360,17 @@ static status fill_portal(struct sql_session *s, struct portal *x, const struct 
     return decode_formats(x, v);
 }
 
+/* As in PostgreSQL, a query has the rights of its Bind, and sees the rows of that moment. If its
+ * Execute follows at once, that moment may as well be the Execute, which can then be repeated. */
+static status start_query(struct portal *x, bool is_ahead)
+{
+    if (!is_ahead)
+        return query_refusal(x->run.planned->plan->query);
+    x->run.is_lasting = true;
+    TRY_RETURN(runner_open(&x->run));
+    return execution_keep_view(x->run.execution);
+}
+
 /* A portal whose Bind fails has its name all the same, until its transaction ends. */
 static status bind(struct sql_session *s, const char *portal, struct prepared *p,
                    const struct bind_values *v)
@@ -363,7 +383,10 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     st = fill_portal(s, x, v);
     s->travel.may_depart = false;
     x->due_as = s->request_count + 1;
-    x->failed = x->unbound = !st_ok(st);
+    x->unbound = !st_ok(st);
+    if (st_ok(st) && portal_only_reads(x))
+        st = start_query(x, v->is_ahead);
+    x->failed = !st_ok(st);
     return st;
 }
 
@@ -390,7 +413,7 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
     if (st_ok(st))
         st = bind(s, portal, p, v);
     if (!st_ok(st))
-        audited_record_error(s, p->node, p->text, st);
+        audited_record_bind_error(s, p, st);
     return interruptible_end(s, st);
 }
 

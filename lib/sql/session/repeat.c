@@ -17,7 +17,7 @@ struct start {
 static bool may_go_back(struct sql_session *s, const struct start *at, const struct retry *retry,
                         status st)
 {
-    return txn_is_concurrent_update(st) && retry_allows(retry, st) && !s->is_final &&
+    return txn_is_concurrent_update(st) && session_may_retry(s, retry, st) && !s->is_final &&
            !s->context.touched_outside && s->sink->rewind(s->sink, at->sink_mark);
 }
 

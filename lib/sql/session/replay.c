@@ -291,27 +291,27 @@ static status run_again(struct sql_session *s)
     return st;
 }
 
-static status attempt(void *arg)
-{
-    struct sql_session *s = arg;
-
-    s->server->replays_attempted++;
-    return run_again(s);
-}
-
 /* The steps may lose a conflict, too. */
 static status run_until_done(struct sql_session *s)
 {
-    TRY_RETURN(retry_pause(&s->replay->retry, s->server->env));
-    return retry_run(&s->replay->retry, s->server->env, attempt, s);
+    for (;;) {
+        status st;
+
+        TRY_RETURN(retry_pause(&s->replay->retry, s->server->env));
+        s->server->replays_attempted++;
+        st = session_limit_replay(s, run_again);
+        if (!session_may_retry(s, &s->replay->retry, st))
+            return st;
+        st_clear(st);
+    }
 }
 
-static bool may_replay(const struct sql_session *s, status st, const PgQuery__Node *node)
+static bool may_replay(struct sql_session *s, status st, const PgQuery__Node *node)
 {
     const struct replay *r = s->replay;
     bool is_commit = is_command(node, PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT);
 
-    if (!retry_allows(&r->retry, st) || r->off || r->running)
+    if (r->off || r->running || !session_may_retry(s, &r->retry, st))
         return false;
     if (node != NULL && !is_repeatable(node) && !is_commit)
         return false;
@@ -338,13 +338,15 @@ static struct txn *keep_snapshot(struct sql_session *s)
 }
 
 /* The conflict stands, but its client has savepoints to go back to: run the steps once more, in the
- * snapshot that they had. Takes `kept` over. Without success only ROLLBACK is left. */
+ * snapshot that they had, and with a time of their own. Takes `kept` over. Without success only
+ * ROLLBACK is left. */
 static void restore(struct sql_session *s, struct txn *kept)
 {
     status st;
 
     s->resume = kept;
-    st = run_again(s);
+    s->retry_until_us = session_retry_deadline(s);
+    st = session_limit_replay(s, run_again);
     s->resume = NULL;
     if (!st_ok(st))
         start_over(s);
@@ -386,7 +388,7 @@ static status try_replay(struct sql_session *s, status st, const PgQuery__Node *
         st_clear(st);
         return STATUS_OK;
     }
-    s->server->replays_diverged += !status_is_conflict(again);
+    s->server->replays_diverged += !status_is_conflict(again) && status_code(again) != ST_TIMED_OUT;
     if (kept != NULL)
         restore(s, kept);
     else

@@ -5,7 +5,7 @@
 #include "base/ascii.h"
 #include "env/env.h"
 #include "sql/bind/authorize.h"
-#include "sql/plan/node.h"
+#include "sql/parse/respell.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
@@ -61,6 +61,8 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
     if (p != NULL) {
         run.plan_reused = p->plan_used && p->planned != NULL;
         p->plan_used = true;
+        if (run.failed)
+            spare_note_failure(s, p);
     }
     if (s->travel.host != NULL) { /* it counts on the client's node */
         handover_note_run(s, p, text, &run);
@@ -155,7 +157,7 @@ struct request {
 static status restart(struct sql_session *s, status st, struct retry *retry, size_t mark)
 {
     st_clear(transaction_end_statement(s, true));
-    if (!retry_allows(retry, st) || !s->sink->rewind(s->sink, mark))
+    if (!session_may_retry(s, retry, st) || !s->sink->rewind(s->sink, mark))
         return st;
     st_clear(st);
     return retry_pause(retry, s->server->env);
@@ -169,6 +171,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
     s->is_final = false;
     s->is_alone = q->is_alone;
     s->request_count++;
+    s->retry_until_us = 0;
     for (;; q->is_retry = true) {
         size_t mark = 0;
         status st;
@@ -365,22 +368,17 @@ status portal_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bo
     return repeat_run(s, x, run_planned, rows_max, suspended);
 }
 
-static bool only_reads(const struct portal *x)
-{
-    const struct query_access *access =
-        x->run.planned != NULL ? x->run.planned->plan->query->access : NULL;
-
-    return access != NULL && !access->writes;
-}
-
 /* Bind has begun the statement. If others have run since, a write begins again, or it would take their
- * writes for its own. A query belongs before them, as in PostgreSQL. */
+ * writes for its own. A query belongs before them, as in PostgreSQL; a replay would run it after them. */
 static status attempt_portal(struct sql_session *s, struct request *q)
 {
-    bool is_overtaken =
-        q->portal->due_as != 0 && q->portal->due_as != s->request_count && !only_reads(q->portal);
+    bool is_overtaken = q->portal->due_as != 0 && q->portal->due_as != s->request_count;
 
     q->portal->due_as = 0;
+    if (is_overtaken && portal_only_reads(q->portal)) {
+        replay_off(s);
+        is_overtaken = false;
+    }
     if ((q->is_retry || is_overtaken) && q->node != NULL && !statement_ends_transaction(q->node))
         TRY_RETURN(transaction_begin_statement(s));
     return portal_run(s, q->portal, q->rows_max, &q->suspended);
@@ -555,7 +553,7 @@ static status describe_and_run(struct sql_session *s, struct portal *x)
     if (st_ok(st))
         return st;
     if (p->node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
-        (void)s->sink->rewind(s->sink, mark); /* a write shows its rows when it has succeeded */
+        s->sink->retract_rows(s->sink, mark); /* a write shows its rows when it has succeeded */
     return leave_portal(s, NULL, st, p->has_rows);
 }
 
@@ -669,8 +667,8 @@ bool statement_error_is_final(status st)
 }
 
 /* A shape that is seen for the first time: parsed and planned as a statement with parameters.
- * *out is NULL when it cannot be (a parameter's type stays open, say): the text is then planned as
- * it stands, which also gives the right error. */
+ * *out gets a reference. It is NULL when the shape cannot be planned (a parameter's type stays open,
+ * say): the text is then planned as it stands, which also gives the right error. */
 static status plan_shape(struct sql_session *s, struct prepared **out, struct portal **portal)
 {
     const struct normalised *n = &s->normalised;
@@ -692,6 +690,7 @@ static status plan_shape(struct sql_session *s, struct prepared **out, struct po
     if (p->param_count > 0)
         TRY(st, portal_bind_literals(s, x), fail);
     TRY(st, runner_plan(&x->run), fail);
+    p->references++;
     plan_cache_add(s->plans, buf_slice(&n->key), p);
     *out = p;
     *portal = x;
@@ -716,15 +715,19 @@ static status run_shape_once(struct sql_session *s, struct prepared **ran, bool 
 
     TRY_RETURN(transaction_begin_statement(s));
     p = plan_cache_get(s->plans, buf_slice(&s->normalised.key));
-    if (p != NULL)
-        TRY_RETURN(prepared_hold(&s->context, p, &current));
+    if (p != NULL) {
+        p->references++; /* the cache may be cleared while this waits */
+        st = prepared_hold(&s->context, p, &current);
+        if (!current)
+            prepared_unref(p);
+        TRY_RETURN(st);
+    }
     if (!current) /* anew, too, when tables have changed: literals may have to be of other types */
         TRY_RETURN(plan_shape(s, &p, &x));
     *ran = p;
     *unknown = p == NULL;
     if (p == NULL)
         return STATUS_OK;
-    p->references++;
     session_close_portal(s, "");
     if (x == NULL)
         x = portal_new(s, "", p);
@@ -882,13 +885,20 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
     return interruptible_end(s, committed(s, commit_implicit(s)));
 }
 
+/* No statement of the query has run. */
+static status refuse_query(struct sql_session *s, slice text, status st)
+{
+    audited_record_error(s, NULL, text, st);
+    st_clear(transaction_end_statement(s, true));
+    return st;
+}
+
 static status simple_query(struct sql_session *s, slice text)
 {
     struct parse_result parsed;
-    status              st = string_check_aside(s->server->env, text);
+    slice               other;
+    status              st = text_admit(s, text);
 
-    if (st_ok(st))
-        st = text_admit(s, text);
     if (st_ok(st) && has_shape(s, text)) {
         struct request q = {
             .attempt = attempt_shape, .text = text, .is_alone = s->block == BLOCK_NONE};
@@ -910,16 +920,21 @@ static status simple_query(struct sql_session *s, slice text)
         interruptible_begin(s);
         st = interruptible_end(s, parse_query(s->server->env, s->scratch, text, &parsed));
     }
-    if (!st_ok(st)) {
-        audited_record_error(s, NULL, text, st);
-        st_clear(transaction_end_statement(s, true));
-        return st;
+    if (status_code(st) == ST_SYNTAX_ERROR && respell_snapshot(s->scratch, text, &other)) {
+        st_clear(st);
+        return simple_query(s, other);
     }
+    if (!st_ok(st))
+        return refuse_query(s, text, st);
     if (parsed.count == 0)
         return s->sink->empty(s->sink);
     s->several = parsed.count > 1;
-    if (s->several)
-        return run_several(s, &parsed, text);
+    if (s->several) {
+        s->several_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
+        st = run_several(s, &parsed, text);
+        s->several_us = 0;
+        return st;
+    }
     statement_started(s, parsed.statements[0].text);
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);
@@ -931,10 +946,18 @@ static status simple_query(struct sql_session *s, slice text)
 
 status session_simple_query(struct sql_session *s, slice text)
 {
-    status st;
+    slice  read = text;
+    status st = string_check_aside(s->server->env, text);
 
     session_close_statement(s, ""); /* its first statement ends the unnamed portal, too */
-    st = simple_query(s, text);
+    if (st_ok(st))
+        st = text_respell(s, text, &read);
+    if (!st_ok(st))
+        st = refuse_query(s, text, st);
+    else if (LIKELY(read.data == text.data))
+        st = simple_query(s, text);
+    else
+        st = respell_position(simple_query(s, read), text);
     s->has_paid = false;
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     arena_reset(s->scratch);

@@ -86,6 +86,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     mem_account_init(&s->account, NULL, "node", options->sql_memory);
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
+    s->account.give_back = spare_give_back;
     s->account.pause = pause_if_due;
     s->background = (struct background){.env = env,
                                         .catalog = c,
@@ -96,6 +97,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
                                         .temp_is_encrypted = s->temp_is_encrypted};
     heap_keep_ballast();
     list_init(&s->sessions);
+    list_init(&s->with_spare);
     umap_init(&s->role_usages, s->heap);
     init_process_ids(s);
     peers_start(s);
@@ -310,8 +312,10 @@ static status context_setting_get(struct sql_context *c, slice name, struct aren
     const char         *value = id >= 0 ? session_setting_text(s, (enum setting_id)id)
                                         : settings_get_custom(s->settings, name);
 
-    if (id >= 0)
+    if (id >= 0) {
+        TRY_RETURN(setting_check_visible(s, (enum setting_id)id));
         value = setting_with_unit(a, (enum setting_id)id, value);
+    }
     *out = arena_strdup(a, value);
     return STATUS_OK;
 }
@@ -428,7 +432,10 @@ status session_set(struct sql_session *s, slice name, const char *value, enum se
 
     if (id >= 0)
         TRY_RETURN(setting_check_privilege(s, (enum setting_id)id));
-    return session_assign(s, name, value, scope);
+    TRY_RETURN(session_assign(s, name, value, scope));
+    if (id >= 0 && value != NULL)
+        setting_report_no_effect(s, (enum setting_id)id);
+    return STATUS_OK;
 }
 
 static status context_setting_set(struct sql_context *c, slice name, slice value, bool local)
@@ -494,6 +501,30 @@ static status apply_time_zone(struct sql_session *s, const char *value, const ch
     s->context.settings.time_zone = tz;
     *canonical = time_zone_name(tz);
     return STATUS_OK;
+}
+
+/* There are no foreign tables, so only views need the restriction. */
+static status apply_restricted_kinds(struct sql_session *s, const char *value)
+{
+    char       *text = heap_strdup(s->heap, value);
+    const char *names[16];
+    size_t      count = split_identifiers(text, names, ARRAY_LEN(names));
+    bool        has_views = false;
+    status      st = STATUS_OK;
+
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        if (strcasecmp(names[i], "view") == 0)
+            has_views = true;
+        else if (strcasecmp(names[i], "foreign-table") != 0)
+            st = status_detail(
+                status_new(ST_INVALID_PARAMETER_VALUE, "invalid value for parameter \"%s\": \"%s\"",
+                           setting_def_at(SETTING_RESTRICT_RELATION_KIND)->name, value),
+                "Unrecognized key word: \"%s\".", names[i]);
+    }
+    if (st_ok(st))
+        s->refuses_views = has_views;
+    heap_free(text);
+    return st;
 }
 
 static status refuse(const char *name, const char *value)
@@ -588,6 +619,10 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
     case SETTING_TRANSACTION_DEFERRABLE:
         return transaction_apply(s, id, value);
     case SETTING_STANDARD_CONFORMING_STRINGS:
+        s->context.settings.standard_conforming_strings = strcmp(value, "on") == 0;
+        break;
+    case SETTING_RESTRICT_RELATION_KIND:
+        return apply_restricted_kinds(s, value);
     case SETTING_DEFAULT_WITH_OIDS:
     case SETTING_ARRAY_NULLS:
     case SETTING_TRANSFORM_NULL_EQUALS:
@@ -810,6 +845,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->search_path_changed = true;
     s->identity.is_superuser = true; /* the default of the setting */
     s->usage = &server->no_usage;
+    list_init(&s->spare_link);
     audited_init(s);
     advisory_init(s);
     travel_init(s);
@@ -918,6 +954,7 @@ void session_close(struct sql_session *s)
     st_clear(s->end_reason);
     replay_free(s);
     session_close_all_statements(s);
+    spare_forget(s);
     plan_cache_free(s->plans);
     temp_sweeper_take(s->server->temp_sweeper, &s->temp);
     normalised_deinit(&s->normalised);

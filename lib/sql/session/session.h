@@ -112,6 +112,8 @@ struct result_sink {
      *. */
     size_t (*mark)(struct result_sink *k);
     bool (*rewind)(struct result_sink *k, size_t mark);
+    /* As rewind, but notices stay. */
+    void (*retract_rows)(struct result_sink *k, size_t mark);
     /* Whether the client is known to have gone: its statement then ends within a second or so.
      * NULL: it never goes. */
     bool (*is_gone)(struct result_sink *k);
@@ -189,7 +191,8 @@ struct bind_values {
     size_t         count;
     const int16_t *result_formats;
     size_t         result_format_count;
-    bool           is_utf8; /* else texts are in the client's encoding */
+    bool           is_utf8;  /* else texts are in the client's encoding */
+    bool           is_ahead; /* something may happen between this Bind and its Execute */
 };
 status session_bind(struct sql_session *s, const char *portal, const char *statement,
                     const struct bind_values *v) MUST_CHECK;

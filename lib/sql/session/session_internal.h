@@ -30,6 +30,7 @@ struct feed;
 struct fiber;
 struct fn_call;
 struct held_rows;
+struct retry;
 
 enum { SEARCH_PATH_MAX = 32, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
@@ -82,6 +83,7 @@ struct sql_server {
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
     struct list               sessions;
+    struct list               with_spare; /* spare.c: those that may have something to give back */
     size_t                    session_count, twin_count; /* twins are among the sessions */
     uint64_t                  shipped, shipped_lost, hosted;
     struct binders            binders;
@@ -107,7 +109,8 @@ enum interrupt {
     INTERRUPT_NONE,
     INTERRUPT_REQUEST,
     INTERRUPT_TIMEOUT,
-    INTERRUPT_ROLE_TIME, /* linera.max_statement_time */
+    INTERRUPT_ROLE_TIME,  /* linera.max_statement_time */
+    INTERRUPT_RETRY_TIME, /* linera.retry_timeout: it ends a replay, not the statement */
     INTERRUPT_GONE,
     INTERRUPT_MEMORY, /* the node is short of it, and the statement holds the most */
 };
@@ -162,7 +165,7 @@ struct savepoint {
 struct sql_session {
     struct sql_context    context;
     struct sql_server    *server;
-    struct list           link;
+    struct list           link, spare_link;
     struct heap          *heap;
     struct result_sink   *sink;
     struct mem_account    account;
@@ -180,33 +183,36 @@ struct sql_session {
     uint64_t              deadline_us;       /* of the statement, monotonic; 0: none */
     uint64_t              statement_mono_us; /* when it began */
     uint64_t              statement_rows;
-    const struct portal  *utility; /* runs a utility statement; NULL: none, or a simple query */
-    struct txn           *txn;
-    struct catalog_view  *view;
-    struct temp_space     temp;
-    struct txn           *resume; /* replay.c: the snapshot that the next transaction reads at */
-    enum txn_block        block;
-    struct savepoint     *savepoints;
-    struct plan_cache    *plans; /* of simple statements, by shape */
-    struct normalised     normalised;
-    struct hmap           statements, portals; /* by name */
-    struct arena         *scratch;             /* of the running simple query */
-    int64_t               start_us, state_change_us, query_start_us;
-    char                  query_text[1024]; /* the newest, cut, for pg_stat_activity */
-    bool                  open;             /* the client may be told of changed settings */
-    bool                  several;          /* the simple query holds several statements */
-    bool                  pipelined;        /* Execute has run something that Sync will commit */
-    bool                  commit_now;       /* the running statement is committed without Sync */
-    bool                  setting;          /* a setting gets a new value, not an old one back */
-    bool                  isolation_named;  /* the client has set the level of this transaction */
-    struct held_rows     *held;   /* rows go there, not to the client; NULL: to the client */
-    struct replay        *replay; /* of the running transaction */
-    bool                  settings_changed;       /* a reported one; perhaps back to what it was */
-    char                 *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
-    bool                  search_path_changed;    /* since it was last split into names */
-    char                 *search_path_text;       /* holds the names */
-    const char           *search_path[SEARCH_PATH_MAX];
-    size_t                search_path_count;
+    uint64_t retry_until_us; /* for the running request; 0: it has not met a conflict */
+    int64_t  several_us;     /* when the running query of several statements came; 0: none runs */
+    const struct portal *utility; /* runs a utility statement; NULL: none, or a simple query */
+    struct txn          *txn;
+    struct catalog_view *view;
+    struct temp_space    temp;
+    struct txn          *resume; /* replay.c: the snapshot that the next transaction reads at */
+    enum txn_block       block;
+    struct savepoint    *savepoints;
+    struct plan_cache   *plans; /* of simple statements, by shape */
+    struct normalised    normalised;
+    struct hmap          statements, portals; /* by name */
+    struct arena        *scratch;             /* of the running simple query */
+    int64_t              start_us, state_change_us, query_start_us;
+    char                 query_text[1024]; /* the newest, cut, for pg_stat_activity */
+    bool                 open;             /* the client may be told of changed settings */
+    bool                 several;          /* the simple query holds several statements */
+    bool                 pipelined;        /* Execute has run something that Sync will commit */
+    bool                 commit_now;       /* the running statement is committed without Sync */
+    bool                 setting;          /* a setting gets a new value, not an old one back */
+    bool                 refuses_views;    /* restrict_nonsystem_relation_kind */
+    bool                 isolation_named;  /* the client has set the level of this transaction */
+    struct held_rows    *held;   /* rows go there, not to the client; NULL: to the client */
+    struct replay       *replay; /* of the running transaction */
+    bool                 settings_changed;       /* a reported one; perhaps back to what it was */
+    char                *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
+    bool                 search_path_changed;    /* since it was last split into names */
+    char                *search_path_text;       /* holds the names */
+    const char          *search_path[SEARCH_PATH_MAX];
+    size_t               search_path_count;
 
     const struct tls_info *tls; /* NULL: the connection is plain */
     struct identity        identity;
@@ -281,6 +287,11 @@ const char      *session_setting_text(const struct sql_session *s, enum setting_
 
 /* INSUFFICIENT_PRIVILEGE: the current user may not SET it. */
 status MAY_YIELD setting_check_privilege(struct sql_session *s, enum setting_id id) MUST_CHECK;
+/* Whether the current user may see its value. The check gives INSUFFICIENT_PRIVILEGE. */
+bool             setting_is_visible(const struct sql_session *s, enum setting_id id);
+status           setting_check_visible(const struct sql_session *s, enum setting_id id) MUST_CHECK;
+/* It has just been set. Tell the client if the server does not do what the value says. */
+void             setting_report_no_effect(struct sql_session *s, enum setting_id id);
 /* Members of struct sql_facts. */
 status MAY_YIELD stored_setting_check(struct sql_context *c, struct arena *a,
                                       const PgQuery__VariableSetStmt *stmt,
@@ -330,7 +341,9 @@ void           audited_note_prepared(struct sql_session *s, const struct prepare
 /* It has ended with `st`, which is borrowed. `node` may be NULL. */
 void MAY_YIELD audited_record(struct sql_session *s, const PgQuery__Node *node, slice text,
                               status st);
-/* A statement has failed before it could begin: at Parse or Bind. */
+/* A statement has failed before it could begin: at Bind, or earlier. */
+void MAY_YIELD audited_record_bind_error(struct sql_session *s, const struct prepared *p,
+                                         status st);
 void MAY_YIELD audited_record_error(struct sql_session *s, const PgQuery__Node *node, slice text,
                                     status st);
 
@@ -357,6 +370,25 @@ status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
 status session_check_interrupts(struct sql_context *c) MUST_CHECK;
 /* As session_terminate(), and tell its client why; `reason` is taken over. */
 void   session_end(struct sql_session *s, status reason);
+
+/* When linera.retry_timeout ends if it begins now; 0: never. */
+uint64_t         session_retry_deadline(const struct sql_session *s);
+/* Whether the running request may be attempted again after `st`, which is borrowed: by `retry`, and
+ * within linera.retry_timeout of its first conflict. */
+bool             session_may_retry(struct sql_session *s, const struct retry *retry, status st);
+/* Call `replay` until s->retry_until_us at most. TIMED_OUT: it was interrupted then. */
+status MAY_YIELD session_limit_replay(struct sql_session *s,
+                                      status (*replay)(struct sql_session *s)) MUST_CHECK;
+
+/* ---- spare.c ---- */
+
+/* The session may have kept a plan. Forgetting must precede its end. */
+void spare_note(struct sql_session *s);
+void spare_forget(struct sql_session *s);
+/* A run of `p` has failed. */
+void spare_note_failure(struct sql_session *s, const struct prepared *p);
+/* Of the server's account. */
+void spare_give_back(struct mem_account *pool, const struct mem_account *full, size_t used_max);
 
 /* ---- peers.c ---- */
 
@@ -390,6 +422,10 @@ void             snapshots_end(struct sql_session *s);
 status statement_admit(struct sql_session *s, slice text) MUST_CHECK;
 /* The same for the text of a message, which may hold several statements. */
 status text_admit(struct sql_session *s, slice text) MUST_CHECK;
+
+/* The text of a message as the grammar is to read it (parse/respell.h), perhaps in s->scratch. An error
+ * in a text that differs from the client's needs respell_position(). */
+status MAY_YIELD text_respell(struct sql_session *s, slice text, slice *out) MUST_CHECK;
 
 /* ---- transaction.c ---- */
 
@@ -463,6 +499,8 @@ struct portal              *portal_find(struct sql_session *s, const char *name)
 void                        portal_free(struct sql_session *s, struct portal *p);
 /* End what it runs, and give back what that holds. */
 void                        portal_stop(struct portal *x);
+/* Whether its plan is that of a query without writes. */
+bool                        portal_only_reads(const struct portal *x);
 /* Columns of its rows, by the plan that it runs. */
 const struct result_column *portal_columns(const struct portal *x, size_t *count);
 /* Before a commit, and after its success: cursors WITH HOLD keep their rows, the others end. */

@@ -17,7 +17,7 @@ enum setting_kind { SETTING_BOOL, SETTING_INT, SETTING_REAL, SETTING_STRING, SET
 enum setting_flags {
     SETTING_REPORT = 1 << 0,    /* ParameterStatus goes out when it changes */
     SETTING_READ_ONLY = 1 << 1, /* SHOW only */
-    SETTING_NO_EFFECT = 1 << 2, /* taken for the sake of clients; docs/limits.md lists them */
+    SETTING_NO_EFFECT = 1 << 2, /* taken for the sake of clients, with a notice */
     SETTING_LIST = 1 << 3,      /* a list of names: search_path, DateStyle */
     SETTING_UNLISTED = 1 << 4,  /* not in SHOW ALL and pg_settings */
     SETTING_SUPERUSER = 1 << 5, /* SET needs a superuser, or GRANT SET ON PARAMETER */
@@ -27,6 +27,7 @@ enum setting_flags {
     SETTING_OF_SERVER = 1 << 9, /* of the node, not of a session */
     SETTING_OF_LOGIN = 1 << 10, /* only the start of a session sets it */
     SETTING_STAYS = 1 << 11,    /* settings_save() leaves it out, as those of a role */
+    SETTING_SECRET = 1 << 12,   /* only superusers and pg_read_all_settings see it */
     SETTING_FIXED = SETTING_READ_ONLY | SETTING_OF_START | SETTING_OF_SERVER,
 };
 

@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
+#include "sql/parse/respell.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -165,7 +166,9 @@ static slice text_key(struct sql_session *s, slice text, const uint32_t *param_t
 
 static bool is_worth_keeping(const struct prepared *p)
 {
-    return p->name[0] == '\0' && p->node != NULL &&
+    enum { TEXT_MAX = 256 << 10 }; /* a longer one is planned again faster than it comes in */
+
+    return p->name[0] == '\0' && p->node != NULL && p->text.size <= TEXT_MAX &&
            (statement_is_plannable(p->node) ||
             p->node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT);
 }
@@ -173,13 +176,20 @@ static bool is_worth_keeping(const struct prepared *p)
 static status parse_anew(struct sql_session *s, struct prepared *p, slice text,
                          const uint32_t *param_types, size_t param_count)
 {
+    slice  other;
+    status st;
+
     for (size_t i = 0; i < param_count; i++) {
         if (param_types[i] != 0 && type_by_oid(param_types[i]) == NULL)
             return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
                               param_types[i]);
     }
     prepared_set_param_types(p, param_types, param_count);
-    return prepared_parse(&s->context, p, text);
+    st = prepared_parse(&s->context, p, text);
+    if (status_code(st) != ST_SYNTAX_ERROR || !respell_snapshot(s->scratch, text, &other))
+        return st;
+    st_clear(st);
+    return prepared_parse(&s->context, p, other);
 }
 
 static status check_block(struct sql_session *s, const struct prepared *p)
@@ -218,17 +228,20 @@ static status parse_and_keep(struct sql_session *s, struct prepared *p, slice te
     return STATUS_OK;
 }
 
-status session_parse(struct sql_session *s, const char *name, slice text,
+status session_parse(struct sql_session *s, const char *name, slice given,
                      const uint32_t *param_types, size_t param_count)
 {
     struct prepared *p = NULL;
     bool             current = false;
+    slice            text = given;
     status           st = STATUS_OK;
 
     interruptible_begin(s);
     if (name[0] == '\0')
         session_close_statement(s, name); /* also when this one fails: Bind must not find the old */
-    st = text_admit(s, text);
+    st = text_respell(s, given, &text);
+    if (st_ok(st))
+        st = text_admit(s, text);
     if (st_ok(st) && name[0] == '\0')
         p = plan_cache_get(s->plans, text_key(s, text, param_types, param_count));
     if (p != NULL) {
@@ -241,11 +254,12 @@ status session_parse(struct sql_session *s, const char *name, slice text,
         p->literals.arena = p->arena;
         st = parse_and_keep(s, p, text, param_types, param_count);
     }
-    arena_reset(s->scratch);
     if (!st_ok(st)) {
         prepared_unref(p);
+        st = text.data != given.data ? respell_position(st, given) : st;
         audited_record_error(s, NULL, text, st);
     }
+    arena_reset(s->scratch);
     return interruptible_end(s, st);
 }
 

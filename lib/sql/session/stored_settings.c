@@ -36,6 +36,23 @@ status setting_check_privilege(struct sql_session *s, enum setting_id id)
     return has_set_privilege(s, d->name) ? STATUS_OK : denied(d->name);
 }
 
+bool setting_is_visible(const struct sql_session *s, enum setting_id id)
+{
+    return !(setting_def_at(id)->flags & SETTING_SECRET) ||
+           (s->view != NULL &&
+            access_has_role(s->view, s->context.user_oid, OID_ROLE_READ_ALL_SETTINGS));
+}
+
+status setting_check_visible(const struct sql_session *s, enum setting_id id)
+{
+    if (setting_is_visible(s, id))
+        return STATUS_OK;
+    return status_new(
+        ST_INSUFFICIENT_PRIVILEGE,
+        "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"",
+        setting_def_at(id)->name);
+}
+
 /* ---- before a setting is stored ---- */
 
 static const char *lower_case(struct arena *a, const char *name)
@@ -100,6 +117,8 @@ static status check_value(struct sql_session *s, int id, const struct setting_ch
     if (transaction_owns(id))
         return setting_check(s->heap, (enum setting_id)id, x->value);
     st = settings_set(s->settings, (enum setting_id)id, x->value, SETTING_FOR_TRANSACTION);
+    if (st_ok(st))
+        setting_report_no_effect(s, (enum setting_id)id);
     settings_rollback_to(s->settings, mark);
     return st;
 }

@@ -162,7 +162,9 @@ status transaction_begin_statement(struct sql_session *s)
 
     s->travel.is_untouched = false;
     if (!replaying)
-        s->context.statement_start_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
+        s->context.statement_start_us =
+            s->several_us != 0 ? s->several_us
+                               : sql_now_us(s->server->env) + s->context.clock_offset_us;
     if (s->block == BLOCK_FAILED)
         return status_new(
             ST_IN_FAILED_TRANSACTION,

@@ -123,10 +123,9 @@ static status set_variable(struct sql_session *s, const PgQuery__VariableSetStmt
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_VALUE:
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_DEFAULT:
     case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET:
+    case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT: /* makes a SET LOCAL last */
         TRY_RETURN(set_statement_value(s, s->scratch, stmt, &value));
         return session_set(s, slice_cstr(stmt->name), value, scope);
-    case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT:
-        return STATUS_OK; /* FROM CURRENT: what it is already */
     case PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI:
         if (strcmp(stmt->name, "SESSION CHARACTERISTICS") == 0)
             return transaction_set_options(s, stmt->args, stmt->n_args, true);
@@ -150,6 +149,7 @@ static status show_name(struct sql_session *s, const char *name, const char **co
     int id = setting_find(slice_cstr(name));
 
     if (id >= 0) {
+        TRY_RETURN(setting_check_visible(s, (enum setting_id)id));
         *column = setting_def_at((size_t)id)->name;
         *value = setting_with_unit(s->scratch, (enum setting_id)id,
                                    session_setting_text(s, (enum setting_id)id));

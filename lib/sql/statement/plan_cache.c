@@ -40,12 +40,29 @@ static void drop(struct plan_cache *c, struct cached *entry)
     heap_free(entry);
 }
 
+void plan_cache_remove(struct plan_cache *c, const struct prepared *p)
+{
+    LIST_FOR_EACH (it, &c->by_use) {
+        struct cached *entry = CONTAINER_OF(it, struct cached, link);
+
+        if (entry->statement == p) {
+            drop(c, entry);
+            return;
+        }
+    }
+}
+
+void plan_cache_clear(struct plan_cache *c)
+{
+    while (!list_empty(&c->by_use))
+        drop(c, CONTAINER_OF(c->by_use.next, struct cached, link));
+}
+
 void plan_cache_free(struct plan_cache *c)
 {
     if (c == NULL)
         return;
-    while (!list_empty(&c->by_use))
-        drop(c, CONTAINER_OF(c->by_use.next, struct cached, link));
+    plan_cache_clear(c);
     hmap_deinit(&c->by_key);
     heap_free(c);
 }

@@ -14,9 +14,12 @@ struct prepared;
 struct plan_cache *plan_cache_new(struct heap *heap, size_t count_max);
 void               plan_cache_free(struct plan_cache *c); /* Accepts NULL. */
 
-/* The statement kept under `key`; NULL when there is none. Borrowed until the next add. */
+/* The statement kept under `key`; NULL when there is none. Borrowed until the cache changes. */
 struct prepared *plan_cache_get(struct plan_cache *c, slice key);
 /* Keep a statement; the cache takes over the caller's reference. */
 void             plan_cache_add(struct plan_cache *c, slice key, struct prepared *p);
+/* Give back the references to one statement, if it is kept, or to all. */
+void             plan_cache_remove(struct plan_cache *c, const struct prepared *p);
+void             plan_cache_clear(struct plan_cache *c);
 
 #endif

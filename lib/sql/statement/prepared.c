@@ -326,6 +326,19 @@ uint64_t prepared_promise(const struct prepared *p)
     return digest | 1;
 }
 
+size_t prepared_size(const struct prepared *p)
+{
+    return arena_size(p->arena) + (p->planned != NULL ? arena_size(p->planned->arena) : 0);
+}
+
+void prepared_drop_plans(struct prepared *p)
+{
+    p->promise = prepared_promise(p);
+    planned_unref(p->planned);
+    p->planned = NULL;
+    forget_others(p);
+}
+
 /* The client was told the old columns, so it must prepare anew. pgjdbc does so when it sees this
  * routine. */
 static status columns_changed(struct prepared *p, struct planned *before)

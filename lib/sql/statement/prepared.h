@@ -54,9 +54,9 @@ struct prepared {
     bool                        from_sql;  /* PREPARE, not the protocol */
     int64_t                     prepared_us;
     struct statement_entry     *entry; /* of its text, once it has run; owned reference */
+    uint64_t promise; /* without a plan: the prepared_promise() of the last one, on any node */
     /* For a session that moves between nodes (session/travel.h). */
     bool     is_unparsed; /* it came from another node: `node` is yet to be made */
-    uint64_t promise;     /* ... where it had this prepared_promise() */
     uint64_t version, slot;
 };
 
@@ -80,6 +80,10 @@ static inline bool prepared_lacks_plan(const struct prepared *p)
 }
 /* A digest of the result columns that its client may rely on; 0: it has never had a plan. */
 uint64_t prepared_promise(const struct prepared *p);
+/* Bytes of its text, its tree and its plan. */
+size_t   prepared_size(const struct prepared *p);
+/* Free its plans, and keep the promise: prepared_revalidate() plans again. No runner may have it. */
+void     prepared_drop_plans(struct prepared *p);
 
 /* The first half of prepared_plan(), for a caller that needs the parameter types or
  * p->bound->query before the statement is planned. */

@@ -1,0 +1,65 @@
+/* Settings without effect say so when they are set, unless the value asks for what the server does
+ * anyway. Dumps and drivers set many of these at each start. */
+#include "sql/session/session_internal.h"
+
+#define PLAIN_LOCALES "|POSIX|C.UTF-8|C.utf8|"
+
+/* Beside its default; each value stands between bars. */
+static const struct {
+    enum setting_id id;
+    const char     *values;
+} honoured[] = {
+    {SETTING_CHECK_FUNCTION_BODIES, "|off|"},
+    {SETTING_CONSTRAINT_EXCLUSION, "|off|"},
+    {SETTING_DEFAULT_TABLESPACE, "|pg_default|"},
+    {SETTING_STATEMENTS_TRACK, "|all|"},
+    {SETTING_SYNCHRONIZE_SEQSCANS, "|off|"},
+    {SETTING_SYNCHRONOUS_COMMIT, "|local|remote_write|remote_apply|"},
+    {SETTING_enable_async_append, "|off|"},
+    {SETTING_enable_gathermerge, "|off|"},
+    {SETTING_enable_memoize, "|off|"},
+    {SETTING_enable_parallel_append, "|off|"},
+    {SETTING_enable_parallel_hash, "|off|"},
+    {SETTING_enable_tidscan, "|off|"},
+    {SETTING_geqo, "|off|"},
+    {SETTING_jit_above_cost, "|-1|"},
+    {SETTING_lc_messages, PLAIN_LOCALES "en_US|en_US.UTF-8|en_US.utf8|"},
+    {SETTING_lc_monetary, PLAIN_LOCALES},
+    {SETTING_lc_numeric, PLAIN_LOCALES},
+    {SETTING_lc_time, PLAIN_LOCALES},
+    {SETTING_max_parallel_maintenance_workers, "|0|"},
+    {SETTING_max_parallel_workers, "|0|"},
+    {SETTING_max_parallel_workers_per_gather, "|0|"},
+    {SETTING_stats_fetch_consistency, "|none|"},
+};
+
+static bool is_among(const char *value, const char *values)
+{
+    size_t size = strlen(value);
+
+    for (const char *bar = values; bar[1] != '\0'; bar = strchr(bar + 1, '|'))
+        if (strncmp(bar + 1, value, size) == 0 && bar[1 + size] == '|')
+            return true;
+    return false;
+}
+
+static bool is_honoured(enum setting_id id, const char *value)
+{
+    for (size_t i = 0; i < ARRAY_LEN(honoured); i++)
+        if (honoured[i].id == id && is_among(value, honoured[i].values))
+            return true;
+    return strcmp(value, setting_def_at(id)->fallback) == 0;
+}
+
+void setting_report_no_effect(struct sql_session *s, enum setting_id id)
+{
+    const struct setting_def *d = setting_def_at(id);
+    status                    notice;
+
+    if (!(d->flags & SETTING_NO_EFFECT) || is_honoured(id, settings_get(s->settings, id)))
+        return;
+    notice = status_new(ST_SUCCESS, "parameter \"%s\" has no effect", d->name);
+    if (id == SETTING_SYNCHRONOUS_COMMIT)
+        notice = status_detail(notice, "Every commit waits until it is durable.");
+    s->context.notice(&s->context, "NOTICE", notice);
+}

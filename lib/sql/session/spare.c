@@ -1,0 +1,62 @@
+/* What sessions keep only to save work: cached statements, and the plans of prepared ones. They give
+ * it back before any statement fails for want of memory (docs/design/22-memory-and-turns.md). */
+#include "sql/session/session_internal.h"
+
+void spare_note(struct sql_session *s)
+{
+    if (list_empty(&s->spare_link))
+        list_push_back(&s->server->with_spare, &s->spare_link);
+}
+
+void spare_forget(struct sql_session *s)
+{
+    list_remove(&s->spare_link);
+    list_init(&s->spare_link);
+}
+
+void spare_note_failure(struct sql_session *s, const struct prepared *p)
+{
+    enum { SMALL = 256 << 10 }; /* a plan that often meets a duplicate key is still worth keeping */
+
+    if (prepared_size(p) > SMALL)
+        plan_cache_remove(s->plans, p);
+}
+
+static void drop_prepared_plans(struct sql_session *s)
+{
+    slice name;
+    void *value;
+
+    for (size_t at = 0; hmap_next(&s->statements, &at, &name, &value);) {
+        struct prepared *p = value;
+
+        if (p->references == 1) /* no portal has it */
+            prepared_drop_plans(p);
+    }
+}
+
+static bool is_charged_to(const struct mem_account *a, const struct mem_account *payer)
+{
+    while (a != NULL && a != payer)
+        a = a->parent;
+    return a != NULL;
+}
+
+void spare_give_back(struct mem_account *pool, const struct mem_account *full, size_t used_max)
+{
+    struct sql_server *server = CONTAINER_OF(pool, struct sql_server, account);
+    struct list       *it = server->with_spare.next;
+
+    while (it != &server->with_spare && full->used > used_max) {
+        struct sql_session *s = CONTAINER_OF(it, struct sql_session, spare_link);
+
+        it = it->next;
+        if (!is_charged_to(&s->account, full))
+            continue;
+        plan_cache_clear(s->plans);
+        /* A session at work borrows from the plans of its prepared statements. */
+        if (!s->running && s->fiber != fiber_self(server->env))
+            drop_prepared_plans(s);
+        spare_forget(s);
+    }
+}
