@@ -398,14 +398,17 @@ static status poll_while_idle(struct connection *c, uint64_t deadline_us)
  * pipeline or a COPY there is no such limit, as in PostgreSQL. */
 static status next_message(struct connection *c, char *type, slice *body)
 {
+    status   st = c->shipping != NULL ? ship_watch_copy(c) : STATUS_OK;
     uint64_t deadline_us = c->at_rest ? session_idle_deadline_us(c->session) : 0;
-    status   st;
 
     c->idle =
         c->at_rest && session_transaction_state(c->session) == 'I' && !wire_has_input(&c->wire);
-    if (c->stopping == STOP_NOW || (c->stopping == STOP_WHEN_IDLE && c->idle))
+    if (c->stopping == STOP_NOW || (c->stopping == STOP_WHEN_IDLE && c->idle)) {
+        st_clear(st);
         return connection_stopped();
-    st = c->shipping != NULL ? poll_while_idle(c, deadline_us) : STATUS_OK;
+    }
+    if (st_ok(st) && c->shipping != NULL)
+        st = poll_while_idle(c, deadline_us);
     if (st_ok(st))
         st = notify_while_idle(c, deadline_us);
     if (st_ok(st))

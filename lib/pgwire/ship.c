@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/net.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
 #include "pgwire/ship.pb-c.h"
@@ -22,6 +23,7 @@ enum {
     BOUND_PATIENCE_US = 10000 * MS, /* the connection would end with it */
     POLL_US = 500 * MS,
     LISTENER_POLL_US = 20 * MS,
+    COPY_POLL_US = 50 * MS,
 };
 
 struct shipper {
@@ -353,7 +355,7 @@ static status take_answer(struct exchange *x, const Ship__Answer *a)
     session_be_away(c->session, (char)a->transaction_state, a->idle_limit_us);
     h->is_at_rest = a->is_ready || (h->is_at_rest && x->batch.size == 0);
     h->is_bound = a->is_bound;
-    if (a->is_bound)
+    if (a->is_bound || a->would_bind)
         session_note_binding(c->session);
     h->listens = a->listens;
     h->message_type = (char)a->message_type;
@@ -389,7 +391,8 @@ static status fail(struct exchange *x, char message_type, status st, bool *is_do
     c->skip_to_sync = !*is_done;
     if (!*is_done)
         return STATUS_OK;
-    c->wire.in_at = x->batch.start + x->batch.size;
+    if (x->batch.size > 0)
+        c->wire.in_at = x->batch.start + x->batch.size;
     return connection_ready(c);
 }
 
@@ -558,6 +561,7 @@ static void put_in_charge(struct exchange *x, uint64_t node_id)
     buf_reset(&h->state);
     session_pack(c->session, l->partner, PACK_ALL, &h->state);
     x->request.state = pb_bytes(buf_slice(&h->state));
+    x->request.is_cautious = session_is_cautious(c->session);
 }
 
 static bool is_away(const struct connection *c)
@@ -638,4 +642,32 @@ status ship_poll(struct connection *c)
     bool            is_done;
 
     return run_exchange(&x, &is_done);
+}
+
+static bool is_copying(const struct connection *c)
+{
+    return is_away(c) && c->shipping->message_type != 0;
+}
+
+status ship_watch_copy(struct connection *c)
+{
+    while (is_copying(c) && !wire_has_input(&c->wire)) {
+        struct exchange x = {.c = c, .request = SHIP__REQUEST__INIT};
+        bool            is_done;
+        status          st;
+
+        session_begin_waiting(c->session, SLICE_EMPTY);
+        st = conn_readable_wait(c->conn, env_deadline(c->env, COPY_POLL_US));
+        x.request.cancel = session_take_cancel(c->session);
+        if (x.request.cancel || status_code(st) == ST_TIMED_OUT) {
+            st_clear(st);
+            st = run_exchange(&x, &is_done);
+            session_end_waiting(c->session);
+            TRY_RETURN(st);
+        } else {
+            session_end_waiting(c->session);
+            return st;
+        }
+    }
+    return STATUS_OK;
 }

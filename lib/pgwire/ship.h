@@ -33,6 +33,9 @@ uint64_t         ship_poll_interval_us(const struct connection *c);
 status MAY_YIELD ship_poll(struct connection *c) MUST_CHECK;
 
 /* End the connection's twins. */
-void ship_close(struct connection *c);
+void             ship_close(struct connection *c);
+/* While a twin's COPY waits for the client, until the client speaks: pass on a cancel, and fetch the
+ * error of a time limit. CANCELLED: the session is to end. */
+status MAY_YIELD ship_watch_copy(struct connection *c) MUST_CHECK;
 
 #endif

@@ -39,6 +39,7 @@ struct twin {
     int               references; /* of its fiber, and of requests */
     int               silences;
     bool              is_ended, is_in_charge;
+    bool              is_cautious, has_refused_binding;
     bool              may_decline; /* no answer and no cancel since it took charge */
     uint64_t sequence_version;     /* at that time: what has used a sequence must not run again */
 
@@ -118,28 +119,54 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     a->is_ready = t->c.at_rest;
     a->transaction_state = (uint8_t)session_transaction_state(s);
     a->idle_limit_us = session_idle_limit_us(s);
-    a->is_bound = session_is_bound(s);
+    a->would_bind = t->has_refused_binding || session_is_bound(s);
+    /* What a cautious twin has within a transaction ends with that. */
+    a->is_bound = session_is_bound(s) && !(t->is_cautious && session_has_transaction(s));
     a->listens = session_is_listening(s);
     return a;
 }
 
 /* A twin that ends before its first answer leaves the messages to the client's node. There the
- * session can keep what would tie it to this one. */
-static status before_binding(struct twin_host *host)
+ * session can keep what would tie it to this one. Only a cautious twin accepts a gap in a sequence
+ * for that. */
+static status try_to_decline(struct twin *t)
 {
-    struct twin *t = CONTAINER_OF(host, struct twin, host);
-
-    if (!t->may_decline || session_sequence_version(t->c.session) != t->sequence_version)
+    if (!t->may_decline ||
+        (!t->is_cautious && session_sequence_version(t->c.session) != t->sequence_version))
         return STATUS_OK;
     twin_end(t);
     return ended();
 }
 
+static status before_binding(struct twin_host *host)
+{
+    struct twin *t = CONTAINER_OF(host, struct twin, host);
+
+    TRY_RETURN(try_to_decline(t));
+    if (!t->is_cautious)
+        return STATUS_OK;
+    t->has_refused_binding = true;
+    return status_hint(
+        status_detail(status_new(ST_SERIALIZATION, "could not serialize access: the transaction "
+                                                   "must run on its client's node"),
+                      "It ran on another node, and would leave a temporary relation, an advisory "
+                      "lock, a channel or a cursor there."),
+        "Run the transaction again, or set linera.shipping = off.");
+}
+
+/* After such an answer, the loss of this twin would give 40001. */
+static bool risks_read_committed(const struct twin *t)
+{
+    return t->is_cautious && session_is_read_committed(t->c.session) &&
+           (t->answer.kind == SHIP__ANSWER__KIND__WAITS ||
+            t->answer.kind == SHIP__ANSWER__KIND__MORE);
+}
+
 /* Give the answer, and wait for the next request. */
 static status hand_over(struct twin *t)
 {
-    if (t->answer.is_bound)
-        TRY_RETURN(before_binding(&t->host));
+    if (t->may_decline && (session_is_bound(t->c.session) || risks_read_committed(t)))
+        TRY_RETURN(try_to_decline(t));
     t->may_decline = false;
     t->c.at_rest = false;
     t->is_announced = t->answer.kind == SHIP__ANSWER__KIND__WAITS && t->answer.ticket.len > 0;
@@ -420,8 +447,11 @@ static void take_request(struct twin *t, const Ship__Request *q)
         t->input_at = 0;
     }
     buf_append_slice(&t->input, pb_slice(q->input));
-    if (!t->is_in_charge)
+    if (!t->is_in_charge) {
         buf_set(&t->state_in, pb_slice(q->state));
+        t->is_cautious = q->is_cautious;
+        t->has_refused_binding = false;
+    }
     t->now_us = q->now_us;
     t->asked++;
     env_signal(t->c.env, &t->request_came);
@@ -429,7 +459,8 @@ static void take_request(struct twin *t, const Ship__Request *q)
 
 static void interrupt(struct twin *t, const Ship__Request *q)
 {
-    env_yield(t->c.env); /* let the statement begin */
+    if (t->type == 0) /* else a COPY waits for its client, and must find the cancel when it wakes */
+        env_yield(t->c.env); /* let the statement begin */
     if (t->is_ended || t->c.session == NULL || t->asked != q->number)
         return;
     t->may_decline = false; /* the statement would run again */

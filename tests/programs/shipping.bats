@@ -121,7 +121,8 @@ start() {
     prints 3 'select n from c where k = 2 for update' 0
 }
 
-@test "a session stays with its twin while that has an advisory lock, a channel or a temporary table" {
+@test "an eager session stays with its twin while that has an advisory lock, a channel or a temporary table" {
+    export PGOPTIONS='-c linera.shipping=eager'
     start
     begin_at a 1
     say a "listen news; select pg_advisory_lock(1); commit; $NODE" 1
@@ -133,6 +134,55 @@ start() {
     say b "$NODE" 1
     say b "drop table x; $NODE" 3
     say b "create temp table x as select 6 as k; select k from x" 6
+}
+
+@test "by default a twin keeps nothing for its session, which outlives the twin's node" {
+    local bond n=0
+
+    start
+    for bond in 'listen news' 'select from pg_advisory_lock(1)' 'create temp table x (k int)' 'declare h cursor with hold for select 1'; do
+        n=$((n + 1))
+        connect a 2
+        say a "begin; with n$n as (select generate_series(10, 12) k) insert into c select k, 0 from n$n; $NODE" 1
+        say a "delete from c where k >= 10; $bond; commit" 40001
+        say a "rollback; begin; with n$n as (select generate_series(10, 12) k) insert into c select k, 0 from n$n; $NODE" 2
+        say a "delete from c where k >= 10; $bond; commit; select pg_advisory_unlock_all()"
+    done
+    linera-cluster restart 1
+    say a 'fetch h' 1
+}
+
+@test "by default READ COMMITTED ships only what ends with its first answer, so it outlives any other node" {
+    local large="insert into c select generate_series(10, 12), ($NODE)::int returning n"
+
+    start
+    say a "set default_transaction_isolation = 'read committed'; $large" 1
+    say a "delete from c where k >= 10; set linera.shipping = eager; begin; $large" 1
+    say a "rollback; reset linera.shipping; begin \; $large" 2
+    for _ in $(seq 6); do
+        say a 'select from t where k = 1 union all select from t where k = 2 union all select from t where k = 3; rollback'
+        say a "begin; update c set n = 7 where k = 0; $NODE" 2
+    done
+    linera-cluster restart 1
+    say a 'commit; select n from c where k = 0' 7
+}
+
+@test "a shipped COPY that waits for its client is cancelled, and times out" {
+    start
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff client_of 2 python3 -c "if True:
+        import os, time, wire
+        with wire.Client(os.environ['PGHOST'], int(os.environ['PGPORT']), 'defaultdb', settings={'linera.shipping': 'always'}) as c:
+            for limit in 0, 300:
+                c.query('begin')
+                assert c.query(\"$NODE\")[0].rows != [('2',)]
+                c.query(f'set local statement_timeout = {limit}')
+                c.send('Q copy c (k) from stdin')
+                assert c.receive(time.monotonic() + 30)[0] == 'G'
+                if limit == 0:
+                    c.cancel()
+                assert [a[:13] for a in c.answers(1)] == ['E ERROR 57014', 'Z E']
+                c.send('d 9', 'c')
+                assert c.query('rollback')[0].tag == 'ROLLBACK'"
 }
 
 @test "a session whose temporary table ends with its shipped transaction comes home, and outlives that node" {
@@ -150,7 +200,8 @@ start() {
 @test "a node does not ship a transaction that begins like one which has bound its session" {
     start
     begin_at a 1
-    say a 'select pg_advisory_lock(1); commit'
+    say a 'select pg_advisory_lock(1)' 40001
+    say a rollback
     connect b 3
     say b 'begin; update c set n = n where k = 0; create temp table x (k int); commit'
     for node in 2 3; do

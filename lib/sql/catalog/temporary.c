@@ -57,12 +57,11 @@ status catalog_refuse_other_temp(const struct catalog_view *v, const struct tabl
     return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot access temporary tables of other sessions");
 }
 
-/* A descriptor that the transaction has removed still counts. */
 bool catalog_schema_is_empty(const struct catalog_view *v, uint32_t schema_oid)
 {
     struct mention_cursor c = mentions_open(v, mention_term(MENTION_PARENT, schema_oid));
 
-    return umap_count(&v->overlay) == 0 && mentions_next(&c) == NULL;
+    return mentions_next(&c) == NULL;
 }
 
 static bool has_on_commit(const struct catalog_view *v, uint64_t key)

@@ -16,7 +16,13 @@ enum {
 
 static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool is_stored)
 {
-    if (s->travel.leads_many && p->query->access->writes && !placement_has_hint(s))
+    bool needs_one_answer = placement_needs_one_answer(s);
+
+    if (needs_one_answer && s->block == BLOCK_EXPLICIT)
+        return false;
+    /* A pipeline may be longer than what has arrived. */
+    if (s->travel.leads_many && p->query->access->writes && !placement_has_hint(s) &&
+        (!needs_one_answer || s->several))
         return true;
     if (plan_is_fed_by(p->root, PLAN_VALUES_SCAN)) /* its text costs more than its rows */
         return false;
@@ -88,10 +94,13 @@ static bool is_prelude(const PgQuery__Node *node)
              node->transaction_stmt->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START));
 }
 
-/* Whether the statement may bind the session to its twin. The others can only by a function. One
- * without a tree is like an earlier one. */
-static bool may_bind(const PgQuery__Node *node)
+/* Whether the statement may bind the session to its twin. One without a tree is like an earlier one. */
+static bool may_bind(const struct parse_statement *stmt)
 {
+    const PgQuery__Node *node = stmt->node;
+
+    if (node != NULL && strcasestr(stmt->text.data, "advisory_lock") != NULL)
+        return true;
     return node != NULL && !statement_is_plannable(node) &&
            node->node_case != PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
            node->node_case != PG_QUERY__NODE__NODE_VARIABLE_SET_STMT;
@@ -106,7 +115,7 @@ size_t departure_find_first(struct sql_session *s, const struct parse_result *pa
     if (at > 0 && session_audit_classes(s) != 0) /* the log would have them twice */
         return SIZE_MAX;
     for (size_t i = at; i < parsed->count; i++)
-        if (may_bind(parsed->statements[i].node))
+        if (may_bind(&parsed->statements[i]))
             return SIZE_MAX;
     s->travel.leads_many = parsed->count >= MANY;
     return at;

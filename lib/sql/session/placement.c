@@ -76,6 +76,7 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
     bool         gains = traffic.busiest_node != 0 &&
                  (trips == 1 ? saved > calls_of(trips, has_writes) : 4 * saved >= 3 * trips);
 
+    gains &= trips == 1 || !placement_needs_one_answer(s);
     if (h == NULL && gains)
         h = hint_add(s);
     s->travel.key = 0;
@@ -188,6 +189,16 @@ static bool mode_is(const struct sql_session *s, const char *mode)
     return strcmp(settings_get(s->settings, SETTING_SHIPPING), mode) == 0;
 }
 
+bool session_is_cautious(const struct sql_session *s)
+{
+    return mode_is(s, "auto");
+}
+
+bool placement_needs_one_answer(const struct sql_session *s)
+{
+    return session_is_cautious(s) && session_is_read_committed(s);
+}
+
 bool placement_has_hint(const struct sql_session *s)
 {
     return hint_at_hand(s) != NULL;
@@ -268,7 +279,8 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
 
     s->travel.key = s->travel.trips = 0;
     s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
-    s->travel.may_depart = !mode_is(s, "off") && !s->settings_changed;
+    s->travel.may_depart = !mode_is(s, "off") && !s->settings_changed &&
+                           !(is_in_block && placement_needs_one_answer(s));
     s->travel.was_in_block = is_in_block;
     s->travel.leads_many = false;
     if (!s->travel.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))

@@ -22,6 +22,14 @@ static enum txn_isolation isolation_of(const char *name)
     return TXN_READ_COMMITTED; /* read uncommitted is read committed, as in PostgreSQL */
 }
 
+bool session_is_read_committed(const struct sql_session *s)
+{
+    enum setting_id id = s->block != BLOCK_NONE ? SETTING_TRANSACTION_ISOLATION
+                                                : SETTING_DEFAULT_TRANSACTION_ISOLATION;
+
+    return isolation_of(settings_get(s->settings, id)) == TXN_READ_COMMITTED;
+}
+
 static void set_own_settings(struct sql_session *s, const char *isolation, bool read_only,
                              bool deferrable)
 {

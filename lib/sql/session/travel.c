@@ -58,8 +58,12 @@ void session_note_binding(struct sql_session *s)
 
 status travel_before_binding(struct sql_session *s)
 {
+    status st;
+
     session_note_binding(s);
-    return s->travel.host != NULL ? s->travel.host->before_binding(s->travel.host) : STATUS_OK;
+    st = s->travel.host != NULL ? s->travel.host->before_binding(s->travel.host) : STATUS_OK;
+    s->is_final |= !st_ok(st); /* a replay here would meet the same */
+    return st;
 }
 
 /* ---- at home ---- */
@@ -290,6 +294,17 @@ static status ask_host(struct sql_session *s)
     return t->host->before_commit(t->host, &m);
 }
 
+static status MAY_YIELD bind_by_commit(struct sql_session *s)
+{
+    if (has_held_cursor(s))
+        return travel_before_binding(s);
+    if (s->temp.schema_oid == 0 || s->temp.is_lost)
+        return STATUS_OK;
+    TRY_RETURN(catalog_view_prove(s->view));
+    return catalog_schema_is_empty(s->view, s->temp.schema_oid) ? STATUS_OK
+                                                                : travel_before_binding(s);
+}
+
 status travel_before_commit(struct sql_session *s)
 {
     if (s->travel.host == NULL) {
@@ -299,6 +314,7 @@ status travel_before_commit(struct sql_session *s)
             placement_learn(s, txn_traffic(s->txn), txn_has_writes(s->txn));
         return STATUS_OK;
     }
+    TRY_RETURN(bind_by_commit(s));
     TRY_RETURN(txn_finish_writes(s->txn));
     handover_note_traffic(s, txn_traffic(s->txn).requests, txn_has_writes(s->txn));
     return txn_has_writes(s->txn) ? ask_host(s) : STATUS_OK;
@@ -343,7 +359,12 @@ uint64_t session_sequence_version(const struct sql_session *s)
     return sequence_session_version(s->context.sequences);
 }
 
+bool session_has_transaction(const struct sql_session *s)
+{
+    return s->block != BLOCK_NONE;
+}
+
 bool session_has_locks(const struct sql_session *s)
 {
-    return s->block != BLOCK_NONE || advisory_has_session_locks(s);
+    return session_has_transaction(s) || advisory_has_session_locks(s);
 }

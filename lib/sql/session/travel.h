@@ -41,6 +41,8 @@ bool               session_may_travel(const struct sql_session *s);
 slice              session_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
 uint64_t           session_choose_node(struct sql_session *s, slice text);
+/* Whether its twin must see to it that the client does not come to depend on the twin's node. */
+bool               session_is_cautious(const struct sql_session *s);
 /* The Bind that comes next is part of a pipeline. */
 void               session_expect_many(struct sql_session *s);
 /* The client gets its answers so far, and may rely on the tables that a Parse holds. */
@@ -96,7 +98,7 @@ struct twin_host {
     status (*MAY_YIELD before_commit)(struct twin_host *h, const struct twin_commit *m);
     /* Between two statements of a simple query. */
     status (*MAY_YIELD between_statements)(struct twin_host *h);
-    /* The session is about to become bound. An error ends it. */
+    /* The session is about to become bound. An error prevents that. */
     status (*before_binding)(struct twin_host *h);
 };
 
@@ -111,10 +113,13 @@ slice MAY_YIELD  session_announce(struct sql_session *s);
 /* Whether the session has something that cannot move to another node: temporary relations, advisory
  * locks of its own, channels that it listens to, or cursors WITH HOLD. */
 bool             session_is_bound(const struct sql_session *s);
+/* Whether the running transaction, or else the next one, is READ COMMITTED. */
+bool             session_is_read_committed(const struct sql_session *s);
 /* Whether the twin has no transaction and is not bound. */
 bool MAY_YIELD   session_may_return(struct sql_session *s);
 /* Changes when the session takes or sets a value of a sequence, which no rollback undoes. */
 uint64_t         session_sequence_version(const struct sql_session *s);
+bool             session_has_transaction(const struct sql_session *s);
 bool             session_has_locks(const struct sql_session *s);
 uint64_t         session_idle_limit_us(const struct sql_session *s);
 

@@ -109,6 +109,9 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
 void placement_review(struct sql_session *s, uint64_t requests, bool has_writes);
 /* Whether the session has a hint for transactions that begin like the running one. */
 bool placement_has_hint(const struct sql_session *s);
+/* Whether the transaction may ship only if it ends with its first answer: the loss of its twin would
+ * give 40001, which clients of READ COMMITTED do not expect. */
+bool placement_needs_one_answer(const struct sql_session *s);
 /* Whether it could be shipped although its first statement has been planned, and that it will be. */
 bool placement_allows_departure(struct sql_session *s);
 void placement_note_departure(struct sql_session *s, uint64_t node_id);
