@@ -9,6 +9,8 @@ enum {
     STILL_US = 2000 * 1000, /* a job without a step for so long is adopted */
     WAIT_US = 100 * 1000,   /* between two looks at a job that somebody waits for */
     RETRY_US = 50 * 1000,
+    QUIET_US = 1000 * 1000,
+    QUIET_COMMITS = 3,  /* during one step: its own, and those of the node's chores */
     ADOPTIONS_MAX = 10, /* without a step: the step itself may be what ends the nodes */
 };
 
@@ -112,15 +114,27 @@ static uint64_t handle_failure(struct job_step *s, status reason)
     return is_recorded ? 0 : WATCH_US;
 }
 
+static uint64_t commits(const struct job_runner *r)
+{
+    struct txn_stats stats;
+
+    txn_system_stats(r->txns, &stats);
+    return stats.committed;
+}
+
 static void job_main(struct env *env, void *arg)
 {
     struct known_job *k = arg;
+    uint64_t          quiet_from_us = 0;
 
     k->fiber = fiber_self(env);
     fiber_set_priority(k->fiber, ENV_PRIORITY_SQL);
     while (!env_cancelled(env) && !k->runner->is_stopping) {
-        struct job_step s = {.runner = k->runner, .id = k->id, .database_oid = k->database_oid};
-        uint64_t        began_us = env_mono_us(env);
+        uint64_t        began_us = env_mono_us(env), commits_before = commits(k->runner);
+        struct job_step s = {.runner = k->runner,
+                             .id = k->id,
+                             .database_oid = k->database_oid,
+                             .is_quiet = began_us >= quiet_from_us};
         status          st = k->kind->step(k->kind->ctx, &s);
         uint64_t        pause_us;
 
@@ -134,6 +148,8 @@ static void job_main(struct env *env, void *arg)
             st_clear(env_sleep_us(env, pause_us));
         else
             env_yield(env);
+        if (commits(k->runner) - commits_before > QUIET_COMMITS)
+            quiet_from_us = env_deadline(env, QUIET_US);
     }
     k->fiber = NULL;
     k->is_running = false;

@@ -16,6 +16,7 @@ struct job_step {
     uint32_t           database_oid; /* of the job */
     job_record        *job;          /* after job_step_begin(), in its arena */
     unsigned           attempts;     /* calls of job_step_begin() */
+    bool               is_quiet;     /* this node has had next to no other transactions lately */
     uint64_t           pause_us;     /* the step may ask for a pause before the next one */
     bool               gives_way;    /* ... or for one as long as it has taken, commit included */
 };

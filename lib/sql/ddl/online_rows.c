@@ -6,6 +6,7 @@
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
 enum {
+    QUIET_PIECE_SIZE = 1 << 20, /* while it seems to delay nobody */
     LOGGED_PIECE_SIZE = 80 << 10,
     POLITE_PIECE_SIZE = 16 << 10, /* while the table has writers */
     FILL_ROWS = 4 << 20,          /* for a partial index that few rows enter */
@@ -78,18 +79,67 @@ static status note_last_row(struct work *w)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* Of an index of the table, or of its change log. */
+static status count_keys(const struct online *o, uint32_t key_id, uint64_t count_max,
+                         uint64_t *count)
+{
+    slice              prefix = online_prefix(o->d.a, o->table->storage_id, key_id);
+    struct txn_scan    scan = {.start = prefix, .end = key_prefix_end(o->d.a, prefix)};
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st = STATUS_OK;
+
+    TRY_RETURN(txn_scan_open(o->d.c->txn, &scan, &cursor));
+    for (*count = 0; *count < count_max && st_ok(st = txn_cursor_next(cursor, &key, &value));)
+        if (++*count % FETCHED_ROWS == 0)
+            TRY(st, sql_turn(o->d.c), done);
+done:
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status choose_piece_size(const struct online *o, size_t *size)
+{
+    bool     bypasses_log;
+    uint64_t logged = 0;
+
+    TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
+    if (bypasses_log) {
+        *size = table_piece_size(o->d.c);
+        return STATUS_OK;
+    }
+    TRY_RETURN(give_way_to_writers(o));
+    *size = o->step->gives_way ? POLITE_PIECE_SIZE : LOGGED_PIECE_SIZE;
+    if (o->step->gives_way || !o->step->is_quiet)
+        return STATUS_OK;
+    TRY_RETURN(count_keys(o, o->table->log_key_id, 1, &logged));
+    if (logged == 0)
+        *size = MAX(*size, MIN((size_t)QUIET_PIECE_SIZE, table_piece_size(o->d.c)));
+    return STATUS_OK;
+}
+
+/* A piece replaces the entry of a duplicate in an earlier piece without notice. If the index has all
+ * entries that were written, that has not happened. */
+static status tally_entries(struct work *w)
+{
+    online_change *change = w->o->change;
+    uint64_t       count;
+
+    change->entries += w->piece.entries;
+    if (++change->tallied_pieces != change->pieces || change->pieces == 1 || w->piece.next.size > 0)
+        return STATUS_OK;
+    txn_step_within_statement(w->o->d.c->txn);
+    TRY_RETURN(count_keys(w->o, w->o->table->indexes[w->o->index].key_id, UINT64_MAX, &count));
+    change->has_all_entries = count == change->entries;
+    return STATUS_OK;
+}
+
 static status fill(struct work *w)
 {
     struct online *o = w->o;
-    bool           bypasses_log;
     size_t         size;
 
-    TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
-    if (!bypasses_log)
-        TRY_RETURN(give_way_to_writers(o));
-    size = bypasses_log         ? table_piece_size(o->d.c)
-           : o->step->gives_way ? POLITE_PIECE_SIZE
-                                : LOGGED_PIECE_SIZE;
+    TRY_RETURN(choose_piece_size(o, &size));
     w->piece.rows_max = rows_max(o, FILL_ROWS);
     if (o->copy != NULL) {
         TRY_RETURN(table_fill_copy(w->table, &w->copy, size, &w->piece));
@@ -101,6 +151,8 @@ static status fill(struct work *w)
         TRY_RETURN(note_last_row(w));
     if (o->change->last_row.len > 0 && slice_cmp(w->piece.next, pb_slice(o->change->last_row)) > 0)
         w->piece.next = SLICE_EMPTY;
+    if (o->copy == NULL && o->table->indexes[o->index].unique)
+        TRY_RETURN(tally_entries(w));
     count_rows(w);
     end_piece(w, o->copy != NULL ? STAGE_CATCH_UP : STAGE_OPEN);
     return STATUS_OK;
@@ -199,11 +251,12 @@ static status apply_changes(struct work *w, uint64_t count_max)
 static status mend(struct work *w)
 {
     const struct online *o = w->o;
+    bool                 must_count =
+        o->table->indexes[o->index].unique && o->change->pieces > 1 && !o->change->has_all_entries;
 
     TRY_RETURN(give_way_to_writers(o)); /* this log no longer grows */
     TRY_RETURN(apply_changes(w, rows_max(o, CHANGES_MAX)));
-    end_piece(w, o->table->indexes[o->index].unique && o->change->pieces > 1 ? STAGE_COUNT
-                                                                             : STAGE_PUBLISH);
+    end_piece(w, must_count ? STAGE_COUNT : STAGE_PUBLISH);
     return STATUS_OK;
 }
 

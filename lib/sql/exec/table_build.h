@@ -21,7 +21,8 @@ struct table_piece {
     size_t   rows_to_come; /* while a row is visited: the table has at least so many behind it */
     /* Results. */
     uint64_t rows;
-    slice    next; /* `from` of the next piece, in the table's arena; empty: there is none */
+    uint64_t entries; /* written by table_fill_index() or table_fill_copy() */
+    slice    next;    /* `from` of the next piece, in the table's arena; empty: there is none */
 };
 
 /* The row lives until the call returns, and so does what is put in `a`. NO_DATA: the piece ends

@@ -210,8 +210,11 @@ static status fill(struct filling *f, const bool *wanted, struct table_piece *p)
         f->batches[i] =
             (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
     TRY_RETURN(table_read_piece(f->from, p, wanted, gather_row, f));
-    for (size_t i = f->first; i < f->end; i++)
+    p->entries = 0;
+    for (size_t i = f->first; i < f->end; i++) {
         TRY_RETURN(write_batch(f, i));
+        p->entries += f->batches[i].count;
+    }
     return STATUS_OK;
 }
 
