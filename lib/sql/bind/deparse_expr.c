@@ -157,6 +157,19 @@ struct printed_column {
     const char                 *name; /* NULL: the whole row */
 };
 
+/* A dump must say tableoid, because the restored table has another number. */
+static bool find_tableoid(const struct deparse *d, const struct expr *e, struct printed_column *out)
+{
+    if (d->planned || e->constant.oid_of == 0)
+        return false;
+    const struct deparse_level *l = level_up(d, e->constant.levels_up);
+
+    out->name = "tableoid";
+    out->table = l != NULL ? &l->tables[e->constant.oid_of - 1] : NULL;
+    out->ref = l != NULL ? l->q->tables[e->constant.oid_of - 1] : NULL;
+    return true;
+}
+
 /* Is `e` printed as a column? As the one of a join, where it was written so. */
 static bool find_column(const struct deparse *d, const struct expr *e, struct printed_column *out)
 {
@@ -165,6 +178,8 @@ static bool find_column(const struct deparse *d, const struct expr *e, struct pr
     int                         table, column;
 
     *out = (struct printed_column){0};
+    if (e->kind == EXPR_CONST)
+        return find_tableoid(d, e, out);
     if (!joined && e->kind != EXPR_COLUMN)
         return false;
     l = level_up(d, levels_of(e));
@@ -430,7 +445,7 @@ void deparse_put_key(struct deparse *d, const struct expr *e)
                   ((e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) && e->call.op == NULL &&
                    e->call.keyword == NULL);
 
-    if (e->kind == EXPR_CONST) {
+    if (e->kind == EXPR_CONST && deparse_column_name(d, e) == NULL) {
         deparse_put_constant(d, e, true);
         return;
     }

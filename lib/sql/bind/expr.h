@@ -80,6 +80,8 @@ struct expr {
         struct {
             datum value;
             bool  is_null;
+            /* For printing: it is the column tableoid of tables[oid_of - 1]; 0: no. */
+            int   oid_of, levels_up;
         } constant;
         struct {
             int number; /* from 1 */

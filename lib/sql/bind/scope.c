@@ -209,6 +209,8 @@ static status system_column(struct scope *s, const struct scope_item *item, stru
             s->b, location, arena_printf(s->b->a, "system column \"%s\" is not supported", name));
     table_ref_need(s->b->a, t, 0, ACL_SELECT);
     *out = expr_const(s->b->a, OID_OID, (datum){.i = t->table->oid}, location);
+    (*out)->constant.oid_of = item->table + 1;
+    (*out)->constant.levels_up = levels;
     if (!item->nullable)
         return STATUS_OK;
     column = never_null_column(t);

@@ -79,3 +79,18 @@ alter type point3 alter attribute x type bigint;
 alter type point3 drop attribute y;
 select * from trip;
 drop table trip, trip;
+
+-- Stored definitions say tableoid, not its number.
+create table marked (id int primary key, home oid generated always as (tableoid) stored, check (tableoid::regclass::text like 'marked%'));
+create policy at_home on marked using (home = tableoid and exists (select from team t where t.tableoid <> marked.tableoid));
+create view homes as select tableoid, m.tableoid::oid as same, count(*) from marked m group by tableoid order by m.tableoid;
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'marked_tableoid_check' or conname = 'marked_check';
+select generation_expression from information_schema.columns where table_name = 'marked' and column_name = 'home';
+select qual from pg_policies where policyname = 'at_home';
+create table marked_too (like marked including all);
+create table other (like marked including all);
+insert into marked values (1) returning home::regclass::text;
+insert into marked_too values (1) returning home::regclass::text;
+insert into other values (1);
+select tableoid::regclass::text, same::regclass::text, count from homes;
+select definition like '%m.tableoid%' and definition not like '%''::oid%' from pg_views where viewname = 'homes';
