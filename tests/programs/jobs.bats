@@ -44,6 +44,16 @@ stalled() {
     admin range check --table big
 }
 
+@test "a unique index finds two equal rows that lie in different pieces" {
+    large_table
+    sql 1 'update big set pad = (select pad from big where id = 1) where id = 8000'
+    run -1 sql 2 'create unique index by_pad on big (pad)'
+    [[ $output == *'could not create unique index "by_pad"'* ]]
+    sql 1 'delete from big where id = 8000'
+    sql 2 'create unique index by_pad on big (pad)'
+    admin range check --table big
+}
+
 @test "a paused job stays, and another node finishes it when its own is killed" {
     large_table
     stalled 'delete from big where id = 1' 'create unique index by_u on big (u)'

@@ -4,11 +4,28 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "cluster/version.h"
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
+#include "sql/types/string.h"
 
-enum { ROLE_NAME_SIZE_MAX = 63 };
+enum { ROLE_NAME_SIZE_MAX = 63, NUMBERS_TAG = 1, NUMBERS_SIZE = 13 };
+
+static bool has_numbers(slice v)
+{
+    return v.size >= NUMBERS_SIZE && v.data[0] == NUMBERS_TAG;
+}
+
+static struct acl_item numbers_of(slice v)
+{
+    return (struct acl_item){get_u32be(v.data + 1), get_u32be(v.data + 5), get_u32be(v.data + 9)};
+}
+
+static slice text_of(slice v)
+{
+    return has_numbers(v) ? slice_from(v, NUMBERS_SIZE) : v;
+}
 
 /* ---- writing ---- */
 
@@ -37,23 +54,49 @@ static void put_role(const struct catalog_view *v, uint32_t oid, struct buf *out
     buf_append_cstr(out, is_quoted ? "\"" : "");
 }
 
-static slice item_text(const struct catalog_view *v, struct arena *a, struct acl_item item)
+static void put_text(const struct catalog_view *v, struct acl_item item, struct buf *out)
+{
+    if (item.grantee != OID_ROLE_PUBLIC)
+        put_role(v, item.grantee, out);
+    buf_put_u8(out, '=');
+    for (size_t i = 0; ACL_LETTERS[i] != '\0'; i++) {
+        if (item.privileges & 1u << i)
+            buf_put_u8(out, (uint8_t)ACL_LETTERS[i]);
+        if (item.privileges & acl_options_for(1u << i))
+            buf_put_u8(out, '*');
+    }
+    buf_put_u8(out, '/');
+    put_role(v, item.grantor, out);
+}
+
+static slice item_value(const struct catalog_view *v, struct arena *a, struct acl_item item)
 {
     SCOPED(buf) struct buf out = {0};
 
     buf_init(&out, NULL);
-    if (item.grantee != OID_ROLE_PUBLIC)
-        put_role(v, item.grantee, &out);
-    buf_put_u8(&out, '=');
-    for (size_t i = 0; ACL_LETTERS[i] != '\0'; i++) {
-        if (item.privileges & 1u << i)
-            buf_put_u8(&out, (uint8_t)ACL_LETTERS[i]);
-        if (item.privileges & acl_options_for(1u << i))
-            buf_put_u8(&out, '*');
+    if (v != NULL && gate_is_open(catalog_view_txns(v), GATE_ACL_ITEM_OIDS)) {
+        buf_put_u8(&out, NUMBERS_TAG);
+        buf_put_u32be(&out, item.grantee);
+        buf_put_u32be(&out, item.grantor);
+        buf_put_u32be(&out, item.privileges);
     }
-    buf_put_u8(&out, '/');
-    put_role(v, item.grantor, &out);
-    return slice_cstr(arena_strdup(a, buf_cstr(&out)));
+    put_text(v, item, &out);
+    return arena_copy(a, buf_slice(&out));
+}
+
+status aclitem_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    (void)t;
+    if (has_numbers(v.s) && c != NULL && c->catalog != NULL)
+        put_text(c->settings.is_for_storage ? NULL : c->catalog, numbers_of(v.s), out);
+    else
+        buf_append_slice(out, text_of(v.s));
+    return STATUS_OK;
+}
+
+status aclitem_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+{
+    return aclitem_output(c, t, v, out);
 }
 
 static status acl_value(const struct catalog_view *v, struct arena *a, const struct acl *acl,
@@ -62,7 +105,7 @@ static status acl_value(const struct catalog_view *v, struct arena *a, const str
     datum *items = ARENA_ARRAY(a, datum, acl->count + 1);
 
     for (size_t i = 0; i < acl->count; i++)
-        items[i].s = item_text(v, a, acl->items[i]);
+        items[i].s = item_value(v, a, acl->items[i]);
     return array_build(a, type_by_oid(OID_ACLITEM), items, NULL, acl->count, out);
 }
 
@@ -193,7 +236,22 @@ status aclitem_input(struct sql_context *c, struct arena *a, const struct type *
 
     (void)t, (void)typmod;
     TRY_RETURN(item_parse(c, a, text, &item));
-    out->s = item_text(c != NULL ? c->catalog : NULL, a, item);
+    out->s = item_value(c != NULL ? c->catalog : NULL, a, item);
+    return STATUS_OK;
+}
+
+status aclitem_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
+                       int32_t typmod, datum *out)
+{
+    TRY_RETURN(string_check(bytes));
+    return aclitem_input(c, a, t, bytes, typmod, out);
+}
+
+static status item_of_value(struct sql_context *c, struct arena *a, slice v, struct acl_item *out)
+{
+    if (!has_numbers(v))
+        return item_parse(c, a, v, out);
+    *out = numbers_of(v);
     return STATUS_OK;
 }
 
@@ -211,11 +269,52 @@ static status acl_parse(struct sql_context *c, struct arena *a, slice packed, st
     for (size_t i = 0; i < view.count; i++) {
         if (nulls[i])
             return status_new(ST_NULL_NOT_ALLOWED, "ACL arrays must not contain null values");
-        TRY_RETURN(item_parse(c, a, values[i].s, &items[i]));
+        TRY_RETURN(item_of_value(c, a, values[i].s, &items[i]));
         TRY_RETURN(sql_turn(c));
     }
     *out = (struct acl){.count = view.count, .items = items};
     return STATUS_OK;
+}
+
+/* ---- comparing ---- */
+
+/* From "=" to "/": all that a renamed role leaves of the text. */
+static slice letters_of(slice v)
+{
+    slice  text = text_of(v);
+    size_t start = 0, end;
+
+    for (bool is_quoted = false; start < text.size && (is_quoted || text.data[start] != '=');
+         start++)
+        is_quoted ^= text.data[start] == '"';
+    for (end = start; end < text.size && text.data[end] != '/';)
+        end++;
+    return slice_make(text.data + start, end - start);
+}
+
+int aclitem_compare(datum a, datum b)
+{
+    return has_numbers(a.s) && has_numbers(b.s) ? memcmp(a.s.data, b.s.data, NUMBERS_SIZE)
+                                                : slice_cmp(text_of(a.s), text_of(b.s));
+}
+
+uint64_t aclitem_hash(datum v)
+{
+    return text_hash((datum){.s = letters_of(v.s)});
+}
+
+void aclitem_key_encode(datum v, struct buf *out, bool *exact)
+{
+    if (has_numbers(v.s))
+        v.s.size = NUMBERS_SIZE;
+    text_key_encode(v, out, exact);
+    if (has_numbers(v.s))
+        *exact = false;
+}
+
+status aclitem_key_decode(struct arena *a, slice *key, datum *out)
+{
+    return text_key_decode(a, key, out);
 }
 
 /* ---- privileges by name ---- */
@@ -291,13 +390,13 @@ FN(makeaclitem)
     TRY_RETURN(privileges_parse(args[2].s, ACL_ALL, &item.privileges));
     if (args[3].b)
         item.privileges |= acl_options_for(item.privileges);
-    out->s = item_text(call->context->catalog, call->arena, item);
+    out->s = item_value(call->context->catalog, call->arena, item);
     return STATUS_OK;
 }
 
 FN(aclitem_eq)
 {
-    out->b = slice_eq(args[0].s, args[1].s);
+    out->b = aclitem_compare(args[0], args[1]) == 0;
     return STATUS_OK;
 }
 
@@ -307,7 +406,7 @@ FN(aclcontains)
     struct acl_item item;
 
     TRY_RETURN(acl_parse(call->context, call->arena, args[0].s, &acl));
-    TRY_RETURN(item_parse(call->context, call->arena, args[1].s, &item));
+    TRY_RETURN(item_of_value(call->context, call->arena, args[1].s, &item));
     out->b = false;
     for (size_t i = 0; i < acl.count; i++)
         out->b |= acl.items[i].grantee == item.grantee && acl.items[i].grantor == item.grantor &&

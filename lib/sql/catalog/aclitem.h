@@ -1,5 +1,9 @@
 /* lib/sql/catalog/aclitem.h: lists of privileges as values of SQL. For lib/sql/catalog only.
- * A value of the type aclitem is its text, grantee=letters/grantor, with the names of that moment. */
+ *
+ *     value:    [ 0x01, u32be grantee, u32be grantor, u32be privileges ] text
+ *
+ * The text is grantee=letters/grantor, with the names of the moment when the value was made. The numbers
+ * decide where a value has them. Values of older versions have only the text. */
 #ifndef LINERA_SQL_CATALOG_ACLITEM_H
 #define LINERA_SQL_CATALOG_ACLITEM_H
 

@@ -37,9 +37,7 @@ status xid_input(struct sql_context *c, struct arena *a, const struct type *t, s
 TYPE_IO_DECLARE(char); /* "char" */
 TYPE_IO_DECLARE(tid);
 TYPE_IO_DECLARE(text);
-/* Looks roles up, so it lives in sql/catalog. */
-status aclitem_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
-                     int32_t typmod, datum *out);
+TYPE_IO_DECLARE(aclitem); /* in sql/catalog, which has the roles */
 TYPE_IO_DECLARE(name);
 TYPE_IO_DECLARE(varchar);
 TYPE_IO_DECLARE(bpchar);
@@ -62,6 +60,7 @@ TYPE_ORDER_DECLARE(integer); /* every type whose datum is an integer in its orde
 TYPE_ORDER_DECLARE(text);    /* by unsigned bytes: the order of code points in UTF-8 */
 TYPE_ORDER_DECLARE(bpchar);  /* trailing blanks do not count */
 TYPE_ORDER_DECLARE(uuid);
+TYPE_ORDER_DECLARE(aclitem);
 TYPE_ORDER_DECLARE(float); /* float4 and float8 */
 TYPE_ORDER_DECLARE(numeric);
 TYPE_ORDER_DECLARE(array);
@@ -95,12 +94,10 @@ void nested_key_encode(const struct type *t, datum v, struct buf *out, bool *exa
 #define OPS_xid                                                                                    \
     .input = xid_input, .output = oid_output, .receive = oid_receive, .send = oid_send,            \
     TYPE_ORDER(integer)
-#define OPS_char TYPE_IO(char), TYPE_ORDER(integer)
-#define OPS_tid  TYPE_IO(tid), TYPE_ORDER(integer)
-#define OPS_text TYPE_IO(text), TYPE_ORDER(text)
-#define OPS_aclitem                                                                                \
-    .input = aclitem_input, .output = text_output, .receive = text_receive, .send = text_send,     \
-    TYPE_ORDER(text)
+#define OPS_char         TYPE_IO(char), TYPE_ORDER(integer)
+#define OPS_tid          TYPE_IO(tid), TYPE_ORDER(integer)
+#define OPS_text         TYPE_IO(text), TYPE_ORDER(text)
+#define OPS_aclitem      TYPE_IO(aclitem), TYPE_ORDER(aclitem)
 #define OPS_cstring      OPS_text
 #define OPS_name         TYPE_IO(name), TYPE_ORDER(text)
 #define OPS_varchar      TYPE_IO(varchar), TYPE_ORDER(text), TYPE_TYPMOD(length)
