@@ -36,7 +36,8 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(MERGES, 2, "merges of ranges")                                                               \
     X(SHIPPING, 2, "transactions that run at their leaseholder")                                   \
     X(SHARDED_KEYS, 2, "hash-sharded keys")                                                        \
-    X(KEY_CHECKS, 3, "checks of foreign keys that only lock their parent")
+    X(KEY_CHECKS, 3, "checks of foreign keys that only lock their parent")                         \
+    X(ACL_ITEM_OIDS, 3, "values of aclitem that follow their roles")
 
 enum gate {
 #define X(name, version, what) GATE_##name,
