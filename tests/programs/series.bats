@@ -48,9 +48,9 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     [ "$(on 1 'select count(*), max(n) - min(n) from s where k >= 100000')" = '1000|999' ]
 }
 
-@test "runs have times of their own, and skip no values if they name different sequences" {
+@test "runs of one query have one time, and skip no values if they name different sequences" {
     on 1 'create table log (k int, at timestamptz default statement_timestamp())'
-    say b "begin; insert into t values (-1); $(series 'insert into log values (#)' 1 2 3 4) commit; select count(distinct at) from log" 4
+    say b "begin; insert into t values (-1); $(series 'insert into log values (#)' 1 2 3 4) commit; select count(distinct at) from log" 1
     on 1 'create sequence q1; create sequence q2'
     say b "begin; insert into t values (0); $(series "insert into s (k) values (200 * # + nextval('q#'))" 1 1 1 2 2 1 2) commit"
     [ "$(on 1 "select nextval('q1'), nextval('q2')")" = '5|4' ]
