@@ -2,7 +2,8 @@
  *
  * Rows come from the execution until the cursor goes back for the first time. Then the execution
  * starts again, and its rows are kept from there on. SCROLL keeps them from the start, so that
- * volatile functions run once. WITH HOLD keeps the rest at the commit. */
+ * volatile functions run once; so does a sorted query that has some. WITH HOLD keeps
+ * the rest at the commit. */
 #include "sql/bind/authorize.h"
 #include "sql/bind/current_of.h"
 #include "sql/catalog/catalog.h"
@@ -150,6 +151,8 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     struct prepared *p = x->run.statement;
     struct cursor   *k = cursor_of(x);
     struct query    *q = p->bound->query;
+    /* PostgreSQL goes back over what it has sorted; over a scan it calls the functions again. */
+    bool must_not_rerun = (q->sort_count > 0 || q->set_op != NULL) && query_calls_volatile(q);
 
     x->is_scrollable = may_scroll(options, q);
     x->is_holdable = (options & CURSOR_HOLD) != 0;
@@ -167,7 +170,7 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     describe_columns(x);
     if (options & CURSOR_BINARY)
         make_binary(x);
-    if ((options & CURSOR_SCROLL) || (x->is_scrollable && x->is_holdable))
+    if ((options & CURSOR_SCROLL) || (x->is_scrollable && (x->is_holdable || must_not_rerun)))
         begin_keeping(x);
     return STATUS_OK;
 }
