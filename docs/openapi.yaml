@@ -299,8 +299,9 @@ paths:
   /api/v1/refusals:
     get:
       summary: "Statements that have crashed a node."
-      description: "They are shown without their literals. Those in the state \"refused\" fail on all nodes with SQLSTATE XX000. For superusers and
-        members of pg_monitor. Command: linera-admin statement list."
+      description: "They are shown without their literals. Those in the state \"refused\" fail on all nodes with SQLSTATE XX000. In the state
+        \"shape-refused\", so do all statements of that shape, for the role that ran it. For superusers and members of pg_monitor. Command:
+        linera-admin statement list."
       responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
     post:
       summary: "Tell all nodes that a statement has crashed one."
@@ -318,6 +319,7 @@ paths:
                 node: {type: integer, minimum: 0, description: "The node that crashed; 0: not known."}
                 time_ms: {type: integer, minimum: 1, description: "When, in milliseconds since 1970."}
                 suspected: {type: boolean, description: "Only this statement ran, but the crash was elsewhere."}
+                shape: {type: string, description: "The place of the crash, and the shape, tables and role of the statement."}
       responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/refusals/{id}":
     delete:
@@ -1740,11 +1742,13 @@ components:
         id: {type: string, description: A hash of the statement without its literals.}
         state:
           type: string
-          enum: [refused, suspected, heavy]
+          enum: [refused, suspected, heavy, shape-refused]
           description: |
             refused: it crashed a node, and all nodes refuse it.
             suspected: it was the only one that ran when a node crashed elsewhere.
             heavy: it held the most when a node was killed for want of memory.
+            shape-refused: it is one of two that crashed at the same place, and all nodes refuse its shape to its role.
+        role_oid: {type: [integer, "null"], description: The role that a shape is refused to.}
         node: {type: [integer, "null"], description: That it happened to.}
         time: {type: string, format: date-time}
         held_bytes: {type: [integer, "null"]}

@@ -29,7 +29,6 @@ struct refusals {
     struct sql_server *sql;
     struct refusal    *entries; /* texts are the heap's; in the order in which they were heard */
     size_t             count, capacity;
-    size_t             refused_count;
     struct buf         scratch;
 };
 
@@ -53,6 +52,34 @@ void refusal_describe(slice statement, struct buf *out)
 static void print_id(slice text, char id[17])
 {
     snprintf(id, 17, "%016" PRIx64, hash_bytes(text.data, text.size, 0));
+}
+
+void refusal_mark_print(const struct refusal_mark *m, char out[REFUSAL_MARK_SIZE])
+{
+    snprintf(out, REFUSAL_MARK_SIZE, "%" PRIx64 ":%" PRIx64 ":%" PRIx64 ":%" PRIx32, m->place,
+             m->shape.form, m->shape.tables, m->shape.role);
+}
+
+const char *refusal_mark_parse(const char *text, struct refusal_mark *out)
+{
+    uint64_t parts[4];
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        char *end;
+
+        parts[i] = strtoull(text, &end, 16);
+        if (end == text || (i + 1 < ARRAY_LEN(parts) && *end != ':'))
+            return NULL;
+        text = end + (*end != '\0');
+    }
+    *out = (struct refusal_mark){
+        parts[0], {.form = parts[1], .tables = parts[2], .role = (uint32_t)parts[3]}};
+    return text;
+}
+
+static bool is_of_shape(const struct refusal *x)
+{
+    return x->state == REFUSAL_SHAPE_SEEN || x->state == REFUSAL_SHAPE_REFUSED;
 }
 
 static struct refusal *find(struct refusals *r, const char *id)
@@ -83,16 +110,37 @@ static status refuses(void *ctx, slice statement)
                        "Have it run again with: linera-admin statement allow %s", id);
 }
 
+static status refuses_shape(void *ctx, const struct crash_shape *shape)
+{
+    const struct refusals *r = ctx;
+
+    for (const struct refusal *x = r->entries; x < r->entries + r->count; x++) {
+        const struct crash_shape *known = &x->mark.shape;
+
+        if (x->state == REFUSAL_SHAPE_REFUSED && known->form == shape->form &&
+            known->role == shape->role && (known->tables == 0 || known->tables == shape->tables))
+            return status_hint(
+                status_detail(status_new(ST_INTERNAL, "the statement is refused: it has crashed a "
+                                                      "node in another wording"),
+                              "A statement of this role with the same shape crashed node %" PRIu64
+                              ". The id of the shape is %s.",
+                              x->node_id, x->id),
+                "Have it run again with: linera-admin statement allow %s", x->id);
+    }
+    return STATUS_OK;
+}
+
 /* While nothing is refused, statements do not pay for the question. */
 static void update_guard(struct refusals *r)
 {
-    struct statement_guard guard = {0};
+    struct statement_guard guard = {.ctx = r};
 
-    r->refused_count = 0;
-    for (size_t i = 0; i < r->count; i++)
-        r->refused_count += r->entries[i].state == REFUSAL_REFUSED;
-    if (r->refused_count > 0)
-        guard = (struct statement_guard){refuses, r};
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->entries[i].state == REFUSAL_REFUSED)
+            guard.refuses = refuses;
+        if (r->entries[i].state == REFUSAL_SHAPE_REFUSED)
+            guard.refuses_shape = refuses_shape;
+    }
     if (r->sql != NULL)
         sql_server_set_guard(r->sql, &guard);
 }
@@ -127,7 +175,7 @@ static void keep(struct refusals *r, const struct refusal *x)
     update_guard(r);
 }
 
-/* ---- the cluster: "STATE NODE BYTES TEXT" ---- */
+/* ---- the cluster: "STATE NODE BYTES TEXT", of a shape "STATE NODE BYTES MARK TEXT" ---- */
 
 static bool parse_value(const char *value, struct refusal *out)
 {
@@ -143,7 +191,9 @@ static bool parse_value(const char *value, struct refusal *out)
         out->node_id = strtoull(value + word + 1, &end, 10);
         out->bytes = strtoull(end, &end, 10);
         out->text = end + (*end == ' ');
-        return true;
+        if (is_of_shape(out))
+            out->text = refusal_mark_parse(out->text, &out->mark);
+        return out->text != NULL;
     }
     return false; /* of a later version */
 }
@@ -198,6 +248,7 @@ static void tell(struct refusals *r, struct refusal *x)
 {
     const struct refusal  *old = find(r, x->id);
     SCOPED(buf) struct buf name = {0}, value = {0};
+    char                   mark[REFUSAL_MARK_SIZE];
 
     if (old != NULL)
         x->wall_us = MAX(x->wall_us, old->wall_us + 1);
@@ -206,8 +257,13 @@ static void tell(struct refusals *r, struct refusal *x)
         return;
     }
     buf_printf(&name, PREFIX "%s", x->id);
-    buf_printf(&value, "%s %" PRIu64 " %" PRIu64 " %.*s", refusal_state_name(x->state), x->node_id,
-               x->bytes, shared_size(x->text), x->text);
+    buf_printf(&value, "%s %" PRIu64 " %" PRIu64 " ", refusal_state_name(x->state), x->node_id,
+               x->bytes);
+    if (is_of_shape(x)) {
+        refusal_mark_print(&x->mark, mark);
+        buf_printf(&value, "%s ", mark);
+    }
+    buf_printf(&value, "%.*s", shared_size(x->text), x->text);
     cluster_put_setting(r->cluster, buf_cstr(&name), buf_cstr(&value), x->wall_us);
 }
 
@@ -229,6 +285,79 @@ static bool controls_transaction(const char *text)
     return false;
 }
 
+/* The entry gives way to a new one, so its text is copied. */
+static void change_state(struct refusals *r, const struct refusal *old, enum refusal_state state,
+                         uint64_t wall_us)
+{
+    struct refusal x = *old;
+    char          *text = heap_strdup(env_heap(r->env), old->text);
+
+    x.state = state;
+    x.wall_us = wall_us;
+    x.text = text;
+    tell(r, &x);
+    heap_free(text);
+}
+
+static void identify_shape(struct refusal *x)
+{
+    char mark[REFUSAL_MARK_SIZE];
+
+    refusal_mark_print(&x->mark, mark);
+    print_id(slice_cstr(mark), x->id);
+}
+
+static const struct refusal *find_seen(const struct refusals *r, uint64_t place)
+{
+    for (const struct refusal *x = r->entries; x < r->entries + r->count; x++)
+        if (x->state == REFUSAL_SHAPE_SEEN && x->mark.place == place)
+            return x;
+    return NULL;
+}
+
+/* The same word comes from the reporter of the crash and from the node that is back. */
+static bool knows_crash(struct refusals *r, struct refusal x)
+{
+    for (int i = 0; i < 2; i++, x.mark.shape.tables = 0) {
+        const struct refusal *old;
+
+        identify_shape(&x);
+        old = find(r, x.id);
+        if (old != NULL && old->wall_us >= x.wall_us)
+            return true;
+    }
+    return false;
+}
+
+/* Of a crash at a known place. If the role's shape has crashed there on other tables too, the tables
+ * are not the reason. */
+static void add_shape(struct refusals *r, struct refusal x)
+{
+    const struct refusal *other;
+    bool                  is_general = false;
+
+    x.state = REFUSAL_SHAPE_SEEN;
+    for (other = r->entries; other < r->entries + r->count; other++) {
+        const struct crash_shape *a = &other->mark.shape, *b = &x.mark.shape;
+
+        if (!is_of_shape(other) || other->mark.place != x.mark.place)
+            continue;
+        x.state = REFUSAL_SHAPE_REFUSED;
+        is_general |= a->form == b->form && a->role == b->role && a->tables != b->tables;
+    }
+    if (is_general)
+        x.mark.shape.tables = 0;
+    identify_shape(&x);
+    tell(r, &x);
+    if (x.state == REFUSAL_SHAPE_REFUSED && (other = find_seen(r, x.mark.place)) != NULL) {
+        bool is_covered = is_general && other->mark.shape.form == x.mark.shape.form &&
+                          other->mark.shape.role == x.mark.shape.role;
+
+        change_state(r, other, is_covered ? REFUSAL_ALLOWED : REFUSAL_SHAPE_REFUSED,
+                     other->wall_us);
+    }
+}
+
 void refusals_add(struct refusals *r, const struct refusal *given)
 {
     struct refusal        x = *given;
@@ -236,6 +365,9 @@ void refusals_add(struct refusals *r, const struct refusal *given)
 
     if (x.text[0] == '\0')
         return;
+    if (x.state == REFUSAL_REFUSED && x.mark.shape.form != 0 && !knows_crash(r, x))
+        add_shape(r, x);
+    x.mark = (struct refusal_mark){0};
     print_id(slice_cstr(x.text), x.id);
     old = find(r, x.id);
     /* The same word comes from the reporter of the crash and from the node that is back. */
@@ -256,17 +388,10 @@ void refusals_add(struct refusals *r, const struct refusal *given)
 status refusals_allow(struct refusals *r, const char *id)
 {
     const struct refusal *old = find(r, id);
-    struct refusal        x;
-    char                 *text;
 
     if (old == NULL || old->state == REFUSAL_ALLOWED)
         return status_new(ST_UNDEFINED_OBJECT, "no statement with id \"%.32s\" is refused", id);
-    x = *old;
-    x.state = REFUSAL_ALLOWED;
-    x.wall_us = env_wall_us(r->env);
-    x.text = text = heap_strdup(env_heap(r->env), old->text); /* the entry gives way to this one */
-    tell(r, &x);
-    heap_free(text);
+    change_state(r, old, REFUSAL_ALLOWED, env_wall_us(r->env));
     return STATUS_OK;
 }
 
@@ -277,7 +402,7 @@ void refusals_list(const struct refusals *r, struct arena *a, struct refusal **o
     for (size_t i = r->count; i-- > 0;) {
         struct refusal *x = &(*out)[*count];
 
-        if (r->entries[i].state == REFUSAL_ALLOWED)
+        if (r->entries[i].state == REFUSAL_ALLOWED || r->entries[i].state == REFUSAL_SHAPE_SEEN)
             continue;
         *x = r->entries[i];
         x->text = arena_strdup(a, x->text);
@@ -294,6 +419,8 @@ void refusals_learn(struct refusals *r, const struct crash_record *former, uint6
 
     if (former->state == CRASH_SIGNAL && former->blame != CRASH_BLAMES_NOBODY) {
         x.state = former->blame == CRASH_BLAMES_TASK ? REFUSAL_REFUSED : REFUSAL_SUSPECTED;
+        if (former->has_shape)
+            x.mark = (struct refusal_mark){former->place, former->shape};
         refusals_add(r, &x);
     }
     /* Killed, and the system has killed for want of memory since: who held the most is no proof. */

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/hmap.h"
 #include "base/version.h"
 #include "env/real_internal.h"
 
@@ -48,7 +49,7 @@ static struct {
 } crash = {.fd = -1};
 
 extern char     **environ;
-extern const char __executable_start; /* of the linker */
+extern const char __executable_start, etext; /* of the linker */
 
 static uint64_t wall_now_us(void)
 {
@@ -104,6 +105,7 @@ static void blame(struct crash_record *r, const siginfo_t *info)
     if (f != NULL && f->task.size > 0) {
         task = f->task;
         r->blame = CRASH_BLAMES_TASK;
+        r->shape = f->shape;
     } else if (only_task(env, &task)) {
         r->blame = CRASH_BLAMES_ONLY;
     } else {
@@ -136,6 +138,17 @@ static void trace(struct crash_record *r, uint64_t instruction)
         from = 0;
     for (int i = from; i < count && r->frame_count < CRASH_FRAMES_MAX; i++)
         r->frames[r->frame_count++] = (uint64_t)(uintptr_t)frames[i];
+}
+
+/* A crash within a library counts at the program's call of it. */
+static uint64_t place_of(const struct crash_record *r)
+{
+    if (r->assertion[0] != '\0')
+        return hash_bytes(r->assertion, strlen(r->assertion), 0);
+    for (size_t i = 0; i < r->frame_count; i++)
+        if (r->frames[i] >= r->program && r->frames[i] < (uint64_t)(uintptr_t)&etext)
+            return r->frames[i] - r->program;
+    return 0;
 }
 
 static void unblock_signals(void)
@@ -183,6 +196,8 @@ static void on_crash(int signum, siginfo_t *info, void *context)
     snprintf(r->assertion, sizeof r->assertion, "%s", assert_last());
     blame(r, info);
     trace(r, instruction_of(context));
+    r->place = place_of(r);
+    r->has_shape = r->shape.form != 0;
     run_reporter();
     crash_start_again();
     signal(signum, SIG_DFL);
@@ -239,7 +254,9 @@ static bool is_record(const struct crash_record *r)
 /* False: there is none that this program can read. */
 static bool read_record(int fd, struct crash_record *out)
 {
-    return pread(fd, out, sizeof *out, 0) == (ssize_t)sizeof *out && is_record(out);
+    memset(out, 0, sizeof *out);
+    return pread(fd, out, sizeof *out, 0) >= (ssize_t)offsetof(struct crash_record, place) &&
+           is_record(out);
 }
 
 static status failure(const char *what, const char *path)

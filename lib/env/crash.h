@@ -37,7 +37,14 @@ enum crash_blame {
     CRASH_BLAMES_TASK, /* the crashed code worked for it */
 };
 
-/* The file. Read by programs of the same version on the same machine, so it has their integers. */
+/* What tasks have in common that may crash in the same way. */
+struct crash_shape {
+    uint64_t form; /* 0: not known */
+    uint64_t tables;
+    uint32_t role, reserved;
+};
+
+/* The file. Read by programs on the same machine, so it has their integers. */
 struct crash_record {
     char     magic[8];
     uint32_t version;
@@ -50,7 +57,8 @@ struct crash_record {
     uint64_t program; /* where it was loaded */
 
     /* Of the crash. */
-    int32_t  signal, reserved;
+    int32_t  signal;
+    uint32_t has_shape; /* the last two members hold; a program without them writes 0 */
     uint64_t address, frame_count, frames[CRASH_FRAMES_MAX];
     char     fiber[64], assertion[256];
     uint32_t blame; /* enum crash_blame */
@@ -61,6 +69,10 @@ struct crash_record {
     char     peers[CRASH_PEERS_SIZE]; /* "HOST:PORT,...": control planes that are to hear of it */
     uint64_t heavy_bytes;             /* the most that one task held lately */
     char     heavy[CRASH_HEAVY_SIZE];
+
+    /* Of the crash. A file may end before these. */
+    uint64_t place; /* a digest of the assertion, or else of where in the program it was */
+    struct crash_shape shape; /* of the task */
 };
 
 struct env;
@@ -83,6 +95,8 @@ status               crash_watch(const struct crash_options *options) MUST_CHECK
 status               crash_keep(const char *path, struct crash_record *former) MUST_CHECK;
 /* The record of this process, to be kept up to date; NULL: it is not watched. */
 struct crash_record *crash_record(void);
+/* Of the running fiber's task, until env_set_task() is called again. Also in simulations. */
+void                 crash_note_shape(struct env *env, const struct crash_shape *shape);
 /* The process ends by itself now. */
 void                 crash_unwatch(void);
 

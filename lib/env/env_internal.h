@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/prng.h"
 #include "base/slice.h"
+#include "env/crash.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "env/net.h"
@@ -25,28 +26,29 @@ enum { TIMER_NONE = -1 };
 
 /* Lives at the top of its own stack, so that an idle fiber costs no further memory. */
 struct fiber {
-    struct list       link;     /* in a ready queue or a list of waiters; else to itself */
-    struct list       all_link; /* in env->fibers */
-    struct env       *env;
-    const char       *name;
-    env_fn           *fn;
-    void             *arg;
-    void             *local;
-    slice             task;    /* see env_set_task() */
-    void             *context; /* where to jump to; valid unless running */
-    struct stack      stack;
-    uint64_t          id; /* counted per worker */
-    enum fiber_state  state;
-    enum env_priority priority;
-    enum env_lane     file_lane; /* see env_set_file_lane() */
-    bool              cancelled, uncancellable, detached, wait_cancellable;
-    enum wake         wake;
-    uint64_t          deadline_us, wait_serial;
-    ptrdiff_t         timer_position; /* in env->timers; TIMER_NONE */
-    uint64_t          wanted;         /* permits asked of a semaphore */
-    struct env_cond   joined;
-    env_describe_fn  *describe; /* NULL: nothing but the name */
-    void             *described;
+    struct list        link;     /* in a ready queue or a list of waiters; else to itself */
+    struct list        all_link; /* in env->fibers */
+    struct env        *env;
+    const char        *name;
+    env_fn            *fn;
+    void              *arg;
+    void              *local;
+    slice              task;    /* see env_set_task() */
+    struct crash_shape shape;   /* of the task */
+    void              *context; /* where to jump to; valid unless running */
+    struct stack       stack;
+    uint64_t           id; /* counted per worker */
+    enum fiber_state   state;
+    enum env_priority  priority;
+    enum env_lane      file_lane; /* see env_set_file_lane() */
+    bool               cancelled, uncancellable, detached, wait_cancellable;
+    enum wake          wake;
+    uint64_t           deadline_us, wait_serial;
+    ptrdiff_t          timer_position; /* in env->timers; TIMER_NONE */
+    uint64_t           wanted;         /* permits asked of a semaphore */
+    struct env_cond    joined;
+    env_describe_fn   *describe; /* NULL: nothing but the name */
+    void              *described;
 #ifdef LINERA_ASAN
     void *fake_stack;
 #endif

@@ -307,8 +307,15 @@ slice env_set_task(struct env *env, slice task)
     if (env->running != NULL) {
         before = env->running->task;
         env->running->task = task;
+        env->running->shape.form = 0;
     }
     return before;
+}
+
+void crash_note_shape(struct env *env, const struct crash_shape *shape)
+{
+    if (env->running != NULL)
+        env->running->shape = *shape;
 }
 
 size_t env_fiber_count(const struct env *env)

@@ -12,6 +12,7 @@
 #include <cjson/cJSON.h>
 
 #include "certs/directory.h"
+#include "control/refusals.h"
 #include "env/crash.h"
 #include "env/file.h"
 #include "env/tls.h"
@@ -135,7 +136,7 @@ void report_use_certificates(const char *directory, const char *store)
     (void)setenv(CERTS_VARIABLE, directory != NULL ? directory : buf_cstr(&path), 1);
 }
 
-static char *make_body(const struct crash_record *r)
+static char *make_body(const struct crash_record *r, bool with_shape)
 {
     cJSON *o = cJSON_CreateObject();
     char   number[32], *body;
@@ -146,6 +147,12 @@ static char *make_body(const struct crash_record *r)
     snprintf(number, sizeof number, "%" PRIu64, r->crashed_us / 1000);
     cJSON_AddRawToObject(o, "time_ms", number);
     cJSON_AddBoolToObject(o, "suspected", r->blame != CRASH_BLAMES_TASK);
+    if (with_shape) {
+        char mark[REFUSAL_MARK_SIZE];
+
+        refusal_mark_print(&(struct refusal_mark){r->place, r->shape}, mark);
+        cJSON_AddStringToObject(o, "shape", mark);
+    }
     body = cJSON_PrintUnformatted(o);
     cJSON_Delete(o);
     return body;
@@ -154,13 +161,15 @@ static char *make_body(const struct crash_record *r)
 struct message {
     struct tls   *tls; /* NULL: the node has no certificates */
     struct arena *arena;
-    char         *peers, *body;
+    char         *peers;
+    /* Without and with the shape, which a node of version 2 or earlier refuses. NULL: it has none. */
+    char         *bodies[2];
     uint64_t      deadline_us;
 };
 
 struct delivery {
     const struct message *message;
-    const char           *address;
+    const char           *address, *body;
     struct fiber         *fiber;
 };
 
@@ -189,7 +198,7 @@ static status post(struct conn *c, const struct delivery *d)
                                 "POST /api/v1/refusals HTTP/1.1\r\nHost: %s\r\nContent-Type: "
                                 "application/json\r\nConnection: close\r\nContent-Length: "
                                 "%zu\r\n\r\n%s",
-                                d->address, strlen(m->body), m->body));
+                                d->address, strlen(d->body), d->body));
 
     if (m->tls != NULL) {
         TRY_RETURN(tls_connect(m->tls, c, TLS_FOR_NODES, m->deadline_us));
@@ -218,17 +227,20 @@ static void deliver(struct env *env, void *arg)
 static void deliver_all(struct env *env, void *arg)
 {
     struct message *m = arg;
-    struct delivery all[PEERS_MAX];
+    struct delivery all[PEERS_MAX * ARRAY_LEN(m->bodies)];
     size_t          count = 0;
     const char     *directory = getenv(CERTS_VARIABLE);
     status          st = directory != NULL ? load_certificates(env, m, directory) : STATUS_OK;
     char           *rest, *at = strtok_r(m->peers, ",", &rest);
 
     m->deadline_us = env_deadline(env, ANSWER_US);
-    for (; st_ok(st) && at != NULL && count < PEERS_MAX; at = strtok_r(NULL, ",", &rest)) {
-        all[count] = (struct delivery){.message = m, .address = at};
-        st = env_spawn(env, "report", deliver, &all[count], &all[count].fiber);
-        count += st_ok(st);
+    for (size_t peers = 0; at != NULL && peers < PEERS_MAX; peers++) {
+        for (size_t i = 0; st_ok(st) && i < ARRAY_LEN(m->bodies) && m->bodies[i] != NULL; i++) {
+            all[count] = (struct delivery){.message = m, .address = at, .body = m->bodies[i]};
+            st = env_spawn(env, "report", deliver, &all[count], &all[count].fiber);
+            count += st_ok(st);
+        }
+        at = strtok_r(NULL, ",", &rest);
     }
     for (size_t i = 0; i < count; i++)
         fiber_join(all[i].fiber);
@@ -243,7 +255,7 @@ static void tell_others(const struct crash_record *r)
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct message              m = {.arena = a,
                                      .peers = arena_cstr(a, slice_make(r->peers, sizeof r->peers)),
-                                     .body = make_body(r)};
+                                     .bodies = {make_body(r, false), r->has_shape ? make_body(r, true) : NULL}};
     struct env                 *env = NULL;
     status                      st = env_new(NULL, &env);
 
@@ -253,7 +265,8 @@ static void tell_others(const struct crash_record *r)
         env_run(env);
     st_clear(st);
     env_free(env);
-    free(m.body);
+    free(m.bodies[0]);
+    free(m.bodies[1]);
 }
 
 int report_crash(const char *record)

@@ -52,6 +52,44 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     refused 2 "select linera_crash('segv')"
 }
 
+@test "after two crashes at one place their shape is refused to their role, and to no other, until it is allowed" {
+    local id as_ann='set role ann;'
+    three_nodes
+    on 1 'create role ann superuser; create role bob superuser; create table u (k int); insert into u values (1)'
+    crashes 2 "$as_ann select linera_crash('segv') as one from u"
+    [[ "$(on 1 "$as_ann select linera_crash('none') as other from u" 2>&1)" == *"no such crash"* ]]
+    until_true 20 on 2 'select 1'
+    crashes 3 "$as_ann select linera_crash('segv') as two from u"
+    refused 1 "$as_ann select k, linera_crash('segv') as three from u x"
+    refused 2 "$as_ann select * from (select linera_crash('segv') from u) s"
+    until_true 20 on 3 'select 1'
+    refused 3 "$as_ann prepare p as select linera_crash(\$1) from u; execute p('segv')"
+    [[ "$(on 1 "set role bob; select linera_crash('none') as three from u" 2>&1)" == *"no such crash"* ]]
+    [[ "$(on 1 "$as_ann select linera_crash('none') from t" 2>&1)" == *"no such crash"* ]]
+    [[ "$(on 1 "$as_ann select k from u")" == *1 ]]
+
+    id=$(admin statement list --format tsv --no-header | awk '$2 == "shape-refused" { print $1 }')
+    admin statement allow "$id"
+    [[ "$(on 1 "$as_ann select linera_crash('none') as three from u" 2>&1)" == *"no such crash"* ]]
+}
+
+@test "a shape that has crashed on two tables is refused on all, and a record without a shape is still read" {
+    local table
+    start_node "$STORE"
+    q 'create table a as select 1 k; create table b as table a; create table c as table a'
+    for table in a b; do
+        run q "select linera_crash('assert') from $table"
+        wait "$NODE_PID" || true
+        start_node "$STORE"
+    done
+    [[ "$(q "select linera_crash('none') from c" 2>&1)" == *"in another wording"* ]]
+    run q "select linera_crash('segv')"
+    wait "$NODE_PID" || true
+    truncate -s -32 "$STORE/crash.record"
+    start_node "$STORE"
+    [[ "$(q "select linera_crash('none')" 2>&1)" == *"the statement is refused"* ]]
+}
+
 @test "a node that crashes ends by the signal, leaves a report, and refuses the statement when it is back" {
     local case signal
     for case in 'segv 139' 'assert 134' 'stack 139' 'offload 139'; do

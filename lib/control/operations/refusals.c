@@ -13,6 +13,8 @@ static cJSON *describe(const struct refusal *x)
     http_add_number(o, "node", x->node_id > 0 ? x->node_id : HTTP_UNKNOWN);
     http_add_time(o, "time", x->wall_us);
     http_add_number(o, "held_bytes", x->state == REFUSAL_HEAVY ? x->bytes : HTTP_UNKNOWN);
+    http_add_number(o, "role_oid",
+                    x->state == REFUSAL_SHAPE_REFUSED ? x->mark.shape.role : HTTP_UNKNOWN);
     cJSON_AddStringToObject(o, "statement", x->text);
     return o;
 }
@@ -35,10 +37,14 @@ status serve_refusal_add(struct call *c)
                         .node_id = call_number(c, "node", 0),
                         .wall_us = call_number(c, "time_ms", 0) * 1000,
                         .state = call_flag(c, "suspected") ? REFUSAL_SUSPECTED : REFUSAL_REFUSED};
+    const char    *shape = call_text(c, "shape");
 
     if (x.text[0] == '\0' || strlen(x.text) > TEXT_SIZE_MAX)
         return status_new(ST_INVALID_PARAMETER_VALUE, "a statement has 1 to %d bytes",
                           TEXT_SIZE_MAX);
+    if (shape != NULL && refusal_mark_parse(shape, &x.mark) == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "a shape is four hexadecimal numbers with colons between them");
     refusals_add(c->plane->refusals, &x);
     return serve_refusals(c);
 }

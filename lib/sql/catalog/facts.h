@@ -93,7 +93,12 @@ struct setting_change {
 
 enum session_signal { SIGNAL_CANCEL, SIGNAL_TERMINATE };
 
+struct planned;
+struct prepared;
+
 struct sql_facts {
+    /* See prepared_admit(). May be NULL. */
+    status (*admit)(struct sql_context *c, const struct prepared *p, const struct planned *planned);
     struct setting_info *(*settings)(struct sql_context *c, struct arena *a, size_t *count);
     /* Of all nodes. A node that does not answer is left out, with a warning to the client.
      * CANCELLED, OUT_OF_MEMORY. MAY_YIELD. */

@@ -2,6 +2,7 @@
  * that has crashed a node is refused (lib/control/refusals.h). */
 #include <string.h>
 
+#include "env/crash.h"
 #include "env/env.h"
 #include "sql/parse/respell.h"
 #include "sql/session/session_internal.h"
@@ -26,6 +27,32 @@ status text_admit(struct sql_session *s, slice text)
             return STATUS_OK;
     }
     return statement_admit(s, text);
+}
+
+/* restrict_nonsystem_relation_kind: pg_dump does not want to run what a view's owner has written. */
+static status refuse_views(const struct query_access *access)
+{
+    for (size_t i = 0; i < access->count; i++) {
+        const struct relation_access *r = &access->relations[i];
+
+        if (r->kind == RELATION_VIEW && r->oid >= OID_FIRST_USER)
+            return status_new(ST_WRONG_STATE, "access to non-system view \"%s\" is restricted",
+                              r->name);
+    }
+    return STATUS_OK;
+}
+
+status plan_admit(struct sql_context *c, const struct prepared *p, const struct planned *planned)
+{
+    const struct statement_guard *guard = &c->session->server->guard;
+    const struct crash_shape shape = {.form = planned != NULL ? planned->shape : p->syntax.tree,
+                                      .tables = p->syntax.tables,
+                                      .role = c->user_oid};
+
+    crash_note_shape(c->env, &shape);
+    if (UNLIKELY(c->session->refuses_views) && planned != NULL)
+        TRY_RETURN(refuse_views(planned->query->access));
+    return guard->refuses_shape != NULL ? guard->refuses_shape(guard->ctx, &shape) : STATUS_OK;
 }
 
 static void warn_of_backslash(void *session, status warning)

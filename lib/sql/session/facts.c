@@ -154,7 +154,8 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     return false;
 }
 
-const struct sql_facts session_facts = {.note_relation = audited_note_relation,
+const struct sql_facts session_facts = {.admit = plan_admit,
+                                        .note_relation = audited_note_relation,
                                         .check_stored_setting = stored_setting_check,
                                         .may_store_setting = stored_setting_is_allowed,
                                         .signal = peers_signal,

@@ -12,6 +12,7 @@
 
 struct audit;
 struct background;
+struct crash_shape;
 struct env;
 struct recoder;
 struct sql_server;
@@ -47,10 +48,12 @@ bool sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secre
 /* Take no new transactions from now on. */
 void sql_server_drain(struct sql_server *s);
 
-/* Asked about each statement before it is parsed or run; an error refuses it. `refuses` NULL:
+/* Asked about each statement before it is parsed or run; an error refuses it. A NULL function:
  * nothing is refused, and nothing is asked. Must not yield. */
 struct statement_guard {
     status (*refuses)(void *ctx, slice text);
+    /* The same before it is bound, and before its plan runs. */
+    status (*refuses_shape)(void *ctx, const struct crash_shape *shape);
     void *ctx;
 };
 void sql_server_set_guard(struct sql_server *s, const struct statement_guard *guard);

@@ -423,6 +423,9 @@ status statement_admit(struct sql_session *s, slice text) MUST_CHECK;
 /* The same for the text of a message, which may hold several statements. */
 status text_admit(struct sql_session *s, slice text) MUST_CHECK;
 
+/* A member of struct sql_facts. INTERNAL: the shape is refused to the current user. */
+status plan_admit(struct sql_context *c, const struct prepared *p, const struct planned *planned)
+    MUST_CHECK;
 /* The text of a message as the grammar is to read it (parse/respell.h), perhaps in s->scratch. An error
  * in a text that differs from the client's needs respell_position(). */
 status MAY_YIELD text_respell(struct sql_session *s, slice text, slice *out) MUST_CHECK;

@@ -4,6 +4,7 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/facts.h"
 #include "sql/catalog/types.h"
 #include "sql/exec/exec.h"
 #include "sql/statement/statement_stats.h"
@@ -136,6 +137,12 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     return STATUS_OK;
 }
 
+status prepared_admit(struct sql_context *c, const struct prepared *p,
+                      const struct planned *planned)
+{
+    return c->facts != NULL && c->facts->admit != NULL ? c->facts->admit(c, p, planned) : STATUS_OK;
+}
+
 status prepared_bind(struct sql_context *c, struct prepared *p)
 {
     struct arena   *a;
@@ -143,6 +150,9 @@ status prepared_bind(struct sql_context *c, struct prepared *p)
     status          st;
 
     ASSERT(p->bound == NULL);
+    if (p->syntax.tree == 0)
+        p->syntax = syntax_shape_of(p->node);
+    TRY_RETURN(prepared_admit(c, p, NULL));
     TRY_RETURN(txn_begin_queries(c->txn));
     a = arena_new(arena_heap(p->arena), c->account);
     planned = ARENA_NEW(a, struct planned);
@@ -183,6 +193,7 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
         planned_unref(planned);
         return st;
     }
+    planned->shape = plan_shape_of(planned->plan, p->syntax.calls);
     planned->uses_catalog = catalog_view_is_proved(c->catalog);
     p->planned = planned;
     p->has_rows = returns_rows(p);

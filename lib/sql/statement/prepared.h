@@ -6,6 +6,7 @@
 #include "sql/bind/authorize.h"
 #include "sql/bind/bind.h"
 #include "sql/plan/plan.h"
+#include "sql/statement/plan_shape.h"
 
 struct statement_entry;
 
@@ -16,6 +17,7 @@ struct planned {
     struct arena *arena;
     struct query *query;
     struct plan  *plan;
+    uint64_t      shape;        /* plan_shape_of() */
     uint64_t      version;      /* catalog_version() that it is good for */
     uint64_t      settings;     /* settings generation likewise (search_path) */
     uint32_t      role;         /* likewise: query->access and the policies are this role's */
@@ -37,6 +39,7 @@ struct prepared {
     slice                text;
     slice                message; /* for pg_cursors and its kin, if it has more than `text` */
     const PgQuery__Node *node;    /* NULL: an empty statement */
+    struct syntax_shape  syntax;  /* from its first binding on */
     size_t               param_count;
     uint32_t            *param_types;
     struct bind_literals literals;       /* without an arena: read anew each time */
@@ -84,6 +87,10 @@ uint64_t prepared_promise(const struct prepared *p);
 size_t   prepared_size(const struct prepared *p);
 /* Free its plans, and keep the promise: prepared_revalidate() plans again. No runner may have it. */
 void     prepared_drop_plans(struct prepared *p);
+
+/* Ask the context's session whether the statement may be bound (`planned` NULL), or run by that plan. */
+status prepared_admit(struct sql_context *c, const struct prepared *p,
+                      const struct planned *planned) MUST_CHECK;
 
 /* The first half of prepared_plan(), for a caller that needs the parameter types or
  * p->bound->query before the statement is planned. */

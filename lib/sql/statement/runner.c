@@ -80,7 +80,7 @@ static status choose_plan(struct runner *r)
 status runner_open(struct runner *r)
 {
     if (r->execution != NULL)
-        return STATUS_OK;
+        return prepared_admit(r->context, r->statement, r->planned);
     TRY_RETURN(choose_plan(r));
     return runner_open_planned(r);
 }
@@ -88,6 +88,7 @@ status runner_open(struct runner *r)
 status runner_open_planned(struct runner *r)
 {
     take_plan(r);
+    TRY_RETURN(prepared_admit(r->context, r->statement, r->planned));
     if (UNLIKELY(r->is_lasting))
         TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
     if (r->feed != NULL)
