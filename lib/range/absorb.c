@@ -17,6 +17,60 @@ bool merge_take(const struct replica *left, slice data, struct merge_entry *out)
            range_desc_precedes(left->desc, &out->right);
 }
 
+/* ---- merges that a recovery brings back ---- */
+
+/* Whether the range's log has an entry of that type above `index`. */
+static status MAY_YIELD log_has(struct store *s, uint64_t range_id, uint64_t index, uint8_t type,
+                                bool *has)
+{
+    *has = false;
+    while (!*has && (index = MAX(index, raft_log_first(s->log, range_id) - 1)) <
+                        raft_log_last(s->log, range_id)) {
+        SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+        struct raft_entry          *entries;
+        size_t                      count = 0;
+        status st = raft_log_read(s->log, range_id, index + 1, raft_log_last(s->log, range_id) + 1,
+                                  READ_BYTES, a, &entries, &count);
+
+        if (st == STATUS_NO_DATA) /* the log has changed meanwhile */
+            continue;
+        TRY_RETURN(st);
+        for (size_t i = 0; i < count; i++)
+            *has |= entries[i].type == type;
+        index += count;
+    }
+    return STATUS_OK;
+}
+
+/* Only the proof that the merge was abandoned lets a descriptor follow the seal. */
+status merge_was_abandoned(struct store *s, const struct merge_entry *m, bool *out)
+{
+    const struct replica *right;
+
+    TRY_RETURN(log_has(s, m->right.id, m->seal_index, RAFT_ENTRY_CONF, out));
+    right = store_replica(s, m->right.id);
+    *out |= right != NULL && right->desc != NULL && right->desc->generation > m->right.generation;
+    return STATUS_OK;
+}
+
+bool merge_awaits_right(struct store *s, uint64_t left_id)
+{
+    struct range_info left, right;
+    bool              has_merge = false;
+
+    if (store_range(s, left_id, &left))
+        st_clear(log_has(s, left_id, left.raft.commit, ENTRY_MERGE, &has_merge));
+    if (!has_merge || !store_range(s, left_id, &left) || left.desc->end.size == 0 ||
+        !store_range_of(s, left.desc->end, &right))
+        return false;
+    if (right.raft.role == RAFT_LEADER)
+        return !lease_holds(store_replica(s, right.desc->id));
+    return right.commit_term != right.raft.term || right.leader_node == 0 ||
+           !store_supports(s, right.leader_node);
+}
+
+/* ---- absorbing ---- */
+
 static status cannot_absorb(const struct merge_entry *m)
 {
     return status_new(ST_CORRUPT, "range %llu was merged, but this store lacks its last state",

@@ -378,6 +378,7 @@ static status apply_split(struct replica *r, const struct raft_entry *e)
 static status apply_merge(struct replica *r, const struct raft_entry *e)
 {
     struct merge_entry m;
+    bool               was_abandoned;
 
     /* A new leader may send entries to a replica whose removal it has not applied yet. That store
      * has no replica of the right range, so its replica stays before the merge until it goes. */
@@ -385,9 +386,15 @@ static status apply_merge(struct replica *r, const struct raft_entry *e)
         r->apply_end = e->index;
         return STATUS_OK;
     }
-    if (merge_take(r, e->data, &m))
+    if (!merge_take(r, e->data, &m)) {
+        warn_of_entry(r, e);
+        return apply_descs(r, e->index, NULL, NULL);
+    }
+    TRY_RETURN(merge_was_abandoned(r->s, &m, &was_abandoned));
+    if (!was_abandoned)
         return replica_absorb(r, e->index, &m);
-    warn_of_entry(r, e);
+    log_info(env_log(r->s->env), "a merge that was abandoned is passed over",
+             kv_u64("range", r->range_id), kv_u64("right_range", m.right.id));
     return apply_descs(r, e->index, NULL, NULL);
 }
 

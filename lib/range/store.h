@@ -129,9 +129,9 @@ void MAY_YIELD         store_on_hand_over(struct store *s, store_hand_over_fn *f
 
 /* Give up the nodes and their replicas: if the remaining voters of the range are no majority, all
  * of them together are a quorum. There is no election in `term` or an earlier one. Only for the
- * replica that lib/cluster/recovery.h has chosen. */
-void store_do_without(struct store *s, uint64_t range_id, const uint64_t *nodes, size_t count,
-                      uint64_t term);
+ * replica that lib/cluster/recovery.h has chosen. Does nothing yet if a merge depends on the next range. */
+void MAY_YIELD store_do_without(struct store *s, uint64_t range_id, const uint64_t *nodes,
+                                size_t count, uint64_t term);
 
 /* ---- store liveness ---- */
 

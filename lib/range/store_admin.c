@@ -323,7 +323,7 @@ static size_t given_up(const struct range_desc *d, const uint64_t *nodes, size_t
 void store_do_without(struct store *s, uint64_t range_id, const uint64_t *nodes, size_t count,
                       uint64_t term)
 {
-    struct replica *r = store_replica(s, range_id);
+    struct replica *r = merge_awaits_right(s, range_id) ? NULL : store_replica(s, range_id);
     uint64_t        lost[REPLICAS_MAX];
     size_t          lost_count;
     bool            is_news;

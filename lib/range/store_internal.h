@@ -418,6 +418,13 @@ struct merge_entry {
 
 /* False: the entry is damaged, or was proposed for another generation. */
 bool             merge_take(const struct replica *left, slice data, struct merge_entry *out);
+/* Whether this store's right replica shows that the merge was abandoned. Such an entry commits only
+ * in a recovery, from the log of a survivor that has missed the entry which replaced it. */
+status MAY_YIELD merge_was_abandoned(struct store *s, const struct merge_entry *m, bool *out)
+    MUST_CHECK;
+/* Whether a recovery of the range would commit a merge while the right range has no leader. Its
+ * survivors may then differ in what they know, and would not apply the merge alike. */
+bool MAY_YIELD   merge_awaits_right(struct store *s, uint64_t left_id);
 /* Apply the entry at `index`. CORRUPT: this store lacks the right replica, or a part of its log. */
 status MAY_YIELD replica_absorb(struct replica *left, uint64_t index, const struct merge_entry *m)
     MUST_CHECK;

@@ -719,6 +719,60 @@ static void miss_a_merge(uint64_t seed, slice split_at)
     stores_close(&c);
 }
 
+static bool has_proposed_merge(void *arg)
+{
+    struct range_info left = info_of(&((struct cluster *)arg)->nodes[1], RANGE_FIRST);
+
+    return left.raft.last > left.raft.commit;
+}
+
+static void give_up_main(struct env *env, void *arg)
+{
+    static const uint64_t lost[] = {2, 3};
+    struct cluster_node  *n = arg;
+
+    (void)env;
+    store_do_without(n->store, RANGE_FIRST, lost, 2, 100);
+    store_do_without(n->store, RIGHT, lost, 2, 100);
+}
+
+/* Only node 1 has the merge in its log. The others abandon it, and node 1 hears that of the right
+ * range alone. Then they are lost. */
+static void recovery_with_abandoned_merge(void **state)
+{
+    struct cluster       c = {0};
+    struct cluster_node *n = &c.nodes[1];
+    struct order         merge = {.n = n, .range_id = RANGE_FIRST, .other = RIGHT};
+
+    (void)state;
+    open_halves(&c, test_seed(1));
+    assert_st_ok(env_spawn(n->env, "merge", merge_main, &merge, NULL));
+    assert_int_equal(sim_run_until(c.sim, has_seal, &c, SECOND_US), SIM_DONE);
+    sim_isolate(n->machine, true);
+    assert_int_equal(sim_run_until(c.sim, has_proposed_merge, &c, SECOND_US), SIM_DONE);
+    sim_run_us(c.sim, 10 * SECOND_US);
+    for (uint64_t from = 2; from <= 3; from++) {
+        (void)order(&c.nodes[from], transfer_main, RANGE_FIRST, 3);
+        (void)order(&c.nodes[from], transfer_main, RIGHT, 2);
+    }
+    sim_run_us(c.sim, SECOND_US);
+    assert_true(info_of(&c.nodes[3], RANGE_FIRST).leaseholder);
+    assert_int_equal(put(&c.nodes[2], KEY, "after the merge"), ST_SUCCESS);
+    sim_link_cut(n->machine, c.nodes[2].machine, false);
+    sim_link_cut(c.nodes[2].machine, n->machine, false);
+    sim_run_us(c.sim, 5 * SECOND_US);
+    assert_true(has_proposed_merge(&c) && info_of(n, RIGHT).desc->sealed_for == 0);
+    stores_crash(&c.nodes[2], SIM_KILL);
+    stores_crash(&c.nodes[3], SIM_KILL);
+    for (int i = 0; i < 50; i++) {
+        sim_do(c.sim, n->machine, give_up_main, n);
+        sim_run_us(c.sim, 200 * MS);
+    }
+    assert_int_equal(put(n, SLICE_LIT("\005"), "left"), ST_SUCCESS);
+    assert_string_equal(get(n, KEY), "after the merge");
+    stores_close(&c);
+}
+
 static void missed_merges(void **state)
 {
     (void)state;
@@ -907,6 +961,8 @@ int main(void)
           merge_of_keys_that_were_away),
         T("a store that has missed a merge gets snapshots, and drops the right replica",
           missed_merges),
+        T("a recovery passes over a merge that the lost nodes have abandoned",
+          recovery_with_abandoned_merge),
         T("a store that crashes after a split gets both halves back", crashes_after_a_split),
         T("the lease of a new range can move twice at once", transfers_after_a_split),
         T("a split leaves the lease where it is, also when its node stalls for a moment",
