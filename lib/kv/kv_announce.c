@@ -296,56 +296,57 @@ static void warn_requests(struct kv *kv, const Kv__Announce *m)
     }
 }
 
-/* One transaction whose claims follow the leases. */
-struct follower {
-    struct follower    *next;
+/* The transactions whose claims follow the leases. Each advisory lock is one, so a few fibers share
+ * them: a fiber each, here and at the leaseholder, would take gigabytes of stacks. */
+struct followers {
     struct kv          *kv;
-    struct claims      *claims;
     uint64_t            node;
     const Kv__Announce *message;
-    struct fiber       *fiber;
-    bool                has_followed;
+    struct claims     **all; /* pinned */
+    size_t              count, capacity, next, followed;
 };
 
 static void follower_main(struct env *env, void *arg)
 {
-    struct follower *f = arg;
-    status           st = claims_follow(f->kv, f->claims, f->node, f->message);
+    struct followers *f = arg;
 
     (void)env;
-    f->has_followed = st_ok(st);
-    st_clear(st);
+    while (f->next < f->count) {
+        status st = claims_follow(f->kv, f->all[f->next++], f->node, f->message);
+
+        f->followed += st_ok(st);
+        st_clear(st);
+    }
 }
 
 status announcement_take(struct kv *kv, uint64_t node, const Kv__Announce *m)
 {
+    enum { FIBERS_MAX = 64 };
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    struct follower            *followers = NULL;
-    bool                        all_followed = true;
+    struct followers            f = {.kv = kv, .node = node, .message = m};
+    struct fiber               *fibers[FIBERS_MAX] = {NULL};
 
     if (node != kv->options.node_id)
         await_own_ends(kv, m);
     warn_requests(kv, m);
     blankets_hear(kv, m);
     LIST_FOR_EACH (it, &kv->claimants) {
-        struct claims   *c = CONTAINER_OF(it, struct claims, link);
-        struct follower *f;
+        struct claims *c = CONTAINER_OF(it, struct claims, link);
 
         if (!claims_may_follow(c, m))
             continue;
-        f = ARENA_NEW(a, struct follower);
-        *f =
-            (struct follower){.next = followers, .kv = kv, .claims = c, .node = node, .message = m};
-        followers = f;
+        ARENA_GROW(a, f.all, f.count, f.capacity);
+        f.all[f.count++] = c;
         claims_pin(c);
-        st_clear(env_spawn(kv->env, "kv reclaim", follower_main, f, &f->fiber));
     }
-    for (const struct follower *f = followers; f != NULL; f = f->next) {
-        if (f->fiber != NULL)
-            fiber_join(f->fiber);
-        claims_unpin(f->claims);
-        all_followed &= f->has_followed;
+    for (size_t i = 0; i < MIN(f.count, (size_t)FIBERS_MAX); i++)
+        st_clear(env_spawn(kv->env, "kv reclaim", follower_main, &f, &fibers[i]));
+    for (size_t i = 0; i < FIBERS_MAX; i++) {
+        if (fibers[i] != NULL)
+            fiber_join(fibers[i]);
     }
-    return all_followed ? STATUS_OK
-                        : status_new(ST_CONNECTION_REFUSED, "could not reclaim all locks");
+    for (size_t i = 0; i < f.count; i++)
+        claims_unpin(f.all[i]);
+    return f.followed == f.count ? STATUS_OK
+                                 : status_new(ST_CONNECTION_REFUSED, "could not reclaim all locks");
 }

@@ -1,0 +1,21 @@
+#!/usr/bin/env bats
+# Memory stays in proportion to the job, or the error says why not.
+
+load common
+load cluster
+load dialogue
+
+address_space_mib() { awk '/^VmSize/ { print int($2 / 1024) }' "/proc/$(field_of "$1" pid)/status"; }
+
+@test "thousands of advisory locks follow a lease without a stack for each" {
+    three_nodes
+    lead_from 1
+    connect a 3
+    say a 'select count(pg_advisory_lock(i)) from generate_series(1, 2000) i' 2000
+    local before=$(($(address_space_mib 2) + $(address_space_mib 3)))
+    lead_from 2
+    say a 'select count(*) filter (where pg_advisory_unlock(i)) from generate_series(1, 2000) i' 2000
+    local grown=$(($(address_space_mib 2) + $(address_space_mib 3) - before))
+    echo "grown by $grown MiB"
+    [ "$grown" -lt 600 ]
+}
