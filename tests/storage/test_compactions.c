@@ -107,6 +107,48 @@ static void drops_hit(struct engine_world *w)
     model_deinit(&m);
 }
 
+/* ---- garbage ---- */
+
+enum { GARBAGE_KEYS = 50, GARBAGE_VERSIONS = 8 };
+
+static void write_table(struct engine_world *w, uint64_t ts, bool deletes_meta)
+{
+    struct engine_batch b;
+    char                key[8];
+
+    engine_batch_init(&b, NULL);
+    for (unsigned i = 0; i < GARBAGE_KEYS; i++) {
+        snprintf(key, sizeof key, "k%03u", i);
+        assert_st_ok(engine_batch_put(&b, slice_cstr(key), ts, SLICE_LIT("value")));
+    }
+    assert_st_ok(engine_batch_put_meta(&b, SLICE_LIT("kept"), SLICE_LIT("value")));
+    if (deletes_meta)
+        assert_st_ok(engine_batch_delete_meta(&b, SLICE_LIT("meta")));
+    assert_st_ok(engine_commit(w->e, &b, true));
+    assert_st_ok(engine_checkpoint(w->e));
+    engine_batch_deinit(&b);
+}
+
+static void garbage_goes_below_deleted_meta(struct engine_world *w)
+{
+    struct engine_level levels[ENGINE_LEVELS];
+    struct engine_stats stats;
+    uint64_t            ts = 0;
+
+    if (!is_for(w))
+        return;
+    do {
+        write_table(w, ++ts, false);
+        wait_ms(w, 3000);
+        engine_levels(w->e, levels);
+    } while (ts < GARBAGE_VERSIONS || levels[0].tables > 0);
+    write_table(w, ++ts, true);
+    engine_gc_threshold(w->e, SLICE_EMPTY, SLICE_EMPTY, ts);
+    wait_ms(w, 3000);
+    engine_stats(w->e, &stats);
+    assert_in_range(stats.entries, GARBAGE_KEYS, 2 * GARBAGE_KEYS + 3);
+}
+
 /* ---- damage ---- */
 
 static status take_number(void *ctx, const struct engine_table *t)
@@ -189,6 +231,7 @@ static void damage_stops_one(struct engine_world *w)
 static const struct engine_case cases[] = {
     {"compactions of different spans run at once, and lose nothing", several_run},
     {"a dropped span goes from all compactions under way, alone", drops_hit},
+    {"meta keys, present or deleted, keep no garbage in tables", garbage_goes_below_deleted_meta},
     {"a damaged table stops its own compaction, not others, and no closing", damage_stops_one},
 };
 

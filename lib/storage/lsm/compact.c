@@ -249,6 +249,46 @@ static bool is_input(const struct pick *p, const struct version_table *t)
     return false;
 }
 
+static bool is_newer_source(const struct pick *p, const struct version_table *t)
+{
+    return table_meta_overlaps(&t->meta, p->start, p->end) && !is_input(p, t) && t->meta.ts_max > 0;
+}
+
+static status count_cleared_meta(struct lsm *l, const struct version_table *vt)
+{
+    struct lsm_table  *t;
+    struct lsm_cursor *c;
+    uint64_t           count = 0;
+    status             st;
+
+    TRY_RETURN(lsm_table_of(l, vt, &t));
+    c = lsm_table_cursor(t, false);
+    for (st = c->ops->first(c); st_ok(st) && c->valid && c->entry.key.data[0] == LSM_SPACE_META;
+         st = c->ops->next(c))
+        count += c->entry.kind == LSM_CLEARED;
+    c->ops->close(c);
+    vt->file->cleared_meta = count;
+    vt->file->is_counted = true;
+    return st;
+}
+
+/* A deleted meta key is a CLEARED entry too, and nearly every flush has some. They say nothing about
+ * versions. A table that cannot be read only keeps garbage; its damage is for others to report. */
+static void MAY_YIELD count_in_newer_sources(const struct compaction *c)
+{
+    struct version *v = version_ref(c->lsm->set.current);
+
+    for (unsigned level = 0; level < c->pick->output_level; level++) {
+        for (size_t i = 0; i < v->levels[level].count; i++) {
+            const struct version_table *t = v->levels[level].tables[i];
+
+            if (t->meta.cleared > 0 && !t->file->is_counted && is_newer_source(c->pick, t))
+                st_clear(count_cleared_meta(c->lsm, t));
+        }
+    }
+    version_unref(v);
+}
+
 /* Lower `max` below what a source that is no older than the merge's holds. */
 static hlc_ts garbage_below(hlc_ts max, hlc_ts ts_min, bool has_cleared)
 {
@@ -275,11 +315,10 @@ static hlc_ts garbage_max(const struct compaction *c)
         const struct version_level *tables = &l->set.current->levels[level];
 
         for (size_t i = 0; i < tables->count; i++) {
-            const struct table_meta *t = &tables->tables[i]->meta;
+            const struct version_table *t = tables->tables[i];
 
-            if (table_meta_overlaps(t, p->start, p->end) && !is_input(p, tables->tables[i]) &&
-                t->ts_max > 0)
-                max = garbage_below(max, t->ts_min, t->cleared > 0);
+            if (is_newer_source(p, t))
+                max = garbage_below(max, t->meta.ts_min, t->meta.cleared > t->file->cleared_meta);
         }
     }
     return max;
@@ -350,8 +389,10 @@ static status compact(struct lsm *l, struct pick *p, uint64_t drops)
     status             st = STATUS_OK;
 
     pick_edit(p, &c->edit);
-    if (!p->is_move)
+    if (!p->is_move) {
+        count_in_newer_sources(c);
         st = merge_tables(c);
+    }
     if (st_ok(st))
         st = install(c);
     if (!st_ok(st) && !manifest_has_failed(l->manifest)) /* else the edit may count after all */

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "storage/lsm/entry.h"
 
 /* ---- references ---- */
 
@@ -136,10 +137,15 @@ hlc_ts version_set_gc(const struct version_set *s, slice key)
 
 hlc_ts version_set_gc_least(const struct version_set *s, slice start, slice end)
 {
-    hlc_ts least = HLC_TS_MAX;
-    slice  at = start;
+    static const char first_data[] = {LSM_SPACE_DATA};
+    hlc_ts            least = HLC_TS_MAX;
+    slice             at = start;
 
-    for (size_t i = gc_find(&s->gc, start);; i++) {
+    /* Meta keys have no versions, and so no threshold. They must not hide that of the other keys. */
+    if (start.size > 0 && start.data[0] == LSM_SPACE_META &&
+        (end.size == 0 || end.data[0] != LSM_SPACE_META))
+        at = slice_make(first_data, sizeof first_data);
+    for (size_t i = gc_find(&s->gc, at);; i++) {
         const struct gc_threshold *g = &s->gc.spans[i];
 
         if (i == s->gc.count || slice_cmp(g->start, at) > 0)

@@ -30,6 +30,9 @@ struct version_file {
     hlc_ts           stamp;  /* the same */
     uint32_t         refs;   /* version_tables */
     void            *handle; /* the engine's, e.g. the open table; NULL at first */
+    /* Of its CLEARED entries, how many are known to be meta keys; counted when that first matters. */
+    uint64_t         cleared_meta;
+    bool             is_counted;
 };
 
 struct version_level {
