@@ -144,6 +144,9 @@ ROWS = [
     # ---- nested levels
     Row("nested: operators", 250, "select a <<~+ %i>> from t"),
     Row("nested: too many operators", 5000, "select a <<~+ %i>> from t", refusal="54001"),
+    Row("nested: too many operators between keywords", 20_000, "select 1 <<~+ t.and>> from (select 1 as and) t", refusal="54001"),
+    Row("nested: too many operators between CASEs", 200, "select 1 <<~" + "+ 1" * 200 + " + case when true or true then 1 end>>", refusal="54001"),
+    Row("nested: too many UNION arms", 20_000, "<< union ~select 1, 2>>", refusal="54001"),
     Row("nested: concatenation", 250, "select b <<~|| b>> from t", refusal="54001"),
     Row("nested: functions", 100, "select <<~abs(>>a<<~)>> from t"),
     Row("nested: casts", 100, "select a<<~::text::int>> from t", refusal="54001"),

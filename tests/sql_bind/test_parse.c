@@ -105,6 +105,18 @@ static void bound_is_of_the_deepest(void **state)
     (void)state;
     assert_true(parse_depth_bound(SLICE_LIT("SELECT 1, (2), ((3)), f(4, 5, 6)"), 20) < 10);
     assert_true(parse_depth_bound(SLICE_LIT("SELECT a+a+a+a+a+a+a+a+a+a+a"), 20) > 20);
+    assert_true(parse_depth_bound(SLICE_LIT("SELECT t.or+t.or+t.or+t.and+t.and+t.and+t.or"), 20) >
+                20);
+    assert_true(
+        parse_depth_bound(SLICE_LIT("SELECT 1+1+1+1+1+1+CASE WHEN a OR b THEN 1 END+1+1+1+1+1+1"),
+                          12) > 12);
+    assert_true(parse_depth_bound(SLICE_LIT("SELECT 1,2 UNION SELECT 1,2 UNION SELECT 1 case,2 "
+                                            "UNION SELECT 1,2 case UNION SELECT 1,2"),
+                                  4) > 4);
+    assert_true(
+        parse_depth_bound(
+            SLICE_LIT("SELECT CASE a WHEN b THEN c WHEN d THEN e WHEN f THEN g WHEN h THEN i END"),
+            20) <= 5);
     assert_true(parse_depth_bound(SLICE_LIT("SELECT a=1 OR b=1 OR c=1 OR d=1 OR e=1"), 20) <= 5);
     assert_true(parse_depth_bound(SLICE_LIT("SELECT a IS NULL AND b BETWEEN 1 AND 2 OR c LIKE d"),
                                   20) <= 6);

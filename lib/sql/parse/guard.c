@@ -6,11 +6,13 @@
 #include "sql/parse/scan.h"
 #include "sql/types/keywords.h"
 
-/* One open bracket. Its current item: tokens that count for all of it, those of the condition being
- * read, of the longest condition before, the deepest bracket inside. Then the deepest item. */
+/* One open bracket or CASE. Its current item: tokens that count for all of it, those of the condition
+ * being read, of the longest condition before, the deepest bracket inside. Then the deepest item. */
 struct level {
     unsigned own, condition, longest, inner, deepest;
-    bool     between; /* the next AND belongs to BETWEEN */
+    unsigned set_operators; /* they nest, although commas stand between them */
+    bool     between;       /* the next AND belongs to BETWEEN */
+    bool     is_case;
 };
 
 static unsigned level_tokens(const struct level *l)
@@ -18,14 +20,20 @@ static unsigned level_tokens(const struct level *l)
     return l->own + MAX(l->condition, l->longest);
 }
 
-static unsigned level_depth(const struct level *l)
+static unsigned deepest_item(const struct level *l)
 {
     return MAX(l->deepest, level_tokens(l) + l->inner);
 }
 
+static unsigned level_depth(const struct level *l)
+{
+    return l->set_operators + deepest_item(l);
+}
+
 static void level_next_item(struct level *l)
 {
-    *l = (struct level){.deepest = level_depth(l)};
+    *l = (struct level){
+        .deepest = deepest_item(l), .set_operators = l->set_operators, .is_case = l->is_case};
 }
 
 static void level_next_condition(struct level *l)
@@ -34,15 +42,13 @@ static void level_next_condition(struct level *l)
     l->condition = 0;
 }
 
-/* Brackets that are open at the end of the text count as closed there. */
-static unsigned close_all(struct level *levels, size_t depth)
+static void close_level(struct level *levels, size_t *depth)
 {
-    while (depth > 0) {
-        unsigned d = level_depth(&levels[depth--]);
+    unsigned d = level_depth(&levels[(*depth)--]);
 
-        levels[depth].inner = MAX(levels[depth].inner, d);
-    }
-    return level_depth(&levels[0]);
+    levels[*depth].inner = MAX(levels[*depth].inner, d);
+    if (levels[*depth + 1].is_case) /* it was a label, and they belong to the query around */
+        levels[*depth].set_operators += levels[*depth + 1].set_operators;
 }
 
 static bool is_constant(const struct token *t)
@@ -74,9 +80,12 @@ static void count_token(struct level *l, const struct token *t)
 
     if (is_constant(t))
         return;
-    if (is_and && l->between) {
+    if (token_is_word(t, "union") || token_is_word(t, "intersect") || token_is_word(t, "except")) {
+        l->set_operators++;
+    } else if (is_and && l->between) {
         l->between = false;
-    } else if (is_and || token_is_word(t, "or")) {
+    } else if (is_and || token_is_word(t, "or") ||
+               (l->is_case && (token_is_word(t, "when") || token_is_word(t, "then")))) {
         level_next_condition(l);
     } else if (is_of_condition(t)) {
         l->between |= token_is_word(t, "between");
@@ -92,27 +101,40 @@ static size_t bound_by_tokens(slice text, size_t limit)
     struct level       levels[PARSE_BRACKETS_MAX + 1];
     struct sql_scanner s;
     struct token       t;
-    size_t             depth = 0;
+    size_t             depth = 0, statements = 0;
+    bool               is_name = false;
 
     levels[0] = (struct level){0};
     sql_scanner_init(&s, text, true);
     for (sql_scanner_next(&s, &t); t.kind != TOKEN_END; sql_scanner_next(&s, &t)) {
-        if (token_is_symbol(&t, '(') || token_is_symbol(&t, '[')) {
+        bool closes = token_is_symbol(&t, ')') || token_is_symbol(&t, ']');
+        bool ends = token_is_symbol(&t, ';');
+
+        if (is_name && t.kind == TOKEN_WORD) /* t.and is a column */
+            t.kind = TOKEN_QUOTED;
+        is_name = token_is_symbol(&t, '.');
+        /* CASE may have been the label of a column. */
+        while (levels[depth].is_case && (closes || ends || token_is_symbol(&t, ',')))
+            close_level(levels, &depth);
+        if (token_is_symbol(&t, '(') || token_is_symbol(&t, '[') || token_is_word(&t, "case")) {
             if (depth == PARSE_BRACKETS_MAX)
                 return limit + 1;
-            levels[++depth] = (struct level){0};
-        } else if ((token_is_symbol(&t, ')') || token_is_symbol(&t, ']')) && depth > 0) {
-            unsigned d = level_depth(&levels[depth--]);
-
-            levels[depth].inner = MAX(levels[depth].inner, d);
-        } else if (token_is_symbol(&t, ',') || (token_is_symbol(&t, ';') && depth == 0)) {
+            levels[++depth] = (struct level){.is_case = t.kind == TOKEN_WORD};
+        } else if (depth > 0 && (closes || (levels[depth].is_case && token_is_word(&t, "end")))) {
+            close_level(levels, &depth);
+        } else if (ends && depth == 0) {
+            statements = MAX(statements, level_depth(&levels[0]));
+            levels[0] = (struct level){0};
+        } else if (token_is_symbol(&t, ',')) {
             level_next_item(&levels[depth]);
         }
         count_token(&levels[depth], &t);
-        if (level_tokens(&levels[depth]) > limit)
+        if (levels[depth].set_operators + level_tokens(&levels[depth]) > limit)
             return limit + 1;
     }
-    return close_all(levels, depth);
+    while (depth > 0) /* what is open at the end of the text counts as closed there */
+        close_level(levels, &depth);
+    return MAX(statements, level_depth(&levels[0]));
 }
 
 size_t parse_depth_bound(slice text, size_t limit)

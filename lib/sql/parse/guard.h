@@ -10,9 +10,10 @@
 
 /* An upper bound for the nesting of the parse tree, in tokens: within one bracket, the items
  * between commas are siblings, and an item is no deeper than its own tokens plus its deepest
- * bracket. Constants nest nothing, and chains of AND or of OR are one flat list in the tree, of
- * which the longest condition counts. Stops early with some value above `limit` once it, or
- * PARSE_BRACKETS_MAX open brackets, is passed. One pass; `limit` is at most PARSE_DEPTH_MAX. */
+ * bracket. CASE ... END is a bracket too. Constants nest nothing. Chains of AND, of OR or of WHEN are
+ * one flat list in the tree, of which the longest part counts. Each set operator adds a level. Stops
+ * early with some value above `limit` once it, or PARSE_BRACKETS_MAX open brackets, is passed. One
+ * pass; `limit` is at most PARSE_DEPTH_MAX. */
 size_t parse_depth_bound(slice text, size_t limit);
 
 /* An upper bound, too, for the memory that parsing takes: both trees together, in bytes. One pass. */
