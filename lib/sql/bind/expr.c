@@ -182,11 +182,15 @@ static bool copy_child(struct expr **child, void *arena)
 
 struct expr *expr_copy(struct arena *a, const struct expr *e)
 {
+    size_t       size = arena_size(a);
     struct expr *copy;
 
     if (e == NULL)
         return NULL;
     copy = ARENA_NEW(a, struct expr);
+    if (UNLIKELY(arena_size(a) != size &&
+                 size > MEM_PIECE)) /* a large statement took another chunk */
+        mem_account_pause(arena_account(a));
     *copy = *e;
     own_arrays(a, copy);
     expr_walk_children(copy, copy_child, a);
