@@ -11,6 +11,7 @@
 #include "cluster/upgrade.h"
 #include "control/call.h"
 #include "control/job_watch.h"
+#include "control/libraries.h"
 #include "control/patience.h"
 #include "control/refusals.h"
 #include "control/state.h"
@@ -66,6 +67,7 @@ typedef bool store_rule(const struct scene *s, const struct cluster_node *n,
                         const struct store_state *x, struct finding *out);
 typedef bool statement_rule(const struct scene *s, const struct refusal *x, struct finding *out);
 typedef bool job_rule(const struct scene *s, const job_record *j, struct finding *out);
+typedef bool index_rule(const struct scene *s, const struct changed_index *x, struct finding *out);
 typedef bool range_rule(const struct scene *s, const struct range_state *r, struct finding *out);
 
 /* ---- cluster and nodes ---- */
@@ -639,6 +641,33 @@ static bool has_failed(const struct scene *s, const job_record *j, struct findin
     return j->state == JOB_FAILED;
 }
 
+/* ---- libraries ---- */
+
+static bool has_other_libraries(const struct scene *s, const struct cluster_node *n,
+                                struct finding *out)
+{
+    const char *changes =
+        n->live && n->id != s->self ? libraries_of_node(s->plane, s->a, n->id) : NULL;
+
+    if (changes == NULL)
+        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " has other versions than node %" PRIu64 ": %s",
+                             n->id, s->self, changes);
+    out->advice = "install the same packages on all nodes and restart them, then ask the doctor "
+                  "again; until then their answers and the keys of their indexes may differ";
+    return true;
+}
+
+static bool needs_rebuild(const struct scene *s, const struct changed_index *x, struct finding *out)
+{
+    out->what = arena_printf(s->a, "index %s was built with other versions%s: %s", x->name,
+                             x->is_unused ? ", and no query uses it" : "", x->changes);
+    out->advice = arena_printf(
+        s->a, "when all nodes have the same versions, in database %s: REINDEX INDEX %s",
+        x->database, x->name);
+    return true;
+}
+
 /* ---- the table ---- */
 
 /* The worst first: this is the order of the answer. */
@@ -650,6 +679,7 @@ static const struct rule {
     range_rule     *of_range;
     statement_rule *of_statement;
     job_rule       *of_job;
+    index_rule     *of_index;
 } rules[] = {
     {"cluster-waiting", "error", .of_cluster = is_waiting},
     {"old-copy", "error", .of_node = was_copied},
@@ -680,6 +710,8 @@ static const struct rule {
     {"job-failed", "warning", .of_job = has_failed},
     {"disk-nearly-full", "warning", .of_store = is_nearly_full},
     {"ascending-key", "warning", .of_range = has_ascending_keys},
+    {"library-mismatch", "warning", .of_node = has_other_libraries},
+    {"index-outdated", "warning", .of_index = needs_rebuild},
     {"version-mismatch", "warning", .of_node = is_of_another_version},
 };
 
@@ -882,6 +914,21 @@ static void examine_jobs(struct findings *f, size_t rule)
     }
 }
 
+static void examine_indexes(struct findings *f, size_t rule)
+{
+    size_t                count = 0;
+    struct changed_index *list = rules[rule].of_index != NULL
+                                     ? libraries_changed_indexes(f->scene.plane, f->scene.a, &count)
+                                     : NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        struct finding found = {.rule = rule};
+
+        if (rules[rule].of_index(&f->scene, &list[i], &found))
+            keep(f, &found);
+    }
+}
+
 static void examine_cluster(struct findings *f, size_t rule)
 {
     struct finding found = {.rule = rule};
@@ -916,6 +963,7 @@ static status examine(struct findings *f)
             examine_node(f, i, &scene->nodes[k]);
         examine_statements(f, i);
         examine_jobs(f, i);
+        examine_indexes(f, i);
     }
     count_the_rest(f);
     sort_stable(arena_heap(scene->a), f->list, f->count, sizeof *f->list, compare_findings, NULL);

@@ -182,6 +182,8 @@ struct index_desc {
     /* Its expressions know only ASCII in the locale C. False for entries of the first release: these
      * keep their meaning, and serve no query that has another, until REINDEX. */
     bool                         heeds_locale_c;
+    /* Of the libraries that it was built with (exec/index_versions.h); NULL: none are known. */
+    const char                  *versions;
     uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
     const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;

@@ -4,6 +4,7 @@
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
+#include "sql/exec/index_versions.h"
 #include "sql/exec/table_exclusion.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
@@ -281,6 +282,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     t = table_desc_copy(d->a, before, 1);
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
     x->key_id = t->next_key_id++;
+    TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
     d->result->table_with_new_terms = index_is_inverted(x) ? t->oid : 0;
     if (d->job != NULL)
@@ -295,6 +297,7 @@ static status rebuild(const struct ddl *d, struct table_desc *t, size_t position
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
     t->indexes[position].heeds_locale_c = !first_release_may_run(d->v);
+    TRY_RETURN(index_versions_record(d->c, d->a, t, &t->indexes[position]));
     return fill(d, t, position);
 }
 

@@ -18,7 +18,7 @@ static const struct index_layout *child_index(const struct table_layout    *l,
         const struct index_layout *ix = &l->indexes[i];
         size_t                     n = 0;
 
-        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL ||
+        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL || ix->is_outdated ||
             index_is_inverted(ix->desc) || ix->part_count < k->column_count)
             continue;
         for (; n < k->column_count; n++) {
@@ -133,14 +133,20 @@ static status tell_seekers(struct write_session *s, const struct search *q,
     return STATUS_OK;
 }
 
-static status note_found(struct write_session *s, const struct table_layout *l,
-                         const struct search *q, slice key, slice value, struct arena *scratch,
-                         struct found_rows *out)
+static status note_found(struct write_session *s, const struct write_target *child,
+                         const struct search *q, slice key, slice value, struct found_rows *out)
 {
-    struct table_row row;
+    const struct table_layout *l = child->plan->layout;
+    struct arena              *scratch = child->scratch;
+    struct table_row           row;
+    bool                       exists = true;
 
     table_row_init(l, scratch, &row);
     TRY_RETURN(table_decode_entry(l, q->index, scratch, key, value, NULL, &row));
+    if (q->index->may_be_stale)
+        TRY_RETURN(table_get(child->table, row.key, scratch, NULL, &row, &exists));
+    if (!exists)
+        return STATUS_OK;
     return q->seekers != NULL ? tell_seekers(s, q, &row, scratch)
                               : note_if_points(s, q, q->values, &row, scratch, out);
 }
@@ -183,7 +189,7 @@ static status search_entries(struct write_session *s, struct write_target *child
         st = txn_cursor_next(cursor, &key, &value);
         arena_reset(child->scratch);
         if (st_ok(st))
-            st = note_found(s, child->plan->layout, q, key, value, child->scratch, out);
+            st = note_found(s, child, q, key, value, out);
         if (st_ok(st))
             st = sql_check_interrupts(s->c);
     }

@@ -586,50 +586,62 @@ static void put_row(struct scan_op *o, size_t at)
     }
 }
 
-/* The row that an entry names. */
-static status fetch_row(struct scan_op *o, slice row_key)
+/* The row that an entry names. *found is false if the entry is stale. */
+static status fetch_row(struct scan_op *o, slice row_key, const bool *wanted, bool *found)
 {
     const struct plan_scan *s = &o->op.node->scan;
-    bool                    found;
 
-    TRY_RETURN(table_get(o->table, row_key, o->op.rows, s->wanted, &o->row, &found));
-    if (!found)
-        return status_new(ST_INDEX_CORRUPT,
-                          "index \"%s\" of relation \"%s\" has an entry for a "
-                          "row that is not there",
-                          s->index->desc->name, s->layout->desc->name);
-    return STATUS_OK;
+    TRY_RETURN(table_get(o->table, row_key, o->op.rows, wanted, &o->row, found));
+    if (*found || s->index->may_be_stale)
+        return STATUS_OK;
+    return status_new(ST_INDEX_CORRUPT,
+                      "index \"%s\" of relation \"%s\" has an entry for a row that is not there",
+                      s->index->desc->name, s->layout->desc->name);
 }
 
-/* An entry to the row it stands for. `is_kept`: the slices outlive the batch. */
-static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept)
+/* Put the row of an entry into the batch, unless the entry is stale. `is_kept`: the slices outlive
+ * the batch. */
+static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept, size_t *count)
 {
     const struct plan_scan *s = &o->op.node->scan;
+    bool                    found = true;
 
     if (o->copies && !is_kept) {
         key = arena_copy(o->op.rows, key);
         value = arena_copy(o->op.rows, value);
     }
     TRY_RETURN(table_decode_entry(s->layout, o->index, o->op.rows, key, value, s->wanted, &o->row));
-    return fetches_rows(o) ? fetch_row(o, o->row.key) : STATUS_OK;
+    if (UNLIKELY(o->index->may_be_stale)) {
+        TRY_RETURN(sql_turn(o->op.x->c));
+        TRY_RETURN(fetch_row(o, o->row.key, NULL, &found));
+        if (found)
+            TRY_RETURN(table_row_has_entry(o->table, o->index, &o->row, key, &found));
+    } else if (fetches_rows(o)) {
+        TRY_RETURN(fetch_row(o, o->row.key, s->wanted, &found));
+    }
+    if (found)
+        put_row(o, (*count)++);
+    return STATUS_OK;
 }
 
-static status read_point(struct scan_op *o, const struct span *span, bool *found)
+static status read_point(struct scan_op *o, const struct span *span, size_t *count)
 {
     const struct plan_scan *s = &o->op.node->scan;
     slice                   value, key;
+    bool                    found;
 
     if (reads_nothing(o)) {
         o->row.key = span->start;
-        *found = true;
+        put_row(o, (*count)++);
         return STATUS_OK;
     }
     buf_reset(&o->key);
     buf_append_slice(&o->key, s->index->prefix);
     buf_append_slice(&o->key, span->start);
     key = buf_slice(&o->key);
-    TRY_RETURN(txn_get(o->op.x->c->txn, key, o->op.rows, &value, found));
-    return *found ? read_entry(o, arena_copy(o->op.rows, key), value, true) : STATUS_OK;
+    TRY_RETURN(txn_get(o->op.x->c->txn, key, o->op.rows, &value, &found));
+    return found ? read_entry(o, arena_copy(o->op.rows, key), value, true, count)
+                 : sql_turn(o->op.x->c);
 }
 
 static const struct span *next_span(struct scan_op *o)
@@ -642,14 +654,8 @@ static const struct span *next_span(struct scan_op *o)
 static status next_point(struct scan_op *o, size_t *count)
 {
     while (*count < o->batch_rows && o->span_at < o->span_count) {
-        bool found;
-
         TRY_RETURN(look_ahead(o, o->span_at));
-        TRY_RETURN(read_point(o, next_span(o), &found));
-        if (found)
-            put_row(o, (*count)++);
-        else
-            TRY_RETURN(sql_turn(o->op.x->c));
+        TRY_RETURN(read_point(o, next_span(o), count));
     }
     return STATUS_OK;
 }
@@ -729,8 +735,7 @@ static status next_merged(struct scan_op *o, size_t *count)
 
         if (!st_ok(st))
             return st == STATUS_NO_DATA ? STATUS_OK : st;
-        TRY_RETURN(read_entry(o, key, value, false));
-        put_row(o, (*count)++);
+        TRY_RETURN(read_entry(o, key, value, false, count));
     }
     return STATUS_OK;
 }
@@ -764,21 +769,20 @@ static status next_scanned(struct scan_op *o, size_t *count)
             TRY_RETURN(sql_turn(o->op.x->c));
             if (!is_inside)
                 continue;
-        } else if (!is_kept && value.size >= WIDE_ROW && txn_cursor_keeps_rows(o->cursor, &more) &&
-                   more >= FIRST_BATCH_ROWS) {
+        } else if (!is_kept && value.size >= WIDE_ROW && !o->index->may_be_stale &&
+                   txn_cursor_keeps_rows(o->cursor, &more) && more >= FIRST_BATCH_ROWS) {
             is_kept = true;
             rows_max = MIN(rows_max, *count + 1 + more);
         }
         if (fetches_rows(o))
             look_ahead_of_entry(o, key, value);
-        TRY_RETURN(read_entry(o, key, value, is_kept));
-        put_row(o, (*count)++);
+        TRY_RETURN(read_entry(o, key, value, is_kept, count));
     }
     return STATUS_OK;
 }
 
 /* The keys of a batch are found first, so that their rows can be read together. */
-static status next_searched(struct scan_op *o, size_t *count)
+static status search_batch(struct scan_op *o, size_t *count)
 {
     slice *keys = ARENA_ARRAY(o->op.rows, slice, o->batch_rows);
     size_t found = 0;
@@ -794,13 +798,26 @@ static status next_searched(struct scan_op *o, size_t *count)
             table_expect_get(o->table, o->index, keys[i]);
     }
     for (size_t i = 0; i < found; i++) {
+        bool exists = true;
+
+        o->row.key = keys[i];
         if (o->op.node->scan.reads_row)
-            TRY_RETURN(fetch_row(o, keys[i]));
-        else
-            o->row.key = keys[i];
-        put_row(o, (*count)++);
+            TRY_RETURN(fetch_row(o, keys[i], o->op.node->scan.wanted, &exists));
+        if (exists)
+            put_row(o, (*count)++);
     }
-    return STATUS_OK;
+    return st;
+}
+
+/* All entries of a batch may be stale. */
+static status next_searched(struct scan_op *o, size_t *count)
+{
+    status st;
+
+    do
+        st = search_batch(o, count);
+    while (st_ok(st) && *count == 0);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
 static status read_rows(struct scan_op *o, size_t *count)

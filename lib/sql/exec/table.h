@@ -31,7 +31,7 @@
  * behind the byte fe and the scalars' terms.
  *
  * Invariant: a PUBLIC index has exactly the entries of each row that fulfils its predicate, and no
- * other. table_build.h has the rules for indexes in other states. */
+ * other, unless it `may_be_stale`. table_build.h has the rules for indexes in other states. */
 #ifndef LINERA_SQL_EXEC_TABLE_H
 #define LINERA_SQL_EXEC_TABLE_H
 
@@ -59,6 +59,9 @@ struct index_layout {
     struct expr             *predicate; /* NULL: not partial */
     bool                    *covers;    /* [column number - 1]: an entry gives the column back */
     slice                    prefix;    /* /table/<storage_id>/<key_id>/ */
+    /* index_versions.h. A row that an entry names may be gone, or have another key by now. */
+    bool                     may_be_stale;
+    bool is_outdated; /* this node computes other keys: it would miss rows, so no query uses it */
 };
 
 struct table_layout {
@@ -140,11 +143,16 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
 status table_get(struct table *t, slice row_key, struct arena *a, const bool *wanted,
                  struct table_row *row, bool *found) MUST_CHECK;
 
+/* Whether the whole key of an entry is the one that `row`, with all its columns, gives today. */
+status MAY_YIELD table_row_has_entry(struct table *t, const struct index_layout *ix,
+                                     const struct table_row *row, slice key, bool *out) MUST_CHECK;
+
 /* Lock a row, then read what it holds now. txn_row flags in *lock. `row` may be NULL. */
 status           table_get_for(struct table *t, slice row_key, enum lock_strength strength,
                                enum lock_wait wait, struct arena *a, struct table_row *row,
                                struct txn_row *lock) MUST_CHECK;
-/* The same for the row that the statement's snapshot has at *row_key: see txn_get_row_for(). */
+/* The same for the row that the statement's snapshot has at *row_key: see txn_get_row_for().
+ * With `was_seen`, `row` is set only if it has changed. */
 status MAY_YIELD table_get_row_for(struct table *t, slice *row_key, enum lock_strength strength,
                                    enum lock_wait wait, bool was_seen, struct arena *a,
                                    struct table_row *row, struct txn_row *lock) MUST_CHECK;
@@ -221,6 +229,10 @@ status table_insert_or_find(struct table *t, struct table_row *row,
  * row moves, and row->key is set anew. */
 status table_update(struct table *t, const struct table_row *old, struct table_row *row) MUST_CHECK;
 status table_delete(struct table *t, const struct table_row *old) MUST_CHECK;
+/* Between these two calls only table_delete() changes the table. It may put off the removal of
+ * entries that are not unique, in order to write them sorted. The second call may come alone. */
+void   table_gather_removals(struct table *t);
+status MAY_YIELD table_finish_removals(struct table *t) MUST_CHECK;
 
 /* ---- schema changes ---- */
 

@@ -2,6 +2,7 @@
 #ifndef LINERA_SQL_EXEC_TABLE_INTERNAL_H
 #define LINERA_SQL_EXEC_TABLE_INTERNAL_H
 
+#include "sql/exec/entry_batch.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/terms.h"
 #include "txn/batch.h"
@@ -23,6 +24,8 @@ struct table {
     struct arena              *scratch; /* what one row's change needs; reset by the next */
     int64_t                    row_id_next;
     struct buf                 key, value, key_old, value_old; /* being built */
+    struct entry_batch         removals;      /* its arena is NULL unless they are gathered */
+    size_t                     removals_room; /* bytes that may still be gathered */
     /* table_ahead.c */
     struct txn_objector        objector;
     uint64_t                   objected_tag;
@@ -31,6 +34,11 @@ struct table {
     unsigned                   far_uses;
     bool                       is_far;
 };
+
+/* The parts and the predicate of an index that need not be among those of `t` yet. */
+status MAY_YIELD index_layout_bind(struct sql_context *c, struct arena *a,
+                                   const struct table_desc *t, const struct index_desc *d,
+                                   struct index_layout *ix) MUST_CHECK;
 
 /* An entry of a secondary index for a row, or the row itself. */
 struct entry {
@@ -69,6 +77,9 @@ status unique_violation(struct table *t, const struct index_layout *ix, const st
 /* The same for two rows of an index that is being built. */
 status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;
+
+/* Remove an entry that is not unique. The lock of its row protects it. */
+status MAY_YIELD remove_covered(struct table *t, slice key) MUST_CHECK;
 
 bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters);
 
@@ -121,9 +132,10 @@ status MAY_YIELD log_change(struct table *t, const struct table_row *old,
 /* Whether the row of that key has, in its newest version, an entry with the key `key`. */
 status MAY_YIELD entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)
     MUST_CHECK;
-/* Replace the entry of `old` in a WRITE_ONLY index by that of `row`; either may be NULL. */
-status MAY_YIELD write_only_change(struct table *t, size_t index, const struct table_row *old,
-                                   const struct table_row *row) MUST_CHECK;
+/* Replace the entry of `old` by that of `row` in an index that may have stale entries, or lack some.
+ * Either may be NULL. */
+status MAY_YIELD change_doubted_entry(struct table *t, size_t index, const struct table_row *old,
+                                      const struct table_row *row) MUST_CHECK;
 
 /* An entry as it is stored, in t->scratch; the key is empty if the row has none. */
 struct stored_entry {

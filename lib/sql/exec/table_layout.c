@@ -9,6 +9,7 @@
 #include "sql/catalog/types.h"
 #include "sql/collation/apply.h"
 #include "sql/collation/collated.h"
+#include "sql/exec/index_versions.h"
 #include "sql/exec/table_internal.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
@@ -33,7 +34,7 @@ static status layout_columns(struct sql_context *c, struct arena *a, struct tabl
     return STATUS_OK;
 }
 
-static status layout_part(struct sql_context *c, struct arena *a, const struct table_layout *l,
+static status layout_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *in,
                           struct layout_part *out)
 {
@@ -41,18 +42,18 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
     out->descending = in->descending;
     out->nulls_first = in->nulls_first;
     out->terms = in->terms;
-    out->type = in->column != 0 ? l->types[in->column - 1] : type_by_oid(in->type);
+    out->type = type_by_oid(in->column != 0 ? t->columns[in->column - 1].type : in->type);
     if (in->column == 0)
-        TRY_RETURN(bind_expression_text(c, a, in->expression_text, l->desc, in->type, -1,
-                                        &out->expression));
-    TRY_RETURN(collate_index_part(c, a, l->desc, x, in, &out->expression));
+        TRY_RETURN(
+            bind_expression_text(c, a, in->expression_text, t, in->type, -1, &out->expression));
+    TRY_RETURN(collate_index_part(c, a, t, x, in, &out->expression));
     if (out->expression != NULL && out->expression->type == OID_COLLATED) {
         out->column = 0;
         out->type = type_by_oid(OID_COLLATED);
     }
     if (out->type == NULL)
         return status_new(ST_INTERNAL, "an index of relation \"%s\" has a part without a type",
-                          l->desc->name);
+                          t->name);
     return STATUS_OK;
 }
 
@@ -91,25 +92,32 @@ static slice index_prefix(struct arena *a, uint64_t storage_id, uint64_t key_id)
     return out;
 }
 
+status index_layout_bind(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                         const struct index_desc *d, struct index_layout *ix)
+{
+    ix->desc = d;
+    ix->part_count = d->part_count;
+    ix->parts = ARENA_ARRAY(a, struct layout_part, d->part_count);
+    for (size_t i = 0; i < d->part_count; i++)
+        TRY_RETURN(layout_part(c, a, t, d, &d->parts[i], &ix->parts[i]));
+    if (d->predicate_text == NULL)
+        return STATUS_OK;
+    TRY_RETURN(bind_expression_text(c, a, d->predicate_text, t, OID_BOOL, -1, &ix->predicate));
+    return collate_in_index(c, a, d, ix->predicate);
+}
+
 static status layout_index(struct sql_context *c, struct arena *a, struct table_layout *l,
                            size_t position)
 {
     struct index_layout     *ix = &l->indexes[position];
     const struct index_desc *d = &l->desc->indexes[position];
 
-    ix->desc = d;
-    ix->part_count = d->part_count;
-    ix->parts = ARENA_ARRAY(a, struct layout_part, d->part_count);
-    for (size_t i = 0; i < d->part_count; i++) {
-        TRY_RETURN(layout_part(c, a, l, d, &d->parts[i], &ix->parts[i]));
+    TRY_RETURN(index_layout_bind(c, a, l->desc, d, ix));
+    if (position > 0)
+        index_versions_judge(c, a, ix);
+    for (size_t i = 0; i < d->part_count; i++)
         l->has_expressions |= ix->parts[i].expression != NULL;
-    }
-    if (d->predicate_text != NULL) {
-        TRY_RETURN(
-            bind_expression_text(c, a, d->predicate_text, l->desc, OID_BOOL, -1, &ix->predicate));
-        TRY_RETURN(collate_in_index(c, a, d, ix->predicate));
-        l->has_expressions = true;
-    }
+    l->has_expressions |= ix->predicate != NULL;
     l->has_expressions |= d->enforces == CONSTRAINT_EXCLUSION;
     l->has_inverted |= index_is_inverted(d);
     ix->prefix = index_prefix(a, l->desc->storage_id, d->key_id);
@@ -252,6 +260,7 @@ void table_close(struct table *t)
     if (t == NULL)
         return;
     arena_free(t->scratch);
+    arena_free(t->removals.arena);
     buf_deinit(&t->key);
     buf_deinit(&t->value);
     buf_deinit(&t->key_old);

@@ -1,5 +1,5 @@
 /* What writers do for a table that has a job: they keep its change log, or an index that is not
- * complete yet. The rules are in table_build.h. */
+ * complete yet. The rules are in table_build.h. A unique index that `may_be_stale` is kept alike. */
 #include "base/assert.h"
 #include "env/env.h"
 #include "range/keys.h"
@@ -30,6 +30,17 @@ status entry_of_row(struct table *t, size_t index, const struct table_row *row,
     }
     out->key = arena_copy(t->scratch, buf_slice(&t->key));
     out->value = arena_copy(t->scratch, buf_slice(&t->value));
+    return STATUS_OK;
+}
+
+status table_row_has_entry(struct table *t, const struct index_layout *ix,
+                           const struct table_row *row, slice key, bool *out)
+{
+    struct stored_entry e;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(entry_of_row(t, (size_t)(ix - t->layout->indexes), row, &e));
+    *out = slice_eq(e.key, key);
     return STATUS_OK;
 }
 
@@ -131,7 +142,7 @@ status table_decode_change(const struct table_layout *l, struct arena *a, slice 
                               out->old);
 }
 
-/* ---- write-only indexes ---- */
+/* ---- indexes whose entries are in doubt ---- */
 
 /* As table_get_for(), but the key of a row that is gone stays locked: it must not come back. */
 static status lock_row(struct table *t, slice row_key, enum lock_strength strength,
@@ -159,8 +170,10 @@ status entry_is_live(struct table *t, size_t index, slice key, slice row_key, bo
     return STATUS_OK;
 }
 
-/* Lock a unique key. *owner is the row that its entry names; a free key gets the entry `e`. */
-static status find_owner(struct table *t, const struct stored_entry *e, slice *owner)
+/* Lock a unique key. *owner is the row that its entry names; a free key gets the entry `e`.
+ * *is_newer: a writer has made the entry after the snapshot, so it is not stale. */
+static status find_owner(struct table *t, size_t index, const struct stored_entry *e, slice *owner,
+                         bool *is_newer)
 {
     struct txn_existing existing;
     slice               value;
@@ -170,21 +183,23 @@ static status find_owner(struct table *t, const struct stored_entry *e, slice *o
     if (!take_sized(&value, owner))
         return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged index entry",
                           t->layout->desc->name);
-    /* The snapshot cannot tell whether a row that it does not see has the key. */
-    if (existing.newer && !slice_eq(existing.value, e->value))
+    *is_newer = existing.newer && !slice_eq(existing.value, e->value);
+    /* A job writes stale entries too. The snapshot cannot tell whether an unseen row has the key. */
+    if (*is_newer && t->layout->indexes[index].desc->state != INDEX_PUBLIC)
         return txn_concurrent_update(false);
     return STATUS_OK;
 }
 
 /* The job may have written an entry after the writer's snapshot. That is no conflict: the lock on
  * the row protects its entries. */
-static status remove_entry(struct table *t, const struct stored_entry *e,
+static status remove_entry(struct table *t, size_t index, const struct stored_entry *e,
                            const struct table_row *row)
 {
     slice owner = row->key;
+    bool  is_newer;
 
     if (e->is_unique)
-        TRY_RETURN(find_owner(t, e, &owner));
+        TRY_RETURN(find_owner(t, index, e, &owner, &is_newer));
     return slice_eq(owner, row->key) ? txn_overwrite(t->txn, e->key, SLICE_EMPTY) : STATUS_OK;
 }
 
@@ -198,8 +213,8 @@ static status put_entry(struct table *t, size_t index, const struct stored_entry
 
     ASSERT(e->value.size > 0);
     if (e->is_unique)
-        TRY_RETURN(find_owner(t, e, &owner));
-    if (!slice_eq(owner, row->key))
+        TRY_RETURN(find_owner(t, index, e, &owner, &is_taken));
+    if (!is_taken && !slice_eq(owner, row->key))
         TRY_RETURN(entry_is_live(t, index, e->key, owner, &is_taken));
     if (!is_taken)
         return txn_overwrite(t->txn, e->key, e->value);
@@ -220,12 +235,12 @@ static status change_entry(struct table *t, size_t index, const struct table_row
         return STATUS_OK;
     if (before.key.size > 0 && before.key.size <= TXN_KEY_SIZE_MAX &&
         !entries_equal(&before, &after))
-        TRY_RETURN(remove_entry(t, &before, old));
+        TRY_RETURN(remove_entry(t, index, &before, old));
     return after.key.size > 0 ? put_entry(t, index, &after, row, by_job) : STATUS_OK;
 }
 
-status write_only_change(struct table *t, size_t index, const struct table_row *old,
-                         const struct table_row *row)
+status change_doubted_entry(struct table *t, size_t index, const struct table_row *old,
+                            const struct table_row *row)
 {
     return change_entry(t, index, old, row, false);
 }

@@ -7,6 +7,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
 #include "sql/exec/disclose.h"
+#include "sql/exec/table_build.h"
 #include "sql/exec/table_exclusion.h"
 #include "sql/exec/table_internal.h"
 #include "sql/exec/table_shards.h"
@@ -176,9 +177,16 @@ static status primary_violation(struct table *t, const struct table_row *row)
     return unique_violation(t, &t->layout->indexes[0], &e);
 }
 
-static bool is_plain(const struct index_desc *x)
+/* Whether a key may belong to another row than it seems. A key that is not unique names its row. */
+static bool is_doubted(const struct index_layout *ix)
 {
-    return x->state == INDEX_PUBLIC && !index_is_inverted(x);
+    return ix->desc->state == INDEX_WRITE_ONLY ||
+           (ix->desc->state == INDEX_PUBLIC && ix->desc->unique && ix->may_be_stale);
+}
+
+static bool is_plain(const struct index_layout *ix)
+{
+    return ix->desc->state == INDEX_PUBLIC && !index_is_inverted(ix->desc) && !is_doubted(ix);
 }
 
 /* Serve the other indexes and the change log. */
@@ -187,8 +195,8 @@ static status keep_others(struct table *t, const struct table_row *old, const st
     const struct table_desc *d = t->layout->desc;
 
     for (size_t i = 1; i < d->index_count; i++) {
-        if (d->indexes[i].state == INDEX_WRITE_ONLY)
-            TRY_RETURN(write_only_change(t, i, old, row));
+        if (is_doubted(&t->layout->indexes[i]))
+            TRY_RETURN(change_doubted_entry(t, i, old, row));
         else if (d->indexes[i].state == INDEX_PUBLIC && index_is_inverted(&d->indexes[i]))
             TRY_RETURN(terms_change(t, i, old, row, false));
     }
@@ -204,7 +212,7 @@ static status insert_entries(struct table *t, const struct table_row *row)
         struct txn_existing        existing;
         struct entry               e;
 
-        if (!is_plain(ix->desc))
+        if (!is_plain(ix))
             continue;
         TRY_RETURN(entry_compute(t, i, row, &e));
         if (!e.exists)
@@ -266,7 +274,7 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
         index == 0 ? arena_copy(a, slice_from(buf_slice(&t->key), ix->prefix.size)) : SLICE_EMPTY;
     if (index != 0 && !take_sized(&lock.value, &out->row_key))
         return status_new(ST_CORRUPT, "index \"%s\" holds a damaged entry", ix->desc->name);
-    if (ix->desc->state == INDEX_WRITE_ONLY)
+    if (is_doubted(ix))
         return entry_is_live(t, index, arena_copy(a, buf_slice(&t->key)), out->row_key,
                              &out->found);
     return STATUS_OK;
@@ -295,11 +303,52 @@ status table_insert_or_find(struct table *t, struct table_row *row,
 
 /* ---- deleting and updating ---- */
 
+void table_gather_removals(struct table *t)
+{
+    if (t->removals.arena != NULL)
+        return;
+    t->removals = (struct entry_batch){.arena = arena_new(arena_heap(t->arena), t->c->account)};
+    t->removals_room = table_piece_size(t->c) / 2;
+}
+
+/* The buffer of a transaction takes keys several times faster in their order. */
+status table_finish_removals(struct table *t)
+{
+    slice key, value;
+
+    if (t->removals.arena == NULL)
+        return STATUS_OK;
+    entry_batch_sort(&t->removals, t->c->env);
+    for (size_t i = 0; i < t->removals.count; i++) {
+        (void)entry_batch_get(&t->removals, i, &key, &value);
+        TRY_RETURN(txn_write_covered(t->txn, key, SLICE_EMPTY));
+        TRY_RETURN(sql_turn(t->c));
+    }
+    arena_free(t->removals.arena);
+    t->removals.arena = NULL;
+    return STATUS_OK;
+}
+
+status remove_covered(struct table *t, slice key)
+{
+    size_t size;
+
+    if (t->removals.arena == NULL)
+        return txn_write_covered(t->txn, key, SLICE_EMPTY);
+    size = entry_batch_add(&t->removals, key, SLICE_LIT(""), false);
+    t->removals_room -= MIN(size, t->removals_room);
+    if (t->removals_room > 0)
+        return STATUS_OK;
+    TRY_RETURN(table_finish_removals(t));
+    table_gather_removals(t);
+    return STATUS_OK;
+}
+
 /* Remove t->key_old. Only a unique key has other writers than those of its row. */
 static status remove_entry(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
     return entry_key_is_unique(ix, e->has_null) ? txn_delete(t->txn, buf_slice(&t->key_old))
-                                                : txn_delete_entry(t->txn, buf_slice(&t->key_old));
+                                                : remove_covered(t, buf_slice(&t->key_old));
 }
 
 static status delete_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
@@ -327,7 +376,7 @@ status table_delete(struct table *t, const struct table_row *old)
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
 
-        if (!is_plain(l->indexes[i].desc))
+        if (!is_plain(&l->indexes[i]))
             continue;
         TRY_RETURN(entry_compute(t, i, old, &e));
         if (e.exists)
@@ -404,7 +453,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         TRY_RETURN(move_primary(t, old, row));
     }
     for (size_t i = 1; i < l->index_count; i++)
-        if (is_plain(l->indexes[i].desc))
+        if (is_plain(&l->indexes[i]))
             TRY_RETURN(update_entry(t, i, old, row));
     return keep_others(t, old, row);
 }

@@ -495,7 +495,8 @@ static bool predicate_holds(struct level *lv, const struct rel *r, const struct 
 
 static bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix)
 {
-    return ix->desc->state == INDEX_PUBLIC && predicate_holds(lv, r, ix, &r->quals);
+    return ix->desc->state == INDEX_PUBLIC && !ix->is_outdated &&
+           predicate_holds(lv, r, ix, &r->quals);
 }
 
 bool search_selectivity(struct level *lv, struct expr *e, double *out)
@@ -547,6 +548,9 @@ static bool has_partial_index(struct level *lv, const struct rel *r)
 
 static bool covers_needed(const struct rel *r, const struct index_layout *ix)
 {
+    if (ix->may_be_stale &&
+        !index_is_inverted(ix->desc)) /* each entry is checked against its row */
+        return false;
     for (size_t i = 0; i < r->layout->column_count; i++) {
         if (r->needed[i] && !ix->covers[i])
             return false;
@@ -661,6 +665,7 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     s->merges_shards =
         ix->desc->shard_count > 0 && m->wants_order && !m->has_in && !scan_names_shards(s);
     s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix);
+    s->reads_row = ix->may_be_stale && !index_is_inverted(ix->desc);
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
     matched = s->unique_point ? m->keys : clamp_rows(r->raw_rows * m->selectivity);
     n->filter = rest_filter(lv, conds, &m->used);

@@ -3,7 +3,9 @@
 #include "base/assert.h"
 #include "kv/kv.h"
 #include "sql/access/access.h"
+#include "sql/exec/index_versions.h"
 #include "sql/session/activity.h"
+#include "sql/session/libraries.h"
 #include "sql/session/session_internal.h"
 
 enum {
@@ -50,6 +52,16 @@ static bool has_snapshot(const struct sql_server *server, const Sessions__Snapsh
     return s != NULL && snapshot_is_exported(s, m->database_oid, m->ts);
 }
 
+static Sessions__Answer *tell_libraries(const struct sql_server *server, struct arena *a)
+{
+    struct sql_context c = {.env = server->env, .time_zones = server->zones};
+    Sessions__Answer  *m = ARENA_NEW(a, Sessions__Answer);
+
+    sessions__answer__init(m);
+    m->libraries = arena_strdup(a, library_versions(&c, a));
+    return m;
+}
+
 static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
@@ -59,6 +71,8 @@ static status serve(void *server, const struct rpc_peer *from, const ProtobufCMe
     (void)from;
     if (q->query != NULL) {
         m = activity_describe(a, server, q->query, LOCKS_SENT_MAX);
+    } else if (q->libraries) {
+        m = tell_libraries(server, a);
     } else if (q->signal != NULL || q->snapshot != NULL) {
         m = ARENA_NEW(a, Sessions__Answer);
         sessions__answer__init(m);
@@ -122,6 +136,18 @@ static status ask(struct sql_server *server, uint64_t node_id, const Sessions__R
         st_clear(st);
         TRY_RETURN(env_sleep_us(server->env, REDIAL_US));
     }
+}
+
+status sql_server_ask_libraries(struct sql_server *server, uint64_t node_id, struct arena *a,
+                                const char **out)
+{
+    Sessions__Request q = SESSIONS__REQUEST__INIT;
+    Sessions__Answer *answer;
+
+    q.libraries = true;
+    TRY_RETURN(ask(server, node_id, &q, a, &answer));
+    *out = answer->libraries;
+    return STATUS_OK;
 }
 
 /* Warn the client, and do not ask the node again in this statement. Takes `why` over. */

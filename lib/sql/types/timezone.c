@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <xxhash.h>
 
 #include "base/arena.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/env.h"
 #include "env/system_file.h"
 #include "sql/types/calendar.h"
 #include "sql/types/timezone_abbreviations.h"
@@ -40,6 +42,7 @@ struct time_zones {
     struct heap *heap;
     struct hmap  known; /* by what was asked for, in lower case, behind the letter of its kind */
     struct time_zone *all;
+    uint64_t          fingerprint; /* of the database; 0: not known yet */
     size_t            count;
     const char       *database;
     struct arena     *memory; /* of the links; NULL: they were not needed yet */
@@ -572,4 +575,50 @@ void time_zones_each(struct time_zones *z, void (*fn)(void *arg, const struct ti
     struct walk w = {.zones = z, .fn = fn, .arg = arg};
 
     system_dir_each(z->database, visit, &w);
+}
+
+/* ---- fingerprints ---- */
+
+/* Indexes store the result. */
+uint64_t time_zone_fingerprint(const struct time_zone *tz)
+{
+    const struct zone_data *d = &tz->data;
+    int32_t                 east_s = d->types[0].east_s;
+    uint64_t                hash = XXH3_64bits_withSeed("", 0, (uint32_t)east_s);
+
+    for (size_t i = 0; i < d->change_count && d->change_s[i] < TABLE_END_UNIX_S; i++) {
+        if (d->types[d->change_type[i]].east_s == east_s)
+            continue;
+        east_s = d->types[d->change_type[i]].east_s;
+        hash = XXH3_64bits_withSeed("", 0, hash + (uint64_t)d->change_s[i]);
+        hash = XXH3_64bits_withSeed("", 0, hash + (uint32_t)east_s);
+    }
+    return hash;
+}
+
+static void add_fingerprint(void *sum, const struct time_zone *tz)
+{
+    /* Both depend on the machine's set-up, not on the release of the database. */
+    if (strcmp(tz->name, "localtime") != 0 && strncmp(tz->name, "posix", strlen("posix")) != 0)
+        *(uint64_t *)sum +=
+            XXH3_64bits_withSeed(tz->name, strlen(tz->name), time_zone_fingerprint(tz));
+}
+
+static void read_fingerprint(void *sum)
+{
+    struct time_zones *own = time_zones_new(NULL);
+
+    time_zones_each(own, add_fingerprint, sum);
+    time_zones_free(own);
+}
+
+uint64_t time_zones_fingerprint(struct time_zones *z, struct env *env)
+{
+    uint64_t sum = 0;
+
+    if (z->fingerprint == 0) {
+        env_offload(env, ENV_LANE_CPU, read_fingerprint, &sum);
+        z->fingerprint = sum;
+    }
+    return z->fingerprint;
 }

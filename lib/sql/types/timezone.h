@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "base/status.h"
 
+struct env;
 struct time_zone;
 struct time_zones;
 
@@ -69,5 +70,10 @@ int32_t time_zone_offset_local(const struct time_zone *tz, int64_t local_us);
 /* Each zone of the tz database, in the order of names. */
 void time_zones_each(struct time_zones *z, void (*fn)(void *arg, const struct time_zone *tz),
                      void              *arg);
+
+/* A hash of the zone's offsets at all times. The form of its file makes no difference. */
+uint64_t           time_zone_fingerprint(const struct time_zone *tz);
+/* The same for the whole tz database. The first call reads it, on another thread. */
+uint64_t MAY_YIELD time_zones_fingerprint(struct time_zones *z, struct env *env);
 
 #endif

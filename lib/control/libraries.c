@@ -1,0 +1,96 @@
+#include "control/libraries.h"
+
+#include "sql/catalog/catalog.h"
+#include "sql/exec/index_versions.h"
+#include "sql/session/libraries.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
+#include "sql/types/regtypes.h"
+
+static struct sql_context context_of(const struct control_plane *p)
+{
+    return (struct sql_context){.env = p->env,
+                                .time_zones = sql_server_background(p->sql)->time_zones};
+}
+
+const char *libraries_of_node(const struct control_plane *p, struct arena *a, uint64_t node_id)
+{
+    const char *versions = NULL;
+    bool        matters;
+
+    if (p->sql == NULL)
+        return NULL;
+    struct sql_context c = context_of(p);
+
+    st_clear(sql_server_ask_libraries(p->sql, node_id, a, &versions));
+    return library_changes(&c, a, versions, &matters);
+}
+
+struct survey {
+    struct sql_context           context;
+    struct arena                *a;
+    const struct schema_desc   **schemas;
+    const struct database_desc **databases;
+    size_t                       schema_count, database_count;
+    struct changed_index        *found;
+    size_t                       count, capacity;
+};
+
+static void examine_index(struct survey *s, const struct table_desc *t, const struct index_desc *x)
+{
+    struct changed_index   found = {.database = ""};
+    SCOPED(buf) struct buf name = {0};
+
+    found.changes = library_changes(&s->context, s->a, x->versions, &found.is_unused);
+    if (found.changes == NULL)
+        return;
+    for (size_t i = 0; i < s->database_count; i++)
+        if (s->databases[i]->oid == t->database_oid)
+            found.database = arena_strdup(s->a, s->databases[i]->name);
+    for (size_t i = 0; i < s->schema_count; i++) {
+        if (s->schemas[i]->oid == t->schema_oid && s->schemas[i]->database_oid == t->database_oid) {
+            reg_quote_identifier(slice_cstr(s->schemas[i]->name), &name);
+            buf_put_u8(&name, '.');
+        }
+    }
+    reg_quote_identifier(slice_cstr(x->name), &name);
+    found.name = arena_strdup(s->a, buf_cstr(&name));
+    ARENA_GROW(s->a, s->found, s->count, s->capacity);
+    s->found[s->count++] = found;
+}
+
+static status examine_indexes(struct survey *s, struct catalog_view *v)
+{
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(v, s->a, &tables, &count));
+    TRY_RETURN(catalog_list_schemas(v, s->a, &s->schemas, &s->schema_count));
+    TRY_RETURN(catalog_list_databases(v, s->a, &s->databases, &s->database_count));
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 1; k < tables[i]->index_count; k++)
+            examine_index(s, tables[i], &tables[i]->indexes[k]);
+        TRY_RETURN(sql_turn(&s->context));
+    }
+    return STATUS_OK;
+}
+
+struct changed_index *libraries_changed_indexes(const struct control_plane *p, struct arena *a,
+                                                size_t *count)
+{
+    struct catalog_view *v = NULL;
+    status               st;
+
+    *count = 0;
+    if (p->sql == NULL)
+        return NULL;
+    struct survey s = {.context = context_of(p), .a = a};
+
+    st = catalog_view_open_cached(p->catalog, &v);
+    if (st_ok(st))
+        st = examine_indexes(&s, v);
+    st_clear(st);
+    catalog_view_close(v);
+    *count = s.count;
+    return s.found;
+}

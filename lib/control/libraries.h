@@ -1,0 +1,22 @@
+/* lib/control/libraries.h: the doctor's questions about the libraries that keys of indexes depend on
+ * (sql/exec/index_versions.h). Everything is compared with this node. Results are in `a`. */
+#ifndef LINERA_CONTROL_LIBRARIES_H
+#define LINERA_CONTROL_LIBRARIES_H
+
+#include "control/plane.h"
+
+/* How the libraries of a node differ; NULL: they do not, or the node does not say. */
+const char *MAY_YIELD libraries_of_node(const struct control_plane *p, struct arena *a,
+                                        uint64_t node_id);
+
+struct changed_index {
+    const char *name, *database; /* the name has its schema, and is quoted for SQL */
+    const char *changes;
+    bool        is_unused; /* by queries */
+};
+
+/* The indexes that were built with other libraries. From the catalog's cache. */
+struct changed_index *MAY_YIELD libraries_changed_indexes(const struct control_plane *p,
+                                                          struct arena *a, size_t *count);
+
+#endif
