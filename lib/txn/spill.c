@@ -397,7 +397,7 @@ void spill_free(struct txn *t)
 
 bool txn_locks_spans(const struct txn *t)
 {
-    return spill_run(t) > 0;
+    return t->spilled != NULL;
 }
 
 status txn_lock_seen_span(struct txn *t, slice first, slice last)

@@ -33,7 +33,8 @@ struct modify_op {
     size_t                    effects; /* among its own expressions: see struct eval_context */
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
     size_t                    series_row;     /* the next one */
-    bool needs_columns; /* of the stored row; a plain DELETE needs only its key */
+    bool needs_columns; /* of the stored row; a plain DELETE has enough with its input */
+    bool is_large;      /* a DELETE that has begun to write in bulk */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
     bool done;
@@ -132,7 +133,7 @@ static status modify_open(struct op *op)
         x->writes = write_session_new(x->c, x->arena);
     TRY_RETURN(write_target_open(x->writes, m->write, &o->target));
     o->needs_columns = m->kind != QUERY_DELETE || m->returning_count > 0 ||
-                       (m->recheck != NULL && txn_isolation(x->c->txn) == TXN_READ_COMMITTED) ||
+                       (m->layout->index_count > 1 && m->indexed_count == 0) ||
                        write_delete_needs_columns(o->target);
     o->has_seen_rows = op->node->left->kind == PLAN_SCAN && !op->node->left->scan.keys_only;
     for (size_t i = 0; i < x->plan->subplan_count; i++)
@@ -423,6 +424,18 @@ static enum lock_strength change_strength(const struct modify_op *o)
     return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength;
 }
 
+static void take_indexed_columns(struct modify_op *o)
+{
+    const struct plan_modify *m = o->plan;
+    size_t                    first = o->columns + o->inputs - m->indexed_count;
+
+    memset(o->old.nulls, true, o->columns);
+    for (size_t i = 0; i < m->indexed_count; i++) {
+        o->old.values[m->indexed_columns[i] - 1] = o->wide[first + i];
+        o->old.nulls[m->indexed_columns[i] - 1] = o->wide_nulls[first + i];
+    }
+}
+
 /* Lock the row and read what it holds now. *take: it is (still) one to change. */
 static status lock_row(struct modify_op *o, slice key, bool *take)
 {
@@ -431,13 +444,15 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
     struct table      *table = write_target_table(o->target);
     struct txn_row     lock;
 
+    if (!o->needs_columns)
+        take_indexed_columns(o);
     TRY_RETURN(table_get_row_for(table, &key, strength, LOCK_WAIT,
-                                 o->has_seen_rows && !o->needs_columns, o->op.rows,
-                                 o->needs_columns ? &o->old : NULL, &lock));
+                                 o->has_seen_rows && !o->needs_columns, o->op.rows, &o->old,
+                                 &lock));
     o->old.key = key;
     /* A second match of UPDATE ... FROM changes nothing. */
     *take = lock.found && !lock.own_command;
-    if (!*take || !o->needs_columns)
+    if (!*take || (!o->needs_columns && !lock.changed))
         return STATUS_OK;
     wide_target(o, &o->old);
     if (lock.changed && o->recheck != NULL)
@@ -803,6 +818,21 @@ static status modify_far_batch(struct modify_op *o, const struct batch *b, statu
     return modify_batch(o, b);
 }
 
+/* A DELETE of many rows sorts the removals of its entries, unless another part of the statement may
+ * write the same ones. One of very many rows also commits as a large transaction does. */
+static status adapt_to_size(struct modify_op *o)
+{
+    enum { GATHER_FROM = 1024, BULK_FROM = 32768 };
+    bool bypasses_log;
+
+    if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large)
+        return STATUS_OK;
+    if (!o->has_rivals && !is_series(o))
+        table_gather_removals(write_target_table(o->target));
+    o->is_large = o->row_count >= BULK_FROM;
+    return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;
+}
+
 static status modify_rows(struct modify_op *o)
 {
     const struct batch *b;
@@ -813,12 +843,17 @@ static status modify_rows(struct modify_op *o)
 
         arena_reset(o->op.rows);
         st = locks_far_ahead(o) ? modify_far_batch(o, b, &rest) : modify_batch(o, b);
+        if (st_ok(st))
+            st = adapt_to_size(o);
         if (!st_ok(st)) {
             st_clear(rest);
             return st;
         }
     }
-    return rest == STATUS_NO_DATA ? finish(o) : rest;
+    if (rest != STATUS_NO_DATA)
+        return rest;
+    TRY_RETURN(table_finish_removals(write_target_table(o->target)));
+    return finish(o);
 }
 
 static status modify_all(struct modify_op *o)

@@ -68,7 +68,9 @@ status table_get_row_for(struct table *t, slice *row_key, enum lock_strength str
         return STATUS_OK;
     if (key.data != t->key_old.data)
         *row_key = slice_from(key, t->layout->indexes[0].prefix.size);
-    return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+    return row != NULL && (!was_seen || lock->changed)
+               ? decode_row(t, a, key, lock->value, NULL, row)
+               : STATUS_OK;
 }
 
 /* A node of version 2 that deletes a parent at SERIALIZABLE looks for children only in its snapshot.

@@ -143,7 +143,8 @@ static status write_term(struct table *t, size_t index, slice term, slice row_ke
     /* A job writes entries without writing their row, so it needs their locks to be in order. */
     if (t->layout->indexes[index].desc->state != INDEX_PUBLIC)
         return txn_overwrite(t->txn, buf_slice(&t->key), value);
-    return txn_write_covered(t->txn, buf_slice(&t->key), value);
+    return adds ? txn_write_covered(t->txn, buf_slice(&t->key), value)
+                : remove_covered(t, buf_slice(&t->key));
 }
 
 status terms_change(struct table *t, size_t index, const struct table_row *old,

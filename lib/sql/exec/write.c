@@ -274,7 +274,7 @@ bool write_delete_needs_columns(const struct write_target *t)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
-    return t->has_fks || d->index_count > 1 || d->log_key_id != 0;
+    return t->has_fks || d->log_key_id != 0;
 }
 
 status write_delete(struct write_target *t, const struct table_row *old)

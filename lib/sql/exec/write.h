@@ -56,7 +56,7 @@ status write_insert_or_find(struct write_target *t, struct table_row *row,
 status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
     MUST_CHECK;
 status write_delete(struct write_target *t, const struct table_row *old) MUST_CHECK;
-/* Whether write_delete() reads more of the row than its key. */
+/* Whether write_delete() reads more of the row than its key and what its indexes are made of. */
 bool   write_delete_needs_columns(const struct write_target *t);
 
 /* The end of the statement: foreign keys are checked, their actions done. Deferred ones are put off

@@ -304,6 +304,34 @@ static status target_of(struct level *lv, struct plan_modify *m)
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
 }
 
+static bool is_indexed(const struct table_layout *l, int16_t column)
+{
+    for (size_t i = 1; i < l->index_count; i++)
+        for (size_t k = 0; k < l->indexes[i].part_count; k++)
+            if (l->indexes[i].parts[k].column == column)
+                return true;
+    return l->has_expressions && !l->desc->columns[column - 1].dropped;
+}
+
+/* A scan of the table has each row at hand, which spares a DELETE the second read. */
+static void want_indexed_columns(struct level *lv, struct plan_modify *m,
+                                 const struct plan_node *input, struct exprs *want)
+{
+    int table = lv->q->target_table;
+
+    if (m->kind != QUERY_DELETE || lv->q->returning_count > 0 || input->kind != PLAN_SCAN ||
+        input->scan.table != table || input->scan.index != input->scan.layout->indexes ||
+        input->scan.unique_point || m->layout->index_count == 1)
+        return;
+    m->indexed_columns = ARENA_ARRAY(lv->p->a, int16_t, m->layout->column_count);
+    for (int16_t column = 1; (size_t)column <= m->layout->column_count; column++) {
+        if (!is_indexed(m->layout, column))
+            continue;
+        m->indexed_columns[m->indexed_count++] = column;
+        exprs_add(lv->p->a, want, expr_column(lv->p->a, lv->q->tables[table], table, column));
+    }
+}
+
 status plan_modification(struct level *lv, struct plan_node **out)
 {
     struct plan_modify *m = ARENA_NEW(lv->p->a, struct plan_modify);
@@ -326,6 +354,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     for (size_t i = 0; i < m->layout->column_count; i++)
         exprs_add(lv->p->a, &wide, row[i]);
     exprs_add_all(lv->p->a, &wide, &want);
+    want_indexed_columns(lv, m, input, &want);
     /* The condition as it is now, before the scan below takes its parts. */
     if (m->kind != QUERY_INSERT)
         TRY_RETURN(wide_expr(lv, &wide, recheck_condition(lv, lv->q->target_table), &m->recheck));

@@ -302,6 +302,9 @@ struct plan_modify {
     const struct table_layout *layout;
     const char                *alias;
     int                        key_position; /* UPDATE, DELETE: the row's key in the input */
+    /* DELETE: the last outputs of the input are these columns, all that the indexes are made of. */
+    size_t                     indexed_count;
+    int16_t                   *indexed_columns;
     size_t                     assignment_count;
     struct {
         int16_t      column;
