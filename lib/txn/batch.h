@@ -107,9 +107,8 @@ status MAY_YIELD txn_insert_later(struct txn *t, slice key, slice value, struct 
 status MAY_YIELD txn_get_written(struct txn *t, slice key, struct arena *a, slice *value)
     MUST_CHECK;
 
-/* As txn_put() and txn_delete(), for a key that the lock of another key protects, as with
- * txn_write_covered(). A lock that would be deferred is left out. The key of a put is new. */
+/* As txn_put(), for a new key that the lock of another key protects, as with txn_write_covered(). A
+ * lock that would be deferred is left out. */
 status MAY_YIELD txn_put_entry(struct txn *t, slice key, slice value) MUST_CHECK;
-status MAY_YIELD txn_delete_entry(struct txn *t, slice key) MUST_CHECK;
 
 #endif

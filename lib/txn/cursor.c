@@ -712,6 +712,7 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
         TRY_RETURN(next_locked(c, &row));
     }
     c->gave_own = row.own;
+    c->txn->usage.read_bytes += row.key.size + row.value.size;
     *key = row.key;
     *value = row.value;
     return STATUS_OK;

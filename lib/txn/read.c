@@ -210,7 +210,14 @@ static status get(struct txn *t, slice key, bool notes_row, struct arena *a, sli
 
 status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
 {
-    return get(t, key, true, a, value, found);
+    TRY_RETURN(get(t, key, true, a, value, found));
+    t->usage.read_bytes += key.size + (*found ? value->size : 0);
+    return STATUS_OK;
+}
+
+struct txn_usage txn_usage(const struct txn *t)
+{
+    return t->usage;
 }
 
 status txn_find_key(struct txn *t, slice key, struct arena *a, bool *found)

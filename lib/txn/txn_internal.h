@@ -8,6 +8,7 @@
 #include "txn/lessons.h"
 #include "txn/readset.h"
 #include "txn/txn.h"
+#include "txn/usage.h"
 
 struct txn_system {
     struct env      *env;
@@ -127,6 +128,8 @@ struct txn {
     bool                 must_guard_insert; /* reads of `target` take the guard of the table */
     size_t               guard_count;
     uint64_t            *guards; /* hashes of their keys, in `arena` */
+
+    struct txn_usage usage;
 };
 
 struct txn_cursor {

@@ -215,6 +215,8 @@ static status add_revision(struct txn *t, struct keymap_node *n, bool tombstone,
     if (!list_empty(&t->cursors))
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
+    t->usage.written_bytes += keymap_key(n).size + value.size;
+    t->usage.writes++;
     t->wrote_in_step = true;
     return txn_charge(t);
 }
@@ -271,11 +273,6 @@ status txn_delete(struct txn *t, slice key)
 status txn_put_entry(struct txn *t, slice key, slice value)
 {
     return write_blindly(t, key, false, value, MAY_OMIT);
-}
-
-status txn_delete_entry(struct txn *t, slice key)
-{
-    return write_blindly(t, key, true, SLICE_EMPTY, MAY_OMIT);
 }
 
 status txn_overwrite(struct txn *t, slice key, slice value)

@@ -50,12 +50,34 @@ load common
     jq -e '.. | select(."Hash Cond"? == "(a.x = b.a)" and ."Join Type" == "Inner")' <<<"$output"
     jq -e '.. | select(.Strategy? == "Hashed" and ."Partial Mode" == "Simple" and ."Group Key" == ["a.x"])' <<<"$output"
     [ "$(psql -X -q -At <<<'explain (format json) select 1 \gdesc')" = 'QUERY PLAN|json' ]
-    run q 'explain (format yaml) select 1'
-    [[ "$output" == *"EXPLAIN (FORMAT YAML) is not supported"* ]]
-    run psql -X -v VERBOSITY=verbose -c 'explain (format xml) select 1'
-    [[ "$output" == *"0A000: EXPLAIN (FORMAT XML) is not supported"* ]]
     run q 'explain (analyze) select * from a'
     [[ "$output" == *"Planning Time: "*" ms"*"Execution Time: "*" ms" ]]
+}
+
+@test "EXPLAIN counts what each node reads and writes, and lists the settings that bear on the plan" {
+    start_node "$BATS_TEST_TMPDIR/db"
+    q 'create table wide (id int primary key, pad text)'
+    run q "explain (analyze, buffers, wal) insert into wide select n, repeat('p', 1000) from generate_series(1, 820) n"
+    [[ "$output" == *"Buffers: shared dirtied=10"[0-9]$'\n'*"WAL: records=820 bytes=8"* ]]
+    run q "set work_mem = '64kB'; set enable_hashjoin = off; explain (analyze, buffers, settings) select * from wide order by pad, -id"
+    [[ "$output" == "Sort"*"Buffers: shared hit=10"[0-9]", temp read="*" written="*"Seq Scan"*"Buffers: shared hit=10"[0-9]$'\n'* ]]
+    [[ "$output" == *"Settings: enable_hashjoin = 'off', work_mem = '64kB'"* ]]
+    q 'explain (analyze, buffers, wal, format json) select * from wide where id = 5' |
+        jq -e '.[0].Plan | ."Shared Hit Blocks" == 1 and ."WAL Records" == 0'
+    q 'create role reader; grant select on wide to reader; alter table wide enable row level security; create policy one on wide using (id = 1)'
+    [[ "$(q 'set role reader; explain (analyze, buffers) select count(*) from wide')" != *Buffers* ]]
+}
+
+@test "a prepared search changes its plan between a frequent term and a rare one" {
+    start_node
+    q 'create table post (id int primary key, tags int[]); insert into post select n, array[0, n] from generate_series(1, 5000) n'
+    q 'create index on post using gin (tags)'
+    q 'analyze post'
+    # The sequence counts the rows that the plans read.
+    run q "create sequence seen;
+           prepare latest (int[]) as select id from post where nextval('seen') is not null and tags @> \$1 order by id desc limit 1;
+           execute latest ('{0}'); execute latest ('{7}'); execute latest ('{0}'); execute latest ('{8}'); select currval('seen') < 100"
+    [ "$(xargs <<<"$output")" = "5000 7 5000 8 t" ]
 }
 
 @test "rows beyond work_mem go to temporary files that nothing leaves behind" {

@@ -25,12 +25,23 @@ struct op_class {
     void (*close)(struct op *op); /* NULL: nothing to release */
 };
 
+/* What an operator and those below it have read and written. All but WRITES are bytes. */
+enum usage_kind {
+    USAGE_READ,
+    USAGE_WRITTEN,
+    USAGE_WRITES,
+    USAGE_TEMP_READ,
+    USAGE_TEMP_WRITTEN,
+    USAGE_KINDS
+};
+
 /* What EXPLAIN ANALYZE shows. */
 struct op_stats {
     uint64_t loops, rows, filtered;
     uint64_t first_us, total_us, started_us;
     uint64_t memory_bytes, disk_bytes; /* most that sorts and hash tables held; temporary files */
     uint64_t buckets;
+    uint64_t usage[USAGE_KINDS];
     uint64_t batches; /* hashing: parts that were worked on one after the other */
     bool     top;     /* a sort that kept the first rows only */
     bool     in_loop;
@@ -94,6 +105,7 @@ struct execution {
     size_t                 pending_at;
     uint16_t              *window_rows;
     uint64_t               row_count;
+    uint64_t               temp_read_bytes, temp_written_bytes;
     bool                   instrument, done;
     bool                   is_taken_in_parts;   /* the client may never ask for the last row */
     bool                   has_expected_values; /* of sequences */

@@ -234,6 +234,8 @@ static status write_block(struct spill_file *f, uint64_t block, slice content)
     enum env_lane lane = env_disk_is_slow(f->c->env) ? ENV_LANE_IO : ENV_INLINE;
     char          nonce[CIPHER_NONCE_SIZE], bound[8];
 
+    if (f->op != NULL)
+        f->op->x->temp_written_bytes += content.size;
     if (f->cipher == NULL)
         return env_file_write_at(f->file, content.data, content.size, block * BLOCK_SIZE, lane);
     buf_reset(&f->sealed);
@@ -406,6 +408,8 @@ static status read_stored(struct spill_file *f, void *to, size_t size, uint64_t 
 {
     size_t n;
 
+    if (f->op != NULL)
+        f->op->x->temp_read_bytes += size;
     TRY_RETURN(env_file_fetch_at(f->file, to, size, offset, &n));
     return n == size
                ? STATUS_OK

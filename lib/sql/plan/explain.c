@@ -307,6 +307,51 @@ static void put_removed(struct explain *x, const struct plan_node *n, int indent
     buf_printf(x->out, "Rows Removed by Filter: %llu\n", (unsigned long long)s->filtered);
 }
 
+unsigned long long explain_blocks(const struct op_stats *s, enum usage_kind kind)
+{
+    return (s->usage[kind] + 8191) / 8192;
+}
+
+/* " shared hit=1 dirtied=2", without the counts that are 0. */
+static void put_blocks(struct explain *x, const char *place, const char *const names[2],
+                       unsigned long long first, unsigned long long second)
+{
+    buf_printf(x->out, " %s", place);
+    if (first > 0)
+        buf_printf(x->out, " %s=%llu", names[0], first);
+    if (second > 0)
+        buf_printf(x->out, " %s=%llu", names[1], second);
+}
+
+static void put_usage(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = x->o->analyze && !x->has_secrets ? explain_stats(x, n) : NULL;
+
+    if (s == NULL)
+        return;
+    bool shared = s->usage[USAGE_READ] + s->usage[USAGE_WRITTEN] > 0;
+    bool temp = s->usage[USAGE_TEMP_READ] + s->usage[USAGE_TEMP_WRITTEN] > 0;
+
+    if (x->o->buffers && (shared || temp)) {
+        put_indent(x, indent);
+        buf_append_cstr(x->out, "Buffers:");
+        if (shared)
+            put_blocks(x, "shared", (const char *const[]){"hit", "dirtied"},
+                       explain_blocks(s, USAGE_READ), explain_blocks(s, USAGE_WRITTEN));
+        buf_append_cstr(x->out, shared && temp ? "," : "");
+        if (temp)
+            put_blocks(x, "temp", (const char *const[]){"read", "written"},
+                       explain_blocks(s, USAGE_TEMP_READ), explain_blocks(s, USAGE_TEMP_WRITTEN));
+        buf_put_u8(x->out, '\n');
+    }
+    if (x->o->wal && s->usage[USAGE_WRITES] > 0) {
+        put_indent(x, indent);
+        buf_printf(x->out, "WAL: records=%llu bytes=%llu\n",
+                   (unsigned long long)s->usage[USAGE_WRITES],
+                   (unsigned long long)s->usage[USAGE_WRITTEN]);
+    }
+}
+
 /* ---- nodes ---- */
 
 size_t explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys)
@@ -455,6 +500,7 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
     }
     put_property(x, n, indent, "Filter", n->shown_filter);
     put_removed(x, n, indent);
+    put_usage(x, n, indent);
 }
 
 static void put_node(struct explain *x, const struct plan_node *n, int indent);
@@ -530,6 +576,24 @@ static void put_statements(struct explain *x)
     }
 }
 
+static void put_settings(struct explain *x)
+{
+    for (size_t i = 0; i < x->o->changed_count; i++)
+        buf_printf(x->out, "%s%s = '%s'", i > 0 ? ", " : "Settings: ", x->o->changed[i].name,
+                   x->o->changed[i].value);
+    buf_append_cstr(x->out, x->o->changed_count > 0 ? "\n" : "");
+}
+
+static bool has_secrets(const struct plan_node *n)
+{
+    if (n == NULL)
+        return false;
+    for (size_t i = 0; i < n->child_count; i++)
+        if (has_secrets(n->children[i]))
+            return true;
+    return n->is_secret || n->hides_rows || has_secrets(n->left) || has_secrets(n->right);
+}
+
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *execution,
                     const struct explain_options *options, struct buf *out)
 {
@@ -537,10 +601,14 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
 
     TRY_RETURN(query_refusal(p->query));
     x.a = arena_new(heap_current(), NULL);
-    if (options->format == EXPLAIN_JSON) {
-        explain_json(&x);
+    x.has_secrets = has_secrets(p->root);
+    for (size_t i = 0; i < p->subplan_count; i++)
+        x.has_secrets |= has_secrets(p->subplans[i]->node);
+    if (options->format != EXPLAIN_TEXT) {
+        explain_fields(&x);
     } else {
         put_statements(&x);
+        put_settings(&x);
         if (options->summary)
             buf_printf(out, "Planning Time: %.3f ms\n", (double)options->planning_us / 1000);
         if (options->summary && options->analyze)

@@ -1,4 +1,4 @@
-/* lib/sql/plan/explain_internal.h: what the two forms of EXPLAIN share. */
+/* lib/sql/plan/explain_internal.h: what the text and the other formats of EXPLAIN share. */
 #ifndef LINERA_SQL_PLAN_EXPLAIN_INTERNAL_H
 #define LINERA_SQL_PLAN_EXPLAIN_INTERNAL_H
 
@@ -11,6 +11,7 @@ struct explain {
     const struct explain_options *o;
     struct buf                   *out;
     struct arena                 *a;
+    bool has_secrets; /* the sums of what was read would tell of hidden rows */
 };
 
 /* An expression of the node, appended to x->out. */
@@ -19,6 +20,8 @@ void explain_expr(struct explain *x, const struct plan_node *n, const struct exp
 void explain_key(struct explain *x, const struct plan_node *n, const struct plan_key *k);
 /* What was measured for the node; NULL: nothing, or it is secret. */
 const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n);
+/* Bytes of op_stats.usage in blocks of 8 kB, rounded up. */
+unsigned long long     explain_blocks(const struct op_stats *s, enum usage_kind kind);
 /* "Seq Scan", "Index Scan", "Index Only Scan". */
 const char            *explain_scan_name(const struct plan_node *n);
 /* Which shards a scan reads; NULL: its index has none. */
@@ -28,7 +31,7 @@ const char            *explain_shards(const struct plan_node *n);
 const char *explain_sort_method(const struct op_stats *s);
 
 /* The whole document, without a newline at its end. */
-void explain_json(struct explain *x);
+void explain_fields(struct explain *x);
 
 /* The keys of a grouping set, or all keys where there are no sets. `keys` has room for all. */
 size_t             explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys);

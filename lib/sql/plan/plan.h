@@ -31,13 +31,21 @@ bool   plan_suits(struct sql_context *c, const struct plan *p, const struct plan
 /* Whether any other values could make a difference. */
 bool   plan_depends_on_values(const struct plan *p);
 
+enum explain_format { EXPLAIN_TEXT, EXPLAIN_JSON, EXPLAIN_YAML, EXPLAIN_XML };
+
+struct explain_setting {
+    const char *name, *value;
+};
+
 /* The lines of EXPLAIN, in PostgreSQL's layout, appended to `out` one by one, each ended by a
- * newline; as JSON one document. After an execution with `instrument`, times and row counts appear
- * as EXPLAIN ANALYZE shows them. */
+ * newline; in the other formats one document. After an execution with `instrument`, times and row
+ * counts appear as EXPLAIN ANALYZE shows them. */
 struct explain_options {
-    bool analyze, verbose, costs, buffers, timing, summary;
-    enum { EXPLAIN_TEXT, EXPLAIN_JSON } format;
-    uint64_t planning_us, execution_us; /* for `summary` */
+    bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
+    enum explain_format           format;
+    const struct explain_setting *changed; /* for `settings` */
+    size_t                        changed_count;
+    uint64_t                      planning_us, execution_us; /* for `summary` */
 };
 struct execution;
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,

@@ -1,6 +1,7 @@
 /* EXPLAIN: its options, and what it sends. */
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/exec/exec.h"
@@ -8,73 +9,74 @@
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
 
-static bool option_on(const PgQuery__DefElem *o)
+/* The value of an option as text; NULL: it has none. */
+static const char *option_text(struct arena *a, const PgQuery__DefElem *o)
 {
-    const char *value;
-
     if (o->arg == NULL)
-        return true;
-    if (o->arg->node_case == PG_QUERY__NODE__NODE_STRING) {
-        value = o->arg->string->sval;
-        return strcmp(value, "off") != 0 && strcmp(value, "false") != 0 && strcmp(value, "0") != 0;
+        return NULL;
+    if (o->arg->node_case == PG_QUERY__NODE__NODE_INTEGER)
+        return arena_printf(a, "%d", o->arg->integer->ival);
+    return o->arg->node_case == PG_QUERY__NODE__NODE_STRING ? o->arg->string->sval : "";
+}
+
+static status switch_option(const char *name, const char *value, bool *out)
+{
+    static const char *const words[] = {"false", "true", "off", "on", "0", "1"};
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        *out = value == NULL || i % 2 == 1;
+        if (value == NULL || ascii_eq_any_case(slice_cstr(value), words[i]))
+            return STATUS_OK;
     }
-    return !(o->arg->node_case == PG_QUERY__NODE__NODE_INTEGER && o->arg->integer->ival == 0);
+    return status_new(ST_SYNTAX_ERROR, "%s requires a Boolean value", name);
 }
 
-static status format_option(const PgQuery__DefElem *o, struct explain_options *out)
+static status format_option(const char *value, enum explain_format *out)
 {
-    const char *name = o->arg != NULL && o->arg->node_case == PG_QUERY__NODE__NODE_STRING
-                           ? o->arg->string->sval
-                           : "";
+    static const char *const names[] = {[EXPLAIN_TEXT] = "text",
+                                        [EXPLAIN_JSON] = "json",
+                                        [EXPLAIN_YAML] = "yaml",
+                                        [EXPLAIN_XML] = "xml"};
 
-    if (strcmp(name, "text") == 0)
-        out->format = EXPLAIN_TEXT;
-    else if (strcmp(name, "json") == 0)
-        out->format = EXPLAIN_JSON;
-    else if (strcmp(name, "yaml") == 0 || strcmp(name, "xml") == 0)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "EXPLAIN (FORMAT %s) is not supported",
-                          strcmp(name, "xml") == 0 ? "XML" : "YAML");
-    else
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "unrecognized value for EXPLAIN option \"format\": \"%s\"", name);
-    return STATUS_OK;
+    if (value == NULL)
+        return status_new(ST_SYNTAX_ERROR, "format requires a parameter");
+    for (*out = 0; *out < ARRAY_LEN(names); ++*out)
+        if (strcmp(value, names[*out]) == 0)
+            return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE,
+                      "unrecognized value for EXPLAIN option \"format\": \"%s\"", value);
 }
 
-static bool named(const PgQuery__DefElem *o, const char *name)
+static status explain_options(struct arena *a, const PgQuery__ExplainStmt *stmt,
+                              struct explain_options *out)
 {
-    return strcmp(o->defname, name) == 0;
-}
-
-static status explain_options(const PgQuery__ExplainStmt *stmt, struct explain_options *out)
-{
+    const struct {
+        const char *name;
+        bool       *value;
+    } switches[] = {{"analyze", &out->analyze}, {"verbose", &out->verbose},
+                    {"costs", &out->costs},     {"timing", &out->timing},
+                    {"summary", &out->summary}, {"buffers", &out->buffers},
+                    {"wal", &out->wal},         {"settings", &out->settings}};
     bool has_timing = false, has_summary = false;
 
     *out = (struct explain_options){.costs = true};
     for (size_t i = 0; i < stmt->n_options; i++) {
         const PgQuery__DefElem *o = stmt->options[i]->def_elem;
+        size_t                  k = 0;
 
-        if (named(o, "analyze")) {
-            out->analyze = option_on(o);
-        } else if (named(o, "verbose")) {
-            out->verbose = option_on(o);
-        } else if (named(o, "costs")) {
-            out->costs = option_on(o);
-        } else if (named(o, "timing")) {
-            out->timing = option_on(o);
-            has_timing = true;
-        } else if (named(o, "summary")) {
-            out->summary = option_on(o);
-            has_summary = true;
-        } else if (named(o, "format")) {
-            TRY_RETURN(format_option(o, out));
-        } else if (named(o, "buffers") || named(o, "wal") || named(o, "settings")) {
-            if (option_on(o))
-                return status_new(ST_FEATURE_NOT_SUPPORTED,
-                                  "EXPLAIN option \"%s\" is not supported", o->defname);
-        } else {
+        while (k < ARRAY_LEN(switches) && strcmp(o->defname, switches[k].name) != 0)
+            k++;
+        if (k < ARRAY_LEN(switches))
+            TRY_RETURN(switch_option(o->defname, option_text(a, o), switches[k].value));
+        else if (strcmp(o->defname, "format") == 0)
+            TRY_RETURN(format_option(option_text(a, o), &out->format));
+        else
             return status_new(ST_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", o->defname);
-        }
+        has_timing |= strcmp(o->defname, "timing") == 0;
+        has_summary |= strcmp(o->defname, "summary") == 0;
     }
+    if (out->wal && !out->analyze)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "EXPLAIN option WAL requires ANALYZE");
     if (has_timing && out->timing && !out->analyze)
         return status_new(ST_INVALID_PARAMETER_VALUE, "EXPLAIN option TIMING requires ANALYZE");
     out->timing = has_timing ? out->timing : out->analyze;
@@ -82,27 +84,29 @@ static status explain_options(const PgQuery__ExplainStmt *stmt, struct explain_o
     return STATUS_OK;
 }
 
+enum { OID_XML = 142 };
+
 static const char *const explain_names[] = {"QUERY PLAN"};
 
 const struct result_column *explain_columns(struct arena *a, const PgQuery__ExplainStmt *stmt)
 {
     struct explain_options      options;
     const struct result_column *text = session_text_columns(a, explain_names, 1);
-    struct result_column       *json;
-    status                      st = explain_options(stmt, &options);
+    struct result_column       *typed;
+    status                      st = explain_options(a, stmt, &options);
 
-    if (!st_ok(st) || options.format != EXPLAIN_JSON) {
+    if (!st_ok(st) || (options.format != EXPLAIN_JSON && options.format != EXPLAIN_XML)) {
         st_clear(st); /* said when it runs */
         return text;
     }
-    json = ARENA_NEW(a, struct result_column);
-    *json = *text;
-    json->type = OID_JSON;
-    return json;
+    typed = ARENA_NEW(a, struct result_column);
+    *typed = *text;
+    typed->type = options.format == EXPLAIN_JSON ? OID_JSON : OID_XML;
+    return typed;
 }
 
-/* One row a line; JSON is one value. */
-static status send_plan(struct sql_session *s, struct buf *text, bool json, bool describe,
+/* One row a line; a document is one value. */
+static status send_plan(struct sql_session *s, struct buf *text, bool is_document, bool describe,
                         const struct result_column *columns)
 {
     const char **lines;
@@ -111,7 +115,7 @@ static status send_plan(struct sql_session *s, struct buf *text, bool json, bool
 
     if (describe)
         TRY_RETURN(s->sink->describe(s->sink, columns, 1, NULL));
-    if (json) {
+    if (is_document) {
         const char *whole = at;
 
         return send_text_rows(s, explain_names, 1, &whole, 1, false);
@@ -127,6 +131,24 @@ static status send_plan(struct sql_session *s, struct buf *text, bool json, bool
         at = end + 1;
     }
     return send_text_rows(s, explain_names, 1, lines, count, false);
+}
+
+/* The settings that bear on plans and differ from their defaults. */
+static void list_changed(struct sql_session *s, struct explain_options *o)
+{
+    struct explain_setting *list = ARENA_ARRAY(s->scratch, struct explain_setting, SETTING_COUNT);
+
+    o->changed = list;
+    for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
+        const struct setting_def *d = setting_def_at(id);
+        const char               *value = settings_get(s->settings, id);
+
+        if ((id == SETTING_WORK_MEM || id == SETTING_SEARCH_PATH ||
+             slice_starts_with(slice_cstr(d->category), SLICE_LIT("Query Tuning"))) &&
+            strcmp(value, d->fallback) != 0)
+            list[o->changed_count++] = (struct explain_setting){
+                d->name, arena_strdup(s->scratch, setting_with_unit(s->scratch, id, value))};
+    }
 }
 
 static status run_instrumented(struct sql_session *s, struct runner *r, struct explain_options *o)
@@ -151,7 +173,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
     uint64_t               start = env_mono_us(s->context.env);
     status                 st;
 
-    TRY_RETURN(explain_options(stmt, &options));
+    TRY_RETURN(explain_options(s->scratch, stmt, &options));
     if (!statement_is_plannable(stmt->query))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
@@ -166,9 +188,11 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
     options.planning_us = env_mono_us(s->context.env) - start;
     if (options.analyze)
         TRY(st, run_instrumented(s, &r, &options), out);
+    if (options.settings)
+        list_changed(s, &options);
     TRY(st, plan_explain(&s->context, p->planned->plan, r.execution, &options, &out), out);
     TRY(st,
-        send_plan(s, &out, options.format == EXPLAIN_JSON, describe,
+        send_plan(s, &out, options.format != EXPLAIN_TEXT, describe,
                   explain_columns(s->scratch, stmt)),
         out);
 

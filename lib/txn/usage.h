@@ -1,0 +1,17 @@
+/* lib/txn/usage.h: how much a transaction has read and written, for EXPLAIN. */
+#ifndef LINERA_TXN_USAGE_H
+#define LINERA_TXN_USAGE_H
+
+#include <stdint.h>
+
+struct txn;
+
+/* Bytes are those of keys and values. A rollback to a savepoint takes nothing back. */
+struct txn_usage {
+    uint64_t read_bytes; /* by txn_get() and cursors */
+    uint64_t written_bytes, writes;
+};
+
+struct txn_usage txn_usage(const struct txn *t);
+
+#endif
