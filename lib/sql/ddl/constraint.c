@@ -5,6 +5,7 @@
 #include "sql/catalog/index_class.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/shards.h"
+#include "sql/exec/index_versions.h"
 #include "sql/exec/key_match.h"
 
 /* ---- keys ---- */
@@ -250,6 +251,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
     if (t->index_count == 0)
         index_add_row_id(d, t);
     x->key_id = t->next_key_id++;
+    TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
     return STATUS_OK;
 }
