@@ -33,18 +33,6 @@ static void put_literal(struct deparse *d, slice text)
     put(d, "'");
 }
 
-/* For storage, relations, schemas and users' types are numbers: their names may change. */
-static bool is_stored_by_number(struct deparse *d, const struct expr *e)
-{
-    uint32_t type = e->type;
-
-    if (d->qualify && type == OID_REGROLE)
-        d->st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                           "constant of the type regrole cannot be used here");
-    return d->qualify && (type == OID_REGCLASS || type == OID_REGNAMESPACE ||
-                          (type == OID_REGTYPE && type_oid_is_user((uint32_t)e->constant.value.i)));
-}
-
 static void const_text(struct deparse *d, const struct expr *e, struct buf *out)
 {
     const struct type *t = type_by_oid(e->type);
@@ -85,6 +73,9 @@ static bool put_value(struct deparse *d, const struct expr *e)
         return false;
     }
     const_text(d, e, &text);
+    if (st_ok(d->st) && d->qualify && e->type == OID_REGROLE)
+        d->st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "constant of the type regrole cannot be used here");
     if (!st_ok(d->st))
         return true;
     if (e->type == OID_BOOL) {
@@ -96,10 +87,7 @@ static bool put_value(struct deparse *d, const struct expr *e)
         buf_append_slice(d->out, buf_slice(&text));
         return e->type == OID_INT4 || e->typmod < 0;
     }
-    if (is_stored_by_number(d, e))
-        buf_printf(d->out, "'%lld'", (long long)e->constant.value.i);
-    else if (!d->qualify ||
-             !ts_put_stored_constant(d->c, d->a, e->type, e->constant.value.i, d->out))
+    if (!d->qualify || !ts_put_stored_constant(d->c, d->a, e->type, e->constant.value.i, d->out))
         put_literal(d, buf_slice(&text));
     return e->type == OID_UNKNOWN;
 }

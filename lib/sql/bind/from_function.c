@@ -1,6 +1,7 @@
 /* Functions in FROM: one, or several side by side, and the columns that they give. */
 #include "sql/bind/bind_internal.h"
 #include "sql/types/record.h"
+#include "sql/types/user.h"
 
 static const char *function_name(const PgQuery__Node *n)
 {
@@ -262,6 +263,81 @@ static status take_outer_definitions(struct scope *s, const PgQuery__RangeFuncti
     return STATUS_OK;
 }
 
+/* ---- in a stored text, whose composite types may have gained or lost fields ---- */
+
+/* The fields of the function's type when the text was written; NULL: they are not known. */
+static const struct view_source *fields_then(const struct binder *b, const struct from_function *f)
+{
+    uint32_t relation = f->shape != NULL ? row_type_relation(f->shape->type) : 0;
+
+    for (size_t i = 0; relation != 0 && i < b->view->source_count; i++)
+        if (b->view->sources[i].oid == relation)
+            return &b->view->sources[i];
+    return NULL;
+}
+
+static bool alias_has(const PgQuery__Alias *alias, const char *name)
+{
+    for (size_t i = 0; i < alias->n_colnames; i++)
+        if (strcmp(node_string(alias->colnames[i]), name) == 0)
+            return true;
+    return false;
+}
+
+/* The name of a new field must not hide one that the text uses. */
+static PgQuery__Node *unused_name(struct arena *a, const PgQuery__Alias *alias, const char *field)
+{
+    PgQuery__Node *n = ARENA_NEW(a, PgQuery__Node);
+
+    pg_query__node__init(n);
+    n->node_case = NODE(STRING);
+    n->string = ARENA_NEW(a, PgQuery__String);
+    pg_query__string__init(n->string);
+    n->string->sval = arena_strdup(a, field);
+    for (unsigned i = 1; alias_has(alias, n->string->sval); i++)
+        n->string->sval = arena_printf(a, "%s_%u", field, i);
+    return n;
+}
+
+/* The text lists all columns of then. Give each name to the field that it meant. */
+static const PgQuery__Alias *alias_of_today(const struct binder *b, const struct from_function *f,
+                                            size_t count, size_t columns,
+                                            const PgQuery__Alias *then)
+{
+    if (b->view == NULL || then == NULL || then->n_colnames == 0)
+        return then;
+    PgQuery__Alias *now = ARENA_NEW(b->a, PgQuery__Alias);
+    size_t          at = 0;
+
+    *now = *then;
+    now->colnames = ARENA_ARRAY(b->a, PgQuery__Node *, columns + then->n_colnames);
+    now->n_colnames = 0;
+    if (slice_starts_with(slice_cstr(node_string(then->colnames[0])), SLICE_LIT(NAMES_WRITTEN)))
+        now->colnames[now->n_colnames++] = then->colnames[at++];
+    for (size_t i = 0; i < count; i++) {
+        const struct view_source *source = fields_then(b, &f[i]);
+        size_t                    k = 0, total = f[i].item.column_count;
+
+        for (; source == NULL && k < total && at < then->n_colnames; k++)
+            now->colnames[now->n_colnames++] = then->colnames[at++];
+        for (size_t c = 0; source != NULL && c < source->column_count && at < then->n_colnames;
+             c++) {
+            if (k < total && (size_t)f[i].shape->numbers[k] == c + 1) {
+                now->colnames[now->n_colnames++] = then->colnames[at];
+                k++;
+            }
+            at += source->columns[c] != NULL;
+        }
+        for (; source != NULL && k < total; k++)
+            now->colnames[now->n_colnames++] = unused_name(b->a, then, f[i].shape->names[k]);
+    }
+    while (at < then->n_colnames)
+        now->colnames[now->n_colnames++] = then->colnames[at++];
+    return now;
+}
+
+/* ---- the item ---- */
+
 status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, struct from_node **out)
 {
     bool                  saved = s->lateral_active;
@@ -296,6 +372,6 @@ status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, str
             t->function->list.args[i] = f[i].call;
     }
     t->lateral = expr_has_columns(t->function, 0);
-    TRY_RETURN(apply_alias(s->b, t, r->alias));
+    TRY_RETURN(apply_alias(s->b, t, alias_of_today(s->b, f, count, columns, r->alias)));
     return add_to_from(s, t, out);
 }

@@ -16,9 +16,7 @@ struct mention_list {
 
 /* ---- stored texts ---- */
 
-/* The next constant '...'::reg... in *text, which moves on to its type; false behind the last. *oid is
- * 0 if the constant is a name. */
-static bool next_reg_constant(const char *start, const char **text, uint32_t *oid)
+bool stored_text_next_reg(const char *start, const char **text, uint32_t *oid)
 {
     for (const char *end; *text != NULL && (end = strstr(*text, "'::")) != NULL;) {
         const char *digits = end;
@@ -40,7 +38,7 @@ bool stored_text_holds_names(const char *text)
 {
     uint32_t oid;
 
-    for (const char *at = text; next_reg_constant(text, &at, &oid);)
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
         if (oid == 0)
             return true;
     return false;
@@ -78,7 +76,7 @@ static void add_text(struct mention_list *l, const char *text)
 
     for (const char *at = text; (oid = stored_text_next_object(&at)) != 0;)
         add_use(l, oid);
-    for (const char *at = text; next_reg_constant(text, &at, &oid);) {
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid);) {
         add_use(l, oid);
         if (oid == 0 && strncmp(at, "regclass", strlen("regclass")) == 0)
             add(l, mention_term(MENTION_USE, 0));

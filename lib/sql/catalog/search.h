@@ -43,6 +43,9 @@ const struct named_desc *catalog_domain_of_check(struct catalog_view *v, uint32_
 /* A relation of any database; NULL: there is none. */
 const struct table_desc *catalog_pin_table(struct catalog_view *v, uint32_t oid);
 
+/* The next constant '...'::reg... of the text `start` (NULL: none). *text begins there, and moves on to
+ * the name of the constant's type. *oid is 0 if the constant is a name. False behind the last. */
+bool stored_text_next_reg(const char *start, const char **text, uint32_t *oid);
 /* Whether a stored text (NULL: none) names relations or schemas, rather than to hold their OIDs. */
 bool stored_text_holds_names(const char *text);
 /* Whether the view's text depends on the names of what it reads. */

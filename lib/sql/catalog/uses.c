@@ -7,6 +7,7 @@
 #include "sql/catalog/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/rule.h"
 
@@ -31,7 +32,12 @@ static void note(struct search *s, enum use_part part, uint32_t sub, uint32_t oi
 
 static void note_text(struct search *s, enum use_part part, uint32_t sub, const char *text)
 {
-    for (uint32_t oid; (oid = stored_text_next_object(&text)) != 0;) {
+    uint32_t oid;
+
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
+        if (strncmp(at, "regtype", strlen("regtype")) == 0)
+            note(s, part, sub, type_oid_is_user(oid) ? oid : 0);
+    while ((oid = stored_text_next_object(&text)) != 0) {
         const char *behind = text + strspn(text, "0123456789");
 
         note(s, part, sub, oid);

@@ -83,5 +83,8 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
 /* The end of such a change by a job: put `t`, whose rows are in their place. */
 status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16_t number)
     MUST_CHECK;
+/* Put a composite type whose attribute has another type, unless its users forbid that. */
+status alter_attribute_type(const struct ddl *d, const struct table_desc *t, int16_t number)
+    MUST_CHECK;
 
 #endif

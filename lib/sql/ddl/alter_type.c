@@ -3,6 +3,9 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/policy.h"
+#include "sql/catalog/statistics_object.h"
+#include "sql/catalog/types.h"
+#include "sql/catalog/uses.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/named.h"
 #include "sql/catalog/rule.h"
@@ -318,6 +321,73 @@ static status retype_index(const struct ddl *d, const struct table_desc *t, stru
     return e == NULL ? STATUS_OK : index_refuse_mutable(e, "predicate");
 }
 
+static status bind_text(const struct ddl *d, const struct table_desc *t, const char *text)
+{
+    struct expr *e;
+
+    return text != NULL ? bind_expression_text(d->c, d->a, text, t, 0, -1, &e) : STATUS_OK;
+}
+
+/* The text behind one use; a column's type has none. */
+static status bind_use(const struct ddl *d, const struct table_desc *t, const struct use *u)
+{
+    struct query *q;
+
+    if (u->part == USE_WHOLE && t->view_text != NULL)
+        return bind_view_text(d->c, d->a, t, &q);
+    if (u->part == USE_DEFAULT || u->part == USE_COLUMN)
+        return bind_text(d, t, t->columns[u->sub - 1].default_text);
+    return u->part == USE_CONSTRAINT
+               ? bind_text(d, t, table_constraint_by_oid(t, u->sub)->check_text)
+               : STATUS_OK;
+}
+
+/* Statistics objects over the table, and texts that make values of its row type, must still bind. */
+static status bind_users(const struct ddl *d, const struct table_desc *t)
+{
+    struct descriptors        users = catalog_users_of(d->v, d->a, t->oid);
+    const struct named_desc **objects;
+    struct statistics_object  ignored;
+    size_t                    count;
+
+    TRY_RETURN(statistics_objects_of(d->v, d->a, t->oid, &objects, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(statistics_object_read(d->c, d->a, objects[i], &ignored));
+    for (size_t i = 0; i < users.table_count; i++) {
+        const struct table_desc *user = users.tables[i];
+        struct uses              uses = table_uses(d->v, d->a, user);
+
+        for (size_t k = 0; k < uses.count; k++) {
+            status st = uses.items[k].used == relation_row_type(t)
+                            ? bind_use(d, user, &uses.items[k])
+                            : STATUS_OK;
+
+            if (!st_ok(st))
+                return status_wrap(st, "%s \"%s\" uses the row type of \"%s\"", relation_noun(user),
+                                   user->name, t->name);
+        }
+    }
+    return STATUS_OK;
+}
+
+/* The texts are those of all owners. */
+static status check_users(const struct ddl *d, const struct table_desc *t)
+{
+    struct actor user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
+    status       st = bind_users(d, t);
+
+    ddl_act_again(d, user);
+    return st;
+}
+
+status alter_attribute_type(const struct ddl *d, const struct table_desc *t, int16_t number)
+{
+    TRY_RETURN(refuse_readers(d, t, number));
+    TRY_RETURN(row_type_refuse_retyping(d, t, number));
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return check_users(d, t);
+}
+
 status alter_retype_texts(const struct ddl *d)
 {
     const struct table_desc *now;
@@ -335,5 +405,6 @@ status alter_retype_texts(const struct ddl *d)
         TRY_RETURN(retype_index(d, t, &t->indexes[i]));
     for (size_t i = 0; i < t->constraint_count; i++)
         TRY_RETURN(retype_text(d, t, OID_BOOL, &t->constraints[i].check_text, &e));
-    return catalog_put_table(d->v, t);
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return check_users(d, t);
 }

@@ -1,5 +1,6 @@
 /* Composite types, which are relations without rows, and the tables that are made OF one. */
 #include "cluster/version.h"
+#include "sql/ddl/alter.h"
 #include "sql/ddl/named.h"
 
 #define CHANGE(kind) PG_QUERY__ALTER_TABLE_TYPE__AT_##kind
@@ -123,10 +124,9 @@ static status alter_attribute(const struct ddl *d, struct table_desc *t,
     if (cmd->subtype == CHANGE(DropColumn))
         return drop_items(d, &(struct drop_item){DROP_COLUMN, t->oid, (uint32_t)c->number}, 1,
                           cmd->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
-    TRY_RETURN(row_type_refuse_retyping(d, t, c->number));
     TRY_RETURN(column_type(d, cmd->def->column_def->type_name, &c->type, &c->typmod));
     TRY_RETURN(column_collation(d, cmd->def->column_def->coll_clause, c->type, &c->collation));
-    return catalog_put_table(d->v, t);
+    return alter_attribute_type(d, t, c->number);
 }
 
 static status alter_composite(const struct ddl *d, const PgQuery__AlterTableStmt *s)

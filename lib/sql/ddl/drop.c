@@ -344,6 +344,29 @@ static status add_users(struct drop *p, const struct descriptors *users, uint32_
     return STATUS_OK;
 }
 
+/* Indexes whose expressions or predicate name the relation. */
+static status add_indexes(struct drop *p, const struct descriptors *users, uint32_t relation,
+                          size_t cause)
+{
+    for (size_t i = 0; i < users->table_count; i++) {
+        const struct table_desc *t = users->tables[i];
+
+        for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+            struct drop_item item =
+                user_in_table(t, &(struct use){.part = USE_INDEX, .sub = x->oid});
+            bool reads;
+
+            TRY_RETURN(text_names_relation(p->d, t, x->predicate_text, relation, &reads));
+            for (size_t k = 0; !reads && k < x->part_count; k++)
+                TRY_RETURN(
+                    text_names_relation(p->d, t, x->parts[k].expression_text, relation, &reads));
+            if (reads)
+                TRY_RETURN(visit(p, &item, false, cause));
+        }
+    }
+    return STATUS_OK;
+}
+
 /* Named objects that list it among their needs; `column` 0: it goes as a whole. */
 static status add_needing(struct drop *p, const struct descriptors *users, uint32_t oid,
                           int16_t column, size_t cause)
@@ -399,6 +422,25 @@ static status refuse_identity_sequence(struct drop *p, const struct table_desc *
         "You can drop column %s of table %s instead.", column, ddl_relation_name(p->d, owner));
 }
 
+/* What holds the name of a relation or an index as a constant. */
+static status add_naming(struct drop *p, uint32_t oid, size_t at)
+{
+    struct descriptors users = users_of(p, oid);
+
+    TRY_RETURN(add_defaults(p, &users, oid, at));
+    TRY_RETURN(add_checks(p, &users, oid, at));
+    TRY_RETURN(add_indexes(p, &users, oid, at));
+    return add_domains(p, &users, oid, at);
+}
+
+static status add_index_users(struct drop *p, uint32_t index, size_t at)
+{
+    struct descriptors users = users_of(p, index);
+
+    TRY_RETURN(add_readers(p, &users, index, 0, at));
+    return add_naming(p, index, at);
+}
+
 static status add_sequences(struct drop *p, uint32_t table, int16_t column, size_t at)
 {
     struct descriptors owned = catalog_owned_sequences(p->d->v, p->d->a, table, column);
@@ -414,9 +456,10 @@ static status relation_dependents(struct drop *p, const struct table_desc *t, si
 
     TRY_RETURN(add_readers(p, &users, t->oid, 0, at));
     TRY_RETURN(add_references(p, t, 0, at));
-    TRY_RETURN(add_defaults(p, &users, t->oid, at));
-    TRY_RETURN(add_checks(p, &users, t->oid, at));
-    TRY_RETURN(add_domains(p, &users, t->oid, at));
+    TRY_RETURN(add_naming(p, t->oid, at));
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].oid != 0)
+            TRY_RETURN(add_index_users(p, t->indexes[i].oid, at));
     TRY_RETURN(add_needing(p, &users, t->oid, 0, at));
     TRY_RETURN(add_users(p, &users, relation_row_type(t), 0, at));
     return add_sequences(p, t->oid, 0, at);
@@ -542,7 +585,6 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
 {
     const struct table_desc      *t = find_table(p, item->oid);
     const struct constraint_desc *c;
-    struct descriptors            users;
 
     TRY_RETURN(sql_turn(p->d->c));
     TRY_RETURN(sql_check_stack(p->d->c));
@@ -561,10 +603,10 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
             return STATUS_OK;
         if (c->kind == CONSTRAINT_PRIMARY)
             TRY_RETURN(add_grouping(p, t->oid, at));
+        TRY_RETURN(add_index_users(p, c->index_oid, at));
         return add_references(p, t, c->index_oid, at);
     case DROP_INDEX:
-        users = users_of(p, item->sub);
-        TRY_RETURN(add_readers(p, &users, item->sub, 0, at));
+        TRY_RETURN(add_index_users(p, item->sub, at));
         return add_references(p, t, item->sub, at);
     default:
         return STATUS_OK;

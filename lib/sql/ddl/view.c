@@ -7,6 +7,7 @@
 #include "sql/bind/view_write.h"
 #include "sql/collation/collation.h"
 #include "sql/ddl/privileges.h"
+#include "sql/types/user.h"
 
 /* ---- what a query reads ---- */
 
@@ -40,6 +41,37 @@ struct walk {
 
 static void read_query(struct reads *r, const struct query *q, const struct scope *outer);
 
+static size_t function_count(const struct table_ref *ref)
+{
+    return ref->several_functions ? ref->function->list.count : 1;
+}
+
+/* The relation whose rows a function in FROM returns; NULL: it returns something else. */
+static const struct table_desc *relation_of_function(const struct reads     *r,
+                                                     const struct table_ref *ref, size_t position)
+{
+    const struct expr *call =
+        ref->several_functions ? ref->function->list.args[position] : ref->function;
+
+    return ref->function_items[position].unpacks
+               ? catalog_peek_table(r->d->v, row_type_relation(type_base_oid(call->type)))
+               : NULL;
+}
+
+/* `column` counts from 1 through the columns of all functions of the item. */
+static void read_field(struct reads *r, const struct table_ref *ref, size_t column)
+{
+    size_t i = 0;
+
+    while (i < function_count(ref) && column > ref->function_items[i].column_count)
+        column -= ref->function_items[i++].column_count;
+    const struct table_desc *t = i < function_count(ref) ? relation_of_function(r, ref, i) : NULL;
+
+    for (size_t k = 0; t != NULL && column > 0 && k < t->column_count; k++)
+        if (!t->columns[k].dropped && --column == 0)
+            add_dependency(r, t->oid, t->columns[k].number);
+}
+
 static void read_column(const struct walk *w, const struct expr *e)
 {
     const struct scope *s = w->scope;
@@ -52,6 +84,9 @@ static void read_column(const struct walk *w, const struct expr *e)
     if (s == NULL || (size_t)e->column.table >= s->query->table_count)
         return;
     const struct table_ref *ref = s->query->tables[e->column.table];
+
+    if (ref->kind == TABLE_REF_FUNCTION)
+        read_field(w->reads, ref, (size_t)e->column.column);
     if (ref->kind != TABLE_REF_RELATION && !(ref->table != NULL && ref->query != NULL))
         return;
     if (e->column.column != 0) /* a whole row is whatever the table has */
@@ -118,6 +153,9 @@ static void read_tables(struct walk *w, const struct query *q)
 
         if (ref->table != NULL)
             add_dependency(w->reads, ref->table->oid, 0);
+        for (size_t k = 0; ref->kind == TABLE_REF_FUNCTION && k < function_count(ref); k++)
+            if (relation_of_function(w->reads, ref, k) != NULL)
+                add_dependency(w->reads, relation_of_function(w->reads, ref, k)->oid, 0);
         /* A view's own query is its own affair. */
         if (ref->query != NULL && ref->table == NULL)
             read_query(w->reads, ref->query, w->scope);
@@ -506,6 +544,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
         t->owner_oid = before->owner_oid;
         t->comment = before->comment;
         t->acl = before->acl;
+        t->type_acl = before->type_acl;
         t->rule_count = before->rule_count;
         t->rules = before->rules;
         keep_columns(before, t);

@@ -466,6 +466,12 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
     }
 }
 
+static bool may_be_renamed(uint32_t type, uint32_t oid)
+{
+    return type == OID_REGCLASS || type == OID_REGNAMESPACE || type == OID_REGROLE ||
+           (type == OID_REGTYPE && type_oid_is_user(oid));
+}
+
 status reg_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
     bool found = false;
@@ -475,7 +481,8 @@ status reg_output(struct sql_context *c, const struct type *t, datum v, struct b
         buf_append_cstr(out, t->oid == OID_REGOPER || t->oid == OID_REGOPERATOR ? "0" : "-");
         return STATUS_OK;
     }
-    TRY_RETURN(output_name(c, t->oid, (uint32_t)v.i, out, &found));
+    if (c == NULL || !c->settings.is_for_storage || !may_be_renamed(t->oid, (uint32_t)v.i))
+        TRY_RETURN(output_name(c, t->oid, (uint32_t)v.i, out, &found));
     return found ? STATUS_OK : oid_output(c, t, v, out);
 }
 

@@ -94,3 +94,55 @@ insert into marked_too values (1) returning home::regclass::text;
 insert into other values (1);
 select tableoid::regclass::text, same::regclass::text, count from homes;
 select definition like '%m.tableoid%' and definition not like '%''::oid%' from pg_views where viewname = 'homes';
+
+-- A view reads the fields of a composite type through a function in FROM.
+create type parcel as (gone int, weight int, label text, price int);
+alter type parcel drop attribute gone;
+create table post (doc jsonb);
+insert into post values ('[{"weight": 3, "label": "box", "price": 9, "n": 5}]');
+create view priced as select p.price, p.n from post, jsonb_populate_recordset(null::parcel, doc) with ordinality p (w, label, price, n);
+create view beside as select g, price, h
+  from post, rows from (generate_series(7, 7), jsonb_populate_recordset(null::parcel, doc), generate_series(8, 8)) p (g, w, l, price, h);
+alter type parcel drop attribute price;
+alter type parcel alter attribute price type text;
+alter type parcel drop attribute weight;
+select * from priced, beside;
+alter type parcel add attribute n int;
+alter type parcel rename attribute price to cost;
+select * from priced, beside;
+select count(definition) from pg_views where viewname in ('priced', 'beside');
+alter type parcel drop attribute cost cascade;
+select count(*) from pg_views where viewname in ('priced', 'beside');
+
+-- Constants that name an index, a table or a type.
+create table shelf (id int primary key, row_no int);
+create index by_row on shelf (row_no);
+create type finish as enum ('oak');
+create table pointer (r regclass default 'by_row', k regclass check (k <> 'shelf_pkey'::regclass), t regtype default 'finish');
+create view listed as select '{shelf,by_row}'::regclass[] as relations, '{finish}'::regtype[] as types;
+drop index by_row;
+alter table shelf drop constraint shelf_pkey;
+alter table shelf drop row_no;
+drop table shelf;
+drop type finish;
+alter table shelf rename to rack;
+alter type finish rename to veneer;
+select relations::text, types::text from listed;
+create table crate ();
+create index of_crates on pointer (k) where k = 'crate'::regclass;
+drop table crate;
+drop table crate cascade;
+select count(*) from pg_indexes where tablename = 'pointer';
+
+-- A change of type must leave a statistics object that can be read.
+create table sample (a int, b int);
+create statistics sample_sum on (a + b), a from sample;
+alter table sample alter b type text;
+alter table sample alter b type bigint;
+select pg_get_statisticsobjdef(oid) from pg_statistic_ext where stxname = 'sample_sum';
+
+-- A replaced view keeps the privileges of its row type.
+create view replaced as select 1 as one;
+revoke usage on type replaced from public;
+create or replace view replaced as select 2 as one;
+select typacl is null from pg_type where typname = 'replaced';
