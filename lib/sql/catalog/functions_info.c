@@ -233,8 +233,25 @@ FN(pg_is_other_temp_schema)
 
 /* ---- schemas ---- */
 
+/* The temporary schema comes to be with its first object, but has its name before that. *out NULL: the
+ * search path does not begin with such a schema. */
+static status coming_temp_schema(const struct fn_call *call, const char **out)
+{
+    struct catalog_view *v = call->context->catalog;
+    uint32_t             oid;
+
+    *out = NULL;
+    if (!catalog_path_is_temporary(v) || catalog_temp_schema(v) != 0 ||
+        call->context->session == NULL)
+        return STATUS_OK;
+    TRY_RETURN(catalog_reserve_temp(v, &oid));
+    *out = arena_printf(call->arena, TEMP_SCHEMA_ALIAS "_%u", oid);
+    return STATUS_OK;
+}
+
 FN(current_schema)
 {
+    const char                *temp;
     const struct schema_desc **path;
     size_t                     count = 0;
 
@@ -242,7 +259,8 @@ FN(current_schema)
     if (call->context->catalog == NULL)
         return STATUS_OK;
     TRY_RETURN(catalog_search_path(call->context->catalog, call->arena, false, &path, &count));
-    out_text(call, out, null, count > 0 ? path[0]->name : NULL);
+    TRY_RETURN(coming_temp_schema(call, &temp));
+    out_text(call, out, null, temp != NULL ? temp : count > 0 ? path[0]->name : NULL);
     return STATUS_OK;
 }
 
@@ -250,16 +268,29 @@ FN(current_schemas)
 {
     const struct schema_desc **path;
     size_t                     count = 0;
+    const char                *temp;
     datum                     *names;
 
     *null = true;
     if (call->context->catalog == NULL)
         return STATUS_OK;
     *null = false;
+    TRY_RETURN(coming_temp_schema(call, &temp));
     TRY_RETURN(catalog_search_path(call->context->catalog, call->arena, args[0].b, &path, &count));
     names = ARENA_ARRAY(call->arena, datum, count + 1);
     for (size_t i = 0; i < count; i++)
         names[i].s = slice_cstr(arena_strdup(call->arena, path[i]->name));
+    if (temp != NULL) { /* behind pg_catalog, if that is implicit */
+        const struct schema_desc **named;
+        size_t                     named_count = 0, at;
+
+        TRY_RETURN(
+            catalog_search_path(call->context->catalog, call->arena, false, &named, &named_count));
+        at = count - named_count;
+        memmove(&names[at + 1], &names[at], named_count * sizeof *names);
+        names[at].s = slice_cstr(temp);
+        count++;
+    }
     return array_build(call->arena, type_by_oid(OID_NAME), names, NULL, count, &out->s);
 }
 
