@@ -503,6 +503,19 @@ static status apply_time_zone(struct sql_session *s, const char *value, const ch
     return STATUS_OK;
 }
 
+static status check_search_path(struct sql_session *s, const char *value)
+{
+    char       *text = heap_strdup(s->heap, value);
+    const char *names[SEARCH_PATH_MAX + 1];
+    size_t      count = split_identifiers(text, names, ARRAY_LEN(names));
+
+    heap_free(text);
+    if (count > SEARCH_PATH_MAX)
+        return status_new(ST_LIMIT_EXCEEDED, "search_path can have at most %d schemas",
+                          SEARCH_PATH_MAX);
+    return STATUS_OK;
+}
+
 /* There are no foreign tables, so only views need the restriction. */
 static status apply_restricted_kinds(struct sql_session *s, const char *value)
 {
@@ -663,6 +676,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         s->context.temp.size_max = value[0] == '-' ? 0 : MAX(1, strtoull(value, NULL, 10) * 1024);
         break;
     case SETTING_SEARCH_PATH:
+        TRY_RETURN(check_search_path(s, value));
         s->context.settings.generation++;
         s->search_path_changed = true; /* also after a transaction, when its own value is undone */
         break;

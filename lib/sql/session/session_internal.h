@@ -32,7 +32,7 @@ struct fn_call;
 struct held_rows;
 struct retry;
 
-enum { SEARCH_PATH_MAX = 32, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
+enum { SEARCH_PATH_MAX = 63, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
 /* The limits of a role, and what its sessions on this node have used of them. 0: no limit. */
 struct role_usage {

@@ -39,3 +39,21 @@ vacuum (parallel) tagged;
 vacuum tagged (tags);
 vacuum (analyze false) tagged (tags);
 vacuum (full false, parallel 2, index_cleanup auto, truncate off, skip_locked, freeze, analyze 1) tagged (tags);
+
+create schema far_back;
+create table far_back.found as select 7 as a;
+select length(set_config('search_path', string_agg('s' || i, ', ') || ', far_back', false)) from generate_series(1, 50) i;
+select * from found;
+set search_path = pg_temp, public;
+select current_schema like 'pg_temp_%', (current_schemas(false))[1] = current_schema, (current_schemas(true))[2] = current_schema;
+select set_config('my.first', current_schema, false) is null;
+create table short_lived (a int);
+select current_setting('my.first') = current_schema;
+reset search_path;
+
+create sequence drawn;
+begin;
+declare backwards cursor for select i, nextval('drawn') from generate_series(1, 3) i order by 2 desc;
+fetch 2 from backwards;
+fetch backward 1 from backwards;
+commit;
