@@ -121,13 +121,17 @@ class Maker:
         if depth <= 0 or r.random() < 0.35:
             return Part(kind, r.choice(known) if known and r.random() < 0.8 else r.choice(CONSTANTS[kind]))
         choice = r.random()
+        if choice < 0.04:
+            other = r.choice(TYPES)
+            return Part(kind, "case ", self.value(other, scope, depth - 1), " when ", self.value(other, scope, depth - 1), " then ",
+                        self.value(kind, scope, depth - 1), " else ", self.value(kind, scope, 0), " end")
         if choice < 0.12:
             return Part(kind, "case when ", self.value("bool", scope, depth - 1), " then ", self.value(kind, scope, depth - 1),
                         " else ", self.value(kind, scope, depth - 1), " end")
         if choice < 0.22:
             return Part(kind, r.choice(["coalesce", "nullif", "greatest", "least"]), "(", self.value(kind, scope, depth - 1), ", ",
                         self.value(kind, scope, depth - 1), ")")
-        if choice < 0.27 and depth > 1:
+        if choice < 0.29 and depth > 1:
             return self.scalar_subquery(kind, scope, depth - 1)
         if choice < 0.33:
             return Part(kind, "case when random() < 2 then ", self.value(kind, scope, depth - 1), " end")
@@ -148,7 +152,7 @@ class Maker:
     def aggregate(self, kind, scope):
         """A call that belongs to the level of `scope`: it names no column of another one."""
         r = self.r
-        value, (column, _) = self.value(kind, scope, 1), r.choice(scope)
+        value, (column, _) = self.value(kind, scope, r.choice([0, 1, 1, 2])), r.choice(scope)
         keep = [" filter (where ", self.value("bool", scope, 1), ")"] if r.random() < 0.2 else []
         if kind == "bigint" and r.random() < 0.7:
             return Part(kind, r.choice(["count(", "count(distinct "]), r.choice([column, self.value(r.choice(TYPES), scope, 1)]), ")", *keep)
@@ -190,6 +194,10 @@ class Maker:
         a = lambda: self.value(kind, scope, depth)  # noqa: E731
         b = lambda: self.value("bool", scope, depth)  # noqa: E731
         choice = r.random()
+        if choice < 0.03:
+            return Part("bool", "(", a(), " between ", a(), " and ", a(), ")")
+        if choice < 0.06:
+            return Part("bool", "((", a(), ", ", b(), r.choice([") < (", ") = (", ") >= ("]), a(), ", ", b(), "))")
         if choice < 0.3:
             return Part("bool", "(", a(), r.choice([" = ", " <> ", " < ", " >= ", " is distinct from "]), a(), ")")
         if choice < 0.5:
@@ -257,6 +265,14 @@ class Maker:
             scope += [(f"({name}.noise = {name}.noise)", "bool"), (f"((({name}.noise - {name}.noise) * 1e6)::int)", "int")]
         return Part("from", "lateral " if outer else "", *item, f" as {name} ({listed(kinds)})"), scope
 
+    def merged(self, depth):
+        """A join with USING."""
+        kinds, name = self.r.choices(TYPES, k=2), self.new_name()
+        left, right = (self.select([], depth, kinds)[0] for _ in range(2))
+        how = self.r.choice(["join", "left join", "right join", "full join"])
+        return (Part("from", "((", left, f") as l (k, a) {how} (", right, f") as r (k, b) using (k)) as {name}"),
+                [(f"{name}.k", kinds[0]), (f"{name}.a", kinds[1]), (f"{name}.b", kinds[1])])
+
     def source(self, outer, depth):
         """(part, scope) of FROM."""
         r = self.r
@@ -270,6 +286,8 @@ class Maker:
             same = [(x, y) for x, s in a for y, t in b if s == t]
             on = self.tie(a, b, 2) if how != " full join " else Part("on", "(%s = %s)" % r.choice(same) if same else "(true)")
             return Part("from", "(", left, how, right, " on ", on, ")"), a + b
+        if depth > 0 and r.random() < 0.1:
+            return self.merged(depth - 1)
         in_with = [relation for relation in self.relations if relation[0].startswith("x")]
         relation, columns = r.choice(in_with if in_with and r.random() < 0.6 else self.relations)
         name = self.new_name()
@@ -297,6 +315,11 @@ class Maker:
         source, scope = self.source(outer, depth)
         targets = joined(", ", [self.value(k, scope + outer, r.choice([0, 1, 2])) for k in kinds])
         where = [" where ", self.tie(scope, outer, min(depth + 2, 3))] if r.random() < 0.6 else []
+        if r.random() < 0.08:
+            targets[0] = Part("set", "unnest(array[", targets[0], ", ", self.value(kinds[0], scope, 1), "])")
+        if r.random() < 0.08:
+            order = ", ".join(str(i + 1) for i in range(len(kinds)))
+            return Part("query", "select distinct on (1) ", *targets, " from ", source, *where, f" order by {order}")
         return Part("query", "select ", r.choice(["", "", "", "distinct "]), *targets, " from ", source, *where, self.tail(kinds))
 
     def frame(self, key_kind):
@@ -315,7 +338,7 @@ class Maker:
         r = self.r
         key, key_kind = r.choice(columns)
         frame, by_position = self.frame(key_kind) if r.random() < 0.7 else ("", False)
-        value = self.value(kind, scope, 1)
+        value = self.value(kind, scope, r.choice([1, 1, 2]))
         if kind == "pair" or r.random() < 0.35:
             offset = r.choice(["1", "2", "5", "-1"])
             call = r.choice([["lag(", value, f", {offset})"], ["lead(", value, f", {offset}, ", self.value(kind, scope, 1), ")"],
@@ -338,7 +361,7 @@ class Maker:
         columns = [(f"{name}.c{i}", kind) for i, (_, kind) in enumerate(chosen)]
         rows = ", ".join(f"trim_scale({text}) as c{i}" if kind == "numeric" else f"{text} as c{i}" for i, (text, kind) in enumerate(chosen))
         targets = [self.window_call(kind, columns + outer, columns) for kind in kinds]
-        return Part("query", "select ", *joined(", ", targets), f" from (select distinct {rows} from ", source, f") as {name}")
+        return Part("query", "select ", *joined(", ", targets), f" from (select distinct {rows} from ", source, f") as {name}", self.tail(kinds))
 
     def group_by(self, keys):
         r = self.r
@@ -352,12 +375,16 @@ class Maker:
         source, scope = self.source(outer, depth)
         columns = [column for column in scope if not column[0].startswith("(")]
         keys = r.sample(columns, min(len(columns), r.randint(0, 3)))
+        if keys and r.random() < 0.25:           # subqueries cannot read a key that is an expression
+            return self.grouped_by_expression(source, scope, kinds)
         targets = []
         for kind in kinds:
             if keys and r.random() < 0.5:
                 targets.append(self.value(kind, keys + outer, r.choice([0, 0, 2])))
             elif kind == "int" and keys and r.random() < 0.3:
                 targets.append("grouping(" + ", ".join(text for text, _ in keys) + ")")
+            elif keys and kind not in ("bool", "pair") and r.random() < 0.15:
+                targets.append(Part(kind, "max(", self.aggregate(kind, scope), f") over (order by {r.choice(keys)[0]})"))
             elif r.random() < 0.1:               # an aggregate of this level in a subquery
                 targets.append(Part(kind, "(select ", self.aggregate(kind, scope), ")"))
             else:
@@ -365,7 +392,11 @@ class Maker:
         where = [" where ", self.tie(scope, outer, 2)] if r.random() < 0.5 else []
         group = " group by " + (self.group_by([text for text, _ in keys]) if keys else "()")
         having = [" having ", self.value("bool", keys, 2) if r.random() < 0.5 else f"count(*) > {r.randint(0, 2)}"] if r.random() < 0.3 else []
-        return Part("query", "select ", *joined(", ", targets), " from ", source, *where, group, *having)
+        return Part("query", "select ", *joined(", ", targets), " from ", source, *where, group, *having, self.tail(kinds))
+
+    def grouped_by_expression(self, source, scope, kinds):
+        targets = [self.value(kinds[0], scope, 2)] + [self.aggregate(kind, scope) for kind in kinds[1:]]
+        return Part("query", "select ", *joined(", ", targets), " from ", source, " group by 1", self.tail(kinds))
 
     # ---- statements that write ----
 
@@ -413,7 +444,7 @@ class Maker:
         """(part, whether it writes)"""
         choice = self.r.random()
         if choice < 0.8:
-            return self.select([], 2)[0], False
+            return self.select([], self.r.choice([1, 2, 2, 3]))[0], False
         if choice < 0.96:
             with self.maybe_with([], 1, 0.25) as head:
                 return Part("statement", *head, self.change(True)[0]), True

@@ -143,13 +143,11 @@ static void list_relation(const struct frame *f, size_t table)
 
 /* ---- policies ---- */
 
-static status refuse_circle(const struct frame *f, const struct table_desc *t)
+static bool is_in_policy_of(const struct frame *f, const struct table_desc *t)
 {
-    for (; f != NULL; f = f->outer)
-        if (f->policy_of == t->oid)
-            return status_new(ST_INVALID_OBJECT_DEFINITION,
-                              "infinite recursion detected in policy for relation \"%s\"", t->name);
-    return STATUS_OK;
+    while (f != NULL && f->policy_of != t->oid)
+        f = f->outer;
+    return f != NULL;
 }
 
 /* A clause reads its own table without privileges, and other relations with those of the role that
@@ -161,8 +159,9 @@ static status authorize_clause(struct query *clause, void *ctx)
     struct frame             own = *f;
     status                   st;
 
-    if (clause->has_subqueries)
-        TRY_RETURN(refuse_circle(f, t));
+    if (clause->has_subqueries && is_in_policy_of(f, t))
+        return status_new(ST_INVALID_OBJECT_DEFINITION,
+                          "infinite recursion detected in policy for relation \"%s\"", t->name);
     own.outer = f;
     own.q = clause;
     own.policy_of = t->oid;
@@ -192,6 +191,7 @@ static status add_policies(const struct frame *f, size_t table)
                              .q = f->q,
                              .table = (int)table,
                              .role = role_for(f, f->q->tables[table]),
+                             .is_in_own_policy = is_in_policy_of(f, f->q->tables[table]->table),
                              .authorize = authorize_clause,
                              .ctx = &own};
 

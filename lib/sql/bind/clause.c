@@ -67,6 +67,10 @@ static status find_target(struct scope *s, const PgQuery__Node *n, enum clause c
 {
     const char *name = clause_name(clause);
 
+    TRY_RETURN(sql_turn(s->b->c));
+    if (s->q->target_count > 2 * TARGETS_MAX) /* as many hidden ones as visible ones */
+        return status_new(ST_TOO_MANY_COLUMNS, "target lists can have at most %d entries",
+                          TARGETS_MAX);
     if (n->node_case == NODE(COLUMN_REF) && n->column_ref->n_fields == 1 &&
         n->column_ref->fields[0]->node_case == NODE(STRING)) {
         const char  *column = node_string(n->column_ref->fields[0]);

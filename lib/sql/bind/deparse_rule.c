@@ -36,9 +36,20 @@ static void put_sets(struct deparse *d, const struct assignment *sets, size_t co
 {
     for (size_t i = 0; i < count; i++) {
         put(d, i > 0 ? ", " : " SET ");
-        put_column(d, sets[i].column);
-        put(d, " = ");
-        deparse_put_shown(d, sets[i].value, false);
+        const struct expr *value = expr_without_implicit(sets[i].value);
+
+        if (value->kind != EXPR_SUBQUERY || value->subquery.set_list == NULL) {
+            put_column(d, sets[i].column);
+            put(d, " = ");
+            deparse_put_shown(d, sets[i].value, false);
+            continue;
+        }
+        for (size_t k = 0; k < value->subquery.query->tables[0]->column_count; k++) {
+            put(d, k > 0 ? ", " : "(");
+            put_column(d, sets[i += k > 0].column);
+        }
+        put(d, ") = ");
+        deparse_put_shown(d, value, false);
     }
 }
 

@@ -518,6 +518,13 @@ status bind_from_item(struct scope *s, const PgQuery__Node *n, struct from_node 
 
 status bind_from(struct scope *s, PgQuery__Node *const *items, size_t count)
 {
+    enum {
+        ITEMS_MAX = 1024
+    }; /* far more than the planner joins; each name is compared with all others */
+
+    if (count > ITEMS_MAX)
+        return status_new(ST_STATEMENT_TOO_COMPLEX, "FROM has %zu items, maximum is %d", count,
+                          ITEMS_MAX);
     for (size_t i = 0; i < count; i++) {
         struct from_node *f, *cross;
         size_t            first = s->item_count;

@@ -108,6 +108,15 @@ static status condition_of(const struct policy_use *u, const struct policy_desc 
         return STATUS_OK;
     TRY_RETURN(sql_turn(u->c));
     TRY_RETURN(bind_stored(u->c, u->a, stored, false, &q));
+    /* As in PostgreSQL, a subquery in either clause closes a circle. */
+    for (size_t i = 0; u->is_in_own_policy && i < ARRAY_LEN(p->clauses); i++) {
+        struct query *other;
+
+        if (&p->clauses[i] == stored || p->clauses[i].text == NULL)
+            continue;
+        TRY_RETURN(bind_stored(u->c, u->a, &p->clauses[i], true, &other));
+        q->has_subqueries |= other->has_subqueries;
+    }
     TRY_RETURN(u->authorize(q, u->ctx));
     expr_move_to_table(q->where, u->table);
     u->q->has_subqueries |= q->has_subqueries;
@@ -144,6 +153,8 @@ static status add_filter(const struct policy_use *u, enum policy_command command
 
     TRY_RETURN(any_permissive(u, command, POLICY_USING, &e));
     add_condition(u->a, all, e);
+    if (e->kind == EXPR_CONST && e->location < 0) /* there is none: nothing is left to restrict */
+        return STATUS_OK;
     for (size_t i = 0; i < t->policy_count; i++) {
         e = NULL;
         if (t->policies[i].is_restrictive)

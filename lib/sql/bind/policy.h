@@ -25,6 +25,7 @@ struct policy_use {
     struct query       *q;
     int                 table;
     uint32_t            role;
+    bool                is_in_own_policy; /* a policy of the same table has brought `q` */
     /* Sees each clause before its condition becomes part of `q`. */
     status (*authorize)(struct query *clause, void *ctx);
     void *ctx;

@@ -162,6 +162,7 @@ struct cte {
     const char   *name;
     struct query *query; /* NULL once the planner has put it in the place of its reference */
     int           ref_count;
+    int           renewed; /* planner: its subplan + 1, if it reads an outer row; else 0 */
     /* WITH x (a, b): names for the first columns; table_refs have them already. */
     const char  **column_names;
     size_t        column_name_count;

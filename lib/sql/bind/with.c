@@ -6,6 +6,7 @@ static status check_name(struct scope *s, const PgQuery__WithClause *w, size_t a
 {
     const PgQuery__CommonTableExpr *c = w->ctes[at]->common_table_expr;
 
+    TRY_RETURN(sql_turn(s->b->c));
     for (size_t i = 0; i < at; i++)
         if (strcmp(w->ctes[i]->common_table_expr->ctename, c->ctename) == 0)
             return binder_at(s->b, c->location,

@@ -862,14 +862,6 @@ static void apply_to_recursion(struct collating *g, struct cte *cte)
     }
 }
 
-static void order_by_rule(struct collating *g, struct query *q, int target, struct rule r)
-{
-    if (expr_calls_volatile(q->targets[target].expr))
-        compute_in_subquery(g, q);
-    move_order(q, target,
-               add_hidden(g, q, wrap(g, r, expr_copy_deep(g->a, q->targets[target].expr))));
-}
-
 static void apply_to_level(struct collating *g, struct query *q)
 {
     size_t       count = q->target_count;
@@ -889,8 +881,14 @@ static void apply_to_level(struct collating *g, struct query *q)
             distinct_on_all(g, q);
     }
     for (size_t i = 0; i < count; i++)
+        if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
+            expr_calls_volatile(q->targets[i].expr))
+            compute_in_subquery(g, q);
+    for (size_t i = 0; i < count; i++)
         if (rules[i].locale != NULL && is_ordered_by(q, (int)i))
-            order_by_rule(g, q, (int)i, rules[i]);
+            move_order(
+                q, (int)i,
+                add_hidden(g, q, wrap(g, rules[i], expr_copy_deep(g->a, q->targets[i].expr))));
     for (size_t i = 0; i < q->cte_count; i++)
         if (q->ctes[i].recursive != NULL && !q->ctes[i].recursive_all)
             apply_to_recursion(g, &q->ctes[i]);

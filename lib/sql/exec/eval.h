@@ -93,5 +93,7 @@ status subplan_compile(struct eval_context *ec, const struct expr *e, struct sub
     MUST_CHECK;
 status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
                     datum *out, bool *null) MUST_CHECK;
+/* The level of `q` runs for another outer row: so must those of its WITH queries that read that row. */
+void   subplans_renew(struct execution *x, const struct query *q);
 
 #endif

@@ -12,6 +12,8 @@
  * the statement would not have read. */
 enum { PASSES_BEFORE_CACHE = 3 };
 
+enum { WIDE_OUTPUTS = 64 }; /* a chain of such operators takes long to make */
+
 /* ---- making operators ---- */
 
 static const struct op_class *class_of(enum plan_kind kind)
@@ -113,6 +115,8 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
         TRY_RETURN(op_new(x, n->left, &op->left));
     if (n->right != NULL)
         TRY_RETURN(op_new(x, n->right, &op->right));
+    if (n->output_count > WIDE_OUTPUTS)
+        TRY_RETURN(sql_turn(x->c));
     size_t effects_before = x->eval.effects;
     TRY_RETURN(compile_outputs(op));
     op->has_effects = x->eval.effects > effects_before;
@@ -205,6 +209,10 @@ status compute_until_failure(struct batch *b, status (*compute)(void *ctx, const
 
 status op_rewind(struct op *op)
 {
+    const struct plan_node *n = op->node;
+
+    if (n->want != NULL && n->kind != PLAN_RECURSIVE_UNION) /* the top of a query level */
+        subplans_renew(op->x, n->query);
     st_clear(op->failure);
     op->failure = STATUS_OK;
     op->input_left = 0;

@@ -95,7 +95,7 @@ static status keep_rows(struct execution *x, struct subplan_state *s, const stru
         else
             add_row(s, row_keep(s->kept, &s->shape, b->columns, row));
     }
-    if (may_spill && !s->plan->changes_by_round && s->tape == NULL &&
+    if (may_spill && !s->plan->changes_by_round && !s->plan->uses_outer && s->tape == NULL &&
         spill_wanted(s->root, arena_size(s->kept))) {
         TRY_RETURN(spill_open(s->root, &s->file));
         s->tape = spill_tape_new(s->file, &s->shape);
@@ -143,13 +143,11 @@ status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row *
     struct subplan_state *s;
 
     TRY_RETURN(state_of(x, subplan, &s));
-    if (s->plan->uses_outer && have == 0)
-        TRY_RETURN(read_all(x, s));
-    if (!s->plan->uses_outer && !s->started) {
+    if (!s->started) {
         s->started = true;
         TRY_RETURN(op_rewind(s->root));
     }
-    while (!s->plan->uses_outer && !s->computed && rows_so_far(s) <= have)
+    while (!s->computed && rows_so_far(s) <= have)
         TRY_RETURN(read_more(x, s));
     *tape = s->tape;
     *rows = s->rows;
@@ -157,19 +155,27 @@ status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row *
     return STATUS_OK;
 }
 
+static void forget(struct subplan_state *s)
+{
+    s->computed = s->started = s->has_null_row = s->is_not_kept = false;
+    arena_reset(s->kept);
+    s->rows = NULL;
+    s->count = s->capacity = 0;
+    s->table = NULL;
+}
+
+void subplans_renew(struct execution *x, const struct query *q)
+{
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (q->ctes[i].renewed > 0 && x->subplans[q->ctes[i].renewed - 1] != NULL)
+            forget(x->subplans[q->ctes[i].renewed - 1]);
+}
+
 void subplans_next_round(struct execution *x, size_t from, size_t end)
 {
-    for (size_t i = from; i < end; i++) {
-        struct subplan_state *s = x->subplans[i];
-
-        if (s == NULL || !s->plan->changes_by_round)
-            continue;
-        s->computed = s->started = s->has_null_row = s->is_not_kept = false;
-        arena_reset(s->kept);
-        s->rows = NULL;
-        s->count = s->capacity = 0;
-        s->table = NULL;
-    }
+    for (size_t i = from; i < end; i++)
+        if (x->subplans[i] != NULL && x->subplans[i]->plan->changes_by_round)
+            forget(x->subplans[i]);
 }
 
 void cte_working_rows(struct execution *x, int subplan, struct kept_row **rows, size_t *count)

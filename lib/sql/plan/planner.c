@@ -17,7 +17,6 @@ struct level *level_new(struct planner *p, struct level *parent, struct query *q
     lv->q = q;
     lv->depth = parent != NULL ? parent->depth + 1 : 0;
     lv->round_scans_before = p->round_scans;
-    lv->outer_scans_before = p->outer_scans;
     return lv;
 }
 
@@ -274,7 +273,7 @@ static void set_want(struct level *lv, struct plan_node *n)
 {
     struct query *q = lv->q;
 
-    n->want = ARENA_ARRAY(lv->p->a, struct expr *, q->target_count);
+    n->want = ARENA_ARRAY(lv->p->a, struct expr *, q->target_count + 1);
     for (size_t i = 0; i < q->target_count && !(q->distinct && q->targets[i].hidden); i++)
         n->want[n->want_count++] = q->targets[i].expr;
 }

@@ -89,10 +89,9 @@ struct level {
     int              pulled_depth; /* by how much pulled up subqueries may have deepened it */
     int             *rel_of_table; /* by position in q->tables; -1: none */
     size_t           used_count, used_capacity;
-    int             *used;      /* outer values that this level or its inner ones read */
-    struct subplan **cte_plans; /* by position in q->ctes; NULL: inlined */
-    size_t           round_scans_before,
-        outer_scans_before;     /* the planner's counts when this level was begun */
+    int             *used;               /* outer values that this level or its inner ones read */
+    struct subplan **cte_plans;          /* by position in q->ctes; NULL: inlined */
+    size_t           round_scans_before; /* the planner's count when this level was begun */
     int          cte_recursing; /* position + 1 of the one whose recursive term is being planned */
     struct exprs extra;         /* expressions the level must give beside its targets */
     struct exprs bound;         /* expressions that equal a constant in every row */

@@ -117,7 +117,7 @@ static bool set_op_takes(const struct query *q, const struct set_op *op, struct 
 {
     (void)q;
     return operand_takes(op, op->left_op, op->left_query, e) &&
-           operand_takes(op, op->right_op, op->right_query, e);
+           (op->kind == SET_OP_EXCEPT || operand_takes(op, op->right_op, op->right_query, e));
 }
 
 static struct expr *inward_column(struct expr *e, int depth, void *ctx)
@@ -149,6 +149,8 @@ static void give_to_set_op(struct arena *a, struct set_op *op, struct expr *e)
         give_to_set_op(a, op->left_op, e);
     else
         give(a, op->left_query, e);
+    if (op->kind == SET_OP_EXCEPT)
+        return; /* 1.00 takes 1.0 away, whatever the condition says of its text */
     if (op->right_op != NULL)
         give_to_set_op(a, op->right_op, e);
     else

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/bind/grouping_sets.h"
 
@@ -11,10 +12,19 @@
 
 struct fix {
     struct planner *p;
-    struct expr   **provides;
-    size_t          count;
+    struct expr_set provides;
+    bool            has_casts;
     status          st;
 };
+
+static struct fix fix_for(struct planner *p, struct expr **provides, size_t count)
+{
+    struct fix f = {.p = p, .provides.list = {.items = provides, .count = count}};
+
+    for (size_t i = 0; i < count; i++)
+        f.has_casts |= provides[i]->kind == EXPR_CAST;
+    return f;
+}
 
 static bool is_bare(const struct expr *e)
 {
@@ -22,24 +32,18 @@ static bool is_bare(const struct expr *e)
            e->kind == EXPR_SLOT;
 }
 
-static int provided_at(const struct fix *f, const struct expr *e)
+static int provided_at(struct fix *f, const struct expr *e)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        if (f->provides[i] == e)
-            return (int)i;
-    }
+    const struct exprs *all = &f->provides.list;
+    int                 at = expr_set_find(f->p->a, &f->provides, e);
+
     if (is_bare(e))
-        return -1;
-    for (size_t i = 0; i < f->count; i++) {
-        if (f->provides[i]->kind == e->kind && expr_equal(f->provides[i], e))
-            return (int)i;
-    }
-    /* The sort key of `x COLLATE y` is made of x. */
-    for (size_t i = 0; i < f->count; i++) {
-        if (f->provides[i]->kind == EXPR_CAST && expr_equal(expr_strip(f->provides[i]), e))
-            return (int)i;
-    }
-    return -1;
+        return at >= 0 && all->items[at] == e ? at : -1;
+    /* The sort key of `x COLLATE y` is made of x, also where only the whole is provided. */
+    for (size_t i = 0; at < 0 && f->has_casts && i < all->count; i++)
+        if (all->items[i]->kind == EXPR_CAST && expr_equal(expr_strip(all->items[i]), e))
+            at = (int)i;
+    return at;
 }
 
 static struct expr *slot_expr(struct planner *p, const struct expr *e, int position)
@@ -80,28 +84,36 @@ static bool fix_visit(struct expr **place, void *ctx)
     return plan_walk_children(*place, fix_visit, ctx) && st_ok(f->st);
 }
 
-status resolve_expr(struct planner *p, struct expr **e, struct expr **provides, size_t count)
+static status fix_expr(struct fix *f, struct expr **e)
 {
-    struct fix f = {.p = p, .provides = provides, .count = count};
-    int        at;
+    int at;
 
     if (*e == NULL)
         return STATUS_OK;
-    at = provided_at(&f, *e);
+    at = provided_at(f, *e);
     if (at >= 0) {
-        *e = slot_expr(p, *e, at);
+        *e = slot_expr(f->p, *e, at);
         return STATUS_OK;
     }
-    *e = plan_copy_expr(p->a, *e);
-    fix_visit(e, &f);
-    return f.st;
+    *e = plan_copy_expr(f->p->a, *e);
+    fix_visit(e, f);
+    return f->st;
+}
+
+status resolve_expr(struct planner *p, struct expr **e, struct expr **provides, size_t count)
+{
+    struct fix f = fix_for(p, provides, count);
+
+    return fix_expr(&f, e);
 }
 
 static status resolve_list(struct planner *p, struct expr **list, size_t count,
                            struct expr **provides, size_t provide_count)
 {
+    struct fix f = fix_for(p, provides, provide_count);
+
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(resolve_expr(p, &list[i], provides, provide_count));
+        TRY_RETURN(fix_expr(&f, &list[i]));
     return STATUS_OK;
 }
 
@@ -113,10 +125,27 @@ static void set_raw(struct planner *p, struct plan_node *n, struct expr **provid
         n->raw_types[i] = provides[i]->type;
 }
 
+/* A chain of windows hands each column through all of its nodes: they use the same slots. */
+static struct expr *shared_slot(struct planner *p, const struct plan_node *n, const struct expr *e,
+                                size_t position)
+{
+    for (int steps = 0; steps < 2 && (n = n->left) != NULL; steps++) {
+        struct expr *s = position < n->output_count ? n->outputs[position] : NULL;
+
+        if (s != NULL && s->kind == EXPR_SLOT && s->slot.position == (int)position &&
+            s->type == e->type && s->typmod == e->typmod && s->collation == e->collation)
+            return s;
+    }
+    return slot_expr(p, e, (int)position);
+}
+
 /* Say filter and outputs in terms of the raw columns. */
 static status finish(struct planner *p, struct plan_node *n, struct expr **want, size_t count,
                      struct expr **provides, size_t provide_count)
 {
+    struct fix f = fix_for(p, provides, provide_count);
+
+    TRY_RETURN(plan_breathe(p));
     set_raw(p, n, provides, provide_count);
     n->shown_filter = n->filter = conditions_in_order(p, n->filter);
     TRY_RETURN(resolve_expr(p, &n->filter, provides, provide_count));
@@ -124,12 +153,15 @@ static status finish(struct planner *p, struct plan_node *n, struct expr **want,
     n->provides = want;
     n->outputs = ARENA_ARRAY(p->a, struct expr *, count);
     n->identity = count == provide_count;
-    for (size_t i = 0; i < count; i++) {
+    /* What is handed on comes in the order in which it is wanted. Volatile twins keep their places. */
+    for (size_t i = 0, next = 0; i < count; i++) {
         n->outputs[i] = want[i];
         if (i < provide_count && provides[i] == want[i])
-            n->outputs[i] = slot_expr(p, want[i], (int)i); /* volatile twins keep their places */
+            next = i;
+        if (next < provide_count && provides[next] == want[i])
+            n->outputs[i] = shared_slot(p, n, want[i], next++);
         else
-            TRY_RETURN(resolve_expr(p, &n->outputs[i], provides, provide_count));
+            TRY_RETURN(fix_expr(&f, &n->outputs[i]));
         n->identity &= n->outputs[i]->kind == EXPR_SLOT && n->outputs[i]->slot.position == (int)i;
     }
     return STATUS_OK;
@@ -382,6 +414,7 @@ static status resolve_aggregate_args(struct planner *p, struct plan_node *n, str
 /* Constants are found again by their place alone, not by their value. */
 static void add_missing(struct planner *p, struct exprs *l, struct expr *e)
 {
+    mem_account_pause(arena_account(p->a));
     for (size_t i = 0; i < l->count; i++) {
         if (l->items[i] == e)
             return;
@@ -405,7 +438,9 @@ static bool is_key_of_sets(const struct query *q, const struct expr *e)
 static void add_whole(struct leaves *w, const struct query *q, struct expr **list, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!is_bare(list[i]) || is_key_of_sets(q, list[i]))
+        if (expr_calls_volatile(list[i]))
+            exprs_add(w->p->a, &w->list, list[i]); /* each twin has its own value */
+        else if (!is_bare(list[i]) || is_key_of_sets(q, list[i]))
             add_missing(w->p, &w->list, list[i]);
     }
 }
@@ -521,7 +556,7 @@ static bool is_given(const struct plan_node *n, struct expr *e)
 struct node_leaves {
     struct leaves           leaves;
     const struct plan_node *n;
-    bool                    is_output; /* of a node of sets, and no argument of a set */
+    struct expr_set         calls; /* that the node computes */
 };
 
 /* The node computes the expression itself, so the input gives just its leaves: columns, keys, and
@@ -536,22 +571,17 @@ static bool given_visit(struct expr **place, void *ctx)
     return true;
 }
 
-static bool is_set_of(const struct plan_node *n, const struct expr *e)
+static bool is_call_of(struct node_leaves *w, const struct expr *e)
 {
-    for (size_t i = 0; e->kind == EXPR_SET_CALL && i < n->project_set.count; i++) {
-        if (expr_equal(e, n->project_set.calls[i]))
-            return true;
-    }
-    return false;
+    return (e->kind == EXPR_SET_CALL || e->kind == EXPR_WINDOW) &&
+           expr_set_find(w->leaves.p->a, &w->calls, e) >= 0;
 }
 
 static bool is_free_of_sets(struct expr **place, void *ctx)
 {
-    const struct plan_node *n = ctx;
-
     if ((*place)->kind == EXPR_WINDOW)
         return true; /* sets in its keys were computed below it */
-    return !is_set_of(n, *place) && plan_walk_children(*place, is_free_of_sets, ctx);
+    return !is_call_of(ctx, *place) && plan_walk_children(*place, is_free_of_sets, ctx);
 }
 
 /* The parts of an expression that need no set of the node, as large as they come: sets that were
@@ -560,12 +590,12 @@ static bool set_free_visit(struct expr **place, void *ctx)
 {
     struct node_leaves *w = ctx;
 
-    if (is_set_of(w->n, *place))
+    if (is_call_of(w, *place))
         return true; /* its arguments are asked for separately */
-    if (!is_free_of_sets(place, (void *)(uintptr_t)w->n) || !stands_alone(place, NULL))
+    if (!is_free_of_sets(place, w) || !stands_alone(place, NULL))
         return plan_walk_children(*place, set_free_visit, ctx);
-    if (w->is_output && expr_calls_volatile(*place))
-        return given_visit(place, ctx); /* it is computed for each row that the node gives */
+    if (expr_calls_volatile(*place))
+        return given_visit(place, ctx); /* the node computes it, for each of its uses */
     if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
         add_missing(w->leaves.p, &w->leaves.list, *place);
     return true;
@@ -574,12 +604,14 @@ static bool set_free_visit(struct expr **place, void *ctx)
 static status resolve_project_set(struct planner *p, struct plan_node *n, struct expr **want,
                                   size_t count)
 {
-    struct node_leaves w = {.leaves = {.p = p}, .n = n, .is_output = true};
-    struct exprs       provides = {0}, *input = &w.leaves.list;
+    struct node_leaves w = {
+        .leaves = {.p = p},
+        .n = n,
+        .calls.list = {.items = n->project_set.calls, .count = n->project_set.count}};
+    struct exprs provides = {0}, *input = &w.leaves.list;
 
     for (size_t i = 0; i < count; i++)
         set_free_visit(&want[i], &w);
-    w.is_output = false;
     for (size_t i = 0; i < n->project_set.count; i++) {
         struct expr *call = n->project_set.calls[i];
 
@@ -598,16 +630,10 @@ static status resolve_project_set(struct planner *p, struct plan_node *n, struct
     return finish(p, n, want, count, provides.items, provides.count);
 }
 
-/* Whether the node computes `e` or a part of it. */
+/* False if the node computes the expression or a part of it. */
 static bool computed_visit(struct expr **place, void *ctx)
 {
-    const struct plan_node *n = ctx;
-
-    for (size_t i = 0; i < n->window.count; i++) {
-        if (expr_equal(*place, n->window.calls[i]))
-            return false;
-    }
-    return plan_walk_children(*place, computed_visit, ctx);
+    return !is_call_of(ctx, *place) && plan_walk_children(*place, computed_visit, ctx);
 }
 
 /* The parts of an expression that the node does not compute, as large as they come: results of
@@ -616,8 +642,10 @@ static bool window_free_visit(struct expr **place, void *ctx)
 {
     struct node_leaves *w = ctx;
 
-    if (computed_visit(place, (void *)(uintptr_t)w->n) && stands_alone(place, NULL)) {
-        if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
+    if (computed_visit(place, w) && stands_alone(place, NULL)) {
+        if (expr_calls_volatile(*place))
+            exprs_add(w->leaves.p->a, &w->leaves.list, *place); /* each twin has its own value */
+        else if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
             add_missing(w->leaves.p, &w->leaves.list, *place);
         return true;
     }
@@ -637,11 +665,19 @@ static status resolve_window_call(struct planner *p, struct expr *call, const st
 static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
                              size_t count)
 {
-    struct node_leaves w = {.leaves = {.p = p}, .n = n};
+    struct node_leaves w = {.leaves = {.p = p},
+                            .n = n,
+                            .calls.list = {.items = n->window.calls, .count = n->window.count}};
     struct exprs       provides = {0}, *input = &w.leaves.list;
 
-    for (size_t i = 0; i < count; i++)
-        window_free_visit(&want[i], &w);
+    /* What is handed on whole is not searched for: there may be many, or volatile twins. */
+    for (size_t i = 0; i < count; i++) {
+        if (!is_bare(want[i]) && computed_visit(&want[i], &w))
+            exprs_add(p->a, input, want[i]);
+        else
+            window_free_visit(&want[i], &w);
+    }
+    p->copied_nodes += count; /* for the size of batches */
     for (size_t i = 0; i < n->window.key_count; i++)
         add_missing(p, input, n->window.keys[i].expr);
     for (size_t i = 0; i < n->window.count; i++) {
@@ -726,6 +762,8 @@ static status resolve_locks(struct planner *p, struct plan_node *n, struct expr 
 
 status resolve_plan(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
 {
+    TRY_RETURN(sql_check_stack(p->c));
+    TRY_RETURN(plan_breathe(p));
     switch (n->kind) {
     case PLAN_RESULT:
         n->shown_condition = n->result.gate;

@@ -60,7 +60,7 @@ static status add_subplan(struct planner *p, struct plan_node *node, struct leve
     ARENA_GROW(p->a, plan->subplans, plan->subplan_count, p->subplan_capacity);
     s->node = node;
     s->id = (int)plan->subplan_count;
-    s->uses_outer = inner->used_count > 0 || p->outer_scans != inner->outer_scans_before;
+    s->uses_outer = inner->used_count > 0;
     s->changes_by_round = p->round_scans != inner->round_scans_before;
     plan->subplans[plan->subplan_count++] = s;
     *out = s;
@@ -160,8 +160,7 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     s->is_volatile = expr_calls_volatile(e);
     /* It reads only rows of levels further out, so many rows of this level get the same result. */
     if (s->uses_outer && e->subquery.arg_count == 0 && e->subquery.left_count == 0 &&
-        !s->changes_by_round && lv->p->outer_scans == inner->outer_scans_before &&
-        !s->is_volatile) {
+        !s->changes_by_round && !s->is_volatile) {
         s->input_count = inner->used_count;
         s->inputs = inner->used;
     }
@@ -346,7 +345,8 @@ static struct plan_node *recursive_union(struct level *lv, const struct cte *cte
     return n;
 }
 
-static status plan_recursive_term(struct level *lv, size_t position)
+/* `first` is the level of the first term: it comes to use the outer values of both. */
+static status plan_recursive_term(struct level *lv, size_t position, struct level *first)
 {
     struct subplan   *s = lv->cte_plans[position];
     struct plan_node *n = s->node;
@@ -360,9 +360,21 @@ static status plan_recursive_term(struct level *lv, size_t position)
     n->child_count = 2;
     n->rows = n->children[0]->rows + RECURSIVE_ROUNDS * n->children[1]->rows;
     n->total += RECURSIVE_ROUNDS * n->children[1]->total;
-    s->uses_outer |= inner->used_count > 0;
-    use_outer_values(lv, inner);
+    use_outer_values(first, inner);
     return STATUS_OK;
+}
+
+/* A level depends on the outer values on which the WITH queries depend that it reads. */
+static void use_inputs_of_ctes(struct level *lv)
+{
+    for (size_t i = 0; i < lv->q->table_count; i++) {
+        const struct table_ref *t = lv->q->tables[i];
+        const struct subplan   *s =
+            t->kind == TABLE_REF_CTE ? level_up(lv, t->cte_levels_up)->cte_plans[t->cte] : NULL;
+
+        for (size_t k = 0; s != NULL && k < s->input_count; k++)
+            level_use_outer(lv, s->inputs[k]);
+    }
 }
 
 status plan_ctes(struct level *lv)
@@ -383,9 +395,14 @@ status plan_ctes(struct level *lv)
         TRY_RETURN(add_subplan(lv->p, node, inner, &lv->cte_plans[i]));
         lv->cte_plans[i]->name = arena_printf(lv->p->a, "CTE %s", cte->name);
         lv->cte_plans[i]->is_unread = cte->ref_count == 0;
-        use_outer_values(lv, inner);
         if (cte->recursive != NULL)
-            TRY_RETURN(plan_recursive_term(lv, i));
+            TRY_RETURN(plan_recursive_term(lv, i, inner));
+        lv->cte_plans[i]->uses_outer = inner->used_count > 0;
+        cte->renewed = inner->used_count > 0 ? lv->cte_plans[i]->id + 1 : 0;
+        lv->cte_plans[i]->input_count = inner->used_count;
+        lv->cte_plans[i]->inputs = inner->used;
+        use_outer_values(lv, inner);
     }
+    use_inputs_of_ctes(lv);
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/bind/grouping_sets.h"
 
@@ -98,16 +99,18 @@ static struct plan_node *best_ordered(struct level *lv, const struct path_set *p
 bool is_group_key(const struct query *q, const struct expr *e)
 {
     for (size_t i = 0; i < q->group_count; i++) {
-        if (expr_equal(q->targets[q->group[i]].expr, e))
+        struct expr *key = q->targets[q->group[i]].expr;
+
+        if (expr_equal(key, e) || expr_equal(expr_strip(key), e))
             return true;
     }
     return false;
 }
 
 struct collect_sets {
-    struct level *lv;
-    struct exprs  calls;
-    struct exprs  given; /* keys of groups and windows: the input has them already */
+    struct level   *lv;
+    struct expr_set calls;
+    struct exprs    given; /* keys of groups and windows: the input has them already */
 };
 
 static bool set_call_visit(struct expr **place, void *ctx)
@@ -119,7 +122,7 @@ static bool set_call_visit(struct expr **place, void *ctx)
     if (!plan_walk_children(*place, set_call_visit, ctx))
         return false;
     if ((*place)->kind == EXPR_SET_CALL)
-        exprs_add_new(w->lv->p->a, &w->calls, *place);
+        expr_set_add(w->lv->p->a, &w->calls, *place);
     return true;
 }
 
@@ -146,20 +149,20 @@ static bool set_depth_visit(struct expr **place, void *ctx)
 static struct plan_node *project_sets(struct collect_sets *sets, struct plan_node *n)
 {
     struct arena *a = sets->lv->p->a;
-    size_t        left = sets->calls.count;
+    size_t        left = sets->calls.list.count;
 
     for (int depth = 1; left > 0; depth++) {
         n = node_over(sets->lv->p, PLAN_PROJECT_SET, n);
         n->project_set.calls = ARENA_ARRAY(a, struct expr *, left);
         n->project_set.given = sets->given.items;
         n->project_set.given_count = sets->given.count;
-        for (size_t i = 0; i < sets->calls.count; i++) {
+        for (size_t i = 0; i < sets->calls.list.count; i++) {
             struct set_depth d = {.sets = sets};
 
-            set_depth_visit(&sets->calls.items[i], &d);
+            set_depth_visit(&sets->calls.list.items[i], &d);
             if (d.deepest == depth)
                 n->project_set.calls[n->project_set.count++] =
-                    plan_copy_expr(a, sets->calls.items[i]);
+                    plan_copy_expr(a, sets->calls.list.items[i]);
         }
         left -= n->project_set.count;
         n->rows *= 10;
@@ -203,7 +206,7 @@ static struct plan_node *window_input(struct level *lv, const struct path_set *p
 
     for (size_t i = 0; lv->q->has_set_calls && i < keys.count; i++)
         set_call_visit(&keys.items[i], &w);
-    if (w.calls.count > 0)
+    if (w.calls.list.count > 0)
         return project_sets(&w, best_ordered(lv, paths, &(struct path_keys){0}, 0));
     return best_ordered(lv, paths, &first, lv->q->sort_count == 0 ? lv->wanted_rows : 0);
 }
@@ -236,8 +239,8 @@ static bool sets_come_last(const struct query *q)
 /* ---- grouping ---- */
 
 struct collect {
-    struct level *lv;
-    struct exprs  aggregates;
+    struct level   *lv;
+    struct expr_set aggregates;
 };
 
 static bool collect_visit(struct expr **place, void *ctx)
@@ -245,7 +248,7 @@ static bool collect_visit(struct expr **place, void *ctx)
     struct collect *w = ctx;
 
     if ((*place)->kind == EXPR_AGGREGATE) {
-        exprs_add_new(w->lv->p->a, &w->aggregates, *place);
+        expr_set_add(w->lv->p->a, &w->aggregates, *place);
         return true;
     }
     return plan_walk_children(*place, collect_visit, ctx);
@@ -277,14 +280,14 @@ void find_extremes(struct level *lv, const struct join_node *tree)
         any_volatile(&tree->quals) || any_volatile(&lv->rels[0].quals))
         return;
     collect_aggregates(&w);
-    for (size_t i = 0; i < w.aggregates.count; i++) {
-        const struct expr *e = w.aggregates.items[i];
+    for (size_t i = 0; i < w.aggregates.list.count; i++) {
+        const struct expr *e = w.aggregates.list.items[i];
         const char        *name = e->aggregate.fn->name;
 
         if (e->aggregate.filter != NULL || (strcmp(name, "min") != 0 && strcmp(name, "max") != 0))
             return;
     }
-    lv->extremes = w.aggregates;
+    lv->extremes = w.aggregates.list;
 }
 
 static struct plan_aggregate *plan_aggregates(struct level *lv, const struct exprs *aggregates)
@@ -358,6 +361,8 @@ static bool order_groups(struct level *lv, const struct plan_node *n)
 {
     struct exprs groups = {0};
 
+    if (n->order_count == 0)
+        return false;
     for (size_t i = 0; i < lv->q->group_count; i++)
         exprs_add_new(lv->p->a, &groups, lv->q->targets[lv->q->group[i]].expr);
     if (n->order_count < groups.count)
@@ -431,13 +436,13 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
         n->aggregate.groups[i] = q->targets[q->group[i]].expr;
         n->aggregate.group_types[i] = type_by_oid(n->aggregate.groups[i]->type);
     }
-    n->aggregate.aggregate_count = w.aggregates.count;
-    n->aggregate.aggregates = plan_aggregates(lv, &w.aggregates);
+    n->aggregate.aggregate_count = w.aggregates.list.count;
+    n->aggregate.aggregates = plan_aggregates(lv, &w.aggregates.list);
     n->filter = q->having != NULL ? plan_copy_expr(lv->p->a, q->having) : NULL;
     n->rows = q->group_count == 0
                   ? 1
                   : group_estimate(lv, n->aggregate.groups, q->group_count, input->rows, 0.1);
-    n->total += input->rows * (COST_OPERATOR * (double)(1 + w.aggregates.count) +
+    n->total += input->rows * (COST_OPERATOR * (double)(1 + w.aggregates.list.count) +
                                (strategy == AGG_HASHED ? COST_HASH : 0));
     if (strategy != AGG_SORTED) {
         n->order_count = 0;

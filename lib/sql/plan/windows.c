@@ -1,13 +1,21 @@
 /* Window functions: one node for each list of keys, whatever the frames are, with a sort below it
  * where the rows are not in that order yet. */
+#include "base/sort.h"
 #include "sql/bind/window.h"
+#include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
 
+/* The calls with one list of keys. */
+struct window {
+    struct expr_set calls;
+    size_t         *ranks; /* of each key: its position in windows.keys */
+};
+
 struct windows {
-    struct arena *a;
-    struct exprs  calls;
-    struct exprs  firsts; /* a call for each list of keys, in the order of computing */
-    struct exprs  keys;   /* of ORDER BY and GROUP BY, then of the windows as they are met */
+    struct arena  *a;
+    size_t         count, capacity;
+    struct window *all;  /* in the order of computing */
+    struct exprs   keys; /* of ORDER BY and GROUP BY, then of the windows as they are met */
 };
 
 void drop_window_definitions(struct level *lv)
@@ -17,56 +25,64 @@ void drop_window_definitions(struct level *lv)
             lv->q->targets[i].expr = expr_null(lv->p->a, OID_INT8, -1);
 }
 
+static size_t key_rank(struct windows *w, struct expr *key)
+{
+    size_t rank = 0;
+
+    while (rank < w->keys.count && !expr_equal(w->keys.items[rank], key))
+        rank++;
+    if (rank == w->keys.count)
+        exprs_add(w->a, &w->keys, key);
+    return rank;
+}
+
+static struct window *window_for(struct windows *w, const struct expr *call)
+{
+    size_t  count = call->window.key_count;
+    size_t *ranks;
+
+    for (size_t i = 0; i < w->count; i++)
+        if (expr_same_window(w->all[i].calls.list.items[0], call))
+            return &w->all[i];
+    ranks = ARENA_ARRAY(w->a, size_t, count + 1);
+    for (size_t i = 0; i < count; i++) {
+        size_t key = (i + call->window.partition_count) % count;
+
+        ranks[key] = key_rank(w, call->window.keys[key]);
+    }
+    ARENA_GROW(w->a, w->all, w->count, w->capacity);
+    w->all[w->count] = (struct window){.ranks = ranks};
+    return &w->all[w->count++];
+}
+
 static bool collect_call(struct expr **place, void *ctx)
 {
     struct windows *w = ctx;
 
     if ((*place)->kind != EXPR_WINDOW)
         return plan_walk_children(*place, collect_call, ctx);
-    exprs_add_new(w->a, &w->calls, *place);
+    mem_account_pause(arena_account(w->a));
+    expr_set_add(w->a, &window_for(w, *place)->calls, *place);
     return true;
-}
-
-static size_t key_rank(const struct windows *w, const struct expr *key)
-{
-    size_t rank = 0;
-
-    while (!expr_equal(w->keys.items[rank], key))
-        rank++;
-    return rank;
 }
 
 /* Windows with common first keys become neighbours, the longer list first, so that they share a sort.
  * Those that agree with ORDER BY come last, which may save the final sort. */
-static bool comes_before(const struct windows *w, const struct expr *x, const struct expr *y)
+static int compare_windows(const void *a, const void *b, UNUSED void *ctx)
 {
+    const struct window *v = a, *w = b;
+    const struct expr   *x = v->calls.list.items[0], *y = w->calls.list.items[0];
+
     for (size_t i = 0; i < MIN(x->window.key_count, y->window.key_count); i++) {
-        size_t x_rank = key_rank(w, x->window.keys[i]), y_rank = key_rank(w, y->window.keys[i]);
-
-        if (x_rank != y_rank)
-            return x_rank > y_rank;
+        if (v->ranks[i] != w->ranks[i])
+            return v->ranks[i] > w->ranks[i] ? -1 : 1;
         if (x->window.descending[i] != y->window.descending[i])
-            return x->window.descending[i];
+            return x->window.descending[i] ? -1 : 1;
         if (x->window.nulls_first[i] != y->window.nulls_first[i])
-            return x->window.nulls_first[i];
+            return x->window.nulls_first[i] ? -1 : 1;
     }
-    return x->window.key_count > y->window.key_count;
-}
-
-static void add_window(struct windows *w, struct expr *call)
-{
-    size_t at = w->firsts.count, count = call->window.key_count;
-
-    for (size_t i = 0; i < w->firsts.count; i++)
-        if (expr_same_window(w->firsts.items[i], call))
-            return;
-    for (size_t i = 0; i < count; i++)
-        exprs_add_new(w->a, &w->keys,
-                      call->window.keys[(i + call->window.partition_count) % count]);
-    exprs_add(w->a, &w->firsts, call);
-    for (; at > 0 && comes_before(w, call, w->firsts.items[at - 1]); at--)
-        w->firsts.items[at] = w->firsts.items[at - 1];
-    w->firsts.items[at] = call;
+    return (x->window.key_count < y->window.key_count) -
+           (x->window.key_count > y->window.key_count);
 }
 
 static struct windows windows_of(const struct level *lv)
@@ -80,8 +96,7 @@ static struct windows windows_of(const struct level *lv)
         exprs_add_new(w.a, &w.keys, q->targets[q->group[i]].expr);
     for (size_t i = 0; i < q->target_count; i++)
         collect_call(&q->targets[i].expr, &w);
-    for (size_t i = 0; i < w.calls.count; i++)
-        add_window(&w, w.calls.items[i]);
+    sort_stable(arena_heap(w.a), w.all, w.count, sizeof *w.all, compare_windows, NULL);
     return w;
 }
 
@@ -101,25 +116,31 @@ struct path_keys first_window_keys(struct level *lv)
 {
     struct windows w = windows_of(lv);
 
-    return w.firsts.count > 0 ? window_keys(lv, w.firsts.items[0]) : (struct path_keys){0};
+    return w.count > 0 ? window_keys(lv, w.all[0].calls.list.items[0]) : (struct path_keys){0};
 }
 
 struct exprs all_window_keys(const struct level *lv)
 {
     struct windows w = windows_of(lv);
     struct exprs   keys = {0};
+    bool          *is_listed = ARENA_ARRAY(w.a, bool, w.keys.count + 1);
 
-    for (size_t i = 0; i < w.firsts.count; i++)
-        for (size_t k = 0; k < w.firsts.items[i]->window.key_count; k++)
-            exprs_add_new(w.a, &keys, w.firsts.items[i]->window.keys[k]);
+    for (const struct window *v = w.all; v != NULL && v < w.all + w.count; v++) {
+        for (size_t k = 0; k < v->calls.list.items[0]->window.key_count; k++) {
+            if (!is_listed[v->ranks[k]])
+                exprs_add(w.a, &keys, v->calls.list.items[0]->window.keys[k]);
+            is_listed[v->ranks[k]] = true;
+        }
+    }
     return keys;
 }
 
 static struct plan_node *window_node(struct level *lv, struct plan_node *input,
-                                     const struct exprs *calls, const struct expr *first)
+                                     const struct exprs *calls)
 {
-    struct path_keys  keys = window_keys(lv, first);
-    struct plan_node *n;
+    const struct expr *first = calls->items[0];
+    struct path_keys   keys = window_keys(lv, first);
+    struct plan_node  *n;
 
     if (!order_satisfied(lv, &keys, input))
         input = sort_node(lv, input, &keys);
@@ -129,8 +150,7 @@ static struct plan_node *window_node(struct level *lv, struct plan_node *input,
     n->window.keys = plan_keys(lv, &keys);
     n->window.calls = ARENA_ARRAY(lv->p->a, struct expr *, calls->count);
     for (size_t i = 0; i < calls->count; i++)
-        if (expr_same_window(calls->items[i], first))
-            n->window.calls[n->window.count++] = plan_copy_expr(lv->p->a, calls->items[i]);
+        n->window.calls[n->window.count++] = plan_copy_expr(lv->p->a, calls->items[i]);
     n->total += n->rows * COST_OPERATOR * (double)n->window.count;
     return n;
 }
@@ -139,7 +159,7 @@ struct plan_node *plan_windows(struct level *lv, struct plan_node *n)
 {
     struct windows w = windows_of(lv);
 
-    for (size_t i = 0; i < w.firsts.count; i++)
-        n = window_node(lv, n, &w.calls, w.firsts.items[i]);
+    for (size_t i = 0; i < w.count; i++)
+        n = window_node(lv, n, &w.all[i].calls.list);
     return n;
 }

@@ -58,3 +58,32 @@ create table plate (a portion, b portion default 8, c int default 9);
 create view served as select * from plate;
 insert into plate values (1, 1, 1);
 update served set a = default, b = default, c = default returning *;
+
+-- A rule keeps the list of its SET, so that its subquery runs once too.
+create rule stamp as on delete to box do also update stub set (a, b) = (select n, n from nextval('tickets') n where old.side > 0), list = null;
+delete from box;
+select a = b from stub;
+select pg_get_ruledef(oid, true) like '%SET (a, b) = ( SELECT n.n,%' from pg_rewrite where rulename = 'stamp';
+
+-- A WITH query that reads an outer row makes its readers depend on that row, and nothing else.
+create table mark (id int);
+with put as (insert into mark select (with own as materialized (select i.id) table own) from item i returning id) select from put where false;
+with put as (insert into mark select (with own as materialized (select i.id) table own) from item i returning id) select count(*) from put a, put b;
+select count(*) from mark;
+select id, (with own as materialized (select i.id) select 2 in (table own) or false) from item i;
+select id, (with own as materialized (select random() + 0 * i.shelf as r) select a.r = b.r from own a, own b) from item i;
+select count(distinct (with own as materialized (select random() + 0 * i.shelf as r) table own)) from item i;
+select distinct word, case when random() < 2 then word end from (select id::text collate "en-x-icu" from item) s (word) order by 1 desc, 2;
+
+-- Volatile calls that are written alike have their own values.
+select a = b from (select distinct random() as a, random() as b) s;
+select a = b, c = d from (select random() as a, random() as b, random() + rank() over () as c, random() + rank() over () as d) s;
+select a = b from (select sum(random()) as a, sum(random()) as b from item) s;
+select a = b from (select sum(random()) over () as a, sum(random()) over () as b from item) s;
+select a = b from (select unnest(array[random()]) as a, unnest(array[random()]) as b) s;
+
+-- A condition does not move into the right side of EXCEPT.
+select * from (select 1.0 except select 1.00) s (n) where n::text = '1.0';
+
+-- The sort key of a grouped expression is made of the group's value.
+select (id || 'x') collate "en-x-icu", max((id || 'x') collate "en-x-icu") over () from item group by 1 order by 1;
