@@ -7,6 +7,7 @@
 #include "env/env.h"
 #include "sql/exec/eval_internal.h"
 #include "sql/exec/scan_cache.h"
+#include "txn/usage.h"
 
 /* A cache costs about two passes. Only complete passes count, so that filling it reads no row that
  * the statement would not have read. */
@@ -344,11 +345,29 @@ static status next_rows(struct op *op, const struct batch **out)
     return mem_account_check(&op->x->account);
 }
 
+/* Add the counts of the whole execution to the operator's, times `sign`. */
+static void count_usage(struct op *op, int sign)
+{
+    const struct execution *x = op->x;
+    struct txn_usage        t = x->c->txn != NULL ? txn_usage(x->c->txn) : (struct txn_usage){0};
+    const uint64_t          now[USAGE_KINDS] = {[USAGE_READ] = t.read_bytes,
+                                                [USAGE_WRITTEN] = t.written_bytes,
+                                                [USAGE_WRITES] = t.writes,
+                                                [USAGE_TEMP_READ] = x->temp_read_bytes,
+                                                [USAGE_TEMP_WRITTEN] = x->temp_written_bytes};
+
+    for (size_t i = 0; i < USAGE_KINDS; i++)
+        op->stats.usage[i] += (uint64_t)sign * now[i];
+}
+
 static status next_instrumented(struct op *op, const struct batch **out)
 {
     uint64_t start = env_mono_us(op->x->c->env), end;
-    status   st = next_rows(op, out);
+    status   st;
 
+    count_usage(op, -1);
+    st = next_rows(op, out);
+    count_usage(op, 1);
     end = env_mono_us(op->x->c->env);
     op->stats.total_us += end - start;
     if (!op->stats.in_loop)
