@@ -56,3 +56,11 @@ teardown() {
     until_true 30 session_is_gone
     [ "$(on 1 'select count(*) from t')" = 99 ]
 }
+
+@test "a lone node stores a notification without other writes only if somebody listens" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q "notify news, 'for-nobody'"
+    [[ "$(q "listen news; notify news, 'for-somebody'")" == *for-somebody* ]]
+    grep -rq for-somebody "$BATS_TEST_TMPDIR/store"
+    run ! grep -rq for-nobody "$BATS_TEST_TMPDIR/store"
+}

@@ -258,8 +258,10 @@ static status append(struct notifying *n)
  * stored. Only a node without peers knows that. */
 static bool is_unheard(const struct sql_session *s)
 {
-    return kv_is_alone(sql_server_kv(s->server)) && !txn_has_writes(s->txn) &&
-           !feed_has_subscribers(s->server->feed);
+    uint64_t nodes[2];
+
+    return kv_nodes(sql_server_kv(s->server), nodes, ARRAY_LEN(nodes)) <= 1 &&
+           !txn_has_writes(s->txn) && !feed_has_subscribers(s->server->feed);
 }
 
 status notify_before_commit(struct sql_session *s)
