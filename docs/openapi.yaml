@@ -22,8 +22,8 @@ paths:
   /ready:
     get:
       summary: "The node takes clients, and the data has its copies."
-      description: "503 while the node stops, waits for its cluster or for copies, or cannot serve: it reaches no quorum, its clock or store has
-        stopped, or its disk takes 2 s for a sync. Once the data had its copies, only the findings report missing replicas. Needs no credentials."
+      description: "503 while the node stops, waits for its cluster or for copies, or cannot serve: it reaches no quorum, its clock or store stands
+        still, or its disk takes 2 s for a sync. Once the data had its copies, only the findings report missing replicas. Needs no credentials."
       parameters:
         - {name: nodes, in: query, description: "How many nodes the cluster will have; default: those it has.", schema: {type: integer, minimum: 0}}
       responses:

@@ -34,10 +34,11 @@ struct control_plane {
     struct catalog    *catalog;
     struct sql_server *sql;
 
-    bool                is_stopping; /* /ready answers 503, so that load balancers look elsewhere */
-    bool                had_copies;  /* every range has had its replicas */
-    struct founding     founding;    /* while the node waits for a cluster */
-    struct idempotency *done;        /* owned */
+    bool            is_stopping;    /* /ready answers 503, so that load balancers look elsewhere */
+    uint64_t        store_waits_us; /* since when the clock waits for a commit; 0: it does not */
+    bool            had_copies;     /* every range has had its replicas */
+    struct founding founding;       /* while the node waits for a cluster */
+    struct idempotency *done;       /* owned */
 };
 
 void control_plane_init(struct control_plane *p, struct env *env);

@@ -37,6 +37,18 @@ static uint64_t further_ahead_us(const struct node *n)
                : 0;
 }
 
+/* The clock commits several times a second, so /ready learns here of a store that stands still. */
+static status commit_bound(struct node *n, struct engine_batch *b)
+{
+    status st;
+
+    if (n->clock_writers++ == 0)
+        n->control.store_waits_us = env_mono_us(n->env);
+    st = engine_commit(n->engine, b, true);
+    n->control.store_waits_us = --n->clock_writers > 0 ? env_mono_us(n->env) : 0;
+    return st;
+}
+
 /* Several fibers may be in here at once: the bound that is written only grows. */
 static status persist_bound(void *ctx, hlc_ts bound)
 {
@@ -57,7 +69,7 @@ static status persist_bound(void *ctx, hlc_ts bound)
     if (st_ok(st) && n->clock == NULL) /* the first of this start, from hlc_new() */
         st = cluster_keep_bound(n->env, n->engine, &n->clock_bound_found, &b);
     if (st_ok(st))
-        st = engine_commit(n->engine, &b, true);
+        st = commit_bound(n, &b);
     engine_batch_deinit(&b);
     if (st_ok(st))
         n->clock_bound_durable = MAX(n->clock_bound_durable, bound);

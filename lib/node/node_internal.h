@@ -33,6 +33,7 @@ struct node {
     hlc_ts               clock_bound_found;   /* of the node's last life */
     hlc_ts               clock_bound;         /* the largest that was asked for */
     hlc_ts               clock_bound_durable; /* the largest that was written */
+    unsigned             clock_writers;       /* fibers that wait for that */
     struct tls          *tls; /* of all three ports; NULL: the node has no certificates */
     struct certs        *certs;
     struct rpc          *rpc; /* does not listen for a store in memory */

@@ -19,6 +19,7 @@ enum {
     /* A larger write makes larger folios of the page cache, and each commit in one of them then
      * walks all its buffers: 2.9 us for an unsynced commit where 1.9 us do. */
     ZERO_SIZE = 32 << 10,
+    FILL_SYNC_US = 50 * 1000,
     TAIL_FRACTION = 16,        /* of a segment, kept for frugal batches */
     SMALL_FRACTION = 64,       /* of a segment's size, when the disk has no room for a whole one */
     FOLIO_SIZE = 32 << 10,     /* of the page cache, as ZERO_SIZE makes them */
@@ -51,13 +52,16 @@ fail:
 }
 
 /* Fill with zeros, so that later writes change no block allocation: a synced write then costs half
- * (130 against 269 us). In the background only. */
+ * (130 against 269 us). In the background only. On a slow disk it would take minutes, and commits
+ * would wait for the segment. */
 static status fill_with_zeros(struct durable *d, struct env_file *file)
 {
     char  *zeros = heap_zalloc(env_heap(d->env), ZERO_SIZE);
     status st = zeros != NULL ? STATUS_OK : STATUS_OOM;
 
-    for (uint64_t at = 0; st_ok(st) && at < d->segment_size; at += ZERO_SIZE)
+    for (uint64_t at = 0;
+         st_ok(st) && at < d->segment_size && env_disk_sync_us(d->env) < FILL_SYNC_US;
+         at += ZERO_SIZE)
         st = env_file_write_at(file, zeros, (size_t)MIN(ZERO_SIZE, d->segment_size - at), at,
                                ENV_LANE_WRITE);
     heap_free(zeros);

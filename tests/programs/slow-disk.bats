@@ -49,3 +49,12 @@ finds() { grep -qx "$2" <(findings "$1"); }
     linera-cluster restart 2 3>&-
     until_true 30 ready_says 1 '"ready"'
 }
+
+@test "commits do not wait while a slow disk fills a new log file with zeros" {
+    start_node "$BATS_TEST_TMPDIR/store" --chaos
+    q 'create table t (a int, b text)'
+    curl -sf -d '{"kind": "disk-slow", "ms": 150}' "http://127.0.0.1:$HTTP_PORT/api/v1/faults"
+    for _ in {1..12}; do # more than two files of the log; filling one would take longer than a statement may
+        q "set statement_timeout = '25s'; insert into t select g, repeat(md5(g::text), 100) from generate_series(1, 1000) g"
+    done
+}

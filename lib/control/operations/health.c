@@ -7,7 +7,7 @@
 #include "sql/session/session.h"
 #include "txn/txn.h"
 
-enum { STALLED_SYNC_US = 2 * 1000 * 1000 };
+enum { STALLED_SYNC_US = 2 * 1000 * 1000, STALLED_COMMIT_US = 5 * 1000 * 1000 };
 
 status serve_health(struct call *c)
 {
@@ -44,6 +44,7 @@ static status check_quorum(const struct control_plane *p)
 static status check_able(const struct control_plane *p)
 {
     uint64_t sync_us = env_disk_sync_us(p->env);
+    uint64_t waited_us = p->store_waits_us != 0 ? env_mono_us(p->env) - p->store_waits_us : 0;
 
     if (engine_state(p->engine) == ENGINE_STOPPED)
         return status_new(ST_CANNOT_CONNECT_NOW, "the store has stopped");
@@ -52,6 +53,10 @@ static status check_able(const struct control_plane *p)
     if (sync_us >= STALLED_SYNC_US)
         return status_new(ST_CANNOT_CONNECT_NOW, "the disk stalls: a sync of the log takes %llu ms",
                           (unsigned long long)sync_us / 1000);
+    if (waited_us >= STALLED_COMMIT_US)
+        return status_new(ST_CANNOT_CONNECT_NOW,
+                          "the store stalls: a commit has waited for %llu ms",
+                          (unsigned long long)waited_us / 1000);
     return check_quorum(p);
 }
 
