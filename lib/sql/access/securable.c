@@ -22,6 +22,7 @@ SYSTEM_ACL(monitor_table, OID_ROLE_BOOTSTRAP, ON_TABLES, OID_ROLE_READ_ALL_STATS
 SYSTEM_ACL(system_schema, OID_ROLE_BOOTSTRAP, ON_SCHEMAS, OID_ROLE_PUBLIC, ACL_USAGE);
 SYSTEM_ACL(public_schema, OID_ROLE_DATABASE_OWNER, ON_SCHEMAS, OID_ROLE_PUBLIC, ACL_USAGE);
 SYSTEM_ACL(closed_function, OID_ROLE_BOOTSTRAP, ACL_EXECUTE, OID_ROLE_PUBLIC, 0);
+SYSTEM_ACL(monitor_function, OID_ROLE_BOOTSTRAP, ACL_EXECUTE, OID_ROLE_MONITOR, ACL_EXECUTE);
 
 /* LineraDB's own relations and functions are closed until a superuser grants them. */
 static bool is_linera_name(const char *name)
@@ -140,6 +141,8 @@ static void find_function(const struct function *f, struct securable *s)
     s->name = f->name;
     s->noun = f->kind == FUNCTION_AGGREGATE ? "aggregate" : "function";
     s->initial = is_linera_name(f->name) ? &closed_function : NULL;
+    if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_ls_")))
+        s->initial = &monitor_function;
 }
 
 static void find_named(const struct catalog_view *v, struct securable *s)

@@ -197,6 +197,29 @@ status scan_pg_stat_database(struct rows *r)
     return STATUS_OK;
 }
 
+/* ---- processes that a node does not have; monitors insist on one row ---- */
+
+status scan_pg_stat_archiver(struct rows *r)
+{
+    row_begin(r);
+    row_int(r, COLUMN_AT(pg_stat_archiver, archived_count), 0);
+    row_int(r, COLUMN_AT(pg_stat_archiver, failed_count), 0);
+    row_int(r, COLUMN_AT(pg_stat_archiver, stats_reset), 0);
+    return row_end(r);
+}
+
+status scan_pg_stat_bgwriter(struct rows *r)
+{
+    row_begin(r);
+    for (size_t at = 0; at < r->table->column_count; at++) {
+        if (r->table->columns[at].type == OID_FLOAT8)
+            row_float(r, at, 0);
+        else
+            row_int(r, at, 0);
+    }
+    return row_end(r);
+}
+
 /* ---- pg_locks ---- */
 
 /* The table that a key of /table belongs to; NULL when it is not there any more. */

@@ -395,7 +395,8 @@ static bool scan_statement(struct run *r)
         if (token_is_symbol(&t, ';'))
             return r->depth == 0 && r->last.kind != TOKEN_END && only_semicolons(r);
         w = t.kind == TOKEN_WORD ? classify(&t) : W_OTHER;
-        if (r->last.kind == TOKEN_END && w != W_STATEMENT)
+        /* A long name needs its notice each time. */
+        if ((r->last.kind == TOKEN_END && w != W_STATEMENT) || token_is_long_name(&t))
             return false;
         sign = t.kind == TOKEN_OPERATOR && t.size == 1 && t.start[0] == '-' && expects_operand(r);
         if (!handle(r, &t, w))

@@ -45,6 +45,15 @@ void sql_blank_comments_in_strings(char *text, size_t size);
 /* Does a letter, digit or $ stand right behind the token read last? */
 bool sql_scanner_at_word(const struct sql_scanner *s);
 
+enum { TOKEN_NAME_SIZE_MAX = 63 };
+
+/* Whether it may be a name that the parser cuts. */
+static inline bool token_is_long_name(const struct token *t)
+{
+    return t->size > TOKEN_NAME_SIZE_MAX &&
+           (t->kind == TOKEN_WORD || (t->kind == TOKEN_QUOTED && t->start[0] == '"'));
+}
+
 /* Is it this word, in any case? `lower` is in lower case. */
 bool               token_is_word(const struct token *t, const char *lower);
 static inline bool token_is_symbol(const struct token *t, char c)

@@ -118,6 +118,8 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
     Sessions__Answer        *m = ARENA_NEW(a, Sessions__Answer);
 
     sessions__answer__init(m);
+    if (q->log_position != 0)
+        m->log_position = server_log_position(server, q->log_position);
     if (q->sessions)
         describe_sessions(a, server, q, m);
     if (q->all_locks)

@@ -353,6 +353,33 @@ status peers_survey(struct sql_session *s, struct arena *a, const struct activit
     return arena_check(a);
 }
 
+/* Tell all nodes this one's position, and take the highest of theirs. */
+static status exchange_positions(struct sql_session *s, struct arena *a)
+{
+    struct survey   v = {.session = s, .arena = a, .request = SESSIONS__REQUEST__INIT};
+    Sessions__Query m = SESSIONS__QUERY__INIT;
+    status          st;
+
+    m.log_position = server_log_position(s->server, 0);
+    v.request.query = &m;
+    st = run_calls(&v);
+    for (size_t i = 0; i < v.count; i++)
+        if (take_result(s, &v.calls[i]))
+            s->server->log_position = MAX(s->server->log_position, v.calls[i].answer->log_position);
+    return st;
+}
+
+/* The second round leaves the result with all nodes, so that it outlives this one. */
+status peers_log_position(struct sql_session *s, uint64_t *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    uint64_t                    told = server_log_position(s->server, 0);
+
+    TRY_RETURN(exchange_positions(s, a));
+    *out = s->server->log_position;
+    return *out != told ? exchange_positions(s, a) : STATUS_OK;
+}
+
 static struct session_info hidden(const struct session_info *s)
 {
     return (struct session_info){.process_id = s->process_id,

@@ -422,6 +422,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
     if (s->block == BLOCK_FAILED && p->node != NULL && !statement_ends_transaction(p->node))
         return in_failed_transaction();
     statement_started(s, p->text);
+    s->client_query = p->text;
     s->several = false;
     x->references++; /* COMMIT closes the portal that runs it */
     before_us = x->elapsed_us;
@@ -445,6 +446,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         x->elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us;
     else if (p->node != NULL)
         note_statement(s, p, p->text, measure(s, !st_ok(st), before_us));
+    s->client_query = (slice){0};
     if (*suspended || x->cursor != NULL)
         x->references--; /* it goes on in the next call */
     else
@@ -893,6 +895,15 @@ static status refuse_query(struct sql_session *s, slice text, status st)
     return st;
 }
 
+static bool has_copy(const struct parse_result *parsed)
+{
+    for (size_t i = 0; i < parsed->count; i++)
+        if (parsed->statements[i].node != NULL &&
+            parsed->statements[i].node->node_case == PG_QUERY__NODE__NODE_COPY_STMT)
+            return true;
+    return false;
+}
+
 static status simple_query(struct sql_session *s, slice text)
 {
     struct parse_result parsed;
@@ -918,7 +929,8 @@ static status simple_query(struct sql_session *s, slice text)
     }
     if (st_ok(st)) {
         interruptible_begin(s);
-        st = interruptible_end(s, parse_query(s->server->env, s->scratch, text, &parsed));
+        st = parse_query(s->server->env, s->scratch, text, &parsed);
+        st = interruptible_end(s, st_ok(st) ? session_note_long_names(s, text) : st);
     }
     if (status_code(st) == ST_SYNTAX_ERROR && respell_snapshot(s->scratch, text, &other)) {
         st_clear(st);
@@ -928,6 +940,8 @@ static status simple_query(struct sql_session *s, slice text)
         return refuse_query(s, text, st);
     if (parsed.count == 0)
         return s->sink->empty(s->sink);
+    if (has_copy(&parsed)) /* its rows overwrite the message */
+        s->client_query = arena_copy(s->scratch, s->client_query);
     s->several = parsed.count > 1;
     if (s->several) {
         s->several_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
@@ -950,6 +964,7 @@ status session_simple_query(struct sql_session *s, slice text)
     status st = string_check_aside(s->server->env, text);
 
     session_close_statement(s, ""); /* its first statement ends the unnamed portal, too */
+    s->client_query = text;
     if (st_ok(st))
         st = text_respell(s, text, &read);
     if (!st_ok(st))
@@ -958,6 +973,7 @@ status session_simple_query(struct sql_session *s, slice text)
         st = simple_query(s, text);
     else
         st = respell_position(simple_query(s, read), text);
+    s->client_query = (slice){0};
     s->has_paid = false;
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     arena_reset(s->scratch);

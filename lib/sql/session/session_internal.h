@@ -100,6 +100,8 @@ struct sql_server {
     struct time_zones        *zones; /* types/timezone.h */
     struct statement_stats   *stats;
     struct metric_histogram   statement_us;
+    uint64_t                  log_position;            /* monitoring.c */
+    bool                      log_position_is_current; /* no write has committed here since */
     struct statement_guard    guard;
     struct umap               role_usages; /* by OID */
     struct role_usage         no_usage;    /* of sessions that have not logged in yet */
@@ -198,21 +200,22 @@ struct sql_session {
     struct arena        *scratch;             /* of the running simple query */
     int64_t              start_us, state_change_us, query_start_us;
     char                 query_text[1024]; /* the newest, cut, for pg_stat_activity */
-    bool                 open;             /* the client may be told of changed settings */
-    bool                 several;          /* the simple query holds several statements */
-    bool                 pipelined;        /* Execute has run something that Sync will commit */
-    bool                 commit_now;       /* the running statement is committed without Sync */
-    bool                 setting;          /* a setting gets a new value, not an old one back */
-    bool                 refuses_views;    /* restrict_nonsystem_relation_kind */
-    bool                 isolation_named;  /* the client has set the level of this transaction */
-    struct held_rows    *held;   /* rows go there, not to the client; NULL: to the client */
-    struct replay       *replay; /* of the running transaction */
-    bool                 settings_changed;       /* a reported one; perhaps back to what it was */
-    char                *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
-    bool                 search_path_changed;    /* since it was last split into names */
-    char                *search_path_text;       /* holds the names */
-    const char          *search_path[SEARCH_PATH_MAX];
-    size_t               search_path_count;
+    slice client_query;       /* the running message, whole, for current_query(); else no data */
+    bool  open;               /* the client may be told of changed settings */
+    bool  several;            /* the simple query holds several statements */
+    bool  pipelined;          /* Execute has run something that Sync will commit */
+    bool  commit_now;         /* the running statement is committed without Sync */
+    bool  setting;            /* a setting gets a new value, not an old one back */
+    bool  refuses_views;      /* restrict_nonsystem_relation_kind */
+    bool  isolation_named;    /* the client has set the level of this transaction */
+    struct held_rows *held;   /* rows go there, not to the client; NULL: to the client */
+    struct replay    *replay; /* of the running transaction */
+    bool              settings_changed;       /* a reported one; perhaps back to what it was */
+    char             *reported[REPORTED_MAX]; /* what the client was told; NULL: nothing */
+    bool              search_path_changed;    /* since it was last split into names */
+    char             *search_path_text;       /* holds the names */
+    const char       *search_path[SEARCH_PATH_MAX];
+    size_t            search_path_count;
 
     const struct tls_info *tls; /* NULL: the connection is plain */
     struct identity        identity;
@@ -260,6 +263,14 @@ void session_infos_sort(struct heap *heap, struct session_info *infos, size_t co
 
 /* functions.c: FEATURE_NOT_SUPPORTED in work without a client, such as a job. */
 status session_of_call(const struct fn_call *call, struct sql_session **out) MUST_CHECK;
+
+/* monitoring.c: the position of pg_current_wal_lsn() as this node knows it, at least `heard`. */
+uint64_t         server_log_position(struct sql_server *server, uint64_t heard);
+/* peers.c: the same of all nodes that answer. */
+status MAY_YIELD peers_log_position(struct sql_session *s, uint64_t *out) MUST_CHECK;
+
+/* long_names.c: send a notice for each name in the text that the parser cuts. */
+status MAY_YIELD session_note_long_names(struct sql_session *s, slice text) MUST_CHECK;
 
 /* facts.c */
 extern const struct sql_facts session_facts;

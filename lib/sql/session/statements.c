@@ -218,6 +218,7 @@ static status parse_and_keep(struct sql_session *s, struct prepared *p, slice te
     slice key = text_key(s, text, param_types, param_count);
 
     TRY_RETURN(parse_anew(s, p, text, param_types, param_count));
+    TRY_RETURN(session_note_long_names(s, p->text));
     TRY_RETURN(check_block(s, p));
     TRY_RETURN(prepared_analyse(s, p));
     TRY_RETURN(prepared_add(s, p));

@@ -236,7 +236,12 @@ static status commit(struct sql_session *s)
     TRY_RETURN(advisory_fence(s));
     if (s->travel.is_possible)
         TRY_RETURN(travel_before_commit(s));
-    TRY_RETURN(txn_commit(s->txn));
+    bool   has_writes = txn_has_writes(s->txn);
+    status st = txn_commit(s->txn);
+
+    if (has_writes && (st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN))
+        s->server->log_position_is_current = false;
+    TRY_RETURN(st);
     portals_mark_held(s);
     return STATUS_OK;
 }
