@@ -210,3 +210,9 @@ SQL
     [ "$(psql -X -At -d again -c "select d, times, col_description('visit'::regclass, 2) from diary d, glad")" = \
         '(1,ok,"{""(ok,2)""}","{[1,3)}","(sad,1)")|2|how often' ]
 }
+
+@test "the setting with which a dump of pg_dump 17 begins is taken, and no other value of it" {
+    start_node
+    [ -z "$(q 'SET transaction_timeout = 0' 2>&1)" ]
+    [[ $(psql -X -v VERBOSITY=sqlstate -c 'set transaction_timeout = 5' 2>&1) == *0A000 ]]
+}

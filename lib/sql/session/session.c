@@ -637,6 +637,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
     case SETTING_RESTRICT_RELATION_KIND:
         return apply_restricted_kinds(s, value);
     case SETTING_DEFAULT_WITH_OIDS:
+    case SETTING_TRANSACTION_TIMEOUT:
     case SETTING_ARRAY_NULLS:
     case SETTING_TRANSFORM_NULL_EQUALS:
         if (strcmp(value, setting_def_at(id)->fallback) != 0)
