@@ -19,6 +19,8 @@ enum {
     ALL_OF_MAX = 16,     /* of terms that a row needs, so many are enough to look at */
     GATHER_FROM = 32,    /* a union of so many terms is gathered */
     CONFIRMED_MAX = 2,   /* seeks that a stream may waste */
+    ROW_COST = 10,       /* entries that cost as much as reading and testing a row */
+    ASKED_MIN = 6,       /* times that a stream is moved before its cost is judged */
     OFFLOAD_FROM = 8192, /* spans that are sorted on another thread */
     GATHERED_SIZE_MAX = 64 << 20,
 };
@@ -26,8 +28,11 @@ enum {
 struct stream {
     const struct term_query *query;
     enum { STREAM_TERM, STREAM_GATHERED, STREAM_GROUP } kind;
-    slice at; /* empty: nothing has been read */
-    bool  is_done;
+    slice  at; /* empty: nothing has been read */
+    bool   is_done;
+    /* As a child of an intersection: how often it was moved, and how many entries that took. */
+    size_t asked, work;
+    bool   has_intersection; /* it, or a stream below it */
 
     struct txn_cursor *cursor;
     struct stream     *next_reader;
@@ -48,7 +53,9 @@ struct term_search {
     struct stream             *root, *readers;
     size_t                     reader_count;
     size_t                     room; /* bytes that may still be gathered */
-    struct buf                 from, text;
+    size_t                     work; /* entries that were read */
+    bool       has_cheap_rows;       /* the test of a row computes no expression of the index */
+    struct buf from, text;
 };
 
 static status open_cursor(const struct term_search *s, slice start, slice end, uint64_t rows,
@@ -75,6 +82,7 @@ static status step(struct term_search *s, struct stream *m)
     status st = txn_cursor_next(m->cursor, &key, &value);
 
     m->is_done = st == STATUS_NO_DATA;
+    s->work++;
     if (!st_ok(st))
         return m->is_done ? STATUS_OK : st;
     return term_entry_row_key(s->index, key, value, &m->at);
@@ -109,32 +117,47 @@ static void seek_gathered(struct stream *m, slice target)
     m->is_done = true;
 }
 
-/* A seek costs as much as reading the row. So a term that most candidates have is better left to
- * the test of the row. */
-static void drop_idle_children(struct stream *m)
+/* A seek costs as much as reading the row. So a term that most candidates have is better left to the
+ * test of the row, and so is a term that has many entries between two candidates. */
+static bool is_idle(const struct term_search *s, const struct stream *m)
 {
-    for (size_t i = m->count; i-- > 0 && m->count > 1;) {
-        const struct stream *child = m->children[i];
-
-        if (child->confirmed >= CONFIRMED_MAX && 2 * child->confirmed > child->seeks) {
-            m->children[i] = m->children[--m->count];
-            m->need--;
-        }
-    }
+    return (m->confirmed >= CONFIRMED_MAX && 2 * m->confirmed > m->seeks) ||
+           (s->has_cheap_rows && !m->has_intersection && m->asked >= ASKED_MIN &&
+            m->work > ROW_COST * m->asked);
 }
 
-/* The target is always the key of a child that stays where it is, so it needs no copy. */
+static void drop_idle_child(const struct term_search *s, struct stream *m)
+{
+    size_t at = m->count;
+
+    while (at > 0 && !is_idle(s, m->children[at - 1]))
+        at--;
+    if (at == 0 || m->count == 1)
+        return;
+    m->children[at - 1] = m->children[--m->count];
+    m->need--;
+    for (size_t i = 0; i < m->count; i++) /* there will be more candidates */
+        m->children[i]->asked = m->children[i]->work = 0;
+}
+
+/* A child is asked only for keys that all before it have. The target is always the key of a child that
+ * stays where it is, so it needs no copy. */
 static status seek_all(struct term_search *s, struct stream *m, slice target)
 {
-    drop_idle_children(m);
-    for (size_t i = 0, agreeing = 0; agreeing < m->count; i = (i + 1) % m->count) {
-        struct stream *child = m->children[i];
+    for (size_t i = 0; i < m->count;) {
+        struct stream *child;
+        size_t         work = s->work;
 
+        if (i == 0)
+            drop_idle_child(s, m);
+        child = m->children[i];
         TRY_RETURN(seek(s, child, target));
+        child->asked += s->work > work;
+        child->work += s->work - work;
         m->is_done = child->is_done;
         if (m->is_done)
             return STATUS_OK;
-        agreeing = slice_eq(child->at, target) ? agreeing + 1 : 1;
+        i = i == 0 || slice_eq(child->at, target) ? i + 1 : 0;
         target = child->at;
     }
     m->at = target;
@@ -315,6 +338,9 @@ static status open_group(struct term_search *s, const struct term_query *q, stru
             TRY_RETURN(open_stream(s, q->children[i], &child));
         add_child(m, child);
     }
+    m->has_intersection = m->need > 1;
+    for (size_t i = 0; i < m->count; i++)
+        m->has_intersection |= m->children[i]->has_intersection;
     *out = m->need > 0 ? m : NULL;
     return STATUS_OK;
 }
@@ -432,6 +458,9 @@ status term_search_open(struct table *t, const struct term_request *request, str
                               .arena = a,
                               .is_current = request->is_current,
                               .room = work_mem != 0 ? work_mem : GATHERED_SIZE_MAX};
+    s->has_cheap_rows = true;
+    for (size_t i = 0; i < s->index->part_count; i++)
+        s->has_cheap_rows &= s->index->parts[i].expression == NULL;
     buf_init(&s->from, arena_heap(a));
     buf_init(&s->text, arena_heap(a));
     st = query_of_request(s, request, &q);
