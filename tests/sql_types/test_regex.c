@@ -11,7 +11,7 @@ static status search(const char *pattern, slice text, bool *found)
     status        st = regex_compile(a, slice_cstr(pattern), (struct regex_flags){0}, &r);
 
     if (st_ok(st))
-        st = regex_search(r, heap, text, 0, found, NULL);
+        st = regex_search(r, &(struct fn_call){.arena = a}, text, 0, found, NULL);
     arena_free(a);
     heap_destroy(heap);
     return st;
@@ -34,11 +34,10 @@ static void hostile_patterns(void **state)
 
     (void)state;
     memset(text, 'a', sizeof text);
-    assert_refused("^(a|aa)+[bc]$", slice_make(text, sizeof text));
     assert_refused("^(a+)+[bc]$", slice_make(text, sizeof text));
     assert_refused("^(a+)+[bc]$", slice_make(text, 200));
-    /* A short text with few choices at a time is decided without backtracking. */
-    assert_st_ok(search("^(a|aa)+[bc]$", slice_make(text, 200), &found));
+    /* A search with few choices at a time is decided without backtracking. */
+    assert_st_ok(search("^(a|aa)+[bc]$", slice_make(text, sizeof text), &found));
     assert_false(found);
 }
 

@@ -176,7 +176,7 @@ static status read_group(struct reader *r, struct windows *s, struct term_query 
     if (take(r, "?=") || take(r, "?!") || take(r, "?<=") || take(r, "?<!")) {
         TRY_RETURN(read_alternatives(r, &unused, &ignored));
     } else {
-        (void)(take(r, "?:") || take(r, "?s:") || take(r, "?i:"));
+        (void)(take(r, "?:") || take(r, "?i:"));
         TRY_RETURN(read_alternatives(r, s, out));
     }
     r->at++;

@@ -207,8 +207,8 @@ static status test_pair(struct evaluation *e, const struct path_node *n, struct 
     if (n->kind == PATH_STARTS_WITH)
         found = slice_starts_with(jsonb_string(a.json), jsonb_string(b.json));
     else
-        TRY_RETURN(fatal(e, regex_search(n->regex, arena_heap(e->call->arena), jsonb_string(a.json),
-                                         0, &found, NULL)));
+        TRY_RETURN(
+            fatal(e, regex_search(n->regex, e->call, jsonb_string(a.json), 0, &found, NULL)));
     *out = truth_of(found);
     return STATUS_OK;
 }

@@ -6,6 +6,8 @@
 #include "base/buf.h"
 #include "sql/func/function.h"
 
+enum { REGEX_DEPTH_MAX = 100 }; /* of parentheses */
+
 struct regex_flags {
     bool ignore_case;
     bool expanded;      /* x: white space and comments in the pattern do not count */
@@ -45,8 +47,8 @@ struct regex_span {
 
 /* The leftmost match at or behind byte `from`; what is before it still counts for ^ and \m. `spans`
  * (1 + regex_group_count() of them) may be NULL when only *found is of interest. 2201B when the
- * search takes too many steps. Memory comes and goes on `heap`. */
-status regex_search(const struct regex *r, struct heap *heap, slice text, size_t from, bool *found,
-                    struct regex_span *spans) MUST_CHECK;
+ * search takes too many steps. Memory comes and goes on the heap of the call's arena. */
+status MAY_YIELD regex_search(struct regex *r, struct fn_call *call, slice text, size_t from,
+                              bool *found, struct regex_span *spans) MUST_CHECK;
 
 #endif

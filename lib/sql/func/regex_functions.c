@@ -56,7 +56,7 @@ static status matches(struct fn_call *call, slice text, slice pattern, struct re
     struct regex *r;
 
     TRY_RETURN(compiled(call, pattern, flags, &r));
-    return regex_search(r, arena_heap(call->arena), text, 0, out, NULL);
+    return regex_search(r, call, text, 0, out, NULL);
 }
 
 #define MATCH(name, ...)                                                                           \
@@ -116,8 +116,7 @@ static status scan_next(struct scan *s, bool *found)
         struct regex_span m;
 
         TRY_RETURN(check_cancelled(s->call));
-        TRY_RETURN(
-            regex_search(s->regex, arena_heap(s->call->arena), s->text, s->from, found, s->spans));
+        TRY_RETURN(regex_search(s->regex, s->call, s->text, s->from, found, s->spans));
         s->done = !*found || !s->global;
         if (!*found)
             break;

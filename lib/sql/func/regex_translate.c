@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "sql/func/regex.h"
 
-enum { DEPTH_MAX = 100, REPEAT_MAX = 255, GROUPS_MAX = 1000 };
+enum { REPEAT_MAX = 255, GROUPS_MAX = 1000 };
 
 struct translation {
     slice              rest;
@@ -509,7 +509,7 @@ static status atom(struct translation *t, enum regex_preference *preference, boo
     if (take(t, "\\"))
         return escape(t, is_constraint);
     if (take(t, ".")) {
-        put(t, t->flags.newline_stops ? "[^\\x{a}]" : "(?s:.)");
+        put(t, t->flags.newline_stops ? "[^\\x{a}]" : ".");
         return STATUS_OK;
     }
     *is_constraint = at(t, "^") || at(t, "$");
@@ -589,7 +589,7 @@ static status branch(struct translation *t, enum regex_preference *preference)
 
 static status alternatives(struct translation *t, enum regex_preference *preference)
 {
-    if (++t->depth > DEPTH_MAX)
+    if (++t->depth > REGEX_DEPTH_MAX)
         return bad("regular expression is too complex");
     TRY_RETURN(branch(t, preference));
     while (take(t, "|")) {
