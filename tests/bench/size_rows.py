@@ -1,12 +1,13 @@
 """The table of tests/bench/sizes: each thing that a user can have many of. A new construct is one row.
 
-    Row(name, n, work, setup="", refusal="")
+    Row(name, n, work, setup="", refusal="", at_limit=False)
 
 `work` is measured, `setup` runs before it, and FIXTURE before both. Each line is one query. A line that begins with "!" is messages as in
 tests/diff/wire.py, with " ! " between them. In all of them
     %n                  is the size: n in one run, 10 n in the other
     <<SEPARATOR~TEXT>>  is TEXT that many times, in which %i counts from 1 and %p from 0
-`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row.
+`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row. `at_limit` is for work that must grow faster than n log n, where
+10 n is the most that a limit allows: only slices and caps count then.
 
 Choose n so that 10 n is large for a user, and a healthy node needs some tenths of a second at most.
 """
@@ -19,6 +20,7 @@ class Row(NamedTuple):
     work: str
     setup: str = ""
     refusal: str = ""
+    at_limit: bool = False
 
 
 FIXTURE = """create table t (id int primary key, a int, b text); create index on t (a)
@@ -151,15 +153,16 @@ ROWS = [
     Row("nested: functions", 100, "select <<~abs(>>a<<~)>> from t"),
     Row("nested: casts", 100, "select a<<~::text::int>> from t", refusal="54001"),
     Row("nested: CASE", 50, "select <<~case when a = %i then 0 else >>a<<~ end>> from t"),
-    Row("nested: BETWEEN", 5, "select <<~(>>(a > 0)<<~ between false and true)>> from t", refusal="54001"),
+    Row("nested: BETWEEN", 4, "select <<~(>>(a > 0)<<~ between false and true)>> from t", refusal="54001"),
     Row("nested: NULLIF", 30, "select <<~nullif(>>a<<~, %i)>> from t"),
-    Row("nested: IN", 5, "select <<~(>>(a > 0)<<~ in (id > 1, id > 2))>> from t", refusal="54001"),
+    Row("nested: IN", 4, "select <<~(>>(a > 0)<<~ in (id > 1, id > 2))>> from t", refusal="54001"),
     Row("nested: AND and OR", 50, "select * from t where <<~(a = %i or (id > %i and >>true<<~))>>"),
     Row("nested: subqueries in FROM", 30, "select * from <<~(select a + 1 a from >>t<<~) s>>"),
     Row("nested: subqueries that read a column twice", 10, "select * from <<~(select a + a - a a from >>t<<~) s>>"),
     Row("nested: scalar subqueries", 20, "select <<~(select >>a<<~)>> from t"),
     Row("nested: IN subqueries", 10, "<<~select a from t where a in (>>1<<~)>>"),
-    Row("nested: views", 20, "select * from v%n", "create view v0 as table t\n<<\n~create view v%i as select * from v%p where a <> -%i>>"),
+    Row("nested: views", 20, "select * from v%n", "create view v0 as table t\n<<\n~create view v%i as select * from v%p where a <> -%i>>",
+        refusal="54001"),
     Row("nested: domains", 9, "select a::d%n from t", "create domain d0 int\n<<\n~create domain d%i d%p check (value > -%i and value <> 0)>>"),
     Row("nested: composite types", 9, "create table n (c c%n); insert into n values (null); select * from n order by c",
         "create type c0 as (a int)\n<<\n~create type c%i as (a c%p, b c%p)>>"),
@@ -252,7 +255,8 @@ ROWS = [
     text("padding", "lpad('x', %n * 3, v)", "btrim(v, 'aé ')", "v::varchar(10000000)", "reverse(v)"),
     text("search", "strpos(v, left(v, %n) || 'x')", "replace(v, 'a', 'bb')", "split_part(v, ' ', -2)", "translate(v, 'a', 'b')"),
     text("LIKE", "v like '%x%'", "v ilike '%x'"),
-    text("regular expressions", "v ~ 'a.x'", "regexp_replace(v, 'x', 'y', 'g')", "substring(v from '(.*)$')"),
+    text("regular expressions", "v ~ 'a.[xy]'", "regexp_replace(v, 'x', 'y', 'g')", "substring(v from '(.*)$')"),
+    text("regular expressions that fail late", "v ~ 'a.*[xy]'", r"v || '!' ~ '^(\w+\s?)*$'", n=20_000),
     text("matches", "regexp_replace(v, 'a', 'y', 'g')", "regexp_count(v, 'a')", "regexp_split_to_array(v, ' ')", n=30_000),
     text("quoting", "quote_literal(v)", "quote_ident(v)", "format('%L', v)", "array[v]::text", "row(v)::text"),
     text("JSON", "to_json(v)::jsonb::text"),
@@ -290,5 +294,6 @@ ROWS = [
     of("polygon(%n, circle '((0,0),1)')", "points of a polygon", 10_000, "v::text::polygon", "v @> point '(0,0)'", "area(path(v))"),
     digits("arithmetic", "v * v", "v * v / (v + 1)", "v % 97", "gcd(v, v + 7)", "sqrt(v)", n=6000),
     digits("logarithms", "ln(v)", "log(v, v + 1)", "log(2, v)", "power(1 + 1 / v, 0.5)"),
+    Row("digits: a logarithm's base near 1", 1638, "select log(('1.' || repeat('0', %n) || '1')::numeric, 2) is null", at_limit=True),
     digits("factorial", "factorial(%n)", n=3000),
 ]

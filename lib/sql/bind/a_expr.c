@@ -304,13 +304,33 @@ static status in_array(struct scope *s, const PgQuery__AExpr *n, struct expr *le
     return array_operator(s, n, left, array, negated, n->location, out);
 }
 
-static status in_item(struct scope *s, const PgQuery__AExpr *n, struct expr *item,
+/* The left side of IN or BETWEEN is bound again for each comparison, up to `times` times: expressions
+ * are trees, no node has two parents. Within each other these numbers multiply. */
+static status bind_repeated(struct scope *s, const PgQuery__AExpr *n, size_t times,
+                            struct expr **out)
+{
+    enum { REPEATS_MAX = 1 << 16 };
+    size_t around = s->b->repeats;
+    status st;
+
+    if (around > 1 && times > 1 && around * times > REPEATS_MAX)
+        return status_hint(
+            status_new(ST_STATEMENT_TOO_COMPLEX,
+                       "IN and BETWEEN within each other repeat an expression more than %d times",
+                       REPEATS_MAX),
+            "Compute the inner expression in a subquery.");
+    s->b->repeats = MAX(around, (size_t)1) * times;
+    st = bind_expr(s, n->lexpr, out);
+    s->b->repeats = around;
+    return st;
+}
+
+static status in_item(struct scope *s, const PgQuery__AExpr *n, size_t times, struct expr *item,
                       struct expr **out)
 {
     struct expr *left;
 
-    /* Bound anew for each item: expressions are trees, no node has two parents. */
-    TRY_RETURN(bind_expr(s, n->lexpr, &left));
+    TRY_RETURN(bind_repeated(s, n, times, &left));
     if (left->kind == EXPR_ROW && item->kind == EXPR_ROW)
         TRY_RETURN(bind_row_comparison(s, op_name(n), left->list.args, left->list.count,
                                        item->list.args, item->list.count, n->location, out));
@@ -324,9 +344,12 @@ static status bind_in(struct scope *s, const PgQuery__AExpr *n, struct expr **ou
     const PgQuery__List *list = n->rexpr->list;
     bool                 negated = strcmp(op_name(n), "<>") == 0;
     struct expr        **items, **fixed, **parts, *left, *array = NULL;
-    size_t               fixed_count = 0, part_count = 0;
+    size_t               fixed_count = 0, part_count = 0, times = 1;
 
-    TRY_RETURN(bind_expr(s, n->lexpr, &left));
+    for (size_t i = 0; i < list->n_items; i++) /* constants share one comparison */
+        times += list->items[i]->node_case != NODE(A_CONST) &&
+                 list->items[i]->node_case != NODE(PARAM_REF);
+    TRY_RETURN(bind_repeated(s, n, times, &left));
     TRY_RETURN(bind_exprs(s, list->items, list->n_items, &items));
     fixed = ARENA_ARRAY(s->b->a, struct expr *, list->n_items + 1);
     parts = ARENA_ARRAY(s->b->a, struct expr *, list->n_items + 1);
@@ -339,7 +362,7 @@ static status bind_in(struct scope *s, const PgQuery__AExpr *n, struct expr **ou
         parts[part_count++] = array;
     for (size_t i = 0; i < list->n_items; i++)
         if (array == NULL || !is_free_of_columns(items[i]))
-            TRY_RETURN(in_item(s, n, items[i], &parts[part_count++]));
+            TRY_RETURN(in_item(s, n, times, items[i], &parts[part_count++]));
     *out = logic(s->b, negated ? EXPR_AND : EXPR_OR, parts, part_count, n->location);
     return STATUS_OK;
 }
@@ -349,9 +372,11 @@ static status bind_in(struct scope *s, const PgQuery__AExpr *n, struct expr **ou
 static status compare(struct scope *s, const PgQuery__AExpr *n, const char *op,
                       const PgQuery__Node *bound, struct expr **out)
 {
+    bool is_symmetric = n->kind == PG_QUERY__A__EXPR__KIND__AEXPR_BETWEEN_SYM ||
+                        n->kind == PG_QUERY__A__EXPR__KIND__AEXPR_NOT_BETWEEN_SYM;
     struct expr *left, *right;
 
-    TRY_RETURN(bind_expr(s, n->lexpr, &left));
+    TRY_RETURN(bind_repeated(s, n, is_symmetric ? 4 : 2, &left));
     TRY_RETURN(bind_expr(s, bound, &right));
     return bind_operator(s, NULL, op, left, right, n->location, out);
 }

@@ -58,17 +58,18 @@ struct scope;
 
 /* One statement's binding. */
 struct binder {
-    struct sql_context      *c;
-    struct arena            *a;
-    slice                    text;
-    struct bind_params      *params; /* NULL: none allowed */
-    size_t                   param_capacity;
-    int                      depth, work;
-    int                      view_depth;
-    bool                     views_closed; /* views are not replaced by their queries */
-    bool                     collates;     /* COLLATE was written somewhere */
-    const struct table_desc *view;         /* whose text this is, NULL: none */
-    const struct binder     *outer;        /* what reads that view */
+    struct sql_context *c;
+    struct arena       *a;
+    slice               text;
+    struct bind_params *params; /* NULL: none allowed */
+    size_t              param_capacity;
+    int                 depth, work;
+    int                 view_depth;
+    size_t repeats;      /* how often IN and BETWEEN around bind the expression at hand; 0: once */
+    bool   views_closed; /* views are not replaced by their queries */
+    bool   collates;     /* COLLATE was written somewhere */
+    const struct table_desc *view;       /* whose text this is, NULL: none */
+    const struct binder     *outer;      /* what reads that view */
     const struct scope      *rule_scope; /* of OLD and NEW, around the statement; NULL: no rule's */
     int                      rule_passes; /* so many views with rules are written through */
     /* NULL, or where a view's relations are found without a hold. */

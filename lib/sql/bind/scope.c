@@ -19,10 +19,16 @@ void scope_push_item(struct scope *s, int table)
                                                     .lateral_ok = true};
 }
 
+/* Far more than the planner joins. Each item's name is compared with all others. */
+enum { ITEMS_MAX = 1000 };
+
 status scope_add_item(struct scope *s, int table)
 {
     const struct table_ref *t = s->q->tables[table];
 
+    if (s->item_count > ITEMS_MAX)
+        return status_new(ST_STATEMENT_TOO_COMPLEX, "FROM has too many items: maximum is %d",
+                          ITEMS_MAX);
     for (size_t i = s->first_rival; has_name(t) && i < s->item_count; i++) {
         const struct table_ref *other = s->q->tables[s->items[i].table];
 

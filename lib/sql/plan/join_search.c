@@ -36,6 +36,7 @@ static void search_init(struct search *s, struct level *lv, const struct exprs *
     for (size_t i = 0; i < quals->count; i++) {
         uint64_t rels = expr_rels(lv, quals->items[i]);
 
+        mem_account_pause(arena_account(lv->p->a));
         if (rels == 0)
             continue; /* asked once, above all joins */
         s->clauses[s->count++] = (struct clause){

@@ -106,8 +106,15 @@ static void from_fixed(struct num *n, const mpz_t v, long bits, int scale)
     n->scale = scale;
 }
 
+/* A term may have a hundred thousand bits. */
+static void pause_in_series(struct arena *a, unsigned long term)
+{
+    if (term % 16 == 0)
+        mem_account_pause(arena_account(a));
+}
+
 /* out = 2 * artanh(p / q), 0 <= p < q: the series 2 * sum (p/q)^(2k+1) / (2k+1). */
-static void log_series(mpz_t out, const mpz_t p, const mpz_t q, long bits)
+static void log_series(struct arena *a, mpz_t out, const mpz_t p, const mpz_t q, long bits)
 {
     mpz_t term, square, part;
 
@@ -122,13 +129,14 @@ static void log_series(mpz_t out, const mpz_t p, const mpz_t q, long bits)
         mpz_tdiv_q_2exp(term, term, (mp_bitcnt_t)bits);
         mpz_tdiv_q_ui(part, term, k);
         mpz_add(out, out, part);
+        pause_in_series(a, k / 2);
     }
     mpz_mul_2exp(out, out, 1);
     mpz_clears(term, square, part, NULL);
 }
 
 /* 2 * artanh(1 / 3). Dividing each term by 9 is far cheaper than log_series()'s multiplication. */
-static void log_of_2(mpz_t out, long bits)
+static void log_of_2(struct arena *a, mpz_t out, long bits)
 {
     mpz_t term, part;
 
@@ -140,12 +148,13 @@ static void log_of_2(mpz_t out, long bits)
         mpz_tdiv_q_ui(term, term, 9);
         mpz_tdiv_q_ui(part, term, k);
         mpz_add(out, out, part);
+        pause_in_series(a, k / 2);
     }
     mpz_clears(term, part, NULL);
 }
 
 /* out = ln(n), n > 0. n = m * 2^k with m near 1; eight square roots bring m nearer still. */
-static void log_fixed(mpz_t out, const struct num *n, long bits)
+static void log_fixed(struct arena *a, mpz_t out, const struct num *n, long bits)
 {
     enum { ROOTS = 8 };
     mpz_t m, power, one, sum;
@@ -169,14 +178,14 @@ static void log_fixed(mpz_t out, const struct num *n, long bits)
     mpz_sub(m, m, one);
     /* The series wants a non-negative argument; artanh is odd. */
     if (mpz_sgn(m) >= 0) {
-        log_series(out, m, sum, bits);
+        log_series(a, out, m, sum, bits);
     } else {
         mpz_neg(m, m);
-        log_series(out, m, sum, bits);
+        log_series(a, out, m, sum, bits);
         mpz_neg(out, out);
     }
     mpz_mul_2exp(out, out, ROOTS);
-    log_of_2(sum, bits);
+    log_of_2(a, sum, bits);
     mpz_mul_si(sum, sum, k);
     mpz_add(out, out, sum);
     mpz_clears(m, power, one, sum, NULL);
@@ -184,13 +193,13 @@ static void log_fixed(mpz_t out, const struct num *n, long bits)
 
 /* out = e^x, x and out fixed point. e^x = 2^k * e^r with |r| < ln 2, the series on r / 2^HALVINGS.
  */
-static void exp_fixed(mpz_t out, const mpz_t x, long bits)
+static void exp_fixed(struct arena *a, mpz_t out, const mpz_t x, long bits)
 {
     enum { HALVINGS = 16 };
     mpz_t ln2, k, r, term;
 
     mpz_inits(ln2, k, r, term, NULL);
-    log_of_2(ln2, bits);
+    log_of_2(a, ln2, bits);
     mpz_fdiv_qr(k, r, x, ln2);
     mpz_tdiv_q_2exp(r, r, HALVINGS);
     mpz_set_ui(out, 1);
@@ -201,6 +210,7 @@ static void exp_fixed(mpz_t out, const mpz_t x, long bits)
         mpz_tdiv_q_2exp(term, term, (mp_bitcnt_t)bits);
         mpz_tdiv_q_ui(term, term, i);
         mpz_add(out, out, term);
+        pause_in_series(a, i);
     }
     for (int i = 0; i < HALVINGS; i++) {
         mpz_mul(out, out, out);
@@ -300,7 +310,7 @@ status numeric_exp(struct arena *a, slice x, slice *out)
     bits = bits_for(scale + (long)fabs(weight * 0.4343) + 16);
     mpz_init(v);
     to_fixed(v, &n, bits);
-    exp_fixed(v, v, bits);
+    exp_fixed(a, v, v, bits);
     from_fixed(&n, v, bits, scale);
     mpz_clear(v);
     return num_pack(a, &n, out);
@@ -332,7 +342,7 @@ status numeric_ln(struct arena *a, slice x, slice *out)
     scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - log_weight(&n), n.scale);
     bits = bits_for(scale + 16);
     mpz_init(v);
-    log_fixed(v, &n, bits);
+    log_fixed(a, v, &n, bits);
     from_fixed(&n, v, bits, scale);
     mpz_clear(v);
     return num_pack(a, &n, out);
@@ -378,8 +388,8 @@ status numeric_log(struct arena *a, slice base, slice x, slice *out)
     scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - (weight_n - weight_b), MAX(b.scale, n.scale));
     bits = bits_for(scale + 2 * labs(weight_b) + labs(weight_n) + 32);
     mpz_inits(v, w, NULL);
-    log_fixed(v, &n, bits);
-    log_fixed(w, &b, bits);
+    log_fixed(a, v, &n, bits);
+    log_fixed(a, w, &b, bits);
     if (mpz_sgn(w) == 0) {
         mpz_clears(v, w, NULL);
         return status_new(ST_DIVISION_BY_ZERO, "division by zero");
@@ -514,18 +524,19 @@ static void power_exact(struct num *x, long e, int scale)
 }
 
 /* |x|^y through logarithms, `weight` being about the decimal weight of the result. */
-static void power_by_log(struct num *x, const struct num *y, double weight, int scale)
+static void power_by_log(struct arena *a, struct num *x, const struct num *y, double weight,
+                         int scale)
 {
     long  bits = bits_for(scale + (long)fabs(weight) + (long)num_digits(y) + 32);
     mpz_t v, w;
 
     mpz_inits(v, w, NULL);
     mpz_abs(x->m, x->m);
-    log_fixed(v, x, bits);
+    log_fixed(a, v, x, bits);
     to_fixed(w, y, bits);
     mpz_mul(v, v, w);
     mpz_tdiv_q_2exp(v, v, (mp_bitcnt_t)bits);
-    exp_fixed(v, v, bits);
+    exp_fixed(a, v, v, bits);
     from_fixed(x, v, bits, scale);
     mpz_clears(v, w, NULL);
 }
@@ -548,7 +559,7 @@ static status power_integer(struct arena *a, struct num *x, const struct num *y,
     if ((double)mpz_sizeinbase(x->m, 2) * fabs((double)e) <= POWER_EXACT_BITS_MAX) {
         power_exact(x, e, scale);
     } else {
-        power_by_log(x, y, weight, scale);
+        power_by_log(a, x, y, weight, scale);
         if (negative)
             mpz_neg(x->m, x->m);
     }
@@ -603,7 +614,7 @@ static status power_real(struct arena *a, struct num *x, const struct num *y, sl
     scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS -
                             (mpz_sgn(x->m) > 0 ? power_weight(x, y, weight) : (int)weight),
                         MAX(x->scale, y->scale));
-    power_by_log(x, y, weight, scale);
+    power_by_log(a, x, y, weight, scale);
     if (negative)
         mpz_neg(x->m, x->m);
     return num_pack(a, x, out);
