@@ -288,14 +288,14 @@ status bind_view_query(struct binder *b, struct query **out)
 
 static status check_view_depth(const struct binder *b, const struct table_desc *d)
 {
-    bool circle = b->view_depth > VIEW_DEPTH_MAX;
-
-    for (; b != NULL && !circle; b = b->outer)
-        circle = b->view != NULL && b->view->oid == d->oid;
-    if (!circle)
-        return STATUS_OK;
-    return status_new(ST_INVALID_OBJECT_DEFINITION,
-                      "infinite recursion detected in rules for relation \"%s\"", d->name);
+    for (const struct binder *outer = b; outer != NULL; outer = outer->outer)
+        if (outer->view != NULL && outer->view->oid == d->oid)
+            return status_new(ST_INVALID_OBJECT_DEFINITION,
+                              "infinite recursion detected in rules for relation \"%s\"", d->name);
+    if (b->view_depth > VIEW_DEPTH_MAX)
+        return status_new(ST_STATEMENT_TOO_COMPLEX,
+                          "views are nested too deeply: maximum is %d levels", VIEW_DEPTH_MAX);
+    return STATUS_OK;
 }
 
 /* A view is its SELECT, bound where it stands, in a text of its own: positions inside it mean

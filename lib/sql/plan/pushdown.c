@@ -210,17 +210,19 @@ static bool passes_barrier(const struct table_ref *ref, struct expr *e)
 
 void push_into_subquery(struct level *lv, struct rel *r)
 {
-    struct exprs kept = {0};
+    struct exprs kept = {0}, given = {0};
 
     for (size_t i = 0; i < r->quals.count; i++) {
         struct expr *e = r->quals.items[i];
 
         if (expr_is_stable(e) && query_takes(r->ref->query, e) && passes_barrier(r->ref, e) &&
             afford_copies(lv, r->table, e))
-            give(lv->p->a, r->ref->query, e);
+            exprs_add(lv->p->a, &given, e);
         else
             exprs_add(lv->p->a, &kept, e);
     }
+    if (given.count > 0)
+        give(lv->p->a, r->ref->query, exprs_and(lv->p->a, &given));
     for (size_t i = 0; i < kept.count; i++)
         limit_by_row_number(lv->p->a, r->ref->query, kept.items[i]);
     r->quals = kept;
