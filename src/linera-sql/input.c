@@ -167,8 +167,10 @@ static bool feed(struct shell *s, const char **line)
     buf_append_cstr(&s->buffer, text);
     buf_put_u8(&s->buffer, '\n');
     while (go_on && !s->quit) {
-        enum scan_stop stop = scan_step(&s->scan, s->buffer.data, s->buffer.size);
+        enum scan_stop stop;
 
+        s->scan.all_escape = scan_all_escape(s);
+        stop = scan_step(&s->scan, s->buffer.data, s->buffer.size);
         if (stop == SCAN_SEMICOLON && shell_active(s)) {
             size_t size = s->scan.at - from;
 

@@ -69,6 +69,13 @@ static void skip_open(struct scan *x, const char *t, size_t size)
     }
 }
 
+bool scan_all_escape(const struct shell *s)
+{
+    const char *value = PQparameterStatus(s->conn, "standard_conforming_strings");
+
+    return value != NULL && strcmp(value, "off") == 0;
+}
+
 /* Does something open at x->at? */
 static bool open_quote(struct scan *x, const char *t, size_t size)
 {
@@ -76,7 +83,7 @@ static bool open_quote(struct scan *x, const char *t, size_t size)
     size_t tag;
 
     if (c == '\'' || c == '"') {
-        x->open = c == '\'' && has_escapes(t, x->at) ? 'e' : c;
+        x->open = c == '\'' && (x->all_escape || has_escapes(t, x->at)) ? 'e' : c;
         x->at++;
         return true;
     }
@@ -243,7 +250,7 @@ size_t scan_variable(const struct shell *s, const char *t, size_t at, size_t siz
 void scan_substitute(const struct shell *s, const char *text, struct buf *out)
 {
     size_t      size = strlen(text);
-    struct scan x = {0};
+    struct scan x = {.all_escape = scan_all_escape(s)};
 
     while (x.at < size) {
         size_t from = x.at, n;

@@ -48,7 +48,8 @@ struct scan {
     char   open;  /* within ' " $ or a comment (*); 'e' is a string with escapes; 0: none */
     int    depth; /* of comments */
     int    brackets;
-    char   tag[64]; /* of $tag$ */
+    char   tag[64];    /* of $tag$ */
+    bool   all_escape; /* every string has escapes; the caller sets it */
 };
 
 /* What is read at the moment. */
@@ -178,6 +179,8 @@ void      copy_skip(struct shell *s);
 
 enum scan_stop { SCAN_END, SCAN_SEMICOLON, SCAN_BACKSLASH };
 
+/* Whether the server has standard_conforming_strings = off. */
+bool           scan_all_escape(const struct shell *s);
 /* Go on through text from where *x stands: to behind a semicolon, to a backslash outside of quotes,
  * or to the end. */
 enum scan_stop scan_step(struct scan *x, const char *text, size_t size);

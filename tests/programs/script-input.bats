@@ -93,3 +93,12 @@ END
     linera-sql -c '\df+ abs' -c '\di+' -c '\dv+' -c '\ds+'
     [ "$(linera-sql -c '\dm' -c '\dp m' | cut -f 3 | uniq)" = 'materialized view' ]
 }
+
+@test "a script is cut into statements as standard_conforming_strings says" {
+    cat >escapes.sql <<'END'
+set standard_conforming_strings = off; set escape_string_warning = off;
+select 'a\'; :n';
+reset standard_conforming_strings; select 'b\'; select :n;
+END
+    [ "$(linera-sql -v n=1 -f escapes.sql | grep -v '^SET\|^RESET' | tr -d '\\' | paste -sd'|')" = "a'; :n|b|1" ]
+}
