@@ -16,12 +16,17 @@ struct set {
     size_t   count;
 };
 
-static void set_add(struct set *s, uint64_t member)
+static bool set_has(const struct set *s, uint64_t member)
 {
     for (size_t i = 0; i < s->count; i++)
         if (s->members[i] == member)
-            return;
-    if (s->count == SET_MAX)
+            return true;
+    return false;
+}
+
+static void set_add(struct set *s, uint64_t member)
+{
+    if (s->count == SET_MAX || set_has(s, member))
         return;
     s->members[s->count++] = member;
     s->digest += hash_u64(member);
@@ -31,7 +36,7 @@ static void set_add(struct set *s, uint64_t member)
 
 struct walk {
     size_t     visits;
-    struct set calls, tables;
+    struct set calls, relations, with_names;
 };
 
 static uint64_t hash_text(const char *text)
@@ -60,7 +65,9 @@ static void note_names(struct walk *w, const ProtobufCMessage *m)
     else if (m->descriptor == &pg_query__type_name__descriptor)
         set_add(&w->calls, hash_name(type->names, type->n_names));
     else if (m->descriptor == &pg_query__range_var__descriptor)
-        set_add(&w->tables, hash_text(((const PgQuery__RangeVar *)m)->relname));
+        set_add(&w->relations, hash_text(((const PgQuery__RangeVar *)m)->relname));
+    else if (m->descriptor == &pg_query__common_table_expr__descriptor)
+        set_add(&w->with_names, hash_text(((const PgQuery__CommonTableExpr *)m)->ctename));
 }
 
 static uint64_t walk_message(struct walk *w, const ProtobufCMessage *m, int depth);
@@ -125,10 +132,14 @@ struct syntax_shape syntax_shape_of(const PgQuery__Node *node)
 {
     struct walk w = {0};
     uint64_t    tree = walk_message(&w, &node->base, 0);
+    struct set  tables = {0};
 
+    for (size_t i = 0; i < w.relations.count; i++)
+        if (!set_has(&w.with_names, w.relations.members[i]))
+            set_add(&tables, w.relations.members[i]);
     return (struct syntax_shape){.tree = mix(tree, w.calls.digest) | 1,
                                  .calls = w.calls.digest,
-                                 .tables = w.tables.digest | 1};
+                                 .tables = tables.digest | 1};
 }
 
 /* ---- plans ---- */
