@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/ahead.h"
+#include "sql/plan/recheck.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
 
@@ -12,7 +13,9 @@ struct lock_op {
     struct batch        raw;
     struct table      **tables;
     struct table_row   *rows;
-    struct eval        *recheck;
+    struct eval        *recheck, **outers;
+    datum              *wide; /* of the recheck; `rows` lie in it */
+    bool               *wide_nulls;
     const struct batch *input; /* NULL: none at hand */
     size_t              input_at;
     size_t              expected_at; /* the locks of the rows before are expected */
@@ -58,6 +61,22 @@ static bool loosen_scan(struct op *op, int table)
     }
 }
 
+static status open_recheck(struct lock_op *o)
+{
+    struct execution          *x = o->op.x;
+    const struct plan_node    *n = o->op.node;
+    const struct plan_recheck *r = n->lock.recheck;
+
+    o->wide = ARENA_ARRAY(x->arena, datum, r->input_at + n->raw_count);
+    o->wide_nulls = ARENA_ARRAY(x->arena, bool, r->input_at + n->raw_count);
+    for (size_t i = 0, at = 0; i < n->lock.count; at += n->lock.locks[i++].layout->column_count)
+        o->rows[i] = (struct table_row){.values = o->wide + at, .nulls = o->wide_nulls + at};
+    o->outers = ARENA_ARRAY(x->arena, struct eval *, r->outer_count);
+    for (size_t i = 0; i < r->outer_count; i++)
+        TRY_RETURN(eval_compile(&x->eval, r->outers[i].on, &o->outers[i]));
+    return r->condition != NULL ? eval_compile(&x->eval, r->condition, &o->recheck) : STATUS_OK;
+}
+
 static status lock_open(struct op *op)
 {
     struct lock_op         *o = (struct lock_op *)op;
@@ -71,14 +90,12 @@ static status lock_open(struct op *op)
         if (!n->lock.locks[i].layout->desc->is_temporary)
             TRY_RETURN(refuse_in_read_only(x, command_name(n->lock.locks[0].strength)));
         TRY_RETURN(table_open(x->c, x->arena, n->lock.locks[i].layout, &o->tables[i]));
-        table_row_init(n->lock.locks[i].layout, x->arena, &o->rows[i]);
         if (n->lock.locks[i].wait == LOCK_WAIT_SKIP || n->lock.locks[i].wait == LOCK_WAIT_ERROR)
             txn_shun_guards(x->c->txn);
         if (n->lock.locks[i].wait == LOCK_WAIT_SKIP)
             o->must_open_loose |= loosen_scan(op->left, n->lock.locks[i].table);
     }
-    return n->lock.recheck != NULL ? eval_compile(&x->eval, n->lock.recheck, &o->recheck)
-                                   : STATUS_OK;
+    return open_recheck(o);
 }
 
 static void lock_close(struct op *op)
@@ -127,40 +144,52 @@ static enum lock_wait wait_of(enum row_lock_wait w)
     return w == LOCK_WAIT_SKIP ? LOCK_SKIP : w == LOCK_WAIT_ERROR ? LOCK_NOWAIT : LOCK_WAIT;
 }
 
-/* The row is newer than the snapshot: ask the condition again and take its columns as they are. */
+/* A locked row is newer than the snapshot: ask the conditions again and take its columns as they are. */
 static status look_again(struct lock_op *o, size_t at, bool *take)
 {
-    const struct plan_node *n = o->op.node;
-    struct eval_row         row = {.values = o->rows[0].values, .nulls = o->rows[0].nulls};
+    const struct plan_recheck *r = o->op.node->lock.recheck;
+    size_t                     count = o->op.node->raw_count;
+    struct eval_row            row = {.values = o->wide, .nulls = o->wide_nulls};
 
-    if (!n->lock.single)
-        return txn_concurrent_update(false);
-    if (o->recheck != NULL)
-        TRY_RETURN(eval_condition(o->recheck, &row, o->op.rows, take));
-    for (size_t i = 0; i < n->lock.column_count; i++) {
-        int16_t number = n->lock.columns[i];
-
-        if (number <= 0)
-            continue;
-        o->raw.columns[i].values[at] = o->rows[0].values[number - 1];
-        o->raw.columns[i].nulls[at] = o->rows[0].nulls[number - 1];
+    for (size_t i = 0; i < count; i++) {
+        o->wide[r->input_at + i] = o->raw.columns[i].values[at];
+        o->wide_nulls[r->input_at + i] = o->raw.columns[i].nulls[at];
     }
-    return STATUS_OK;
+    for (size_t k = 0; k < r->outer_count; k++) {
+        bool holds;
+
+        TRY_RETURN(eval_condition(o->outers[k], &row, o->op.rows, &holds));
+        for (size_t i = 0; !holds && i < count; i++)
+            o->wide_nulls[r->sources[i]] |= r->outers[k].inputs[i];
+    }
+    for (size_t i = 0; i < count; i++) {
+        o->raw.columns[i].values[at] = o->wide[r->sources[i]];
+        o->raw.columns[i].nulls[at] = o->wide_nulls[r->sources[i]];
+    }
+    return o->recheck != NULL ? eval_condition(o->recheck, &row, o->op.rows, take) : STATUS_OK;
 }
 
-static status lock_one(struct lock_op *o, size_t lock, size_t at, bool *take)
+/* Lock the rows that a result row is made of. *take: it still is a result row. */
+static status lock_all(struct lock_op *o, size_t at, bool *take)
 {
-    const struct plan_lock *l = &o->op.node->lock.locks[lock];
-    int                     position = l->key->slot.position;
-    struct txn_row          row;
+    bool has_changed = false;
 
-    if (o->raw.columns[position].nulls[at])
-        return STATUS_OK; /* the null-extended side of an outer join */
-    TRY_RETURN(table_get_row_for(o->tables[lock], &o->raw.columns[position].values[at].s,
-                                 strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
-                                 &o->rows[lock], &row));
-    *take = row.found;
-    return *take && row.changed ? look_again(o, at, take) : STATUS_OK;
+    *take = true;
+    for (size_t i = 0; *take && i < o->op.node->lock.count; i++) {
+        const struct plan_lock *l = &o->op.node->lock.locks[i];
+        struct column          *keys = &o->raw.columns[l->key->slot.position];
+        struct txn_row          row;
+
+        if (keys->nulls[at]) { /* the null-extended side of an outer join */
+            memset(o->rows[i].nulls, true, l->layout->column_count);
+            continue;
+        }
+        TRY_RETURN(table_get_row_for(o->tables[i], &keys->values[at].s, strength_of(l->strength),
+                                     wait_of(l->wait), false, o->op.rows, &o->rows[i], &row));
+        *take = row.found;
+        has_changed |= row.changed;
+    }
+    return *take && has_changed ? look_again(o, at, take) : STATUS_OK;
 }
 
 static void copy_row(struct lock_op *o, const struct batch *b, size_t at)
@@ -253,9 +282,7 @@ static status lock_next(struct op *op, const struct batch **out)
             expect_locks(o);
         o->selected = (uint16_t)batch_live_row(o->input, o->input_at++);
         copy_row(o, o->input, o->selected);
-        take = true;
-        for (size_t k = 0; take && k < op->node->lock.count; k++)
-            TRY_RETURN(lock_one(o, k, o->selected, &take));
+        TRY_RETURN(lock_all(o, o->selected, &take));
     }
     o->rows_wanted -= o->rows_wanted > 0;
     o->raw.rows = o->input->rows;

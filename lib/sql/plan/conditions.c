@@ -127,15 +127,6 @@ struct expr *conditions_in_order(struct planner *p, struct expr *e)
     return exprs_and(p->a, &all);
 }
 
-struct expr *recheck_condition(struct level *lv, int table)
-{
-    struct expr *guards = exprs_and(lv->p->a, &lv->rels[lv->rel_of_table[table]].guards);
-
-    if (guards == NULL)
-        return lv->q->where;
-    return conditions_in_order(lv->p, expr_and(lv->p->a, guards, lv->q->where));
-}
-
 /* ---- common factors ---- */
 
 static bool arm_has(const struct expr *arm, const struct expr *e)

@@ -115,7 +115,7 @@ static struct exprs input_of_change(struct level *lv)
         add_foreign(&w, q->assignments[i].value);
     for (size_t i = 0; i < q->returning_count; i++)
         add_foreign(&w, q->returning[i].expr);
-    add_foreign(&w, q->where);
+    add_foreign(&w, recheck_condition(lv, q->target_table));
     return w.list;
 }
 

@@ -275,13 +275,7 @@ struct plan_node {
                 enum row_lock              strength;
                 enum row_lock_wait         wait;
             } * locks;
-            /* One table only: the condition over a whole row of it (slots are attnum - 1), asked
-             * again when the row changed while it was waited for; then its columns among the
-             * outputs are taken anew. */
-            bool         single;
-            struct expr *recheck;
-            size_t       column_count;
-            int16_t     *columns; /* which column each output is; 0: none */
+            struct plan_recheck *recheck; /* recheck.h */
         } lock;
         struct plan_modify *modify;
     };

@@ -241,16 +241,18 @@ const struct table_statistics *statistics_without_values(struct arena           
 
 /* conditions.c: an AND's parts in the order in which they run: the cheapest first, but none that
  * can fail before a guard. NULL: NULL. */
-struct expr *conditions_in_order(struct planner *p, struct expr *e);
+struct expr         *conditions_in_order(struct planner *p, struct expr *e);
 /* WHERE of the level and the guards of `table`, for a row that has changed while it was waited for.
  * NULL: nothing. */
-struct expr *recheck_condition(struct level *lv, int table);
+struct expr         *recheck_condition(struct level *lv, int table);
+/* The same for the tables that a PLAN_LOCK_ROWS locks, not resolved yet. Both are in recheck.c. */
+struct plan_recheck *recheck_of_locks(struct level *lv, const struct plan_node *n);
 /* (a and b) or (a and c) is a and (b or c). */
-void         take_out_common_factors(struct arena *a, struct expr **place);
+void                 take_out_common_factors(struct arena *a, struct expr **place);
 /* Add what ORs over several relations say of each of them. */
-void         spread_ors(struct level *lv, struct exprs *quals);
+void                 spread_ors(struct level *lv, struct exprs *quals);
 /* The part of all rows that these conditions keep, of those that follow from `e`. */
-double       implied_selectivity(struct level *lv, const struct expr *e);
+double               implied_selectivity(struct level *lv, const struct expr *e);
 
 /* pushdown.c: conditions of a FROM subquery's relation that may stand inside of it move there. */
 void push_into_subquery(struct level *lv, struct rel *r);

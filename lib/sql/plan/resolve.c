@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/plan/recheck.h"
 #include "sql/bind/grouping_sets.h"
 
 /* ---- slots ---- */
@@ -726,37 +727,79 @@ struct expr **row_exprs(struct planner *p, int table, const struct table_layout 
     return column_exprs(p, table, types, NULL, l->column_count);
 }
 
+/* Where the locked tables of a recheck's wide row have the column; SIZE_MAX: nowhere. */
+static size_t locked_position(const struct plan_node *n, const struct expr *e)
+{
+    for (size_t i = 0, at = 0; i < n->lock.count; at += n->lock.locks[i++].layout->column_count) {
+        if (e->kind == EXPR_COLUMN && e->column.table == n->lock.locks[i].table &&
+            e->column.column > 0)
+            return at + (size_t)e->column.column - 1;
+    }
+    return SIZE_MAX;
+}
+
+/* The columns of the locked tables. What else the recheck reads joins the input. */
+static struct exprs recheck_columns(struct planner *p, const struct plan_node *n,
+                                    struct exprs *input)
+{
+    const struct plan_recheck *r = n->lock.recheck;
+    struct leaves              w = {.p = p};
+    struct exprs               wide = {0};
+
+    add_leaves(&w, r->condition);
+    for (size_t i = 0; i < r->outer_count; i++)
+        add_leaves(&w, r->outers[i].on);
+    for (size_t i = 0; i < n->lock.count; i++) {
+        const struct table_layout *l = n->lock.locks[i].layout;
+        struct expr              **row = row_exprs(p, n->lock.locks[i].table, l);
+
+        take_attributes(row, l->column_count, w.list.items, w.list.count, NULL, p);
+        for (size_t k = 0; k < l->column_count; k++)
+            exprs_add(p->a, &wide, row[k]);
+    }
+    for (size_t i = 0; i < w.list.count; i++) {
+        if (locked_position(n, w.list.items[i]) == SIZE_MAX)
+            add_missing(p, input, w.list.items[i]);
+    }
+    return wide;
+}
+
+static status resolve_recheck(struct planner *p, struct plan_node *n, struct exprs *wide,
+                              const struct exprs *input)
+{
+    struct plan_recheck *r = n->lock.recheck;
+
+    r->input_at = wide->count;
+    r->sources = ARENA_ARRAY(p->a, size_t, input->count);
+    for (size_t i = 0; i < input->count; i++)
+        r->sources[i] = MIN(locked_position(n, input->items[i]), r->input_at + i);
+    exprs_add_all(p->a, wide, input);
+    for (struct recheck_outer *o = r->outers; o < r->outers + r->outer_count; o++) {
+        o->inputs = ARENA_ARRAY(p->a, bool, input->count);
+        for (size_t i = 0; i < input->count; i++)
+            o->inputs[i] =
+                input->items[i]->kind == EXPR_COLUMN && o->tables[input->items[i]->column.table];
+        TRY_RETURN(resolve_expr(p, &o->on, wide->items, wide->count));
+    }
+    return resolve_expr(p, &r->condition, wide->items, wide->count);
+}
+
 static status resolve_locks(struct planner *p, struct plan_node *n, struct expr **want,
                             size_t count)
 {
     struct leaves w = {.p = p};
-    struct exprs  input;
+    struct exprs  input, wide;
 
     /* Outputs are computed here, above the lock, from the columns as they are then. */
     add_leaves_of(&w, want, count);
     input = w.list;
     for (size_t i = 0; i < n->lock.count; i++)
         add_missing(p, &input, n->lock.locks[i].key);
+    wide = recheck_columns(p, n, &input);
     TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
     for (size_t i = 0; i < n->lock.count; i++)
         TRY_RETURN(resolve_expr(p, &n->lock.locks[i].key, input.items, input.count));
-    if (n->lock.count == 1) {
-        n->lock.column_count = input.count;
-        n->lock.columns = ARENA_ARRAY(p->a, int16_t, input.count);
-        for (size_t i = 0; i < input.count; i++) {
-            if (input.items[i]->kind == EXPR_COLUMN &&
-                input.items[i]->column.table == n->lock.locks[0].table &&
-                input.items[i]->column.column > 0)
-                n->lock.columns[i] = input.items[i]->column.column;
-        }
-    }
-    if (n->lock.recheck != NULL) {
-        const struct table_layout *l = n->lock.locks[0].layout;
-        struct expr              **row = row_exprs(p, n->lock.locks[0].table, l);
-
-        take_attributes(row, l->column_count, &n->lock.recheck, 1, NULL, p);
-        TRY_RETURN(resolve_expr(p, &n->lock.recheck, row, l->column_count));
-    }
+    TRY_RETURN(resolve_recheck(p, n, &wide, &input));
     return finish(p, n, want, count, input.items, input.count);
 }
 

@@ -570,9 +570,7 @@ static status plan_locks(struct level *lv, struct plan_node **n)
         if ((*n)->kind == PLAN_SCAN && l->strength >= ROW_LOCK_NO_KEY_UPDATE)
             (*n)->scan.is_for_update = true;
     }
-    node->lock.single = lv->rel_count == 1;
-    if (node->lock.single)
-        node->lock.recheck = recheck_condition(lv, lv->rels[0].table);
+    node->lock.recheck = recheck_of_locks(lv, node);
     if (node->lock.count > 0)
         *n = node;
     return STATUS_OK;

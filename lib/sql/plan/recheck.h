@@ -1,0 +1,23 @@
+/* lib/sql/plan/recheck.h: what READ COMMITTED asks again of a result row, when a row that it locks has
+ * changed meanwhile. As in PostgreSQL, the rows of the other tables stay the same. */
+#ifndef LINERA_SQL_PLAN_RECHECK_H
+#define LINERA_SQL_PLAN_RECHECK_H
+
+#include "sql/plan/node.h"
+
+/* Expressions are over a wide row: the columns of each locked table, by number - 1, then the input of
+ * the node that locks. */
+struct plan_recheck {
+    /* Outer joins, inner ones first. If `on` no longer holds, their nullable side becomes null. */
+    size_t outer_count, outer_capacity;
+    struct recheck_outer {
+        struct expr *on;
+        bool        *tables; /* of that side, by position in the query */
+        bool        *inputs; /* the same by column of the input */
+    } * outers;
+    struct expr *condition; /* NULL: none */
+    size_t       input_at;  /* where the input begins */
+    size_t      *sources;   /* by column of the input: where the wide row has its new value */
+};
+
+#endif
