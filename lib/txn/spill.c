@@ -353,6 +353,21 @@ static status check_share(const struct txn *t)
     return STATUS_OK;
 }
 
+status spill_explain(const struct txn *t, status st)
+{
+    status full;
+
+    if (status_code(st) != ST_OUT_OF_MEMORY || strstr(status_message(st), "cannot spill") != NULL ||
+        !t->stays_here || t->charged < t->system->buffer_size)
+        return st;
+    full = status_new(ST_OUT_OF_MEMORY, "%s, and this store cannot spill writes to disk",
+                      status_message(st));
+    st_clear(st);
+    full = status_detail(
+        full, "Only a store on disk can spill, once its upgrade from version 1 is finalized.");
+    return status_hint(full, "Write fewer rows in one transaction, or raise --sql-memory.");
+}
+
 /* Some may have to stay, so what is left is let grow before the next time. */
 static status condense_locks(struct txn *t)
 {

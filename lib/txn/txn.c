@@ -450,8 +450,10 @@ status txn_confirm_error(struct txn *t, status st)
 {
     status loss;
 
-    if (st_ok(st) || t == NULL || t->state != TXN_ACTIVE || !rests_on_reads(st))
+    if (st_ok(st) || t == NULL || t->state != TXN_ACTIVE)
         return st;
+    if (!rests_on_reads(st))
+        return spill_explain(t, st);
     loss = txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
     if (st_ok(loss))
         return st;

@@ -323,6 +323,8 @@ status MAY_YIELD spill_scan_open(struct txn *t, slice start, slice end, bool rev
 status MAY_YIELD spill_scan_next(struct spill_scan *s) MUST_CHECK;
 void             spill_scan_close(struct spill_scan *s); /* Accepts NULL. */
 
+/* Pass `st` on. A lack of memory says so if large writes could not leave the buffer. */
+status           spill_explain(const struct txn *t, status st) MUST_CHECK;
 /* What was written by statements from `seq` on is undone. */
 void             spill_undo(struct txn *t, uint32_t seq);
 void             spill_free(struct txn *t);

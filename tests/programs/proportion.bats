@@ -19,3 +19,18 @@ address_space_mib() { awk '/^VmSize/ { print int($2 / 1024) }' "/proc/$(field_of
     echo "grown by $grown MiB"
     [ "$grown" -lt 600 ]
 }
+
+@test "a store in memory says that it cannot spill writes that are larger than --sql-memory" {
+    start_node mem: --sql-memory 32MiB
+    q 'create table t (k int primary key, v text); create table u (like t)'
+    local i statement
+    for i in 0 1 2 3 4; do
+        q "insert into t select k, repeat('x', 200) from generate_series($i * 50000, $i * 50000 + 49999) k"
+    done
+    for statement in "update t set v = v || 'y'" 'delete from t' 'insert into u select * from t'; do
+        run q "$statement"
+        echo "$statement: $output"
+        [[ $status -eq 0 || $output == *'this store cannot spill writes to disk'* ]]
+    done
+    [[ $output == *'cannot spill'* ]]
+}
