@@ -100,8 +100,10 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
         n->why_split = no_halving;
         n->was_small = true;
     }
-    if (no_merge != NULL)
+    if (no_merge != NULL) {
         n->why_merge = no_merge;
+        n->merge_us = n->merge_misses = 0; /* the next quiet time begins afresh */
+    }
     if (!is_hot)
         placement_set_text(p, &n->advice, NULL);
     if (is_large && now_us >= n->cut_us)
@@ -358,6 +360,8 @@ static slice key_just_below(struct arena *a, slice key)
     return slice_make(below, key.size + BELOW_SIZE);
 }
 
+/* The next look comes later with each miss. A neighbour that is not quiet soon may be: after a move
+ * of its lease it only has to be watched for long enough. So that miss does not add up. */
 static const char *spare_neighbour(const struct look *l, const struct range_state *left)
 {
     if (left == NULL || !slice_eq(left->desc.end, l->d.start) || left->load == NULL)
@@ -366,7 +370,10 @@ static const char *spare_neighbour(const struct look *l, const struct range_stat
         return "together with its left neighbour it would not be small";
     if (l->n->load.is_tied && left->leaseholder != l->p->self)
         return "it is used with other ranges of this node, and its left neighbour is elsewhere";
-    return left->load->is_quiet ? NULL : "its left neighbour is not quiet, or was placed by hand";
+    if (left->load->is_quiet)
+        return NULL;
+    l->n->merge_misses = MIN(l->n->merge_misses, (uint64_t)1);
+    return "its left neighbour is not quiet, or was placed by hand";
 }
 
 static status merge(const struct look *l)
