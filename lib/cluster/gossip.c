@@ -448,6 +448,7 @@ void gossip_put_self(struct cluster *c)
     n.work_us = (uint32_t)MIN(load.work_us, (uint64_t)UINT32_MAX);
     n.writes = (uint32_t)MIN(load.writes, (uint64_t)UINT32_MAX);
     n.strained = load.strained;
+    n.clock_stopped = load.clock_stopped;
     n.sync_us = (uint32_t)MIN(load.sync_us, (uint64_t)UINT32_MAX);
     n.n_past = MIN(c->past_count, (size_t)LIVES_TOLD);
     n.past = identity_pack_past(c, n.n_past, a);
@@ -682,7 +683,7 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
                                          rpc_is_connected(c->options.rpc, m->id),
                                  .load = {r->capacity, r->used, r->available, r->ranges, r->leases,
                                           r->cannot_flush, r->cpu_us, r->lasting_cpu_us, r->work_us,
-                                          r->writes, r->strained, r->sync_us}};
+                                          r->writes, r->strained, r->sync_us, r->clock_stopped}};
 }
 
 bool cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out)

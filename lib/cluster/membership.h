@@ -21,7 +21,8 @@ struct cluster_load {
     /* Smoothed, by the second: see struct allocator_node. `work_us` is the estimate of `cpu_us`. */
     uint64_t cpu_us, lasting_cpu_us, work_us, writes;
     bool     strained;
-    uint64_t sync_us; /* that a sync of its log takes, of late; 0: not known */
+    uint64_t sync_us;       /* that a sync of its log takes, of late; 0: not known */
+    bool     clock_stopped; /* after a forward jump */
 };
 typedef void cluster_load_fn(void *ctx, struct cluster_load *out);
 /* This process must not be the node any more: another one has its identity, or its store is an

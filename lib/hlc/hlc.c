@@ -186,7 +186,8 @@ static uint64_t checked_wall_now(struct hlc *h)
 static status refuse_stopped(void)
 {
     return status_hint(status_new(ST_WRONG_STATE, "the clock has stopped after a forward jump"),
-                       "Check the time service of the machine, then restart the node.");
+                       "Check the time service of the machine. The node continues a few seconds "
+                       "after most nodes have its time; restart a node that is alone.");
 }
 
 static status refuse_drift(struct hlc *h, hlc_ts ts, uint64_t wall_us)

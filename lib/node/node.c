@@ -192,6 +192,7 @@ static void tell_load(void *ctx, struct cluster_load *out)
                                  .used = stats.disk_size,
                                  .available = n->disk_free,
                                  .cannot_flush = stats.cannot_flush,
+                                 .clock_stopped = n->clock != NULL && hlc_is_stopped(n->clock),
                                  .sync_us = env_disk_sync_us(n->env)};
     if (engine_state(n->engine) == ENGINE_READ_ONLY)
         out->available = 0; /* what the file system keeps for others is none of its */

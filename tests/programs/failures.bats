@@ -70,6 +70,8 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     ask_node 1
     linera-chaos inject clock-skew 2 --by 400ms
     until_true 15 finds clock-skew
+    until_true 15 finds clock-stopped
+    [[ "$(says clock-stopped)" == 'node 2 refuses statements: '* ]]
     [[ "$(says clock-skew)" == 'the clock of node 2 is '*' ms ahead of that of node 1; more than 250 ms stops a node: '*chronyc* ]]
     run on 2 'select 1'
     [ "$status" -ne 0 ]

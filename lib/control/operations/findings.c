@@ -223,6 +223,18 @@ static bool is_off_the_clock(const struct scene *s, const struct cluster_node *n
     return true;
 }
 
+/* The end of a skew is a jump too, so such a clock may show the right time. */
+static bool has_stopped_clock(const struct scene *s, const struct cluster_node *n,
+                              struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "node %" PRIu64 " refuses statements: its clock has stopped after a forward jump",
+        n->id);
+    out->advice = "look after its time service (chronyc tracking); it continues a few seconds "
+                  "after most nodes have its time; restart a node that is alone";
+    return n->id == s->self ? hlc_is_stopped(s->plane->clock) : n->live && n->load.clock_stopped;
+}
+
 static const struct cluster_node *asked_node(const struct scene *s)
 {
     for (size_t i = 0; i < s->node_count; i++) {
@@ -693,6 +705,7 @@ static const struct rule {
     {"flush-failed", "error", .of_store = cannot_flush},
     {"no-leader", "error", .of_range = has_no_leader},
     {"clock-skew", "error", .of_node = is_off_the_clock},
+    {"clock-stopped", "error", .of_node = has_stopped_clock},
     {"statement-refused", "error", .of_statement = has_crashed},
     {"insecure", "error", .of_node = is_insecure},
     {"statement-suspected", "warning", .of_statement = is_suspected},
