@@ -206,8 +206,10 @@ class Maker:
             return Part("bool", "(not ", b(), ")")
         if choice < 0.65:
             return Part("bool", "(", a(), r.choice([" is null", " is not null"]), ")")
+        # Before IN (SELECT ...), PostgreSQL takes a bare row(...)::pair for a list of columns.
+        left = "(coalesce(" if kind == "pair" else "(("
         if choice < 0.7:
-            return Part("bool", "(", a(), r.choice([" in (", " not in ("]), *joined(", ", [a() for _ in range(r.choice([1, 2, 3, 12]))]), "))")
+            return Part("bool", left, a(), ")", r.choice([" in (", " not in ("]), *joined(", ", [a() for _ in range(r.choice([1, 2, 3, 12]))]), "))")
         if choice < 0.73:
             return Part("bool", "(", self.value("text", scope, depth), " like ", self.value("text", scope, depth), ")")
         with self.maybe_with(scope, depth) as head:
@@ -216,8 +218,7 @@ class Maker:
                 return Part("bool", r.choice(["exists (", "not exists ("]), *head, "select from ", source, " where ", self.tie(inner, scope, depth), ")")
             where = [" where ", self.tie(inner, scope, depth)] if r.random() < 0.4 else []
             rows = [*head, "select ", self.value(kind, inner + scope, depth - 1), " from ", source, *where]
-        # PostgreSQL takes a bare row(...)::pair for a list of columns.
-        return Part("bool", "(coalesce(" if kind == "pair" else "((", a(), ")", r.choice([" in (", " in (", " not in (", " > any (", " <= all ("]), *rows, "))")
+        return Part("bool", left, a(), ")", r.choice([" in (", " in (", " not in (", " > any (", " <= all ("]), *rows, "))")
 
     def tie(self, left, right, depth):
         """A condition between two scopes; often an equality, with which joins and indexes can work."""

@@ -192,14 +192,14 @@ void materialize_forget(struct op *op);
 bool materialize_in_memory(const struct op *op);
 
 /* The rows of a CTE's tree so far, at least one more than `have` unless these are all: it runs only
- * as far as its readers want. What depends on outer values is run anew for `have` 0. Those behind
- * the ones in memory are on *tape, which grows; NULL: all are in memory. */
+ * as far as its readers want. Those behind the ones in memory are on *tape, which grows; NULL: all
+ * are in memory. */
 struct spill_tape;
 status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row **rows,
                 size_t *count, struct spill_tape **tape) MUST_CHECK;
-/* The rows of its round before, of a recursive one. */
 /* A recursion begins another round: those of its subplans [from, end) that read its rows run again. */
 void   subplans_next_round(struct execution *x, size_t from, size_t end);
+/* The rows of its round before, of a recursive one. */
 void   cte_working_rows(struct execution *x, int subplan, struct kept_row **rows, size_t *count);
 /* The same of its PLAN_RECURSIVE_UNION. */
 void   recursive_union_working(struct op *op, struct kept_row **rows, size_t *count);

@@ -280,6 +280,15 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     return STATUS_OK;
 }
 
+static bool is_deferrable(const struct table_desc *t, const struct index_desc *x)
+{
+    for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++)
+        if (k->index_oid == x->oid && k->deferrable && constraint_owns_index(k->kind))
+            return true;
+    return false;
+}
+
 status table_insert_or_find(struct table *t, struct table_row *row,
                             const struct table_arbiters *arbiters, struct arena *a,
                             struct table_conflict *out)
@@ -293,6 +302,9 @@ status table_insert_or_find(struct table *t, struct table_row *row,
 
         if (d->part_count == 0 || d->state == INDEX_LOGGED || !is_arbiter(d, arbiters))
             continue;
+        if (d->enforces != 0 && is_deferrable(l->desc, d))
+            return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
+                                              "constraints/exclusion constraints as arbiters");
         if (d->enforces != 0)
             TRY_RETURN(exclusion_probe(t, i, row, a, out));
         else if (d->unique)

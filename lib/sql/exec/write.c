@@ -230,24 +230,6 @@ static status note_change(struct write_target *t, const struct table_row *old,
     return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
 }
 
-static status refuse_deferrable_arbiter(const struct write_target *t, const uint32_t *arbiters,
-                                        size_t count)
-{
-    const struct table_desc *d = t->plan->layout->desc;
-
-    for (size_t i = 0; i < d->constraint_count; i++) {
-        const struct constraint_desc *k = &d->constraints[i];
-        bool                          is_arbiter = count == 0;
-
-        for (size_t j = 0; j < count; j++)
-            is_arbiter |= arbiters[j] == k->index_oid;
-        if (is_arbiter && k->deferrable && constraint_owns_index(k->kind))
-            return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
-                                              "constraints/exclusion constraints as arbiters");
-    }
-    return STATUS_OK;
-}
-
 status write_insert(struct write_target *t, struct table_row *row)
 {
     TRY_RETURN(table_insert(t->table, row));
@@ -258,8 +240,6 @@ status write_insert_or_find(struct write_target *t, struct table_row *row,
                             const struct table_arbiters *arbiters, struct arena *a,
                             struct table_conflict *out)
 {
-    if (t->has_exclusions)
-        TRY_RETURN(refuse_deferrable_arbiter(t, arbiters->oids, arbiters->count));
     TRY_RETURN(table_insert_or_find(t->table, row, arbiters, a, out));
     return out->found ? STATUS_OK : note_change(t, NULL, row);
 }

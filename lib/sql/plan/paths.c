@@ -1066,7 +1066,6 @@ static status cte_node(struct level *lv, struct rel *r, struct plan_node **out)
     n->cte.name = owner->q->ctes[r->ref->cte].name;
     n->cte.subplan = s->id;
     n->cte.working = owner->cte_recursing == r->ref->cte + 1;
-    lv->p->outer_scans += s->uses_outer;
     lv->p->round_scans += n->cte.working || s->changes_by_round;
     n->rows = s->node->rows;
     n->total = s->node->rows * COST_ROW;

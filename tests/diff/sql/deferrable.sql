@@ -168,3 +168,9 @@ rollback;
 select * from moved_parent, moved_child;
 begin; delete from moved_parent; truncate moved_child; commit;
 select * from moved_parent;
+
+-- ON CONFLICT is refused only if it comes to ask a deferrable key.
+create table seat (id int primary key, place int unique deferrable);
+insert into seat values (1, 1);
+insert into seat values (1, 2) on conflict do nothing;
+insert into seat values (2, 2) on conflict do nothing;
