@@ -183,12 +183,15 @@ static struct record_shape *shape_new(struct arena *a, size_t room)
     *shape = (struct record_shape){.type = OID_RECORD,
                                    .names = ARENA_ARRAY(a, const char *, room + 1),
                                    .types = ARENA_ARRAY(a, uint32_t, room + 1),
-                                   .typmods = ARENA_ARRAY(a, int32_t, room + 1)};
+                                   .typmods = ARENA_ARRAY(a, int32_t, room + 1),
+                                   .collations = ARENA_ARRAY(a, uint32_t, room + 1)};
     return shape;
 }
 
-static void shape_add(struct record_shape *shape, const char *name, uint32_t type, int32_t typmod)
+static void shape_add(struct record_shape *shape, const char *name, uint32_t type, int32_t typmod,
+                      uint32_t collation)
 {
+    shape->collations[shape->count] = collation;
     shape->names[shape->count] = name;
     shape->types[shape->count] = type;
     shape->typmods[shape->count++] = typmod;
@@ -200,7 +203,8 @@ static const struct record_shape *shape_of_entry(struct arena *a, const struct t
 
     for (size_t i = 0; i < t->column_count; i++)
         if (t->column_names[i] != NULL)
-            shape_add(shape, t->column_names[i], t->column_types[i], t->column_typmods[i]);
+            shape_add(shape, t->column_names[i], t->column_types[i], t->column_typmods[i],
+                      t->column_collations[i]);
     return shape;
 }
 
@@ -210,7 +214,7 @@ static const struct record_shape *shape_of_row(struct arena *a, const struct exp
 
     for (size_t i = 0; i < e->list.count; i++)
         shape_add(shape, e->list.names != NULL ? e->list.names[i] : arena_printf(a, "f%zu", i + 1),
-                  e->list.args[i]->type, e->list.args[i]->typmod);
+                  e->list.args[i]->type, e->list.args[i]->typmod, e->list.args[i]->collation);
     return shape;
 }
 
@@ -220,7 +224,7 @@ static const struct record_shape *shape_of_call(struct arena *a, const struct ex
     struct record_shape   *shape = shape_new(a, f->column_count);
 
     for (size_t i = 0; i < f->column_count; i++)
-        shape_add(shape, f->column_names[i], set_call_column_type(e, i), -1);
+        shape_add(shape, f->column_names[i], set_call_column_type(e, i), -1, 0);
     return f->column_count > 0 ? shape : e->call.shape;
 }
 
@@ -282,7 +286,7 @@ static struct expr *field_at(struct binder *b, struct expr *record,
     struct expr *e =
         expr_new(b->a, EXPR_FIELD, shape->types[at], shape->typmods[at], record->location);
 
-    if (shape->collations != NULL)
+    if (shape->collations != NULL && shape->collations[at] != 0)
         e->collation = shape->collations[at];
     e->field.record = record;
     e->field.position = (int)at;

@@ -28,6 +28,21 @@ struct action {
 
 /* ---- OLD and NEW in the terms of the statement ---- */
 
+/* A value of NEW has the collation of its column. */
+static struct expr *with_collation(struct arena *a, struct expr *value, uint32_t collation)
+{
+    struct expr *e;
+
+    if (value->collation == collation)
+        return value;
+    e = expr_new(a, EXPR_CAST, value->type, value->typmod, -1);
+    e->collation = collation;
+    e->cast.arg = value;
+    e->cast.method = CAST_RELABEL;
+    e->cast.is_implicit = true;
+    return e;
+}
+
 static struct expr *column_value(struct arena *a, const struct query *q, int row, int16_t column)
 {
     const struct table_ref *t = q->tables[q->target_table];
@@ -35,9 +50,11 @@ static struct expr *column_value(struct arena *a, const struct query *q, int row
 
     for (size_t i = 0; row == RULE_NEW && i < q->assignment_count; i++)
         if (q->assignments[i].column == column)
-            return expr_copy_deep(a, q->assignments[i].value);
+            return with_collation(a, expr_copy_deep(a, q->assignments[i].value),
+                                  t->column_collations[column - 1]);
     if (q->kind == QUERY_INSERT) /* a column of a view that the statement leaves out */
-        return expr_null(a, t->column_types[column - 1], -1);
+        return with_collation(a, expr_null(a, t->column_types[column - 1], -1),
+                              t->column_collations[column - 1]);
     e = expr_new(a, EXPR_COLUMN, t->column_types[column - 1], t->column_typmods[column - 1], -1);
     e->collation = t->column_collations[column - 1];
     e->column.table = q->target_table;
@@ -192,17 +209,6 @@ static status read_target(struct scope *rule, struct query *q, int target)
     return expand_view(rule, t->table, &t->query);
 }
 
-static struct expr *with_collation(struct arena *a, struct expr *arg, uint32_t collation)
-{
-    struct expr *e = expr_new(a, EXPR_CAST, arg->type, arg->typmod, -1);
-
-    e->collation = collation;
-    e->cast.arg = arg;
-    e->cast.method = CAST_RELABEL;
-    e->cast.collates = true;
-    return e;
-}
-
 static status become_subquery(struct scope *rule, const struct action *x)
 {
     struct query  *q = x->fired_by;
@@ -215,9 +221,6 @@ static status become_subquery(struct scope *rule, const struct action *x)
 
         targets[i].expr =
             x->carried[i].is_of_rule ? rule_value(q->arena, q, e) : expr_copy(q->arena, e);
-        /* The action reads it as the column that it was bound for. */
-        if (targets[i].expr->collation != e->collation)
-            targets[i].expr = with_collation(q->arena, targets[i].expr, e->collation);
         targets[i].name = x->carried[i].is_of_rule && e->column.column > 0
                               ? q->tables[target]->column_names[e->column.column - 1]
                               : "?column?";

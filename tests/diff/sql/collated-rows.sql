@@ -44,3 +44,8 @@ select currval('letters');
 -- An operator whose operands have no collation gives the default one.
 create table firsts as select '["a"]'::jsonb ->> 0 as x, '{"k": 1}'::json #>> '{k}' as y;
 select collation for (x), collation for ('[1]'::json ->> 0) from firsts;
+
+-- A field of an anonymous row, and a column of NEW, keep their collation.
+select (r).f1 from (select row(word) as r from words) s order by 1;
+create rule spare as on update to words where new.word < 'B' do instead nothing;
+update words set word = 'b';
