@@ -268,7 +268,9 @@ static bool next_entry(void *ctx, struct engine_run_entry *out)
     /* Tables of one index each: so a few rows elsewhere do not make them overlap. */
     if (out->begins_table || s->group.size == 0)
         s->group = key_group(key);
-    s->revision = s->revision->older;
+    /* A statement that writes a key again with a longer value leaves two revisions. */
+    while (s->revision != NULL && s->revision->seq == seq_of(out->revision))
+        s->revision = s->revision->older;
     return true;
 }
 

@@ -23,6 +23,14 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     [ "$(q "select count(*) from t where v between 11 and 20")" = 10 ]
 }
 
+@test "a statement may write a key twice in a transaction that does not fit in memory" {
+    start_node "$BATS_TEST_TMPDIR/db" --sql-memory 64MiB
+    q "create table z (id int primary key, v text); insert into z values (0, 'first')"
+    q "begin; with gone as (delete from z returning *) insert into z select id, v || ' again' from gone;
+       insert into z select n, repeat('x', 1000) from generate_series(1, 20000) n; commit"
+    [ "$(q 'select v from z where id = 0')" = 'first again' ]
+}
+
 @test "a DELETE that locks spans removes its rows and no others, and can be undone" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
     q "create table t (k int primary key, v int, pad text); $fill"
