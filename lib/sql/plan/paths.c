@@ -922,6 +922,8 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     m.wants_order = true;
     if (ix->desc->shard_count > 0)
         add_forward_path(lv, r, ix, &m, out);
+    if (m.has_in) /* it gives no order, and a long list is costly to copy */
+        return;
     n = scan_node(lv, r, ix, &m, &r->quals, true);
     if (order_helps(lv, n))
         path_add(lv, out, n);
