@@ -21,6 +21,7 @@ struct collating {
     struct arena         *a;
     const struct nesting *at; /* NULL: an expression of a table */
     status                st;
+    struct known_rule *known; /* of composite types: the ways to one can double with each level */
 };
 
 /* The collation of an expression. The binder has refused conflicts. */
@@ -150,11 +151,21 @@ static struct rule rule_of_fields(struct collating *g, const struct rule *fields
 }
 
 /* For a composite type, whose definition has the collations. */
+struct known_rule {
+    struct known_rule *next;
+    uint32_t           type;
+    struct rule        rule;
+};
+
 static struct rule rule_of_type(struct collating *g, uint32_t type)
 {
     const struct record_shape *shape = NULL;
     struct rule               *fields;
+    struct known_rule         *k;
 
+    for (k = g->known; k != NULL; k = k->next)
+        if (k->type == type)
+            return k->rule;
     if (may_descend(g))
         g->st = record_shape_of(g->c, g->a, type, &shape);
     if (shape == NULL || !st_ok(g->st))
@@ -165,7 +176,10 @@ static struct rule rule_of_type(struct collating *g, uint32_t type)
             row_type_of(shape->types[i]) != 0
                 ? rule_of_type(g, row_type_of(shape->types[i]))
                 : rule_of(g, shape->collations != NULL ? shape->collations[i] : 0, shape->types[i]);
-    return rule_of_fields(g, fields, shape->count);
+    k = ARENA_NEW(g->a, struct known_rule);
+    *k = (struct known_rule){g->known, type, rule_of_fields(g, fields, shape->count)};
+    g->known = k;
+    return k->rule;
 }
 
 static struct rule rule_at(struct collating *g, const struct nesting *at, struct expr *e);
