@@ -67,6 +67,8 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     [[ "$(on 1 "set role bob; select linera_crash('none') as three from u" 2>&1)" == *"no such crash"* ]]
     [[ "$(on 1 "$as_ann select linera_crash('none') from t" 2>&1)" == *"no such crash"* ]]
     [[ "$(on 1 "$as_ann select k from u")" == *1 ]]
+    run admin doctor
+    [[ "$output" == *"all nodes refuse statements of shape"* ]]
 
     id=$(admin statement list --format tsv --no-header | awk '$2 == "shape-refused" { print $1 }')
     admin statement allow "$id"

@@ -489,6 +489,17 @@ static bool has_crashed(const struct scene *s, const struct refusal *x, struct f
     return x->state == REFUSAL_REFUSED;
 }
 
+static bool has_crashed_twice(const struct scene *s, const struct refusal *x, struct finding *out)
+{
+    out->what = arena_printf(s->a,
+                             "two crashes had the same place, so all nodes refuse statements of "
+                             "shape %s to the role with OID %" PRIu32 ", such as: %.*s",
+                             x->id, x->mark.shape.role, STATEMENT_SHOWN, x->text);
+    out->advice =
+        arena_printf(s->a, "to have them run again: linera-admin statement allow %s", x->id);
+    return x->state == REFUSAL_SHAPE_REFUSED;
+}
+
 static bool is_suspected(const struct scene *s, const struct refusal *x, struct finding *out)
 {
     out->what =
@@ -707,6 +718,7 @@ static const struct rule {
     {"clock-skew", "error", .of_node = is_off_the_clock},
     {"clock-stopped", "error", .of_node = has_stopped_clock},
     {"statement-refused", "error", .of_statement = has_crashed},
+    {"shape-refused", "error", .of_statement = has_crashed_twice},
     {"insecure", "error", .of_node = is_insecure},
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
