@@ -421,6 +421,8 @@ static void main_fiber(struct env *env, void *arg)
         crash_start_again();
     }
     s->exit = status_code(st) == ST_CONFIG_ERROR ? CLI_USAGE : CLI_FAILED;
+    env_yield(
+        env); /* a warning about a long slice must not follow the error, which is the last line */
     cli_fail(PROGRAM, st);
     node_stop(s->node, 0);
     env_stop(env);
