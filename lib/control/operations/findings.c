@@ -44,6 +44,7 @@ struct scene {
     struct cluster_node        *nodes;
     enum rpc_presence          *found;    /* of each: who is there, if it is silent */
     bool                       *is_plain; /* of each: it has said that its store is not encrypted */
+    bool                       *answers;  /* of each: it has answered that question in time */
     size_t                      node_count, encrypted_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
@@ -669,8 +670,9 @@ static bool has_failed(const struct scene *s, const job_record *j, struct findin
 static bool has_other_libraries(const struct scene *s, const struct cluster_node *n,
                                 struct finding *out)
 {
-    const char *changes =
-        n->live && n->id != s->self ? libraries_of_node(s->plane, s->a, n->id) : NULL;
+    const char *changes = s->answers[n - s->nodes] && n->id != s->self
+                              ? libraries_of_node(s->plane, s->a, n->id)
+                              : NULL;
 
     if (changes == NULL)
         return false;
@@ -871,6 +873,7 @@ static void ask_about_encryption(struct scene *scene)
 {
     uint64_t deadline_us = env_deadline(scene->plane->env, ENCRYPTION_US);
 
+    scene->answers = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
     scene->is_plain = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
     for (size_t i = 0; i < scene->node_count; i++) {
         const struct cluster_node *n = &scene->nodes[i];
@@ -880,6 +883,7 @@ static void ask_about_encryption(struct scene *scene)
         if (!n->live || n->state >= NODE_LOST)
             continue;
         st = store_keys_ask_encrypted(scene->plane->keys, n->id, deadline_us, &is_encrypted);
+        scene->answers[i] = st_ok(st);
         scene->is_plain[i] = st_ok(st) && !is_encrypted;
         scene->encrypted_count += is_encrypted;
         st_clear(st);
