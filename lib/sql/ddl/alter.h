@@ -87,4 +87,14 @@ status alter_type_publish(const struct ddl *d, const struct table_desc *t, int16
 status alter_attribute_type(const struct ddl *d, const struct table_desc *t, int16_t number)
     MUST_CHECK;
 
+static inline bool alter_step_adds_column(const struct alter_step *s)
+{
+    return s->command != NULL && s->command->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AddColumn;
+}
+
+/* ADD COLUMN of step *at, and of those that follow it in its pass, as one change of the descriptor.
+ * *at becomes the last of them. */
+status alter_add_columns(const struct ddl *d, const struct table_desc *before, size_t *at)
+    MUST_CHECK;
+
 #endif

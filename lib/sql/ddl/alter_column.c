@@ -55,10 +55,9 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
     return STATUS_OK;
 }
 
-static status add_column(const struct ddl *d, const struct table_desc *before,
+static status add_column(const struct ddl *d, struct table_desc *t,
                          const PgQuery__AlterTableCmd *cmd)
 {
-    struct table_desc   *t = table_desc_copy(d->a, before, 1);
     struct pending       pending = {0};
     struct column_extras extras;
     struct column_desc  *c;
@@ -82,7 +81,25 @@ static status add_column(const struct ddl *d, const struct table_desc *before,
         alter_add_step(d, &(struct alter_step){.pass = constraint_pass(pending.items[i].node),
                                                .constraint = pending.items[i].node,
                                                .column = pending.items[i].column});
-    return catalog_put_table(d->v, t);
+    return sql_turn(d->c);
+}
+
+status alter_add_columns(const struct ddl *d, const struct table_desc *before, size_t *at)
+{
+    const struct alteration *al = d->alteration;
+    enum alter_pass          pass = al->steps[*at].pass;
+    struct table_desc       *t = table_desc_copy(d->a, before, 1);
+
+    TRY_RETURN(views_keep_columns(d, t->oid));
+    for (size_t i = *at; i < al->step_count; i++) {
+        if (al->steps[i].pass != pass)
+            continue;
+        if (!alter_step_adds_column(&al->steps[i]))
+            break;
+        TRY_RETURN(add_column(d, t, al->steps[i].command));
+        *at = i;
+    }
+    return t->column_count > before->column_count ? catalog_put_table(d->v, t) : STATUS_OK;
 }
 
 /* ---- DROP COLUMN ---- */
@@ -364,10 +381,6 @@ status alter_column(const struct ddl *d, const struct table_desc *t,
 {
     int16_t number;
 
-    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AddColumn) {
-        TRY_RETURN(views_keep_columns(d, t->oid));
-        return add_column(d, t, cmd);
-    }
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_DropColumn)
         return drop_column(d, t, cmd);
     if (!given(cmd->name))

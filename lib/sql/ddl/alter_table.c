@@ -364,7 +364,9 @@ static status run_passes(const struct ddl *d)
             if ((int)step.pass != pass)
                 continue;
             TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
-            if (step.command != NULL)
+            if (alter_step_adds_column(&step))
+                TRY_RETURN(alter_add_columns(d, t, &i));
+            else if (step.command != NULL)
                 TRY_RETURN(run_table_command(d, t, step.command));
             else
                 TRY_RETURN(add_constraint(d, t, step.constraint, step.column));
