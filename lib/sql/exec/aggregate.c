@@ -29,6 +29,7 @@ struct agg_call {
     struct eval                 *filter;
     bool                        *passes; /* by row of the input batch: FILTER lets it through */
     const struct column        **columns;
+    struct column               *side_by_side; /* copies of them, for row_keep() */
     datum                       *values;
     bool                        *nulls;
     struct row_shape             shape;
@@ -104,6 +105,7 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     g->all_count = e->aggregate.arg_count + e->aggregate.sort_arg_count;
     g->args = ARENA_ARRAY(x->arena, struct eval *, g->all_count);
     g->columns = ARENA_ARRAY(x->arena, const struct column *, g->all_count);
+    g->side_by_side = ARENA_ARRAY(x->arena, struct column, g->all_count + 1);
     g->values = ARENA_ARRAY(x->arena, datum, g->all_count);
     g->nulls = ARENA_ARRAY(x->arena, bool, g->all_count);
     types = ARENA_ARRAY(x->arena, uint32_t, g->all_count);
@@ -328,13 +330,11 @@ static status add_row(struct agg_op *o, struct arena *state_arena, struct group 
         if (g->plan->grouping != NULL || (g->filter != NULL && !g->passes[row]))
             continue;
         if (g->holds) {
-            struct column columns[FUNCTION_ARGS_MAX + 1];
-
             for (size_t k = 0; k < g->all_count; k++)
-                columns[k] = *g->columns[k];
+                g->side_by_side[k] = *g->columns[k];
             if (group == o->current)
                 a = o->held;
-            held_add(a, &group->held[i], row_keep(a, &g->shape, columns, row));
+            held_add(a, &group->held[i], row_keep(a, &g->shape, g->side_by_side, row));
             continue;
         }
         for (size_t k = 0; k < g->arg_count; k++) {

@@ -170,6 +170,7 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
 static status wide_expr(struct level *lv, const struct exprs *wide, struct expr *e,
                         struct expr **out)
 {
+    mem_account_pause(arena_account(lv->p->a));
     *out = e;
     return resolve_expr(lv->p, out, wide->items, wide->count);
 }

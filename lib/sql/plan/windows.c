@@ -12,10 +12,10 @@ struct window {
 };
 
 struct windows {
-    struct arena  *a;
-    size_t         count, capacity;
-    struct window *all;  /* in the order of computing */
-    struct exprs   keys; /* of ORDER BY and GROUP BY, then of the windows as they are met */
+    struct arena   *a;
+    size_t          count, capacity;
+    struct window  *all;  /* in the order of computing */
+    struct expr_set keys; /* of ORDER BY and GROUP BY, then of the windows as they are met */
 };
 
 void drop_window_definitions(struct level *lv)
@@ -27,13 +27,12 @@ void drop_window_definitions(struct level *lv)
 
 static size_t key_rank(struct windows *w, struct expr *key)
 {
-    size_t rank = 0;
+    int rank = expr_set_find(w->a, &w->keys, key);
 
-    while (rank < w->keys.count && !expr_equal(w->keys.items[rank], key))
-        rank++;
-    if (rank == w->keys.count)
-        exprs_add(w->a, &w->keys, key);
-    return rank;
+    if (rank >= 0)
+        return (size_t)rank;
+    exprs_add(w->a, &w->keys.list, key);
+    return w->keys.list.count - 1;
 }
 
 static struct window *window_for(struct windows *w, const struct expr *call)
@@ -91,9 +90,9 @@ static struct windows windows_of(const struct level *lv)
     struct windows      w = {.a = lv->p->a};
 
     for (size_t i = 0; i < q->sort_count; i++)
-        exprs_add_new(w.a, &w.keys, q->targets[q->sort[i].target].expr);
+        (void)key_rank(&w, q->targets[q->sort[i].target].expr);
     for (size_t i = 0; i < q->group_count; i++)
-        exprs_add_new(w.a, &w.keys, q->targets[q->group[i]].expr);
+        (void)key_rank(&w, q->targets[q->group[i]].expr);
     for (size_t i = 0; i < q->target_count; i++)
         collect_call(&q->targets[i].expr, &w);
     sort_stable(arena_heap(w.a), w.all, w.count, sizeof *w.all, compare_windows, NULL);
@@ -123,7 +122,7 @@ struct exprs all_window_keys(const struct level *lv)
 {
     struct windows w = windows_of(lv);
     struct exprs   keys = {0};
-    bool          *is_listed = ARENA_ARRAY(w.a, bool, w.keys.count + 1);
+    bool          *is_listed = ARENA_ARRAY(w.a, bool, w.keys.list.count + 1);
 
     for (const struct window *v = w.all; v != NULL && v < w.all + w.count; v++) {
         for (size_t k = 0; k < v->calls.list.items[0]->window.key_count; k++) {
