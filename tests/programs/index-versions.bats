@@ -16,7 +16,9 @@ use_old_zones() {
     PATH=$BATS_TEST_TMPDIR/bin:$PATH
 }
 
-findings() { linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT" -F json | jq -r --arg rule "$1" '.findings[] | select(.rule == $rule) | .what'; }
+findings() {
+    linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT" -F json | jq -r --arg rule "$1" '.findings[] | select(.rule == $rule) | .what'
+}
 
 @test "the doctor names the indexes of a zone that has changed, and queries do without them until REINDEX" {
     local day="(at at time zone 'Asia/Almaty')::date"
