@@ -81,6 +81,8 @@ static status open_conflict(struct modify_op *o)
 
     if (k == NULL)
         return STATUS_OK;
+    if (k->lacks_arbiter)
+        return conflict_lacks_arbiter();
     o->arbiters =
         (struct table_arbiters){k->arbiters, k->arbiter_count, o->strength,
                                 k->action == CONFLICT_UPDATE ? LOCK_KEEP : LOCK_KEEP_IF_ABSENT};

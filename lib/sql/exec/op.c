@@ -107,9 +107,6 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     op->rows = arena_new(arena_heap(x->arena), &x->account);
     *out = op; /* closed by the caller even when what follows fails */
     TRY_RETURN(sql_check_stack(x->eval.c));
-    if (n->kind == PLAN_MODIFY && n->modify->on_conflict != NULL &&
-        n->modify->on_conflict->lacks_arbiter)
-        return conflict_lacks_arbiter();
     if (x->stats != NULL)
         x->stats[n->id] = &op->stats;
     if (n->left != NULL)
@@ -160,7 +157,8 @@ bool is_row_error(status st)
 {
     const char *state = st_ok(st) ? "" : status_sqlstate(st);
 
-    return state[0] == '2' && state[1] >= '1' && state[1] <= '3';
+    /* Class 42: a cast to regclass and its kin finds no such name. */
+    return (state[0] == '2' && state[1] >= '1' && state[1] <= '3') || strncmp(state, "42", 2) == 0;
 }
 
 status op_hold(struct op *op, status st, size_t rows)

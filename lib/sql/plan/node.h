@@ -116,7 +116,8 @@ struct subplan {
     bool       is_unread;        /* a WITH query that runs only for what it writes */
     bool       is_volatile;      /* of an expression: it calls a volatile function */
     bool       hashed;           /* ANY over '=': rows are kept in a table */
-    /* Outer values that alone decide the result, so that it holds until one changes; or none. */
+    /* Outer values that alone decide the result, so that it holds until one changes; or none. Of a
+     * WITH query: all that it reads. */
     size_t     input_count;
     const int *inputs;
 };

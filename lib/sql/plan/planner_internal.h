@@ -116,7 +116,6 @@ struct planner {
     size_t              initplan_count;
     size_t              copied_nodes;  /* growth.c */
     size_t              checked_nodes; /* check.c */
-    size_t              outer_scans; /* so many scans are of a WITH that depends on an outer row */
     size_t round_scans; /* so many scans have rows that change from round to round of a recursion */
     const struct plan_values *values;   /* of the parameters; NULL: not known */
     struct known_search      *searches; /* searches.c */

@@ -489,10 +489,12 @@ static status resolve_aggregate(struct planner *p, struct plan_node *n, struct e
 static status resolve_keys(struct planner *p, struct plan_key *keys, size_t count,
                            const struct exprs *input)
 {
+    struct fix f = fix_for(p, input->items, input->count);
+
     for (size_t i = 0; i < count; i++) {
         struct expr *e = keys[i].expr;
 
-        TRY_RETURN(resolve_expr(p, &e, input->items, input->count));
+        TRY_RETURN(fix_expr(&f, &e));
         ASSERT(e->kind == EXPR_SLOT);
         keys[i].position = e->slot.position;
     }
@@ -663,6 +665,53 @@ static status resolve_window_call(struct planner *p, struct expr *call, const st
     return resolve_expr(p, &call->window.filter, input->items, input->count);
 }
 
+/* Each window sorts the results of all windows before it. Many of them travel in records, or else the
+ * plan and its time would grow with the square of their number. */
+enum { CARRIED_MAX = 64, RECORD_FIELDS = 32 };
+
+/* Ask the input for `e` as a field of *record, which is its column *position. */
+static struct expr *carry_in_record(struct planner *p, struct exprs *input, struct expr *e,
+                                    struct expr **record, int *position)
+{
+    struct expr *field = expr_new(p->a, EXPR_FIELD, e->type, e->typmod, e->location);
+
+    if (*record == NULL || (*record)->list.count == RECORD_FIELDS) {
+        *record = expr_new(p->a, EXPR_ROW, OID_RECORD, -1, -1);
+        (*record)->list.args = ARENA_ARRAY(p->a, struct expr *, RECORD_FIELDS);
+        *position = (int)input->count;
+        exprs_add(p->a, input, *record);
+    }
+    field->collation = e->collation;
+    field->field.record = slot_expr(p, *record, *position);
+    field->field.position = (int)(*record)->list.count;
+    field->field.name = "?column?";
+    (*record)->list.args[(*record)->list.count++] = e;
+    return field;
+}
+
+/* Ask the input for what the outputs need. Returns the outputs. */
+static struct expr **ask_window_input(struct node_leaves *w, struct expr **want, size_t count)
+{
+    struct planner *p = w->leaves.p;
+    struct expr   **outputs = ARENA_ARRAY(p->a, struct expr *, count + 1), *record = NULL;
+    int             position = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct expr *e = outputs[i] = want[i];
+
+        if (is_bare(e) || !computed_visit(&e, w))
+            window_free_visit(&e, w);
+        else if (count > CARRIED_MAX && e->kind != EXPR_ROW && expr_has_kind(e, EXPR_WINDOW))
+            outputs[i] = carry_in_record(p, &w->leaves.list, e, &record, &position);
+        else if (count > CARRIED_MAX && expr_is_stable(e) && !expr_has_kind(e, EXPR_WINDOW) &&
+                 !expr_has_kind(e, EXPR_SET_CALL))
+            given_visit(&e, w); /* such as the key of a later window: it is computed here */
+        else
+            exprs_add(p->a, &w->leaves.list, e); /* each volatile twin has its own value */
+    }
+    return outputs;
+}
+
 static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
                              size_t count)
 {
@@ -670,14 +719,8 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
                             .n = n,
                             .calls.list = {.items = n->window.calls, .count = n->window.count}};
     struct exprs       provides = {0}, *input = &w.leaves.list;
+    struct expr      **outputs = ask_window_input(&w, want, count);
 
-    /* What is handed on whole is not searched for: there may be many, or volatile twins. */
-    for (size_t i = 0; i < count; i++) {
-        if (!is_bare(want[i]) && computed_visit(&want[i], &w))
-            exprs_add(p->a, input, want[i]);
-        else
-            window_free_visit(&want[i], &w);
-    }
     p->copied_nodes += count; /* for the size of batches */
     for (size_t i = 0; i < n->window.key_count; i++)
         add_missing(p, input, n->window.keys[i].expr);
@@ -697,7 +740,9 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
         exprs_add(p->a, &provides, plan_copy_expr(p->a, n->window.calls[i]));
         TRY_RETURN(resolve_window_call(p, n->window.calls[i], input));
     }
-    return finish(p, n, want, count, provides.items, provides.count);
+    TRY_RETURN(finish(p, n, outputs, count, provides.items, provides.count));
+    n->provides = want;
+    return STATUS_OK;
 }
 
 static status resolve_children(struct planner *p, struct plan_node *n, struct expr **want,

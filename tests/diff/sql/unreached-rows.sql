@@ -58,3 +58,5 @@ create sequence asked;
 select k, count(*) filter (where nextval('asked') > 0) from step group by k;
 select currval('asked');
 select count(*) filter (where nextval('asked') % 3 = 0) from step;
+
+select exists (select from step where (case when n = 5 then 'absent' else 'step' end)::regclass is not null);

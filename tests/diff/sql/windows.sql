@@ -81,3 +81,32 @@ select ntile(0) over () from w;
 select nth_value(k, 0) over () from w;
 select g from w group by g window a as (order by k);
 select sum(generate_series(1, 2)) over () from w;
+
+-- So many windows that their results travel in records.
+create table shelved as select id, nullif(id % 3, 0) as shelf from generate_series(1, 6) id;
+select id + 1, sum(id) over (order by id * 1 % 7, id), max(shelf::text) over (order by id * 2 % 7, id), rank() over (order by id * 3 % 7, id), 1 +
+    lag(id) over (order by id * 4 % 7, id), sum(id) over (order by id * 5 % 7, id), max(shelf::text) over (order by id * 6 % 7, id), rank() over
+    (order by id * 7 % 7, id), 1 + lag(id) over (order by id * 8 % 7, id), sum(id) over (order by id * 9 % 7, id), max(shelf::text) over (order by
+    id * 10 % 7, id), rank() over (order by id * 11 % 7, id), 1 + lag(id) over (order by id * 12 % 7, id), sum(id) over (order by id * 13 % 7, id),
+    max(shelf::text) over (order by id * 14 % 7, id), rank() over (order by id * 15 % 7, id), 1 + lag(id) over (order by id * 16 % 7, id), sum(id)
+    over (order by id * 17 % 7, id), max(shelf::text) over (order by id * 18 % 7, id), rank() over (order by id * 19 % 7, id), 1 + lag(id) over
+    (order by id * 20 % 7, id), sum(id) over (order by id * 21 % 7, id), max(shelf::text) over (order by id * 22 % 7, id), rank() over (order by id
+    * 23 % 7, id), 1 + lag(id) over (order by id * 24 % 7, id), sum(id) over (order by id * 25 % 7, id), max(shelf::text) over (order by id * 26 %
+    7, id), rank() over (order by id * 27 % 7, id), 1 + lag(id) over (order by id * 28 % 7, id), sum(id) over (order by id * 29 % 7, id),
+    max(shelf::text) over (order by id * 30 % 7, id), rank() over (order by id * 31 % 7, id), 1 + lag(id) over (order by id * 32 % 7, id), sum(id)
+    over (order by id * 33 % 7, id), max(shelf::text) over (order by id * 34 % 7, id), rank() over (order by id * 35 % 7, id), 1 + lag(id) over
+    (order by id * 36 % 7, id), sum(id) over (order by id * 37 % 7, id), max(shelf::text) over (order by id * 38 % 7, id), rank() over (order by id
+    * 39 % 7, id), 1 + lag(id) over (order by id * 40 % 7, id), sum(id) over (order by id * 41 % 7, id), max(shelf::text) over (order by id * 42 %
+    7, id), rank() over (order by id * 43 % 7, id), 1 + lag(id) over (order by id * 44 % 7, id), sum(id) over (order by id * 45 % 7, id),
+    max(shelf::text) over (order by id * 46 % 7, id), rank() over (order by id * 47 % 7, id), 1 + lag(id) over (order by id * 48 % 7, id), sum(id)
+    over (order by id * 49 % 7, id), max(shelf::text) over (order by id * 50 % 7, id), rank() over (order by id * 51 % 7, id), 1 + lag(id) over
+    (order by id * 52 % 7, id), sum(id) over (order by id * 53 % 7, id), max(shelf::text) over (order by id * 54 % 7, id), rank() over (order by id
+    * 55 % 7, id), 1 + lag(id) over (order by id * 56 % 7, id), sum(id) over (order by id * 57 % 7, id), max(shelf::text) over (order by id * 58 %
+    7, id), rank() over (order by id * 59 % 7, id), 1 + lag(id) over (order by id * 60 % 7, id), sum(id) over (order by id * 61 % 7, id),
+    max(shelf::text) over (order by id * 62 % 7, id), rank() over (order by id * 63 % 7, id), 1 + lag(id) over (order by id * 64 % 7, id), sum(id)
+    over (order by id * 65 % 7, id), max(shelf::text) over (order by id * 66 % 7, id), rank() over (order by id * 67 % 7, id), 1 + lag(id) over
+    (order by id * 68 % 7, id), sum(id) over (order by id * 69 % 7, id), max(shelf::text) over (order by id * 70 % 7, id), rank() over (order by id
+    * 71 % 7, id), 1 + lag(id) over (order by id * 72 % 7, id), sum(id) over (order by id * 73 % 7, id), max(shelf::text) over (order by id * 74 %
+    7, id), rank() over (order by id * 75 % 7, id), 1 + lag(id) over (order by id * 76 % 7, id), sum(id) over (order by id * 77 % 7, id),
+    max(shelf::text) over (order by id * 78 % 7, id), rank() over (order by id * 79 % 7, id), 1 + lag(id) over (order by id * 80 % 7, id) from
+    shelved order by 5, 1;
