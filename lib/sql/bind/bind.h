@@ -23,12 +23,6 @@ struct bind_literals {
     struct bind_literal *items;
 };
 
-/* What catalog_list_tables() gives. */
-struct table_list {
-    const struct table_desc **items;
-    size_t                    count;
-};
-
 struct bind_params {
     uint32_t
         *types; /* grows in the binder's arena: known types in, decided types out; 0: to be found */

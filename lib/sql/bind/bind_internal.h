@@ -71,9 +71,8 @@ struct binder {
     const struct table_desc *view;       /* whose text this is, NULL: none */
     const struct binder     *outer;      /* what reads that view */
     const struct scope      *rule_scope; /* of OLD and NEW, around the statement; NULL: no rule's */
-    int                      rule_passes; /* so many views with rules are written through */
-    /* NULL, or where a view's relations are found without a hold. */
-    const struct table_list *listed;
+    int                      rule_passes;   /* so many views with rules are written through */
+    bool                     holds_nothing; /* a view's relations are found without a hold */
     /* Relations that go by the names of when the view was made, until its text is bound. */
     struct table_ref       **old_names;
     size_t                   old_name_count, old_name_capacity;

@@ -2,6 +2,7 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/search_cycle.h"
+#include "sql/catalog/search.h"
 
 /* What FROM names: relations, views, common table expressions, subqueries. */
 
@@ -215,11 +216,8 @@ static status find_relation(struct scope *s, const PgQuery__RangeVar *r, enum ta
     status         st = STATUS_OK;
 
     *out = NULL;
-    for (size_t i = 0; oid != 0 && b->listed != NULL && i < b->listed->count; i++) {
-        *out = b->listed->items[i];
-        if ((*out)->oid == oid)
-            return STATUS_OK;
-    }
+    if (oid != 0 && b->holds_nothing && (*out = catalog_pin_table(b->c->catalog, oid)) != NULL)
+        return STATUS_OK;
     if (oid != 0) {
         TRY_RETURN(catalog_hold_by_oid(b->c->catalog, oid, hold, out));
         return *out != NULL ? STATUS_OK : relation_missing(s, r);

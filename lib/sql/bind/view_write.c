@@ -109,11 +109,11 @@ static status writable_at(struct binder b, const struct table_desc *t, struct wr
     return STATUS_OK;
 }
 
-status relation_writable(struct sql_context *c, struct arena *a, const struct table_list *all,
-                         const struct table_desc *t, struct writable *out)
+status relation_writable(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                         struct writable *out)
 {
-    return writable_at((struct binder){.c = c, .a = a, .views_closed = true, .listed = all}, t,
-                       out);
+    return writable_at((struct binder){.c = c, .a = a, .views_closed = true, .holds_nothing = true},
+                       t, out);
 }
 
 /* ---- the chain ---- */

@@ -14,10 +14,9 @@ struct writable {
     bool *columns; /* by position: it can be assigned */
 };
 
-/* For the catalogs: what a table or a view takes. It holds none of the relations in `all`, so it
+/* For the catalogs: what a table or a view takes. It holds no relation, so it
  * neither waits for a schema change nor keeps one waiting. */
 status MAY_YIELD relation_writable(struct sql_context *c, struct arena *a,
-                                   const struct table_list *all, const struct table_desc *t,
-                                   struct writable *out) MUST_CHECK;
+                                   const struct table_desc *t, struct writable *out) MUST_CHECK;
 
 #endif

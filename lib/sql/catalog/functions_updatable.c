@@ -1,5 +1,6 @@
 /* Which statements can write to a relation, or to a column of it. */
 #include "sql/bind/view_write.h"
+#include "sql/catalog/search.h"
 #include "sql/func/implement.h"
 
 /* The bits of pg_relation_is_updatable(). */
@@ -9,21 +10,19 @@ enum { TAKES_UPDATE = 4, TAKES_INSERT = 8, TAKES_DELETE = 16 };
 static status find_writable(const struct fn_call *call, uint32_t oid, struct writable *out,
                             size_t *column_count)
 {
-    struct sql_context       *c = call->context;
-    const struct table_desc **list = NULL;
-    size_t                    count = 0;
+    struct sql_context *c = call->context;
 
     *out = (struct writable){0};
     *column_count = 0;
-    if (c->catalog != NULL)
-        TRY_RETURN(catalog_list_tables(c->catalog, call->arena, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (list[i]->oid != oid)
-            continue;
-        *column_count = list[i]->column_count;
-        return relation_writable(c, call->arena, &(struct table_list){list, count}, list[i], out);
-    }
-    return STATUS_OK;
+    if (c->catalog == NULL)
+        return STATUS_OK;
+    TRY_RETURN(catalog_view_prove(c->catalog));
+    const struct table_desc *t = catalog_pin_table(c->catalog, oid);
+
+    if (t == NULL || (t->database_oid != 0 && t->database_oid != c->database_oid))
+        return STATUS_OK;
+    *column_count = t->column_count;
+    return relation_writable(c, call->arena, t, out);
 }
 
 FN(pg_relation_is_updatable)

@@ -6,6 +6,7 @@
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/search.h"
 #include "sql/types/regtypes.h"
 
 enum {
@@ -96,21 +97,15 @@ static void tell_nodes(struct catalog *c, struct arena *a, uint64_t storage_id, 
 static const char *words_for_operators(struct catalog_view *v, struct arena *a, uint64_t storage_id,
                                        uint64_t key_id)
 {
-    size_t          count;
-    struct object **tables = view_list(v, a, OBJECT_TABLE, 0, &count);
+    const struct table_desc *t = catalog_table_of_storage(v, storage_id);
+    const struct object     *database;
+    struct advice            advice;
 
-    for (size_t i = 0; i < count; i++) {
-        const struct table_desc *t = tables[i]->table;
-        const struct object     *database;
-        struct advice            advice;
-
-        if (t->storage_id != storage_id || t->is_temporary || !advise(v, a, t, key_id, &advice))
-            continue;
-        database = view_peek(v, OBJECT_DATABASE, t->database_oid);
-        return arena_printf(a, "%s; in database \"%s\", %s", advice.problem,
-                            database != NULL ? database->database->name : "?", advice.remedy);
-    }
-    return NULL;
+    if (t == NULL || t->is_temporary || !advise(v, a, t, key_id, &advice))
+        return NULL;
+    database = view_peek(v, OBJECT_DATABASE, t->database_oid);
+    return arena_printf(a, "%s; in database \"%s\", %s", advice.problem,
+                        database != NULL ? database->database->name : "?", advice.remedy);
 }
 
 const char *hot_keys_report(struct catalog *c, struct arena *a, slice key)

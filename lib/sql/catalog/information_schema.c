@@ -16,12 +16,6 @@ static const char *database_name(struct rows *r)
     return o != NULL ? o->database->name : r->c->database;
 }
 
-static status writable(struct rows *r, const struct table_desc **list, size_t count,
-                       const struct table_desc *t, struct writable *out)
-{
-    return relation_writable(r->c, r->a, &(struct table_list){list, count}, t, out);
-}
-
 static const char *yes_no(bool yes)
 {
     return yes ? "YES" : "NO";
@@ -100,7 +94,7 @@ status scan_tables(struct rows *r)
             continue;
         struct writable w;
 
-        TRY_RETURN(writable(r, list, count, t, &w));
+        TRY_RETURN(relation_writable(r->c, r->a, t, &w));
         row_begin(r);
         NAME_OF_TABLE(r, tables, table_catalog, table_schema, table_name, t);
         row_text(r, COLUMN_AT(tables, table_type),
@@ -158,7 +152,7 @@ status scan_views(struct rows *r)
         struct writable w;
 
         if (list[i]->kind == RELATION_VIEW && shows(r, list[i], ACL_ALL)) {
-            TRY_RETURN(writable(r, list, count, list[i], &w));
+            TRY_RETURN(relation_writable(r->c, r->a, list[i], &w));
             TRY_RETURN(view_row(r, list[i], &w));
         }
     }
@@ -286,7 +280,7 @@ status scan_columns(struct rows *r)
             continue;
         struct writable w;
 
-        TRY_RETURN(writable(r, list, count, list[i], &w));
+        TRY_RETURN(relation_writable(r->c, r->a, list[i], &w));
         for (size_t j = 0; j < list[i]->column_count; j++)
             if (!list[i]->columns[j].dropped &&
                 shows_column(r, list[i], list[i]->columns[j].number))

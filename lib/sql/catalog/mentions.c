@@ -117,6 +117,8 @@ static void add_table(struct mention_list *l, const struct table_desc *t)
                                         .depends_count = t->depends_count});
     if (view_text_is_old(t))
         add(l, mention_term(MENTION_OLD_TEXT, 0));
+    if (t->kind == RELATION_TABLE)
+        add(l, mention_term(MENTION_STORAGE, t->storage_id));
     add_use(l, t->of_type);
     add_use(l, t->sequence.owner_table_oid);
     for (size_t i = 0; i < t->column_count; i++) {

@@ -14,6 +14,7 @@ enum mention_kind {
     MENTION_NAME,       /* mention_of_name() of itself or of an index */
     MENTION_CONSTRAINT, /* mention_of_name() of a constraint */
     MENTION_INDEX,      /* the OID of an index */
+    MENTION_STORAGE,    /* the storage id of a table */
     MENTION_PART,       /* the OID of a constraint, policy, rule or domain check */
     MENTION_USE,        /* the OID of what it uses; 0: a relation that a text calls by name */
     MENTION_OLD_TEXT,   /* 0 */

@@ -5,6 +5,7 @@
 #include "kv/advisory.h"
 #include "range/keys.h"
 #include "sql/catalog/facts.h"
+#include "sql/catalog/search.h"
 #include "sql/types/network.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/implement.h"
@@ -223,17 +224,14 @@ status scan_pg_stat_bgwriter(struct rows *r)
 /* ---- pg_locks ---- */
 
 /* The table that a key of /table belongs to; NULL when it is not there any more. */
-static const struct table_desc *table_of_key(const struct table_desc *const *tables, size_t count,
-                                             slice key)
+static const struct table_desc *table_of_key(struct catalog_view *v, slice key)
 {
-    uint64_t storage_id, index_id;
+    uint64_t                 storage_id, index_id;
+    const struct table_desc *t = key_take_index(&key, &storage_id, &index_id)
+                                     ? catalog_table_of_storage(v, storage_id)
+                                     : NULL;
 
-    if (!key_take_index(&key, &storage_id, &index_id))
-        return NULL;
-    for (size_t i = 0; i < count; i++)
-        if (tables[i]->kind == RELATION_TABLE && tables[i]->storage_id == storage_id)
-            return tables[i];
-    return NULL;
+    return t != NULL && t->database_oid == v->database_oid ? t : NULL;
 }
 
 /* PostgreSQL's modes: of relations by what is held on their descriptor, of rows as its tuple locks
@@ -308,16 +306,12 @@ static status lock_row(struct rows *r, const struct lock_fact *l, const struct t
 
 status scan_pg_locks(struct rows *r)
 {
-    size_t                    count;
-    struct activity           all;
-    const struct table_desc **tables;
+    struct activity all;
 
     TRY_RETURN(get_activity(r->c, r->a, (struct activity_query){.all_locks = true}, &all));
-    TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
+    TRY_RETURN(catalog_view_prove(r->v));
     for (size_t i = 0; i < all.lock_count; i++)
-        TRY_RETURN(lock_row(r, &all.locks[i],
-                            table_of_key((const struct table_desc *const *)tables, count,
-                                         all.locks[i].key_prefix)));
+        TRY_RETURN(lock_row(r, &all.locks[i], table_of_key(r->v, all.locks[i].key_prefix)));
     return STATUS_OK;
 }
 

@@ -125,9 +125,9 @@ const struct table_desc *catalog_pin_table(struct catalog_view *v, uint32_t oid)
     return o->table;
 }
 
-static uint32_t owner_of_part(const struct catalog_view *v, uint32_t oid)
+static uint32_t owner_of(const struct catalog_view *v, enum mention_kind kind, uint64_t number)
 {
-    struct mention_cursor c = mentions_open(v, mention_term(MENTION_PART, oid));
+    struct mention_cursor c = mentions_open(v, mention_term(kind, number));
     const struct object  *o = mentions_next(&c);
 
     return o != NULL ? o->oid : 0;
@@ -135,12 +135,17 @@ static uint32_t owner_of_part(const struct catalog_view *v, uint32_t oid)
 
 const struct table_desc *catalog_table_of_part(struct catalog_view *v, uint32_t oid)
 {
-    const struct table_desc *t = catalog_pin_table(v, owner_of_part(v, oid));
+    const struct table_desc *t = catalog_pin_table(v, owner_of(v, MENTION_PART, oid));
 
     return t != NULL && t->database_oid == v->database_oid ? t : NULL;
 }
 
 const struct named_desc *catalog_domain_of_check(struct catalog_view *v, uint32_t oid)
 {
-    return catalog_pin_named(v, owner_of_part(v, oid));
+    return catalog_pin_named(v, owner_of(v, MENTION_PART, oid));
+}
+
+const struct table_desc *catalog_table_of_storage(struct catalog_view *v, uint64_t storage_id)
+{
+    return catalog_pin_table(v, owner_of(v, MENTION_STORAGE, storage_id));
 }

@@ -40,6 +40,8 @@ struct descriptors catalog_with_old_texts(struct catalog_view *v, struct arena *
  * of another kind than the caller expects. NULL: the view's database has none. */
 const struct table_desc *catalog_table_of_part(struct catalog_view *v, uint32_t oid);
 const struct named_desc *catalog_domain_of_check(struct catalog_view *v, uint32_t oid);
+/* The table of any database whose rows are there; NULL: there is none. */
+const struct table_desc *catalog_table_of_storage(struct catalog_view *v, uint64_t storage_id);
 /* A relation of any database; NULL: there is none. */
 const struct table_desc *catalog_pin_table(struct catalog_view *v, uint32_t oid);
 

@@ -58,6 +58,11 @@ static status composite_for_change(const struct ddl *d, const PgQuery__RangeVar 
                : status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a composite type", (*out)->name);
 }
 
+struct table_list {
+    const struct table_desc **items;
+    size_t                    count;
+};
+
 /* The tables that are OF the type, which must change with it: only with CASCADE. */
 static status typed_tables(const struct ddl *d, const struct table_desc *type,
                            PgQuery__DropBehavior behavior, struct table_list *out)
