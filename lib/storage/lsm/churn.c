@@ -17,8 +17,9 @@ static void churn(struct env *env, void *arg)
 {
     struct lsm *l = arg;
 
-    (void)env;
-    if (!memtable_is_empty(l->memtable) && !l->is_churning && !l->is_held)
+    while (l->is_churning) /* another fiber's flush need not have what this one has borrowed */
+        env_wait_uncancelled(env, &l->idle);
+    if (!memtable_is_empty(l->memtable) && !l->is_held)
         flush_and_compact(l);
     cache_release(l->held);
     l->held = NULL;
