@@ -990,6 +990,10 @@ static void filter_rel(struct level *lv, struct rel *r, struct plan_node *n)
     n->filter = rest_filter(lv, &r->quals, &none);
     if (n->filter != NULL)
         n->rows = clamp_rows(n->rows * selectivity(lv, n->filter));
+    /* Nearly all rows of pg_depend have one class, and a nested loop over them is quadratic. */
+    if (n->kind == PLAN_VIRTUAL_SCAN && n->virtual_scan.key != NULL &&
+        strstr(n->virtual_scan.desc->columns[n->virtual_scan.key_column].name, "classid") != NULL)
+        n->rows = ROWS_DEFAULT;
 }
 
 static struct plan_node *virtual_node(struct level *lv, struct rel *r)
