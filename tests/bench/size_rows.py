@@ -1,13 +1,13 @@
 """The table of tests/bench/sizes: each thing that a user can have many of. A new construct is one row.
 
-    Row(name, n, work, setup="", refusal="", at_limit=False)
+    Row(name, n, work, setup="", refusal="", quadratic=False)
 
 `work` is measured, `setup` runs before it, and FIXTURE before both. Each line is one query. A line that begins with "!" is messages as in
 tests/diff/wire.py, with " ! " between them. In all of them
     %n                  is the size: n in one run, 10 n in the other
     <<SEPARATOR~TEXT>>  is TEXT that many times, in which %i counts from 1 and %p from 0
-`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row. `at_limit` is for work that must grow faster than n log n, where
-10 n is the most that a limit allows: only slices and caps count then.
+`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row. `quadratic` is for a construct that has n times n parts by itself,
+such as n grouping sets of n keys, and whose n has a limit. It may grow as n squared.
 
 Choose n so that 10 n is large for a user, and a healthy node needs some tenths of a second at most.
 """
@@ -20,7 +20,7 @@ class Row(NamedTuple):
     work: str
     setup: str = ""
     refusal: str = ""
-    at_limit: bool = False
+    quadratic: bool = False
 
 
 FIXTURE = """create table t (id int primary key, a int, b text); create index on t (a)
@@ -125,11 +125,11 @@ ROWS = [
     Row("query: GROUP BY keys", 160, "select <<,~a + %i>> from t group by <<,~a + %i>>"),
     Row("query: too many GROUP BY keys", 2000, "select 1 from t group by <<,~a + %i>>", refusal="54011"),
     Row("query: grouping sets", 400, "select count(*) from t group by grouping sets (<<,~(a, b)>>)"),
-    Row("query: ROLLUP keys", 30, "select count(*) from t group by rollup (<<,~a + %i>>)"),
+    Row("query: ROLLUP keys", 30, "select count(*) from t group by rollup (<<,~a + %i>>)", quadratic=True),
     Row("query: ORDER BY keys", 160, "select a from t order by <<,~a + %i>>"),
     Row("query: too many ORDER BY keys", 2000, "select a from t order by <<,~a + %i>>", refusal="54011"),
     Row("query: DISTINCT ON keys", 160, "select distinct on (<<,~a + %i>>) a from t order by <<,~a + %i>>"),
-    Row("query: windows", 166, "select <<,~sum(a) over (order by a + %i)>> from t", refusal="53200", at_limit=True),  # each sorts all results
+    Row("query: windows", 166, "select <<,~sum(a) over (order by a + %i)>> from t", quadratic=True),  # each sorts all results
     Row("query: functions of one window", 160, "select <<,~sum(a + %i) over w>> from t window w as (order by a)"),
     Row("query: named windows", 160, "select a from t window <<,~w%i as (order by a)>>"),
     Row("query: joins in a chain", 6, "select count(*) from t t0 << ~join t t%i on t%i.id = t%p.a>>"),
@@ -203,7 +203,8 @@ ROWS = [
     Row("objects: columns of the catalog", 160, "select count(*) from information_schema.columns where table_name = 'w'", WIDE),
     Row("objects: columns added in one statement", 150, "alter table t <<,~add c%i int default %i>>"),
     Row("objects: too many columns", 3000, "create table w (<<,~c%i int>>)", refusal="54011"),
-    Row("objects: changes of one table", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit"),
+    Row("objects: columns added one by one", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit", quadratic=True),
+    Row("objects: changes of one table", 200, "begin\n<<\n~alter table t alter a set default %i>>\ncommit"),
     Row("objects: tables", 150, TABLES),
     Row("objects: tables in one transaction", 150, "begin\n" + TABLES + "\ncommit"),
     Row("objects: tables in one DROP", 100, "drop table <<,~t%i>>", TABLES),
@@ -347,6 +348,6 @@ ROWS = [
     of("polygon(%n, circle '((0,0),1)')", "points of a polygon", 10_000, "v::text::polygon", "v @> point '(0,0)'", "area(path(v))"),
     digits("arithmetic", "v * v", "v * v / (v + 1)", "v % 97", "gcd(v, v + 7)", "sqrt(v)", n=6000),
     digits("logarithms", "ln(v)", "log(v, v + 1)", "log(2, v)", "power(1 + 1 / v, 0.5)"),
-    Row("digits: a logarithm's base near 1", 1638, "select log(('1.' || repeat('0', %n) || '1')::numeric, 2) is null", at_limit=True),
+    Row("digits: a logarithm's base near 1", 1638, "select log(('1.' || repeat('0', %n) || '1')::numeric, 2) is null", quadratic=True),
     digits("factorial", "factorial(%n)", n=3000),
 ]

@@ -660,12 +660,27 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
 static status plan_operand(struct level *lv, struct set_op *op, struct query *q,
                            struct plan_node **out);
 
+/* A UNION that removes duplicates does it for one below it too, if their columns are alike. Else the
+ * rows of the first operand would be hashed once for each operand. */
+static bool removes_duplicates_of(const struct set_op *op, const struct set_op *below)
+{
+    if (below == NULL || op->kind != SET_OP_UNION || op->all || below->kind != SET_OP_UNION ||
+        below->all)
+        return false;
+    for (size_t i = 0; i < op->column_count; i++)
+        if (op->types[i] != below->types[i] || op->collations[i] != below->collations[i])
+            return false;
+    return true;
+}
+
 static status plan_set_op_node(struct level *lv, struct set_op *op, struct plan_node **out)
 {
     struct plan_node *l, *r, *n;
 
     TRY_RETURN(plan_operand(lv, op->left_op, op->left_query, &l));
     TRY_RETURN(plan_operand(lv, op->right_op, op->right_query, &r));
+    l = removes_duplicates_of(op, op->left_op) ? l->left : l;
+    r = removes_duplicates_of(op, op->right_op) ? r->left : r;
     n = node_new(lv->p, op->kind == SET_OP_UNION ? PLAN_APPEND : PLAN_SET_OP);
     n->child_count = 2;
     n->children = ARENA_ARRAY(lv->p->a, struct plan_node *, 2);

@@ -39,3 +39,6 @@ create extension hstore;
 select x.id, y.id, hstore(x.t, x.t) @> hstore(y.t, y.t), hstore(x.t, x.t) -> y.t, cardinality(akeys(hstore(x.t, x.t) - y.t)), hstore(x.t, x.t) ?& y.t from many x, many y;
 -- An aggregate may have more keys than a function has arguments.
 select array_agg(i order by i%2,i%3,i%4,i%5,i%6,i%7,i%8,i%9,i%10,i%11,i%12,i%13,i%14,i%15,i%16,i%17,i%18,i%19,i%20,i%21,i%22,i%23,i%24,i%25,i%26,i%27,i%28,i%29,i%30,i%31,i%32,i%33,i%34,i%35,i%36,i%37,i%38,i%39,i%40,i%41,i%42,i%43,i%44,i%45,i%46,i%47,i%48,i%49,i%50,i%51,i%52,i%53,i%54,i%55,i%56,i%57,i%58,i%59,i%60,i%61,i%62,i%63,i%64,i%65,i%66,i%67,i%68,i%69,i%70,i%71,i%72,i%73,i%74,i%75,i%76,i%77,i%78,i%79,i%80,i%81,i%82,i%83,i%84,i%85,i%86,i%87,i%88,i%89,i%90,i%91,i%92,i%93,i%94,i%95,i%96,i%97,i%98,i%99,i%100,i%101,i%102,i%103,i%104,i%105,i%106,i%107,i%108,i%109,i%110,i%111) from generate_series(1, 9) i;
+-- One removal of duplicates serves a chain of UNIONs.
+select 1 union select 2 union (select 1 union select 3) union all select 1 union select 2.5 union (select 3 except select 2);
+select 1 union select 1 union all (select 1 union select 2 union select 2);
