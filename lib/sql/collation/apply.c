@@ -634,8 +634,8 @@ static enum walk_step move_own_ctes_out(struct query *q, int depth, UNUSED void 
     return WALK_INTO;
 }
 
-/* A volatile target must not be copied into a key. Let a subquery compute the targets; `q` keeps its
- * WITH, DISTINCT, ORDER BY and LIMIT. */
+/* A volatile target must not be copied into a key, and above DISTINCT the copy of a subquery is not
+ * recognised. Let a subquery compute the targets; `q` keeps its WITH, DISTINCT, ORDER BY and LIMIT. */
 static void compute_in_subquery(struct collating *g, struct query *q)
 {
     struct query     *inner = ARENA_NEW(g->a, struct query), outer = *q;
@@ -896,7 +896,8 @@ static void apply_to_level(struct collating *g, struct query *q)
     }
     for (size_t i = 0; i < count; i++)
         if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
-            expr_calls_volatile(q->targets[i].expr))
+            (expr_calls_volatile(q->targets[i].expr) ||
+             (q->distinct && expr_contains(q->targets[i].expr, EXPR_SUBQUERY))))
             compute_in_subquery(g, q);
     for (size_t i = 0; i < count; i++)
         if (rules[i].locale != NULL && is_ordered_by(q, (int)i))

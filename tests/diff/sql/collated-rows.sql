@@ -49,3 +49,7 @@ select collation for (x), collation for ('[1]'::json ->> 0) from firsts;
 select (r).f1 from (select row(word) as r from words) s order by 1;
 create rule spare as on update to words where new.word < 'B' do instead nothing;
 update words set word = 'b';
+
+-- DISTINCT is ordered by a subquery with a collation.
+select distinct (select min(word) from words i where w.word not in (select i.word from words)) from words w order by 1;
+select distinct (array(select t from words i where length(w.word) not in (select length(i.word) + 1 from words) order by 1))[2] from words w order by 1;
