@@ -153,7 +153,6 @@ static bool store(const struct cli *c, const struct cli_option *o, const char *v
                             CLI_LIST_MAX);
             return false;
         }
-        list->letters[list->count] = o->letter;
         list->items[list->count++] = value;
         return true;
     case CLI_CHOICE:

@@ -39,7 +39,6 @@ enum { CLI_LIST_MAX = 256 };
 
 struct cli_list {
     const char *items[CLI_LIST_MAX];
-    char        letters[CLI_LIST_MAX]; /* of the option that gave each: several may share a list */
     size_t      count;
 };
 

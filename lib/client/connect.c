@@ -127,12 +127,27 @@ static bool lacks_database(const PGconn *conn)
     return strstr(PQerrorMessage(conn), buf_cstr(&message)) != NULL;
 }
 
+/* A new store has such a database, with the OID 7, for psql. Scripts of the founder that name no
+ * database rely on defaultdb. */
+static bool is_in_founders_database(PGconn *conn)
+{
+    if (PQstatus(conn) != CONNECTION_OK || strcmp(PQdb(conn), "postgres") == 0)
+        return false;
+
+    PGresult *r = PQexec(conn, "SELECT FROM pg_catalog.pg_database WHERE oid = 7 AND datname = "
+                               "pg_catalog.current_database()");
+    bool      found = PQntuples(r) == 1;
+
+    PQclear(r);
+    return found;
+}
+
 PGconn *connect_attempt(const struct connect_target *t)
 {
     struct connect_target fallback = *t;
     PGconn               *conn = connect_once(t);
 
-    if (!lacks_database(conn) || names_database(t))
+    if (names_database(t) || !(lacks_database(conn) || is_in_founders_database(conn)))
         return conn;
     PQfinish(conn);
     fallback.database = DATABASE_DEFAULT;

@@ -29,8 +29,9 @@ struct connect_words {
 void connect_words(const struct connect_target *t, struct connect_words *out);
 
 /* Connect and wait. If nothing names a database, it is the one named like the role, or defaultdb
- * where that is missing. The result may be a failed connection (PQstatus(), connect_failure()), or
- * NULL without memory; the caller ends it with PQfinish(). */
+ * where that is missing or is the one that a new store has for its founder. The result may be
+ * a failed connection (PQstatus(), connect_failure()), or NULL without memory; the caller ends it
+ * with PQfinish(). */
 PGconn *connect_attempt(const struct connect_target *t);
 
 /* As connect_attempt(), with `flag` as the URL. On success *out belongs to the caller; on error

@@ -7,7 +7,7 @@
 
 struct arguments {
     struct connect_target target;
-    struct cli_list       work, variables; /* -c and -f, in their order; -v */
+    struct cli_list       commands, files, variables;
     const char           *format, *on_error, *certs;
     bool                  no_header, no_align, no_rc, expanded, quiet, list, ask_password;
 };
@@ -29,9 +29,9 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
     struct connect_target  *t = &a->target;
     const struct cli_option options[] = {
         {"command", 'c', CLI_LIST, "SQL", "run this and leave; may be given several times", NULL,
-         &a->work},
+         &a->commands},
         {"file", 'f', CLI_LIST, "FILE", "run this file and leave; - is standard input", NULL,
-         &a->work},
+         &a->files},
         {"list", 'l', CLI_FLAG, NULL, "list the databases and leave", NULL, &a->list},
         {"single-transaction", '1', CLI_FLAG, NULL, "run all input in one transaction", NULL,
          &s->single_transaction},
@@ -80,8 +80,8 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
     }
     if (count > 0)
         take_url_or_database(t, positional[0]);
-    s->interactive =
-        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && a->work.count == 0 && !a->list;
+    s->interactive = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && a->commands.count == 0 &&
+                     a->files.count == 0 && !a->list;
     if (s->interactive && s->single_transaction) {
         s->exit = cli_usage_error(PROGRAM, "--single-transaction needs -c, -f or a pipe");
         return false;
@@ -146,9 +146,11 @@ static void run(struct shell *s, const struct arguments *a)
 {
     bool go_on = !a->list || shell_text(s, "\\l");
 
-    for (size_t i = 0; i < a->work.count && go_on && !s->quit; i++)
-        go_on = (a->work.letters[i] == 'c' ? shell_text : shell_file)(s, a->work.items[i]);
-    if (a->list || a->work.count > 0)
+    for (size_t i = 0; i < a->commands.count && go_on && !s->quit; i++)
+        go_on = shell_text(s, a->commands.items[i]);
+    for (size_t i = 0; i < a->files.count && go_on && !s->quit; i++)
+        go_on = shell_file(s, a->files.items[i]);
+    if (a->list || a->commands.count > 0 || a->files.count > 0)
         return;
     if (!s->interactive) {
         shell_file(s, "-");

@@ -44,7 +44,7 @@ linera-admin node list --format ndjson | jq -r .sql
 END
     echo "$output"
     [ "$status" -eq 0 ]
-    [ "$output" = $'root\nroot\nroot\ndefaultdb\npostgres\n127.0.0.1:5432' ]
+    [ "$output" = $'defaultdb\ndefaultdb\nroot\ndefaultdb\npostgres\n127.0.0.1:5432' ]
 }
 
 @test "psql's flags say where to connect, and a lone -h is help" {

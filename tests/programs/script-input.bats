@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# linera-sql loses nothing silently: of a script that it reads, of its order, or of the rows that it prints as JSON.
+# linera-sql loses nothing silently: of a script that it reads, or of the rows that it prints as JSON.
 bats_require_minimum_version 1.5.0
 load common
 
@@ -25,9 +25,9 @@ setup() {
     run -1 linera-sql -f .
 }
 
-@test "-c and -f run in their order" {
+@test "all -c run before all -f" {
     echo 'select 2' >two.sql
-    [ "$(linera-sql -c 'select 1' -f two.sql -c 'select 3' | xargs)" = '1 2 3' ]
+    [ "$(linera-sql -c 'select 1' -f two.sql -c 'select 3' | xargs)" = '1 3 2' ]
 }
 
 @test "\\copy says which line of the data is wrong" {

@@ -133,7 +133,9 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
          .comment = "default template for new databases",
          .acl = &template_acl,
          .is_template = true},
-        {.oid = 7, .name = superuser, .owner_oid = OID_ROLE_BOOTSTRAP}, /* psql's default */
+        {.oid = 7,
+         .name = superuser,
+         .owner_oid = OID_ROLE_BOOTSTRAP}, /* psql's default; see client/connect.c */
     };
     struct role_desc role = {.oid = OID_ROLE_BOOTSTRAP,
                              .name = superuser,
