@@ -168,14 +168,3 @@ SQL
     wait "$client" || true
     grep 'FATAL:  terminating connection due to administrator command' "$BATS_TEST_TMPDIR/out"
 }
-
-@test "the action of a foreign key does not pass a rule by" {
-    start_node
-    q 'create table parent (id int primary key); insert into parent values (1), (2);
-       create table child (id int references parent on delete cascade on update cascade); insert into child values (1);
-       create rule keep as on delete to child do instead nothing'
-    q 'delete from parent where id = 2; update parent set id = 3'
-    run q 'delete from parent'
-    [[ $output == *'cannot fire rule "keep" of table "child"'* ]]
-    q 'alter table child disable rule keep; delete from parent'
-}

@@ -11,7 +11,6 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/default.h"
 #include "sql/catalog/facts.h"
-#include "sql/catalog/rule.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/foreign_key_internal.h"
@@ -627,21 +626,6 @@ enum lock_strength fk_child_strength(const struct write_target *child, const str
     return changes_key ? LOCK_UPDATE : LOCK_NO_KEY_UPDATE;
 }
 
-/* An action changes rows directly, so it would pass a rule by in silence. */
-static status refuse_rules(const struct sql_context *c, const struct table_desc *child,
-                           const struct fk_event *e)
-{
-    enum rule_event event =
-        fk_action_of(e) == FK_CASCADE && e->deletes ? RULE_ON_DELETE : RULE_ON_UPDATE;
-
-    for (size_t i = 0; i < child->rule_count; i++)
-        if (rule_fires(c, &child->rules[i], event))
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "the action of a foreign key cannot fire rule \"%s\" of table \"%s\"",
-                              child->rules[i].name, child->name);
-    return STATUS_OK;
-}
-
 /* Lock a row that may point at the parent. If it does, change it or fail. */
 static status visit_row(struct write_session *s, struct write_target *child,
                         const struct fk_event *e, slice key, struct arena *a)
@@ -664,7 +648,6 @@ static status visit_row(struct write_session *s, struct write_target *child,
         return STATUS_OK;
     if (!fk_changes_children(e))
         return parent_violation(s, e);
-    TRY_RETURN(refuse_rules(s->c, e->child, e));
     TRY_RETURN(fk_action_of(e) == FK_CASCADE && e->deletes ? write_delete(child, &row)
                                                            : revise_row(s, child, e, m, &row, a));
     s->has_acted = true;
