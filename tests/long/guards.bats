@@ -1,0 +1,15 @@
+#!/usr/bin/env bats
+# The guards that look for whole kinds of faults, at their full size.
+load ../programs/common
+
+@test "80,000 random statements answer alike with and without indexes and rewrites, and as in PostgreSQL 15" {
+    needs_postgres
+    "$ROOT/tests/diff/queries" --seed 1001 --rounds 1400 3>&-
+}
+
+@test "no memory is used after a yield" {
+    needs_postgres
+    LINERA_BIN=build/san-address/bin "$ROOT/tests/diff/yields" --rounds 340 3>&-
+}
+
+@test "no construct grows faster than its bound, or keeps the worker" { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/bench/sizes" 3>&-; }
