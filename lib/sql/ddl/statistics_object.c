@@ -176,6 +176,10 @@ status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt
     }
     TRY_RETURN(bind_parts(d, stmt, &s));
     TRY_RETURN(read_kinds(stmt, &s));
+    if (s.count > s.column_count)
+        ddl_notice(d, status_new(ST_SUCCESS,
+                                 "the expressions of statistics object \"%s\" have no effect",
+                                 name.relname));
     return store(d, &s, &(struct named_desc){.name = name.relname, .schema_oid = schema->oid});
 }
 
