@@ -195,7 +195,11 @@ static bool take_members(struct call *c, const cJSON *body)
                          describe(c->arena, p));
             return false;
         }
-        cJSON_DeleteItemFromObjectCaseSensitive(c->values, p->name); /* the last of a name counts */
+        if (call_value(c, p->name) != NULL) {
+            http_problem(c->reply, 400, "invalid body", "the member \"%s\" is given twice",
+                         p->name);
+            return false;
+        }
         cJSON_AddItemToObject(c->values, p->name, cJSON_Duplicate(value, true));
     }
     return true;

@@ -43,6 +43,10 @@ load common
     done
     [ "$(printf '{"name":"a\0b"}' | curl -s --data-binary @- "$url/users" | jq .status)" = 400 ]
     [ "$(curl -s "$url/events?limit=1&limit=2" | jq .status)" = 400 ]
+    [[ $(curl -s -d '{"name":"a1","name":"a2"}' "$url/users" | jq -r '"\(.status) \(.detail)"') == '400 '*'"name" is given twice'* ]]
+    [[ $(curl -s -d "{\"name\":\"a$(printf %063d 0)\"}" "$url/users" | jq -r '"\(.status) \(.detail)"') == '400 '*'at most 63 bytes'* ]]
+    curl -sf -d "{\"name\":\"b$(printf %062d 0)\"}" "$url/roles"
+    [ "$(curl -s -X DELETE "$url/roles/b$(printf %063d 0)" | jq .status)" = 400 ]
     curl -sf -d $'{"name":"a\\\\u0000"}\r\n' "$url/users"
     [ "$(q "select rolname from pg_roles where rolname like 'a%'")" = 'a\u0000' ]
     for body in 'all /^t' '"/^d{1,2}" all'; do

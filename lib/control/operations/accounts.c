@@ -91,6 +91,7 @@ struct change {
     struct buf   text;
     const char  *database; /* NULL: the statement needs none */
     uint32_t     database_oid;
+    const char  *long_name; /* one that SQL would cut, and so take for another */
 };
 
 static void change_scoped_end(struct change *x)
@@ -134,6 +135,10 @@ static status run(struct change *x)
     struct background_options o = {.lock_timeout_us = LOCK_TIMEOUT_US};
 
     TRY_RETURN(string_check(buf_slice(&x->text)));
+    if (x->long_name != NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "a name has at most %d bytes, and \"%.*s...\" has %zu", NAME_BYTES_MAX,
+                          SLICE_FMT(name_cut(slice_cstr(x->long_name))), strlen(x->long_name));
     if (x->database != NULL)
         TRY_RETURN(background_run(sql, &o, find_database, x));
     o.database_oid = x->database_oid;
@@ -146,6 +151,8 @@ static void put_name(struct change *x, const char *before, const char *name)
 {
     buf_append_cstr(&x->text, before);
     reg_quote_identifier(slice_cstr(name), &x->text);
+    if (strlen(name) > NAME_BYTES_MAX)
+        x->long_name = name;
 }
 
 static void put_literal(struct change *x, const char *before, const char *text)
