@@ -37,7 +37,9 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(SHIPPING, 2, "transactions that run at their leaseholder")                                   \
     X(SHARDED_KEYS, 2, "hash-sharded keys")                                                        \
     X(KEY_CHECKS, 3, "checks of foreign keys that only lock their parent")                         \
-    X(ACL_ITEM_OIDS, 3, "values of aclitem that follow their roles")
+    X(ACL_ITEM_OIDS, 3, "values of aclitem that follow their roles")                               \
+    X(THIRD_FUNCTIONS, 3, "this function in a stored definition")                                  \
+    X(THIRD_SETTINGS, 3, "this setting of a role or a database")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

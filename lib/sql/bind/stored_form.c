@@ -2,8 +2,11 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/grouping_sets.h"
+#include "sql/bind/walk.h"
 #include "sql/bind/window.h"
 #include "sql/catalog/first_release.h"
+#include "sql/catalog/second_release.h"
+#include "sql/types/array.h"
 
 /* The first thing found that the first release lacks. */
 struct novelty {
@@ -267,6 +270,44 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *novelty)
     return is_old;
 }
 
+/* ---- the second release ---- */
+
+static bool is_second_function(uint32_t oid, struct novelty *n)
+{
+    return !second_release_lacks_function(oid) || found(n, "function", function_by_oid(oid)->name);
+}
+
+/* Values of regproc and regprocedure are printed as names. */
+static bool is_second_constant(const struct expr *e, struct novelty *n)
+{
+    const struct type *t = type_by_oid(type_base_oid(e->type));
+    uint32_t           element = t->element_oid != 0 ? t->element_oid : t->oid;
+    struct array_view  array;
+    datum              v = e->constant.value;
+    bool               null;
+    status             st;
+
+    if (e->constant.is_null || (element != OID_REGPROC && element != OID_REGPROCEDURE))
+        return true;
+    if (t->element_oid == 0)
+        return is_second_function((uint32_t)v.i, n);
+    st = array_open(v.s, &array);
+    while (st_ok(st) && array_next(&array, &v, &null))
+        if (!null && !is_second_function((uint32_t)v.i, n))
+            return false;
+    st_clear(st);
+    return true;
+}
+
+static enum walk_step stop_at_third(struct expr **at, UNUSED int depth, void *novelty)
+{
+    const struct expr *e = *at;
+
+    if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
+        return is_second_function(e->call.fn->oid, novelty) ? WALK_INTO : WALK_STOP;
+    return e->kind != EXPR_CONST || is_second_constant(e, novelty) ? WALK_INTO : WALK_STOP;
+}
+
 /* ---- the questions; the walks take what they may change, but these only look ---- */
 
 status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
@@ -274,16 +315,23 @@ status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
     struct expr   *top = (struct expr *)(uintptr_t)e;
     struct novelty n = {0};
 
-    if (!first_release_may_run(c->catalog) || is_old_expr(&top, &n))
-        return STATUS_OK;
-    return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
+        return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (second_release_may_run(c->catalog) &&
+        !walk_expr(&top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
+        return first_release_refuse(c->catalog, GATE_THIRD_FUNCTIONS, n.kind, n.name);
+    return STATUS_OK;
 }
 
 status stored_form_admit_query(const struct sql_context *c, const struct query *q)
 {
+    struct query  *top = (struct query *)(uintptr_t)q;
     struct novelty n = {0};
 
-    if (!first_release_may_run(c->catalog) || is_old_query((struct query *)(uintptr_t)q, NULL, &n))
-        return STATUS_OK;
-    return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
+        return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (second_release_may_run(c->catalog) &&
+        !walk_query(top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
+        return first_release_refuse(c->catalog, GATE_THIRD_FUNCTIONS, n.kind, n.name);
+    return STATUS_OK;
 }

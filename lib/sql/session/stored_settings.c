@@ -99,6 +99,35 @@ static status check_restriction(struct sql_session *s, enum setting_id id,
                                : setting_check(s->heap, id, x->value);
 }
 
+/* Programs of cluster version 2 would start the session without it. */
+static bool waits_for_third_version(enum setting_id id, const char *canonical)
+{
+    switch (id) {
+    case SETTING_STANDARD_CONFORMING_STRINGS:
+        return strcmp(canonical, "on") != 0;
+    case SETTING_SHIPPING:
+        return strcmp(canonical, "eager") == 0;
+    case SETTING_ENABLE_REWRITES:
+    case SETTING_RETRY_TIMEOUT:
+    case SETTING_TRANSACTION_TIMEOUT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static status check_release(struct sql_session *s, enum setting_id id)
+{
+    const char *value = settings_get(s->settings, id);
+    status      st = waits_for_third_version(id, value)
+                         ? gate_require(s->server->txns, GATE_THIRD_SETTINGS)
+                         : STATUS_OK;
+
+    return st_ok(st) ? st
+                     : status_detail(st, "The previous release does not take %s = %s.",
+                                     setting_def_at(id)->name, value);
+}
+
 /* Only the session knows time zones, date styles and encodings: it tries the value and takes it
  * back. */
 static status check_value(struct sql_session *s, int id, const struct setting_change *x)
@@ -117,6 +146,8 @@ static status check_value(struct sql_session *s, int id, const struct setting_ch
     if (transaction_owns(id))
         return setting_check(s->heap, (enum setting_id)id, x->value);
     st = settings_set(s->settings, (enum setting_id)id, x->value, SETTING_FOR_TRANSACTION);
+    if (st_ok(st))
+        st = check_release(s, (enum setting_id)id);
     if (st_ok(st))
         setting_report_no_effect(s, (enum setting_id)id);
     settings_rollback_to(s->settings, mark);

@@ -1,0 +1,23 @@
+#include "sql/catalog/second_release.h"
+
+#include "cluster/version.h"
+#include "sql/catalog/change.h"
+
+bool second_release_may_run(const struct catalog_view *v)
+{
+    return v != NULL && catalog_view_txns(v) != NULL &&
+           !gate_is_open(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
+}
+
+/* current_query(), positions in the log, and pg_ls_tmpdir() with its kin. The release casts inet to
+ * citext without a function, and those of ICU collations stand in no text. */
+bool second_release_lacks_function(uint32_t oid)
+{
+    static const uint32_t added[] = {817,  2849, 2852, 3330, 3354, 3820,
+                                     3821, 3830, 5029, 5030, 5031};
+
+    for (size_t i = 0; i < ARRAY_LEN(added); i++)
+        if (added[i] == oid)
+            return true;
+    return false;
+}
