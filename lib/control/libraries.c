@@ -1,5 +1,6 @@
 #include "control/libraries.h"
 
+#include "control/patience.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/index_versions.h"
 #include "sql/session/libraries.h"
@@ -27,6 +28,8 @@ const char *libraries_of_node(const struct control_plane *p, struct arena *a, ui
 }
 
 struct survey {
+    const struct control_plane  *plane;
+    bool                         ranges_answer;
     struct sql_context           context;
     struct arena                *a;
     const struct schema_desc   **schemas;
@@ -36,12 +39,46 @@ struct survey {
     size_t                       count, capacity;
 };
 
+struct old_index {
+    struct survey           *survey;
+    const struct table_desc *table;
+    const struct index_desc *index;
+    const char              *versions;
+};
+
+static status bind_old_index(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct old_index *o = arg;
+    const char       *versions;
+
+    TRY_RETURN(index_versions_assumed(c, a, o->table, o->index, &versions));
+    o->versions = versions != NULL ? arena_strdup(o->survey->a, versions) : NULL;
+    return STATUS_OK;
+}
+
+/* Fails only for lack of time: a table that was just dropped must not hide the others. */
+static status judge_old_index(void *arg)
+{
+    struct old_index           *o = arg;
+    const struct control_plane *p = o->survey->plane;
+    struct background_options options = {.database_oid = o->table->database_oid, .read_only = true};
+    status st = background_run(sql_server_background(p->sql), &options, bind_old_index, o);
+
+    if (env_cancelled(p->env))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static void examine_index(struct survey *s, const struct table_desc *t, const struct index_desc *x)
 {
     struct changed_index   found = {.database = ""};
     SCOPED(buf) struct buf name = {0};
+    struct old_index       old = {s, t, x, x->versions};
 
-    found.changes = library_changes(&s->context, s->a, x->versions, &found.is_unused);
+    if (s->ranges_answer && index_versions_predate(x))
+        s->ranges_answer = patience_run(s->plane->env, judge_old_index, &old);
+    found.changes = library_changes(&s->context, s->a, old.versions, &found.is_unused);
     if (found.changes == NULL)
         return;
     for (size_t i = 0; i < s->database_count; i++)
@@ -76,7 +113,7 @@ static status examine_indexes(struct survey *s, struct catalog_view *v)
 }
 
 struct changed_index *libraries_changed_indexes(const struct control_plane *p, struct arena *a,
-                                                size_t *count)
+                                                bool ranges_answer, size_t *count)
 {
     struct catalog_view *v = NULL;
     status               st;
@@ -84,7 +121,8 @@ struct changed_index *libraries_changed_indexes(const struct control_plane *p, s
     *count = 0;
     if (p->sql == NULL)
         return NULL;
-    struct survey s = {.context = context_of(p), .a = a};
+    struct survey s = {
+        .plane = p, .ranges_answer = ranges_answer, .context = context_of(p), .a = a};
 
     st = catalog_view_open_cached(p->catalog, &v);
     if (st_ok(st))

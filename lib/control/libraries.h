@@ -15,8 +15,10 @@ struct changed_index {
     bool        is_unused; /* by queries */
 };
 
-/* The indexes that were built with other libraries. From the catalog's cache. */
+/* The indexes that were built with other libraries. From the catalog's cache; those of an older
+ * program are judged in transactions, and only if `ranges_answer`. */
 struct changed_index *MAY_YIELD libraries_changed_indexes(const struct control_plane *p,
-                                                          struct arena *a, size_t *count);
+                                                          struct arena *a, bool ranges_answer,
+                                                          size_t *count);
 
 #endif

@@ -190,3 +190,68 @@ opens_second() {
     run psql -X -c "insert into visits (system_user) values ('')"
     [[ $output == *visits_system_user_check* ]]
 }
+
+# The indexes that the doctor names, and that no query uses.
+outdated() { linera-admin --http "127.0.0.1:$HTTP_PORT" doctor | grep -oP 'index public\.\K\w+(?= was built with other versions, and no query)' | sort | xargs; }
+
+uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
+
+@test "indexes of 1f179565 on corrected functions serve no query until REINDEX, and its others stay in use" {
+    local float="x::text = (2 ^ (-24)::float8)::text" index
+    unpack 1f179565/corrected
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    # Until the upgrade is finalized, an older node can write entries.
+    q 'reindex index changed_part'
+    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'upgrade is finalized, in database postgres: REINDEX INDEX public.changed_part'* ]]
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(outdated)" = "$(grep -o 'changed_[a-z]*' "$COMPAT/1f179565/corrected.sql" | sort | xargs)" ]
+    uses_index "lower(s) = 'a'"
+    uses_index "regexp_replace(s, '\D', '', 'g') = '1'"
+    if uses_index "$float"; then false; fi
+    [ "$(q "set enable_seqscan = off; select id from t where $float")" = 1 ]
+    [ "$(q "set enable_seqscan = off; select id from t where ip::citext = '10.0.0.5/32'")" = 5 ]
+    [ "$(q "set enable_seqscan = off; select count(*) from t where split_part(mail, '@'::citext, 2) is null")" = 2 ]
+
+    q 'delete from hosts where id = 1'
+    [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into hosts values (3, null, '10.0.0.1/32')" 2>&1) == *23505 ]]
+    q "insert into hosts values (4, null, '10.0.0.1')"
+    q 'delete from t where id = 2; update t set ip = ip + 100, x = -x where id = 3'
+
+    for index in $(outdated); do q "reindex index $index"; done
+    q 'create table later (n int); create index on later ((n::text)); alter table later alter n type float8; create table twin (like t including all)'
+    [ "$(outdated)" = '' ]
+    uses_index "$float"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" range check
+}
+
+@test "before its upgrade is finalized, a store takes no function or setting that 1f179565 lacks" {
+    local statement
+    local later=(
+        'create view v1 as select (select current_query())' 'create view v2 as select name from pg_ls_waldir()'
+        'create materialized view v3 as select pg_last_xact_replay_timestamp()' "create view v4 as select 'current_query'::regproc"
+        'alter table visits alter system_user set default current_query()' 'alter table visits add check (pg_current_wal_lsn() is not null)'
+        'create policy p on visits using (current_query() is null)' 'create rule r as on delete to visits do also select current_query()'
+        'create domain d1 as text default current_query()' 'create domain d2 as text check (value <> current_query())'
+        "create index on visits (json) where json_value::regproc = any ('{pg_ls_waldir}'::regproc[])"
+        'alter role ann set standard_conforming_strings = false' "alter database postgres set linera.shipping = 'EAGER'"
+        "alter role all set linera.retry_timeout = '1s'" 'alter role ann in database postgres set linera.enable_rewrites = off'
+        'alter role ann set transaction_timeout = 0'
+    )
+    unpack 1f179565/newer-words
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    psql -X -q -v ON_ERROR_STOP=1 <<'SQL'
+create role ann;
+alter role ann set standard_conforming_strings = true;
+alter role ann set linera.shipping = always;
+alter role ann reset linera.retry_timeout;
+set linera.shipping = eager;
+create view early as select to_jsonb(now());
+create table copied as select current_query();
+SQL
+    for statement in "${later[@]}"; do
+        echo "$statement"
+        [[ $(psql -X -v VERBOSITY=sqlstate -c "$statement" 2>&1) == *55000 ]]
+    done
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    for statement in "${later[@]}"; do q "$statement"; done
+}

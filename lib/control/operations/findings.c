@@ -688,7 +688,8 @@ static bool needs_rebuild(const struct scene *s, const struct changed_index *x, 
     out->what = arena_printf(s->a, "index %s was built with other versions%s: %s", x->name,
                              x->is_unused ? ", and no query uses it" : "", x->changes);
     out->advice = arena_printf(
-        s->a, "when all nodes have the same versions, in database %s: REINDEX INDEX %s",
+        s->a, "when all nodes have the same versions%s, in database %s: REINDEX INDEX %s",
+        gate_is_open(s->plane->txns, GATE_THIRD_FUNCTIONS) ? "" : " and the upgrade is finalized",
         x->database, x->name);
     return true;
 }
@@ -946,9 +947,10 @@ static void examine_jobs(struct findings *f, size_t rule)
 static void examine_indexes(struct findings *f, size_t rule)
 {
     size_t                count = 0;
-    struct changed_index *list = rules[rule].of_index != NULL
-                                     ? libraries_changed_indexes(f->scene.plane, f->scene.a, &count)
-                                     : NULL;
+    struct changed_index *list =
+        rules[rule].of_index != NULL
+            ? libraries_changed_indexes(f->scene.plane, f->scene.a, f->scene.jobs != NULL, &count)
+            : NULL;
 
     for (size_t i = 0; i < count; i++) {
         struct finding found = {.rule = rule};

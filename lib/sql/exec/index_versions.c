@@ -6,7 +6,9 @@
 #include <unicode/uversion.h>
 #include <xxhash.h>
 
+#include "sql/catalog/second_release.h"
 #include "sql/collation/collated.h"
+#include "sql/exec/corrected.h"
 #include "sql/exec/table_internal.h"
 #include "sql/search/objects.h"
 #include "sql/types/timezone.h"
@@ -16,6 +18,7 @@
 #define ICU       "ICU"
 #define UNICODE   "Unicode"
 #define STEMMERS  "Snowball"
+#define FUNCTIONS "built-in functions"
 
 /* ---- the versions of this node ---- */
 
@@ -74,6 +77,8 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
         u_getUnicodeVersion(v);
         return arena_printf(a, "%d.%d", v[0], v[1]);
     }
+    if (slice_eq_cstr(name, FUNCTIONS))
+        return "3"; /* the cluster version that last corrected a result */
     if (slice_eq_cstr(name, STEMMERS))
         return hash_text(a, stemmers_fingerprint());
     if (c->time_zones != NULL && slice_eq_cstr(name, ALL_ZONES))
@@ -133,7 +138,7 @@ enum { ZONES_MAX = 8 }; /* an index that names more depends on all */
 
 struct needs {
     struct arena *a;
-    const char   *names[ZONES_MAX + 4];
+    const char   *names[ZONES_MAX + 5];
     size_t        count;
     bool          has_stale_collator;
 };
@@ -213,6 +218,41 @@ static struct needs needs_of(struct arena *a, struct index_layout *ix)
     return n;
 }
 
+static bool computes(const struct index_desc *x)
+{
+    for (size_t i = 0; i < x->part_count; i++)
+        if (x->parts[i].column == 0)
+            return true;
+    return x->predicate_text != NULL;
+}
+
+bool index_versions_predate(const struct index_desc *x)
+{
+    return computes(x) && (x->versions == NULL || strstr(x->versions, FUNCTIONS "=") == NULL);
+}
+
+static bool has_older_results(struct sql_context *c, const struct index_layout *ix)
+{
+    if (!index_versions_predate(ix->desc))
+        return false;
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (expr_was_corrected(c, ix->parts[i].expression))
+            return true;
+    return expr_was_corrected(c, ix->predicate);
+}
+
+status index_versions_assumed(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                              const struct index_desc *x, const char **versions)
+{
+    struct index_layout ix = {0};
+
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    *versions = x->versions;
+    if (has_older_results(c, &ix))
+        *versions = arena_printf(a, "%s" FUNCTIONS "=2\n", x->versions != NULL ? x->versions : "");
+    return STATUS_OK;
+}
+
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
@@ -221,6 +261,9 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
 
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
     n = needs_of(a, &ix);
+    /* Whatever it calls today: a column's new type can change that. */
+    if (computes(x) && !second_release_may_run(c->catalog))
+        need(&n, FUNCTIONS);
     x->versions = list_versions(c, a, n.names, n.count);
     return STATUS_OK;
 }
@@ -231,7 +274,8 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
 {
     struct needs n = needs_of(a, ix);
 
-    if (n.count == 0)
+    ix->may_be_stale = ix->is_outdated = has_older_results(c, ix);
+    if (n.count == 0 || ix->is_outdated)
         return;
     ix->may_be_stale = library_changes(c, a, ix->desc->versions, &ix->is_outdated) != NULL ||
                        n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||

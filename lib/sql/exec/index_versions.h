@@ -2,7 +2,7 @@
  * Unicode's tables, the stemmers (docs/design/40-indexes-and-constraints.md).
  *
  * index_desc.versions has a line "name=version" for each. A library without a version number has a
- * hash of its behaviour. */
+ * hash of its behaviour. The program's own functions count as a library (corrected.h). */
 #ifndef LINERA_SQL_EXEC_INDEX_VERSIONS_H
 #define LINERA_SQL_EXEC_INDEX_VERSIONS_H
 
@@ -11,6 +11,14 @@
 /* Before an index of `t` is filled: set x->versions, in `a`, to those of this node. */
 status MAY_YIELD index_versions_record(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
+
+/* Whether an older program may have computed the expressions or the predicate for an entry. */
+bool index_versions_predate(const struct index_desc *x);
+
+/* x->versions, with a line for the older program's functions if their results may differ. */
+status MAY_YIELD index_versions_assumed(struct sql_context *c, struct arena *a,
+                                        const struct table_desc *t, const struct index_desc *x,
+                                        const char **versions) MUST_CHECK;
 
 /* Set ix->may_be_stale and ix->is_outdated. The expressions are bound. */
 void MAY_YIELD index_versions_judge(struct sql_context *c, struct arena *a,
