@@ -3,6 +3,7 @@
 # bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 @test "enable_hashjoin, enable_mergejoin and enable_nestloop choose among the ways to join" {
     start_node
@@ -111,6 +112,15 @@ load common
     start_node "$BATS_TEST_TMPDIR/db"
     [ -z "$(ls "$BATS_TEST_TMPDIR/db/tmp")" ]
     [ "$(q 'select count(*) from t')" = 20000 ]
+}
+
+@test "the node takes statistics of a table whose indexes use extensions" {
+    start_node
+    q "create extension citext; create extension pgcrypto; create table t (id int primary key, s text);
+       create index on t ((s::citext)); create index on t (digest(s, 'md5'))"
+    q 'insert into t select g, g from generate_series(1, 2000) g'
+    is_analyzed() { [ "$(q "select reltuples from pg_class where relname = 't'")" = 2000 ]; }
+    until_true 30 is_analyzed
 }
 
 @test "ANALYZE and enough changes take statistics, which outlive a restart" {

@@ -34,9 +34,17 @@ static status analyze_table(struct sql_context *c, struct arena *a, void *arg)
 
 status auto_analyze_step(void *server, struct job_step *step)
 {
-    struct background_options o = {.isolation = TXN_READ_COMMITTED};
+    const struct background  *b = &((struct sql_server *)server)->background;
+    /* The expressions of indexes may name the database's extensions and types. */
+    struct background_options o = {.database_oid = step->database_oid,
+                                   .isolation = TXN_READ_COMMITTED};
+    status                    st = background_run(b, &o, analyze_table, step);
 
-    return background_run(&((struct sql_server *)server)->background, &o, analyze_table, step);
+    if (status_code(st) != ST_UNDEFINED_DATABASE)
+        return st;
+    st_clear(st); /* the table was dropped with its database: only the job is left to end */
+    o.database_oid = 0;
+    return background_run(b, &o, analyze_table, step);
 }
 
 struct request {
