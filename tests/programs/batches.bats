@@ -87,6 +87,33 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
     say b 'delete from t' 40001
 }
 
+@test "deferred checks of READ COMMITTED do not fail beside writers at other nodes" {
+    three_nodes
+    on 1 'create table p (k int primary key); insert into p select generate_series(1, 90);
+          create table c (k int primary key, p int references p deferrable initially deferred, v int);
+          insert into c select generate_series(1, 90), 1, 0'
+    for node in 2 3; do
+        range=$(admin range split c $((30 * node - 30)) -F json | jq .range.id)
+        until_true 30 admin range lease "$range" --to "$node"
+    done
+    echo 'update c set v = v + 1 where k % 30 = 1;' >"$BATS_TEST_TMPDIR/write.sql"
+    echo 'begin; insert into p values (100 + :client_id); delete from p where k = 100 + :client_id; commit;
+          begin; insert into p values (100 + :client_id); delete from p where k = 100 + :client_id; set constraints all immediate; commit;' |
+        sed 's/; */;\n/g' >"$BATS_TEST_TMPDIR/check.sql"
+    PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 run -0 pgbench -n --random-seed 1 -c 4 -t 100 \
+        -f "$BATS_TEST_TMPDIR/write.sql" -f "$BATS_TEST_TMPDIR/check.sql"
+    [[ $output == *'processed: 400/400'* ]]
+}
+
+@test "ANALYZE does not conflict with writers of its table" {
+    three_nodes
+    on 1 "create table d (k int primary key, j jsonb); create index on d using gin (j); insert into d values (1, '[1]'), (2, '[2]')"
+    connect a 2
+    say a 'begin; analyze d'
+    on 1 "update d set j = '[3]'"
+    say a "notify x; commit; select reltuples from pg_class where relname = 'd'" 2 # NOTIFY makes the commit prove its reads
+}
+
 @test "concurrent statements over three leaseholders never fail at READ COMMITTED, and take effect once" {
     three_nodes
     on 1 'create table n (k int primary key, v int); insert into n select generate_series(1, 90), 0; create table log (k int)'

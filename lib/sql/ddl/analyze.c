@@ -12,6 +12,7 @@
 #include "env/env.h"
 #include "sql/catalog/statistics_object.h"
 #include "sql/exec/term_sample.h"
+#include "txn/exempt.h"
 
 enum {
     SAMPLE_ROWS = 10000,
@@ -386,26 +387,43 @@ static status analyze_terms(struct sample *s, struct table_statistics *out)
     return st;
 }
 
-status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
+static status take_statistics(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                              struct table_statistics *out)
 {
-    struct sample          *s = ARENA_NEW(a, struct sample);
-    struct table_statistics out = {0};
+    struct sample *s = ARENA_NEW(a, struct sample);
 
-    if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
-        return STATUS_OK;
     s->c = c;
     s->a = a;
     TRY_RETURN(read_sample(s, t));
-    out.rows = (double)s->seen;
-    out.columns = ARENA_ARRAY(a, struct column_statistics, t->column_count);
+    out->rows = (double)s->seen;
+    out->columns = ARENA_ARRAY(a, struct column_statistics, t->column_count);
     for (size_t i = 0; i < t->column_count; i++) {
         if (t->columns[i].dropped)
             continue;
-        analyze_column(s, i, &out.columns[out.column_count++]);
+        analyze_column(s, i, &out->columns[out->column_count++]);
         TRY_RETURN(sql_turn(c));
     }
-    TRY_RETURN(analyze_objects(s, &out));
-    if (s->layout->has_inverted)
-        TRY_RETURN(analyze_terms(s, &out));
-    return catalog_put_statistics(c->catalog, t->oid, &out);
+    TRY_RETURN(analyze_objects(s, out));
+    return s->layout->has_inverted ? analyze_terms(s, out) : STATUS_OK;
+}
+
+/* Statistics are estimates, so writers of the table must not make ANALYZE fail. Its snapshot need
+ * not move, and the commit does not prove its reads. */
+status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
+{
+    struct table_statistics out = {0};
+    struct txn_cursor      *loose;
+    bool                    was_loose;
+    status                  st;
+
+    if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
+        return STATUS_OK;
+    TRY_RETURN(txn_take_lasting_snapshot(c->txn));
+    TRY_RETURN(txn_take_certain_snapshot(c->txn));
+    TRY_RETURN(txn_open_loose(c->txn, &loose));
+    was_loose = txn_set_loose(c->txn, true);
+    st = take_statistics(c, a, t, &out);
+    txn_set_loose(c->txn, was_loose);
+    txn_cursor_close(loose);
+    return st_ok(st) ? catalog_put_statistics(c->catalog, t->oid, &out) : st;
 }

@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "sql/exec/table_ahead.h"
 #include "sql/exec/write_internal.h"
+#include "txn/exempt.h"
 
 enum { SPARE = 64 << 10 }; /* must remain, so that the session can still parse a ROLLBACK */
 
@@ -165,6 +166,11 @@ static status revive(struct write_session *s, const struct deferred *d, struct f
     return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
 }
 
+static bool is_due(const struct sql_context *c, const struct deferred *item, bool all)
+{
+    return is_waiting(item) && (all || !constraint_is_deferred(c, item->event.constraint));
+}
+
 /* Run some of the checks from *at on, which moves behind them. */
 static status run_some(struct write_session *s, struct deferred_checks *d, bool all, size_t *at)
 {
@@ -178,9 +184,8 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
         struct fk_event *e;
         bool             exists;
 
-        if (!is_waiting(item) || (!all && constraint_is_deferred(s->c, item->event.constraint)))
+        if (!is_due(s->c, item, all))
             continue;
-        item->done_at = d->count;
         e = ARENA_NEW(a, struct fk_event);
         TRY_RETURN(revive(s, item, e, &exists));
         if (exists) {
@@ -197,18 +202,48 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
     return STATUS_OK;
 }
 
-/* Run the checks that wait: all, or those whose constraint is immediate by now. */
-static status run_due(struct sql_context *c, struct deferred_checks *d, bool all)
+static status run_once(struct sql_context *c, struct deferred_checks *d, bool all)
 {
     SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
     struct write_session       *s = write_session_new(c, a);
     status                      st = STATUS_OK;
 
-    txn_step(c->txn);
     for (size_t at = 0; st_ok(st) && at < d->count;)
         st = run_some(s, d, all, &at);
     write_session_close(s);
     return txn_confirm_error(c->txn, st);
+}
+
+/* Clock uncertainty can fail a read, and clients of READ COMMITTED do not expect 40001. The checks
+ * only read and lock, so they run again with a snapshot that has heard all clocks. After an error the
+ * savepoint stays: the transaction is rolled back, at least to an earlier one. */
+static status run_from_savepoint(struct sql_context *c, struct deferred_checks *d, bool all)
+{
+    enum { REPEATS_MAX = 20 };
+    txn_savepoint_id savepoint;
+    status           st;
+
+    TRY_RETURN(txn_savepoint(c->txn, &savepoint));
+    for (int repeats = 0; !st_ok(st = run_once(c, d, all)); repeats++) {
+        if (!txn_is_concurrent_update(st) || repeats == REPEATS_MAX)
+            return st;
+        st_clear(st);
+        TRY_RETURN(txn_rollback_to(c->txn, savepoint));
+        txn_step(c->txn);
+        TRY_RETURN(txn_take_certain_snapshot(c->txn));
+    }
+    return txn_release(c->txn, savepoint);
+}
+
+/* Run the checks that wait: all, or those whose constraint is immediate by now. */
+static status run_due(struct sql_context *c, struct deferred_checks *d, bool all)
+{
+    txn_step(c->txn);
+    TRY_RETURN(txn_may_miss_commits(c->txn) ? run_from_savepoint(c, d, all) : run_once(c, d, all));
+    for (size_t i = 0; i < d->count; i++)
+        if (is_due(c, &d->items[i], all))
+            d->items[i].done_at = d->count;
+    return STATUS_OK;
 }
 
 status deferred_checks_run(struct sql_context *c, struct deferred_checks *d)
