@@ -271,19 +271,15 @@ static status read_alternatives(struct reader *r, struct windows *s, struct term
     return STATUS_OK;
 }
 
-/* The test of a row reports a pattern that is not valid. */
+/* A pattern that is not valid fails here: another condition may leave no row to test it on. */
 status regex_query(const struct term_maker *m, slice pattern, struct term_query **out)
 {
     SCOPED(buf) struct buf text = {0};
     enum regex_preference  preference;
     bool                   choices;
-    status                 st;
 
     if (pattern.size > PATTERN_SIZE_MAX)
         return STATUS_OK;
-    st = regex_translate(pattern, (struct regex_flags){0}, &text, &preference, &choices);
-    if (st_ok(st))
-        return read_alternatives(&(struct reader){m, buf_cstr(&text)}, &ANY_WINDOW, out);
-    st_clear(st);
-    return STATUS_OK;
+    TRY_RETURN(regex_translate(pattern, (struct regex_flags){0}, &text, &preference, &choices));
+    return read_alternatives(&(struct reader){m, buf_cstr(&text)}, &ANY_WINDOW, out);
 }
