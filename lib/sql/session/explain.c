@@ -176,7 +176,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
     TRY_RETURN(explain_options(s->scratch, stmt, &options));
     if (!statement_is_plannable(stmt->query))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
+                          "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
     buf_init(&out, s->heap);
     p = prepared_new(&s->context, "");
     p->text = text;

@@ -217,7 +217,7 @@ static status prepare(struct sql_session *s, const PgQuery__PrepareStmt *stmt, s
     p->node = p->node->prepare_stmt->query;
     if (!statement_is_plannable(p->node)) {
         st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                        "PREPARE supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
+                        "PREPARE supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
         goto fail;
     }
     TRY(st, prepared_analyse(s, p), fail);
@@ -276,7 +276,7 @@ static status execute(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, s
         return statement_missing(s, stmt->name);
     if (p->node == NULL || !statement_is_plannable(p->node)) /* a Parse message may prepare more */
         return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "EXECUTE supports only SELECT, VALUES, INSERT, UPDATE and DELETE");
+                          "EXECUTE supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
     TRY_RETURN(statement_admit(s, p->text));
     x = portal_new(s, "", p);
     x->silent = s->utility != NULL && !s->utility->has_rows; /* it did not exist at Bind */
