@@ -1,6 +1,8 @@
 /* Three unversioned keys of the store: who it is, whom it knew, and which of their lives it has met. */
 #include "cluster/cluster_internal.h"
 
+#include "env/file.h"
+
 #define IDENTITY_KEY  SLICE_LIT("cluster-identity")
 #define KNOWLEDGE_KEY SLICE_LIT("cluster-knowledge")
 #define WITNESS_KEY   SLICE_LIT("cluster-witness")
@@ -25,8 +27,13 @@ static status save(struct cluster *c, slice key, const ProtobufCMessage *m, bool
 
     engine_batch_init(&b, env_heap(c->env));
     st = put(env_heap(c->env), &b, key, m);
-    if (st_ok(st))
+    if (st_ok(st)) {
+        /* An idle node learns from this write that its disk has become slow. */
+        enum env_lane lane = env_set_file_lane(c->env, ENV_LANE_LOG_SYNC);
+
         st = engine_commit(c->options.engine, &b, sync);
+        env_set_file_lane(c->env, lane);
+    }
     engine_batch_deinit(&b);
     return st;
 }

@@ -32,6 +32,7 @@ finds() { grep -qx "$2" <(findings "$1"); }
     until_true 30 finds 1 'slow-disk 1'
     until_true 30 finds 3 'slow-disk 1'
     run -1 grep clock-skew "$BATS_TEST_TMPDIR/found"
+    run -1 grep -E 'kept the worker.* fiber=gossip us=([4-9][0-9]{5}|[0-9]{7,}) cpu_us=[0-9]{1,4}\b' <(linera-cluster logs 1)
     linera-chaos heal 3>&-
 }
 
