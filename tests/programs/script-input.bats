@@ -6,7 +6,7 @@ load common
 setup() {
     unset LINERA_URL
     start_node
-    cd "$BATS_TEST_TMPDIR"
+    cd "$BATS_TEST_TMPDIR" || return
 }
 
 @test "a carriage return ends a comment, and a byte-order mark is skipped in each file" {

@@ -325,10 +325,11 @@ static status domain_for_change(const struct ddl *d, struct written_name name,
 static status alter_add(const struct ddl *d, struct named_desc *n, const PgQuery__Constraint *k)
 {
     struct domain_check check;
+    unsigned            number = 0;
 
     if (k->contype != CONSTRAINT(CHECK))
         return refuse_constraint(k);
-    TRY_RETURN(add_check(d, n, k, &(unsigned){0}, &check));
+    TRY_RETURN(add_check(d, n, k, &number, &check));
     return check.validated ? validate(d, n, check.text) : STATUS_OK;
 }
 

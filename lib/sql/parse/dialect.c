@@ -286,6 +286,6 @@ int dialect_statistics_target(const PgQuery__AlterStatsStmt *stmt)
     return stmt->stxstattarget->integer->ival;
 }
 
-#else
+#elif defined(PG_VERSION_NUM)
 #error "LineraDB needs libpg_query 15 or 17. Another version needs a section in this file."
 #endif

@@ -127,7 +127,8 @@ static void note_owned(struct checking *k, const void *node)
 
 static enum walk_step next_step(const struct checking *k)
 {
-    return k->fault == NULL && ++k->t->p->checked_nodes < CHECKED_NODES_MAX ? WALK_INTO : WALK_STOP;
+    return k->fault == NULL && ++k->t->p->checked_nodes + 1 <= CHECKED_NODES_MAX ? WALK_INTO
+                                                                                 : WALK_STOP;
 }
 
 static enum walk_step check_query(struct query *q, int depth, void *ctx)
