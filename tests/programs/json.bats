@@ -27,8 +27,10 @@ answer() { psql -XAtq -v VERBOSITY=sqlstate -c "$1" 2>&1 | sed 's/^ERROR: *//'; 
 @test "a long JSON computation obeys the statement's time limit, and a large value its memory" {
     start_node mem: --sql-memory 64MiB
     q 'create table wide as select jsonb_agg(g) b from generate_series(1, 50000) g'
-    for call in 'b @> b' "b @? '\$[*] ? (@ == \$[*].abs() && @ < 0)'"; do
-        [[ $(answer "set statement_timeout = 100; select $call from wide") =~ ^(57014|53200)$ ]]
+    q "create table parts as select jsonb_agg(jsonb_build_array(g, 0)) whole, jsonb_agg(jsonb_build_array(g)) part from generate_series(1, 50000) g"
+    [ "$(answer 'select b @> b from wide')" = t ]
+    for call in 'whole @> part' "b @? '\$[*] ? (@ == \$[*].abs() && @ < 0)'"; do
+        [[ $(answer "set statement_timeout = 100; select $call from wide, parts") =~ ^(57014|53200)$ ]]
     done
     [ "$(answer "select jsonb_pretty((repeat('[', 16000) || repeat(']', 16000))::jsonb) is null")" = 53200 ]
     [ "$(answer "select length(('[' || repeat('1e100000,', 2000) || '0]')::jsonb::text)")" = 53200 ]
