@@ -156,6 +156,7 @@ static status multi_value(struct scope *s, const PgQuery__MultiAssignRef *m, str
     /* The parse tree has a copy of the subquery for each column, all at one place of the text. */
     (*out)->subquery.set_list = (const char *)s->b->text.data + source->sub_link->location;
     (*out)->subquery.set_column = (size_t)m->colno - 1;
+    (*out)->subquery.query->is_conversion = true; /* it is printed once, with all its columns */
     return STATUS_OK;
 }
 

@@ -109,7 +109,6 @@ status bind_subquery_column(struct scope *s, const PgQuery__Node *select, size_t
         return STATUS_OK;
     e = scope_item_column(w, &w->items[0], (int)column + 1, 0, -1);
     query_add_target(w, e, w->q->tables[0]->column_names[column], false);
-    w->q->is_conversion = true;
     *out = subquery_expr(s, SUBQUERY_SCALAR, w->q, e->type, e->typmod, -1);
     return STATUS_OK;
 }

@@ -87,3 +87,6 @@ select * from (select 1.0 except select 1.00) s (n) where n::text = '1.0';
 
 -- The sort key of a grouped expression is made of the group's value.
 select (id || 'x') collate "en-x-icu", max((id || 'x') collate "en-x-icu") over () from item group by 1 order by 1;
+-- A stored comparison of a row with a subquery.
+create view pair_matches as select a from (values (1, 2), (3, 4)) p(a, b) where (a, b) = (select 3, 4);
+select * from pair_matches;
