@@ -241,10 +241,13 @@ static void connect_clients(struct runner *r, uint64_t now)
     }
 }
 
-/* With a rate: idle clients take what is due. */
+/* With a rate: idle clients take what is due. A generator that wakes late must not begin what was
+ * due after the end. */
 static void begin_due(struct runner *r, uint64_t now)
 {
-    while (r->due_ns <= now && r->idle_count > 0 && may_begin(r)) {
+    uint64_t until = r->phase == PHASE_MEASURE ? MIN(now, r->ends_ns) : now;
+
+    while (r->due_ns <= until && r->idle_count > 0 && may_begin(r)) {
         uint64_t       due = r->due_ns;
         struct client *c = r->idle[--r->idle_count];
 
