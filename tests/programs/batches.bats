@@ -37,6 +37,20 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
         awk '$1 !~ /^-?[0-9]+$/ || $1 > 150 { print; failed = 1 } END { exit failed }' # with the node's own work, such as ANALYZE
 }
 
+# A loan would serve single searches without a call, so the reads that it serves count here too.
+@test "a cascade keeps its batches while the rows that it has changed are checked" {
+    three_nodes
+    lead_from 1
+    requests() { curl -s "http://$(field_of 2 http)/metrics" | awk '/^rpc_call_us_count.*"kv"|^loan_reads_total/ { n += $2 } END { print n }'; }
+    on 1 'create table parent (id int primary key); insert into parent select generate_series(1, 1000);
+        create table child (id int primary key, p int references parent on update cascade); create index on child (p);
+        insert into child select i, i % 1000 + 1 from generate_series(1, 3000) i' 60s
+    local before
+    before=$(requests)
+    on 2 'set linera.shipping = off; update parent set id = -id' 60s
+    [ $(($(requests) - before)) -lt 300 ]
+}
+
 @test "a batch keeps no lock behind one that it waits for, and none that the statement does not need" {
     three_nodes
     lead_from 1

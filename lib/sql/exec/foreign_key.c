@@ -473,7 +473,8 @@ static void keep_event(struct write_session *s, const struct fk_event *e)
 
 static status check_unchecked(struct write_session *s)
 {
-    struct fk_event *unexpected = s->unchecked;
+    struct fk_event  *unexpected = s->unchecked;
+    struct txn_moment moment = s->moment;
 
     for (struct fk_event *e = s->unchecked; e != NULL; e = e->next) {
         const struct table_desc *parent;
@@ -485,6 +486,7 @@ static status check_unchecked(struct write_session *s)
         if (!found)
             keep_event(s, e);
     }
+    s->moment = moment; /* this may run amid actions, whose searches for children are expected */
     s->unchecked = NULL;
     s->unchecked_count = 0;
     arena_reset(s->unchecked_arena);
