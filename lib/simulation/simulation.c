@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "client/check.h"
+#include "check/check.h"
 #include "simulation/eager.h"
 #include "simulation/schema.h"
 

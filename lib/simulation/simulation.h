@@ -50,7 +50,7 @@ const char *simulation_fault_name(enum simulation_fault f);
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes;    /* 3 or 5, as the seed has it */
-    const char *workload; /* of client/workload.h, "catalog" or "online"; NULL: by the seed */
+    const char *workload; /* of check/workload.h, "catalog" or "online"; NULL: by the seed */
     uint64_t    clients;  /* 5 */
     uint64_t    load_us;  /* for how long clients work while things break; 20 s */
     uint32_t    faults;   /* bits by enum simulation_fault */

@@ -3,7 +3,7 @@
 #define LINERA_SIMULATION_SIMULATION_INTERNAL_H
 
 #include "base/hmap.h"
-#include "client/workload.h"
+#include "check/workload.h"
 #include "env/sim.h"
 #include "range/descriptor.h"
 #include "node/node.h"

@@ -4,7 +4,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "client/check.h"
+#include "check/check.h"
 
 /* In words, on stdout. */
 void judge_print(const struct check *c);

@@ -7,7 +7,7 @@
 
 #include <libpq-fe.h>
 
-#include "client/workload.h"
+#include "check/workload.h"
 
 enum { LOAD_TARGETS_MAX = 64, LOAD_KEYS_MAX = 1000 };
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "chaos.h"
-#include "client/check.h"
+#include "check/check.h"
 #include "clock.h"
 #include "judge.h"
 #include "load.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "chaos.h"
-#include "client/check.h"
+#include "check/check.h"
 #include "simulation/simulation.h"
 
 enum { JOBS_MAX = 1024, NODES_MIN = 1, MINUTE_US = 60 * 1000 * 1000 };

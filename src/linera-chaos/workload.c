@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "chaos.h"
-#include "client/check.h"
+#include "check/check.h"
 #include "clock.h"
 #include "load.h"
 

@@ -2,7 +2,7 @@
 #include "tests/common/test.h"
 
 #include "base/prng.h"
-#include "client/check.h"
+#include "check/check.h"
 
 enum { TIMES = 64 };
 

@@ -1,7 +1,7 @@
 /* The checker is shown histories with planted anomalies, and clean ones. */
 #include "tests/common/test.h"
 
-#include "client/elle.h"
+#include "check/elle.h"
 
 /* A history as text: transactions separated by ';', each "BEGIN-END outcome: ops", ops like "a1=5"
  * (append 5 to key 1) and "r1=5,6" (read key 1). Outcome: ok, fail, info. */

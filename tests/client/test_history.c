@@ -1,6 +1,6 @@
 #include "tests/common/test.h"
 
-#include "client/history.h"
+#include "check/history.h"
 
 /* ---- values ---- */
 

@@ -2,7 +2,7 @@
 #include "tests/common/test.h"
 
 #include "base/prng.h"
-#include "client/linear.h"
+#include "check/linear.h"
 
 enum { OPS = 7 };
 

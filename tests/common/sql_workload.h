@@ -1,10 +1,10 @@
 /* tests/common/sql_workload.h: clients that speak PostgreSQL's protocol: they append to lists, move
- * money and count, at random, with a history for client/elle.h. Where the server runs and what goes
+ * money and count, at random, with a history for check/elle.h. Where the server runs and what goes
  * wrong meanwhile is the test's. */
 #ifndef LINERA_TESTS_COMMON_SQL_WORKLOAD_H
 #define LINERA_TESTS_COMMON_SQL_WORKLOAD_H
 
-#include "client/elle.h"
+#include "check/elle.h"
 #include "env/sim.h"
 #include "tests/common/test.h"
 

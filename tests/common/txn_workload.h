@@ -1,9 +1,9 @@
 /* tests/common/txn_workload.h: clients that append to lists, move money and add it up, at random,
- * with a history for client/elle.h. Where they run and what goes wrong meanwhile is the test's. */
+ * with a history for check/elle.h. Where they run and what goes wrong meanwhile is the test's. */
 #ifndef LINERA_TESTS_COMMON_TXN_WORKLOAD_H
 #define LINERA_TESTS_COMMON_TXN_WORKLOAD_H
 
-#include "client/elle.h"
+#include "check/elle.h"
 #include "env/sim.h"
 #include "tests/common/test.h"
 #include "txn/txn.h"

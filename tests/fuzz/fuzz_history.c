@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "client/check.h"
+#include "check/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@
  *
  * Planted bugs must be noticed. LINERA_SEEDS=FROM..TO says which seeds to run; each prints its
  * trace hash. */
-#include "client/elle.h"
+#include "check/elle.h"
 #include "range/keys.h"
 #include "tests/common/store_cluster.h"
 

@@ -1,0 +1,52 @@
+/* lib/check/check_internal.h: what check.c offers to the models, a file each. */
+#ifndef LINERA_CHECK_CHECK_INTERNAL_H
+#define LINERA_CHECK_CHECK_INTERNAL_H
+
+#include "base/hmap.h"
+#include "check/check.h"
+
+enum { CHECK_NOBODY = UINT32_MAX };
+
+status check_append(struct check *c) MUST_CHECK; /* and long-fork */
+status check_register(struct check *c) MUST_CHECK;
+status check_bank(struct check *c) MUST_CHECK;
+status check_set(struct check *c) MUST_CHECK;
+status check_write_skew(struct check *c) MUST_CHECK;
+status check_monotonic(struct check *c) MUST_CHECK;
+status check_locks(struct check *c) MUST_CHECK;
+status check_notify(struct check *c) MUST_CHECK;
+
+/* Numbers for keys and values of any kind. Whole numbers from 0 stand for themselves. */
+struct check_names {
+    struct arena *arena;
+    struct hmap   ids; /* JSON -> its position here and 1 */
+    const char  **texts;
+    size_t        count, capacity;
+};
+
+/* What is forbidden from the level `from` on, and concerns `a` and, unless it is CHECK_NOBODY,
+ * `b`. */
+void check_found(struct check *c, enum elle_level from, const char *anomaly, uint32_t a, uint32_t b,
+                 const char *fmt, ...) PRINTF(6, 7);
+/* One with whom it concerns in `ops`, which is copied. */
+void check_add(struct check *c, const char *anomaly, bool forbidden, const char *text,
+               const uint32_t *ops, size_t count);
+/* What a cycle says, edge by edge, and whom it is about. */
+void check_add_cycle(struct check *c, const char *anomaly, bool forbidden,
+                     const struct graph_edge *cycle, size_t length,
+                     const struct check_names *names);
+
+/* "line 12: <what>", for an operation that the model does not know. */
+status check_strange(const struct history_op *op, const char *what) MUST_CHECK;
+
+void        check_names_init(struct check_names *n, struct arena *arena);
+void        check_names_deinit(struct check_names *n);
+uint64_t    check_names_id(struct check_names *n, const struct value *v);
+void        check_names_put(const struct check_names *n, struct buf *out, uint64_t id);
+/* The name, in the arena. */
+const char *check_names_text(const struct check_names *n, uint64_t id);
+
+/* Whole numbers are also the keys of JSON's maps, which are texts. */
+bool check_integer(const struct value *v, int64_t *out);
+
+#endif
