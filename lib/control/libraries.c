@@ -2,7 +2,7 @@
 
 #include "control/patience.h"
 #include "sql/catalog/catalog.h"
-#include "sql/exec/index_versions.h"
+#include "sql/table/index_versions.h"
 #include "sql/session/libraries.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"

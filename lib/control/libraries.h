@@ -1,5 +1,5 @@
 /* lib/control/libraries.h: the doctor's questions about the libraries that keys of indexes depend on
- * (sql/exec/index_versions.h). Everything is compared with this node. Results are in `a`. */
+ * (sql/table/index_versions.h). Everything is compared with this node. Results are in `a`. */
 #ifndef LINERA_CONTROL_LIBRARIES_H
 #define LINERA_CONTROL_LIBRARIES_H
 

@@ -8,7 +8,7 @@
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/context.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 struct tables {
     struct catalog_view         *view;

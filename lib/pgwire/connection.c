@@ -7,8 +7,8 @@
 #include "env/env.h"
 #include "env/net.h"
 #include "pgwire/bind.h"
-#include "pgwire/ship.h"
-#include "sql/session/travel.h"
+#include "ship/ship.h"
+#include "ship/travel.h"
 #include "sql/types/encoding.h"
 #include "sql/types/string.h"
 

@@ -5,9 +5,9 @@
 #include "env/net.h"
 #include "kv/kv.h"
 #include "pgwire/connection.h"
-#include "pgwire/ship.h"
-#include "pgwire/twin.h"
-#include "sql/session/travel.h"
+#include "ship/ship.h"
+#include "ship/twin.h"
+#include "ship/travel.h"
 
 enum {
     LAST_WORDS_US = 1000 * 1000,  /* for clients to take the error that ends them */

@@ -1,5 +1,5 @@
 /* COPY data in any cut and either form: lines and fields, never a crash. */
-#include "sql/session/copy_format.h"
+#include "sql/copy/copy_format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/object.h"
-#include "sql/exec/table_internal.h"
+#include "sql/table/table_internal.h"
 #include "sql/types/type.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

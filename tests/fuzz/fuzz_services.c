@@ -12,7 +12,7 @@
 #include "range/meta_index.pb-c.h"
 #include "range/raft.pb-c.h"
 #include "node/node.h"
-#include "pgwire/ship.pb-c.h"
+#include "ship/ship.pb-c.h"
 #include "range/pb.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"

@@ -1,4 +1,4 @@
-#include "sql/session/copy_format.h"
+#include "sql/copy/copy_format.h"
 
 #include "base/prng.h"
 #include "tests/common/test.h"

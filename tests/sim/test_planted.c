@@ -2,7 +2,7 @@
  * have directed tests: test_shipping.c, and tests/raft for a second vote in a term. */
 #include "tests/sim/cluster_seeds.h"
 
-#include "pgwire/twin.h"
+#include "ship/twin.h"
 #include "range/store.h"
 
 enum { PLANTED_SEEDS = 500 };

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "pgwire/ship.pb-c.h"
-#include "pgwire/twin.h"
+#include "ship/ship.pb-c.h"
+#include "ship/twin.h"
 #include "rpc/rpc.h"
 #include "simulation/pg_client.h"
-#include "sql/session/travel.h"
+#include "ship/travel.h"
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
 #include "tests/env/sim_crashes.h"

@@ -1,12 +1,12 @@
 /* Statements that change the catalog, from text to descriptors, messages and rows. */
 #include "range/keys.h"
 #include "sql/bind/bind.h"
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/catalog/sequence.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/virtual.h"
 #include "sql/ddl/ddl.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 #include "sql/parse/parse.h"
 #include "tests/sql_catalog/fixture.h"
 

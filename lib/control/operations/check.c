@@ -9,7 +9,7 @@
 #include "control/cursor.h"
 #include "control/tables.h"
 #include "range/keys.h"
-#include "sql/exec/table_check.h"
+#include "sql/table/table_check.h"
 
 struct step {
     struct control_plane *plane;

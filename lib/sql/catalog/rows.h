@@ -69,7 +69,7 @@ struct depend {
 status depend_row(struct rows *r, struct depend d) MUST_CHECK;
 
 #define SCAN(relation) scan_fn scan_##relation;
-#include "sql/catalog/scans.def"
+#include "sql/system/scans.def"
 #undef SCAN
 
 #endif

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "sql/access/access.h"
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/catalog/rows.h"
 #include "sql/func/function.h"
 

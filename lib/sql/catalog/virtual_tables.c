@@ -24,7 +24,7 @@ static const struct {
     scan_fn    *scan;
 } scans[] = {
 #define SCAN(relation_) {.relation = #relation_, .scan = scan_##relation_},
-#include "sql/catalog/scans.def"
+#include "sql/system/scans.def"
 #undef SCAN
     {.relation = NULL, .scan = scan_nothing},
 };

@@ -3,7 +3,7 @@
 #include "sql/ddl/index.h"
 
 #include "sql/ddl/online.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 /* ---- noting ---- */
 

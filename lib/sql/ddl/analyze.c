@@ -11,7 +11,7 @@
 #include "base/sort.h"
 #include "env/env.h"
 #include "sql/catalog/statistics_object.h"
-#include "sql/exec/term_sample.h"
+#include "sql/table/term_sample.h"
 #include "txn/exempt.h"
 
 enum {

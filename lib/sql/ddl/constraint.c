@@ -5,7 +5,7 @@
 #include "sql/catalog/index_class.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/shards.h"
-#include "sql/exec/index_versions.h"
+#include "sql/table/index_versions.h"
 #include "sql/exec/key_match.h"
 
 /* ---- keys ---- */

@@ -2,10 +2,10 @@
 #include "sql/ddl/privileges.h"
 
 #include "env/env.h"
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/statistics.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 /* ---- CREATE SCHEMA ---- */
 

@@ -2,7 +2,7 @@
 #include "base/sort.h"
 #include "sql/ddl/named.h"
 #include "sql/exec/eval.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 #define CONSTRAINT(kind) PG_QUERY__CONSTR_TYPE__CONSTR_##kind
 

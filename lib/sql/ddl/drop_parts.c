@@ -5,7 +5,7 @@
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/view.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
 

@@ -4,8 +4,8 @@
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
-#include "sql/exec/index_versions.h"
-#include "sql/exec/table_exclusion.h"
+#include "sql/table/index_versions.h"
+#include "sql/table/table_exclusion.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
 {

@@ -9,7 +9,7 @@
 #include "sql/bind/bind.h"
 #include "sql/catalog/search.h"
 #include "sql/ddl/ddl.h"
-#include "sql/exec/table_build.h"
+#include "sql/table/table_build.h"
 #include "sql/types/type.h"
 #include "txn/txn.h"
 

@@ -6,9 +6,9 @@
 
 #include "cluster/version.h"
 #include "sql/bind/authorize.h"
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/catalog/statistics.h"
-#include "sql/exec/table_ahead.h"
+#include "sql/table/table_ahead.h"
 #include "sql/exec/exec.h"
 #include "txn/exempt.h"
 

@@ -2,7 +2,7 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "sql/ddl/online.h"
-#include "sql/exec/table_ahead.h"
+#include "sql/table/table_ahead.h"
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
 enum {

@@ -10,7 +10,7 @@
 #include "sql/exec/disclose.h"
 #include "sql/exec/eval.h"
 #include "sql/exec/key_match.h"
-#include "sql/exec/table_ahead.h"
+#include "sql/table/table_ahead.h"
 
 status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)
 {

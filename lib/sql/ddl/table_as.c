@@ -2,9 +2,9 @@
 #include "sql/ddl/internal.h"
 #include "sql/ddl/shards.h"
 
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/exec/eval.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 #include "sql/statement/runner.h"
 
 status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,

@@ -1,8 +1,8 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/ddl/privileges.h"
 
-#include "sql/catalog/facts.h"
-#include "sql/exec/table.h"
+#include "sql/system/facts.h"
+#include "sql/table/table.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
 

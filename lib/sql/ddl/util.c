@@ -1,7 +1,7 @@
 /* What many statements need: names, options, roles, notices. */
 #include "sql/ddl/privileges.h"
 
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/ddl/temporary.h"
 #include "sql/exec/write.h"
 

@@ -4,7 +4,7 @@
 #define LINERA_SQL_EXEC_AHEAD_H
 
 #include "sql/exec/op.h"
-#include "sql/exec/table_ahead.h"
+#include "sql/table/table_ahead.h"
 
 /* Takes over the result of making a list of expected requests. NO_DATA, and a value that cannot be
  * computed, only end the list: the statement fails if it gets to that row. */

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
-#include "sql/exec/table_ahead.h"
+#include "sql/table/table_ahead.h"
 #include "sql/exec/write_internal.h"
 #include "txn/exempt.h"
 

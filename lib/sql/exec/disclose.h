@@ -3,7 +3,7 @@
 #ifndef LINERA_SQL_EXEC_DISCLOSE_H
 #define LINERA_SQL_EXEC_DISCLOSE_H
 
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 /* Whether the role may read these columns in every row. A column 0 stands for an expression. */
 bool   may_disclose(const struct sql_context *c, const struct table_desc *t, const int16_t *columns,

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/default.h"
-#include "sql/catalog/facts.h"
+#include "sql/system/facts.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/disclose.h"
 #include "sql/exec/foreign_key_internal.h"

@@ -7,7 +7,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/foreign_key_internal.h"
-#include "sql/exec/table_shards.h"
+#include "sql/table/table_shards.h"
 
 /* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
 static const struct index_layout *child_index(const struct table_layout    *l,

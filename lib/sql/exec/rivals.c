@@ -2,8 +2,8 @@
  *
  * A row is checked when it is written. Under a deferrable constraint it gets an event only if that
  * leaves a doubt. Where another node leads the table, such checks are gathered and made together. */
-#include "sql/exec/table_ahead.h"
-#include "sql/exec/table_exclusion.h"
+#include "sql/table/table_ahead.h"
+#include "sql/table/table_exclusion.h"
 #include "sql/exec/write_internal.h"
 
 enum { CHECKED_AT_ONCE = 8 }; /* so the events of a small statement have one order on all nodes */

@@ -7,9 +7,9 @@
 #include "sql/exec/ahead.h"
 #include "sql/exec/guard.h"
 #include "sql/exec/key_spans.h"
-#include "sql/exec/table_shards.h"
+#include "sql/table/table_shards.h"
 #include "sql/exec/spill.h"
-#include "sql/exec/term_search.h"
+#include "sql/table/term_search.h"
 #include "sql/types/array.h"
 #include "txn/exempt.h"
 

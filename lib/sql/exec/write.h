@@ -5,7 +5,7 @@
 #define LINERA_SQL_EXEC_WRITE_H
 
 #include "sql/exec/eval.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 
 /* What holds for each row of a table, bound once: part of a plan. Expressions are over the row's
  * columns as slots, attnum - 1. */

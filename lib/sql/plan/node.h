@@ -11,7 +11,7 @@
 #include "base/footprint.h"
 #include "sql/bind/query.h"
 #include "sql/exec/exec.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 #include "sql/plan/plan.h"
 
 enum plan_kind {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/exec/terms.h"
+#include "sql/table/terms.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/plan/searches.h"
 

@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "base/sort.h"
-#include "sql/exec/terms.h"
+#include "sql/table/terms.h"
 
 enum {
     SAMPLE_ROWS_MIN = 32,

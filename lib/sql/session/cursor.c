@@ -8,7 +8,7 @@
 #include "sql/bind/current_of.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/cursor_rows.h"
-#include "sql/exec/table.h"
+#include "sql/table/table.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
 #include "txn/trail.h"

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "kv/kv.h"
 #include "sql/access/access.h"
-#include "sql/exec/index_versions.h"
+#include "sql/table/index_versions.h"
 #include "sql/session/activity.h"
 #include "sql/session/libraries.h"
 #include "sql/session/session_internal.h"

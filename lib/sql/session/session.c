@@ -18,7 +18,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/exec/write.h"
 #include "sql/parse/fingerprint.h"
-#include "sql/session/feed.h"
+#include "sql/notify/feed.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/timezone.h"
 

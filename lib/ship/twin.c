@@ -1,0 +1,620 @@
+/* A twin is a connection without a socket, in a fiber of its own. It reads what requests bring, and
+ * what it writes becomes their answers. So it runs only while a request waits for it. */
+#include "ship/twin.h"
+
+#include "base/assert.h"
+#include "base/hmap.h"
+#include "kv/load.h"
+#include "kv/outside.h"
+#include "pgwire/connection.h"
+#include "ship/ship.pb-c.h"
+#include "ship/travel.h"
+#include "range/pb.h"
+
+enum {
+    OUTPUT_SIZE = 64 << 10, /* is handed over without waiting for more */
+    /* Notices that may be missing. Time is not measured, because this node may be what stood still. */
+    SILENCES_WITH_LOCKS = 4,
+    SILENCES_MAX = 60,
+};
+
+struct twins {
+    struct env        *env;
+    struct sql_server *sql;
+    struct kv         *kv;
+    struct umap        by_id;
+    size_t             count, count_max;
+    struct fiber      *reaper;
+    struct env_cond    changed; /* a twin has ended, or answered */
+    bool               is_stopping;
+};
+
+struct twin {
+    struct connection c;
+    struct wire_port  port;
+    struct twin_host  host;
+    struct twins     *all;
+    struct partner   *home;
+    uint64_t          id, node_id, life;
+    int               references; /* of its fiber, and of requests */
+    int               silences;
+    bool              is_ended, is_in_charge;
+    bool              is_cautious, has_refused_binding;
+    bool              may_decline; /* no answer and no cancel since it took charge */
+    uint64_t sequence_version;     /* at that time: what has used a sequence must not run again */
+
+    uint64_t        asked, answered; /* numbers of requests */
+    struct env_cond request_came, answer_came;
+    struct buf      input, state_in;
+    size_t          input_at;
+    int64_t         now_us;
+    Ship__Answer    answer; /* points into the next two, `output` and the session */
+    struct buf      state_out, tentative;
+    struct buf      output; /* flushed by the connection, and not yet handed over */
+
+    char type;          /* of the running message; 0: none */
+    char types[6];      /* of the first messages since the last answer */
+    bool is_announced;  /* the last answer had a ticket for a COMMIT */
+    bool has_committed; /* perhaps, and no answer has said so */
+};
+
+static void twin_unref(struct twin *t)
+{
+    if (--t->references > 0)
+        return;
+    buf_deinit(&t->input);
+    buf_deinit(&t->state_in);
+    buf_deinit(&t->state_out);
+    buf_deinit(&t->tentative);
+    buf_deinit(&t->output);
+    env_cond_deinit(&t->request_came);
+    env_cond_deinit(&t->answer_came);
+    heap_free(t);
+}
+
+static void twin_end(struct twin *t)
+{
+    if (t->is_ended)
+        return;
+    t->is_ended = true;
+    umap_remove(&t->all->by_id, t->id);
+    if (t->c.session != NULL)
+        session_terminate(t->c.session);
+    else if (t->c.fiber != NULL)
+        fiber_cancel(t->c.fiber);
+    env_broadcast(t->c.env, &t->request_came);
+    env_broadcast(t->c.env, &t->answer_came);
+}
+
+static status ended(void)
+{
+    return status_new(ST_ADMIN_SHUTDOWN, "the twin of a session has ended");
+}
+
+static void give_back(struct buf *b)
+{
+    buf_reset(b);
+    if (b->capacity > 2 * OUTPUT_SIZE)
+        buf_deinit(b);
+}
+
+/* ---- answering ---- */
+
+static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum packing how)
+{
+    struct sql_session *s = t->c.session;
+    const struct wire  *w = &t->c.wire;
+    Ship__Answer       *a = &t->answer;
+
+    give_back(&t->state_out);
+    session_pack(s, t->home, how, &t->state_out);
+    ship__answer__init(a);
+    a->kind = kind;
+    a->life = t->life;
+    a->output = pb_bytes(buf_slice(&t->output));
+    a->state = pb_bytes(buf_slice(&t->state_out));
+    a->unread = (uint32_t)(t->input.size - t->input_at + w->in.size - w->in_at);
+    a->message_type = (uint8_t)t->type;
+    a->skips = t->c.skip_to_sync;
+    a->is_ready = t->c.at_rest;
+    a->transaction_state = (uint8_t)session_transaction_state(s);
+    a->idle_limit_us = session_idle_limit_us(s);
+    a->would_bind = t->has_refused_binding || session_is_bound(s);
+    /* What a cautious twin has within a transaction ends with that. */
+    a->is_bound = session_is_bound(s) && !(t->is_cautious && session_has_transaction(s));
+    a->listens = session_is_listening(s);
+    return a;
+}
+
+/* A twin that ends before its first answer leaves the messages to the client's node. There the
+ * session can keep what would tie it to this one. Only a cautious twin accepts a gap in a sequence
+ * for that. */
+static status try_to_decline(struct twin *t)
+{
+    if (!t->may_decline ||
+        (!t->is_cautious && session_sequence_version(t->c.session) != t->sequence_version))
+        return STATUS_OK;
+    twin_end(t);
+    return ended();
+}
+
+static status before_binding(struct twin_host *host)
+{
+    struct twin *t = CONTAINER_OF(host, struct twin, host);
+
+    TRY_RETURN(try_to_decline(t));
+    if (!t->is_cautious)
+        return STATUS_OK;
+    t->has_refused_binding = true;
+    return status_hint(
+        status_detail(status_new(ST_SERIALIZATION, "could not serialize access: the transaction "
+                                                   "must run on its client's node"),
+                      "It ran on another node, and would leave a temporary relation, an advisory "
+                      "lock, a channel or a cursor there."),
+        "Run the transaction again, or set linera.shipping = off.");
+}
+
+/* After such an answer, the loss of this twin would give 40001. */
+static bool risks_read_committed(const struct twin *t)
+{
+    return t->is_cautious && session_is_read_committed(t->c.session) &&
+           (t->answer.kind == SHIP__ANSWER__KIND__WAITS ||
+            t->answer.kind == SHIP__ANSWER__KIND__MORE);
+}
+
+/* Give the answer, and wait for the next request. */
+static status hand_over(struct twin *t)
+{
+    if (t->may_decline && (session_is_bound(t->c.session) || risks_read_committed(t)))
+        TRY_RETURN(try_to_decline(t));
+    t->may_decline = false;
+    t->c.at_rest = false;
+    t->is_announced = t->answer.kind == SHIP__ANSWER__KIND__WAITS && t->answer.ticket.len > 0;
+    t->has_committed = false;
+    t->types[0] = '\0';
+    t->answered = t->asked;
+    env_broadcast(t->c.env, &t->answer_came);
+    while (t->asked == t->answered && !t->is_ended)
+        env_wait_uncancelled(t->c.env, &t->request_came);
+    if (t->is_ended)
+        return ended();
+    session_follow_clock(t->c.session, t->now_us);
+    if (t->answer.kind != SHIP__ANSWER__KIND__COMMITS)
+        give_back(&t->output);
+    return STATUS_OK;
+}
+
+static status hand_over_output(struct twin *t, bool is_partial)
+{
+    begin_answer(t, SHIP__ANSWER__KIND__MORE, PACK_PROGRESS)->is_partial = is_partial;
+    return hand_over(t);
+}
+
+/* After a commit, the next answer must say that the transaction has ended: the client's node would
+ * otherwise report the loss of this twin as a failure of that transaction. */
+static status port_write(struct wire_port *port, slice bytes)
+{
+    struct twin *t = CONTAINER_OF(port, struct twin, port);
+    slice        piece;
+
+    while (bytes.size > TWIN_PIECE_SIZE && !t->has_committed &&
+           take_bytes(&bytes, TWIN_PIECE_SIZE, &piece)) {
+        buf_append_slice(&t->output, piece);
+        TRY_RETURN(hand_over_output(t, true));
+    }
+    buf_append_slice(&t->output, bytes);
+    return t->output.size < OUTPUT_SIZE || t->has_committed ? STATUS_OK
+                                                            : hand_over_output(t, false);
+}
+
+static status await_input(struct twin *t)
+{
+    slice ticket = t->c.at_rest ? session_announce(t->c.session) : SLICE_EMPTY;
+
+    begin_answer(t, SHIP__ANSWER__KIND__WAITS, PACK_PROGRESS)->ticket = pb_bytes(ticket);
+    TRY_RETURN(hand_over(t));
+    if (env_cancelled(t->c.env))
+        return status_new(ST_CANCELLED, "the wait for the client was cancelled");
+    if (t->input_at < t->input.size || t->type != 0)
+        return STATUS_OK;
+    return connection_notify(&t->c); /* a request without input asks for notifications */
+}
+
+static status port_read(struct wire_port *port, char *to, size_t size, size_t *count)
+{
+    struct twin *t = CONTAINER_OF(port, struct twin, port);
+
+    while (t->input_at == t->input.size)
+        TRY_RETURN(await_input(t));
+    *count = MIN(size, t->input.size - t->input_at);
+    memcpy(to, t->input.data + t->input_at, *count);
+    t->input_at += *count;
+    return STATUS_OK;
+}
+
+/* ---- commits ---- */
+
+/* Whether the messages since the last answer would run the same statement at home. */
+static bool is_one_statement(const struct twin *t, bool is_named)
+{
+    const char *types = t->types + (t->types[0] == 'P');
+
+    return strcmp(t->types, "Q") == 0 || ((is_named || t->types[0] == 'P') &&
+                                          (strcmp(types, "BE") == 0 || strcmp(types, "BDE") == 0));
+}
+
+static status hand_over_ticket(struct twin *t, const struct twin_commit *m)
+{
+    static const char tag[] = "C\0\0\0\13COMMIT";
+    Ship__Answer     *a = begin_answer(t, SHIP__ANSWER__KIND__COMMITS, PACK_TENTATIVE);
+    status            st;
+
+    buf_set(&t->tentative, buf_slice(&t->output));
+    buf_append_slice(&t->tentative, buf_slice(&t->c.wire.out));
+    if (m->is_statement)
+        buf_append(&t->tentative, tag, sizeof tag);
+    a->output = pb_bytes(buf_slice(&t->tentative));
+    a->transaction_state = m->chains ? 'T' : 'I';
+    a->ticket = pb_bytes(m->ticket);
+    a->is_unanswered = !m->is_answered;
+    a->rest = pb_bytes(m->rest);
+    st = hand_over(t);
+    give_back(&t->tentative);
+    return st;
+}
+
+static status before_commit(struct twin_host *host, const struct twin_commit *m)
+{
+    struct twin *t = CONTAINER_OF(host, struct twin, host);
+
+    if (!(t->is_announced && m->is_announced && is_one_statement(t, m->is_named)) &&
+        !kv_is_planted(t->all->kv, TWIN_BUG_NO_TICKET))
+        TRY_RETURN(hand_over_ticket(t, m));
+    t->has_committed = true;
+    return STATUS_OK;
+}
+
+/* The client's node keeps one ticket, so it must know the result before the next commit. */
+static status report_commit(struct twin_host *host)
+{
+    struct twin *t = CONTAINER_OF(host, struct twin, host);
+
+    if (!t->has_committed)
+        return STATUS_OK;
+    TRY_RETURN(wire_flush(&t->c.wire));
+    return hand_over_output(t, false);
+}
+
+/* ---- the fiber ---- */
+
+static status run_message(struct twin *t)
+{
+    size_t count;
+    char   type = 0;
+    slice  body = SLICE_EMPTY;
+    status st = wire_read_message(&t->c.wire, 0, &type, &body);
+
+    if (status_code(st) == ST_CANCELLED) {
+        st_clear(st);
+        return ended();
+    }
+    t->type = type;
+    count = strlen(t->types);
+    if (count + 1 < sizeof t->types) {
+        t->types[count] = type;
+        t->types[count + 1] = '\0';
+    }
+    st = connection_run(&t->c, type, body, st);
+    t->type = 0;
+    return st;
+}
+
+static status run_transaction(struct twin *t)
+{
+    struct wire *w = &t->c.wire;
+
+    if (t->all->is_stopping)
+        return ended();
+    t->is_in_charge = true;
+    t->may_decline = true;
+    TRY_RETURN(session_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
+    give_back(&t->state_in);
+    t->sequence_version = session_sequence_version(t->c.session);
+    for (;;) {
+        TRY_RETURN(run_message(t));
+        if (session_may_return(t->c.session))
+            break;
+        if (!t->c.at_rest) /* else an answer follows at once */
+            TRY_RETURN(report_commit(&t->host));
+    }
+    TRY_RETURN(wire_flush(w));
+    (void)begin_answer(t, SHIP__ANSWER__KIND__DONE, PACK_ALL);
+    t->input_at = t->input.size;
+    w->in_at = w->in.size;
+    t->c.skip_to_sync = t->is_in_charge = false;
+    return hand_over(t);
+}
+
+/* Whether the error would have ended the connection at home, too. Takes `st` over. */
+static void say_last_words(struct twin *t, status st)
+{
+    st = session_explain_end(t->c.session, st);
+    if (t->is_ended || status_code(st) == ST_ADMIN_SHUTDOWN || t->state_in.size > 0) {
+        st_clear(st);
+        return;
+    }
+    connection_fatal(&t->c, st);
+    if (t->is_ended)
+        return;
+    (void)begin_answer(t, SHIP__ANSWER__KIND__FATAL, PACK_PROGRESS);
+    st_clear(hand_over(t));
+}
+
+static void twin_main(struct env *env, void *arg)
+{
+    struct twin       *t = arg;
+    struct connection *c = &t->c;
+    struct twins      *all = t->all;
+    status             st;
+
+    c->fiber = fiber_self(env);
+    fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
+    load_set_client(env, t->node_id);
+    st = session_open_twin(all->sql, buf_slice(&t->tentative), &c->sink.base, &t->host, &c->session,
+                           &t->home);
+    if (st_ok(st)) {
+        wire_charge_to(&c->wire, session_account(c->session));
+        c->wire.recoder = session_recoder(c->session);
+        session_follow_clock(c->session, t->now_us);
+        while (st_ok(st))
+            st = t->is_ended ? ended() : run_transaction(t);
+        say_last_words(t, st);
+    } else {
+        st_clear(st);
+    }
+    twin_end(t);
+    wire_charge_to(&c->wire, NULL);
+    session_close(c->session);
+    wire_sink_deinit(&c->sink);
+    wire_deinit(&c->wire);
+    arena_free(c->scratch);
+    twin_unref(t);
+    all->count--;
+    env_broadcast(env, &all->changed);
+}
+
+/* ---- requests ---- */
+
+/* NULL: there is no room for it. */
+static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__Request *q)
+{
+    struct heap *heap = env_heap(all->env);
+    struct twin *t;
+    status       st;
+
+    if (all->is_stopping || all->count >= all->count_max)
+        return NULL;
+    t = heap_must_alloc(heap, 1, sizeof *t);
+    st = env_spawn(all->env, "twin", twin_main, t, NULL);
+    if (!st_ok(st)) {
+        st_clear(st);
+        heap_free(t);
+        return NULL;
+    }
+    *t = (struct twin){.c = {.env = all->env, .sql = all->sql, .scratch = arena_new(heap, NULL)},
+                       .port = {port_read, port_write},
+                       .host = {before_commit, report_commit, before_binding},
+                       .all = all,
+                       .id = q->twin,
+                       .node_id = node_id,
+                       .life = env_rand64(all->env) | 1,
+                       .references = 1,
+                       .input = {.heap = heap},
+                       .state_in = {.heap = heap},
+                       .state_out = {.heap = heap},
+                       .tentative = {.heap = heap},
+                       .output = {.heap = heap}};
+    env_cond_init(&t->request_came);
+    env_cond_init(&t->answer_came);
+    wire_init(&t->c.wire, NULL, heap);
+    t->c.wire.port = &t->port;
+    wire_sink_init(&t->c.sink, &t->c.wire, t->c.scratch);
+    buf_set(&t->tentative, pb_slice(q->introduction));
+    umap_put(&all->by_id, t->id, t);
+    all->count++;
+    return t;
+}
+
+/* A late copy of the first request begins an ended twin again. The client has not seen the results
+ * of that life, so it ends as soon as home names another one. `life` 0: any. */
+static struct twin *twin_find(const struct twins *all, const struct rpc_peer *from, uint64_t id,
+                              uint64_t life)
+{
+    struct twin *t = umap_get(&all->by_id, id);
+
+    if (t == NULL || t->node_id != from->node_id)
+        return NULL;
+    if (life == 0 || life == t->life)
+        return t;
+    twin_end(t);
+    return NULL;
+}
+
+static void take_request(struct twin *t, const Ship__Request *q)
+{
+    if (t->input_at == t->input.size) {
+        give_back(&t->input);
+        t->input_at = 0;
+    }
+    buf_append_slice(&t->input, pb_slice(q->input));
+    if (!t->is_in_charge) {
+        buf_set(&t->state_in, pb_slice(q->state));
+        t->is_cautious = q->is_cautious;
+        t->has_refused_binding = false;
+    }
+    t->now_us = q->now_us;
+    t->asked++;
+    env_signal(t->c.env, &t->request_came);
+}
+
+static void interrupt(struct twin *t, const Ship__Request *q)
+{
+    if (t->type == 0) /* else a COPY waits for its client, and must find the cancel when it wakes */
+        env_yield(t->c.env); /* let the statement begin */
+    if (t->is_ended || t->c.session == NULL || t->asked != q->number)
+        return;
+    t->may_decline = false; /* the statement would run again */
+    if (q->terminate)
+        session_terminate(t->c.session);
+    else
+        session_cancel(t->c.session);
+}
+
+static ProtobufCBinaryData copy_bytes(struct arena *a, ProtobufCBinaryData bytes)
+{
+    return bytes.len > 0 ? pb_bytes(arena_copy(a, pb_slice(bytes))) : bytes;
+}
+
+static void await_answer(struct twin *t, const Ship__Request *q, struct arena *a, Ship__Answer *out)
+{
+    uint64_t deadline_us = env_deadline(t->c.env, TWIN_ANSWER_US);
+    status   st = STATUS_OK;
+
+    if (q->cancel || q->terminate)
+        interrupt(t, q);
+    while (t->answered < q->number && !t->is_ended && st_ok(st))
+        st = env_wait(t->c.env, &t->answer_came, deadline_us);
+    st_clear(st);
+    if (t->is_ended || t->asked != q->number)
+        return;
+    out->kind = SHIP__ANSWER__KIND__RUNNING;
+    if (t->answered != q->number)
+        return;
+    *out = t->answer;
+    out->output = copy_bytes(a, out->output);
+    out->state = copy_bytes(a, out->state);
+    out->ticket = copy_bytes(a, out->ticket);
+    out->rest = copy_bytes(a, out->rest);
+}
+
+static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                    struct arena *a, ProtobufCMessage **answer)
+{
+    struct twins        *all = ctx;
+    const Ship__Request *q = (const Ship__Request *)request;
+    Ship__Answer        *m = ARENA_NEW(a, Ship__Answer);
+    struct twin         *t = twin_find(all, from, q->twin, q->life);
+
+    ship__answer__init(m);
+    *answer = &m->base;
+    if (q->number == 1 && !umap_has(&all->by_id, q->twin))
+        t = twin_start(all, from->node_id, q);
+    if (t == NULL)
+        return STATUS_OK;
+    t->silences = 0;
+    if (q->number == t->asked + 1 && t->answered == t->asked)
+        take_request(t, q);
+    t->references++;
+    if (q->number == t->asked)
+        await_answer(t, q, a, m);
+    twin_unref(t);
+    if (all->is_stopping)
+        env_broadcast(all->env, &all->changed);
+    return STATUS_OK;
+}
+
+static void on_notice(void *all, const struct rpc_peer *from, const ProtobufCMessage *message)
+{
+    const Ship__Notice *m = (const Ship__Notice *)message;
+    struct twin        *t;
+
+    for (size_t i = 0; i < m->n_needed; i++)
+        if ((t = twin_find(all, from, m->needed[i], i < m->n_lives ? m->lives[i] : 0)) != NULL)
+            t->silences = 0;
+    for (size_t i = 0; i < m->n_ended; i++)
+        if ((t = twin_find(all, from, m->ended[i], 0)) != NULL)
+            twin_end(t);
+}
+
+/* ---- all twins ---- */
+
+static void reaper_main(struct env *env, void *arg)
+{
+    struct twins *all = arg;
+
+    while (!env_cancelled(env)) {
+        uint64_t id;
+        void    *value;
+
+        for (size_t at = 0; umap_next(&all->by_id, &at, &id, &value);) {
+            struct twin *t = value;
+            bool         has_locks = t->c.session != NULL && session_has_locks(t->c.session);
+
+            if (++t->silences > (has_locks ? SILENCES_WITH_LOCKS : SILENCES_MAX) &&
+                !kv_is_planted(all->kv, TWIN_BUG_IMMORTAL))
+                twin_end(t);
+        }
+        st_clear(env_sleep_us(env, TWIN_NOTICE_US));
+    }
+}
+
+status twins_start(struct env *env, struct sql_server *sql, size_t count_max, struct twins **out)
+{
+    struct twins *all = heap_must_alloc(env_heap(env), 1, sizeof *all);
+    status        st;
+
+    *all = (struct twins){.env = env, .sql = sql, .kv = sql_server_kv(sql), .count_max = count_max};
+    st = env_spawn(env, "twin reaper", reaper_main, all, &all->reaper);
+    if (!st_ok(st)) {
+        heap_free(all);
+        return st;
+    }
+    umap_init(&all->by_id, env_heap(env));
+    env_cond_init(&all->changed);
+    rpc_on_call(kv_rpc(all->kv), RPC_SHIP, &ship__request__descriptor, serve, all);
+    rpc_on_message(kv_rpc(all->kv), RPC_SHIP_END, &ship__notice__descriptor, on_notice, all);
+    *out = all;
+    return STATUS_OK;
+}
+
+static bool has_transactions(const struct twins *all)
+{
+    uint64_t id;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&all->by_id, &at, &id, &value);) {
+        const struct twin *t = value;
+
+        if (t->references > 1 || /* a request has not taken its answer yet */
+            (t->is_in_charge && (t->asked != t->answered || session_has_locks(t->c.session) ||
+                                 t->answer.kind != SHIP__ANSWER__KIND__WAITS)))
+            return true;
+    }
+    return false;
+}
+
+void twins_stop(struct twins *all, uint64_t deadline_us)
+{
+    status   st = STATUS_OK;
+    uint64_t id;
+    void    *t;
+
+    if (all == NULL)
+        return;
+    all->is_stopping = true;
+    while (st_ok(st) && has_transactions(all))
+        st = env_wait(all->env, &all->changed, deadline_us);
+    st_clear(st);
+    env_yield(all->env); /* let the last answers leave */
+    for (size_t at = 0; umap_next(&all->by_id, &at, &id, &t);)
+        twin_end(t);
+    while (all->count > 0)
+        env_wait_uncancelled(all->env, &all->changed);
+    rpc_off(kv_rpc(all->kv), RPC_SHIP);
+    rpc_off(kv_rpc(all->kv), RPC_SHIP_END);
+    fiber_cancel(all->reaper);
+    fiber_join(all->reaper);
+    umap_deinit(&all->by_id);
+    env_cond_deinit(&all->changed);
+    heap_free(all);
+}

@@ -1,0 +1,408 @@
+/* COPY FROM STDIN. Rows go through the plan of INSERT ... VALUES ($1, ...), so that defaults,
+ * constraints and indexes cannot differ; it is opened once and asks for row after row.
+ */
+#include "base/assert.h"
+#include "sql/bind/authorize.h"
+#include "sql/catalog/policy.h"
+#include "sql/copy/copy_binary.h"
+#include "sql/copy/copy_internal.h"
+#include "sql/types/string.h"
+#include "sql/types/type.h"
+#include "sql/types/user.h"
+
+enum { CONTEXT_TEXT_MAX = 100, COUNTED_SIZE = 128 << 10 };
+
+/* The client's rows. */
+struct source {
+    struct row_feed           feed;
+    struct copy              *c;
+    struct arena             *row; /* what its values took */
+    datum                    *values;
+    bool                     *nulls;
+    struct copy_reader        text;
+    struct copy_binary_reader binary;
+    struct copy_field        *fields; /* of a binary row */
+    bool                      at_end; /* the client has sent all */
+    slice                     line;   /* the row at hand, as the client wrote it; text and CSV */
+    bool                      given;  /* that row is being inserted */
+    bool                      header; /* its line is still to come */
+    struct copy_filter       *filter; /* NULL: there is no WHERE */
+    struct buf                unconverted; /* the start of a character, or from a wrong one on */
+    status                    wrong_character; /* owned; told after the lines before it */
+};
+
+/* Before it is cut into lines: in some encodings a character ends with the byte of a backslash. */
+static void feed_converted(struct source *f, slice piece)
+{
+    SCOPED(buf) struct buf text = {.heap = f->c->s->heap};
+    slice                  rest;
+
+    buf_charge_to(&text, &f->c->s->account);
+    buf_append_slice(&f->unconverted, piece);
+    rest = buf_slice(&f->unconverted);
+    st_clear(f->wrong_character);
+    f->wrong_character = recode_piece(&f->c->recoder, &rest, &text);
+    if (rest.size > 0)
+        memmove(f->unconverted.data, rest.data, rest.size);
+    buf_cut(&f->unconverted, rest.size);
+    copy_reader_feed(&f->text, buf_slice(&text));
+}
+
+static status receive_piece(struct source *f)
+{
+    struct sql_session *s = f->c->s;
+    slice               piece;
+    status              st = s->sink->copy_in_read(s->sink, &piece);
+
+    if (status_code(st) == ST_NO_DATA) {
+        f->at_end = true;
+        return f->unconverted.size == 0 ? STATUS_OK
+                                        : recode(&f->c->recoder, RECODE_IN,
+                                                 buf_slice(&f->unconverted), &f->text.pending);
+    }
+    if (!st_ok(st))
+        return st;
+    if (f->c->options.binary)
+        copy_binary_reader_feed(&f->binary, piece);
+    else if (recoder_is_on(&f->c->recoder))
+        feed_converted(f, piece);
+    else
+        copy_reader_feed(&f->text, piece);
+    TRY_RETURN(mem_account_check(&s->account));
+    return sql_check_interrupts(&s->context);
+}
+
+/* ---- errors and their places ---- */
+
+/* The place of an error within its line, and the text there as far as PostgreSQL shows it. */
+static status with_text(status st, const char *place, slice text)
+{
+    size_t size = MIN(text.size, (size_t)CONTEXT_TEXT_MAX);
+
+    while (size < text.size && size > 0 && ((uint8_t)text.data[size] & 0xc0) == 0x80)
+        size--; /* not through a character */
+    return status_context(st, "%s: \"%.*s%s\"", place, (int)size, text.data,
+                          size < text.size ? "..." : "");
+}
+
+static uint64_t line_at_hand(const struct source *f)
+{
+    return f->c->options.binary ? f->binary.row : f->text.line;
+}
+
+static status in_line(const struct source *f, status st)
+{
+    const char *inner = status_fields(st)->context;
+    uint64_t    line = f->feed.failed_line != 0 ? f->feed.failed_line : line_at_hand(f);
+
+    return status_context(st, "COPY %s, line %llu%s", f->c->table->name, (unsigned long long)line,
+                          inner != NULL ? inner : "");
+}
+
+/* ---- text and CSV ---- */
+
+static status check_header(struct source *f, slice line)
+{
+    struct copy       *c = f->c;
+    struct copy_field *fields;
+    size_t             count;
+
+    if (!c->options.header_match)
+        return STATUS_OK;
+    TRY_RETURN(copy_split(&c->options, f->row, line, &fields, &count));
+    if (count != c->column_count)
+        return status_new(ST_BAD_COPY_FILE,
+                          "wrong number of fields in header line: got %zu, expected %zu", count,
+                          c->column_count);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = c->columns[i]->name;
+
+        if (fields[i].is_null)
+            return status_new(ST_BAD_COPY_FILE,
+                              "column name mismatch in header line field %zu: got null value "
+                              "(\"%s\"), expected \"%s\"",
+                              i + 1, c->options.null_text, name);
+        if (!slice_eq_cstr(fields[i].text, name))
+            return status_new(ST_BAD_COPY_FILE,
+                              "column name mismatch in header line field %zu: got \"%.*s\", "
+                              "expected \"%s\"",
+                              i + 1, SLICE_FMT(fields[i].text), name);
+    }
+    return STATUS_OK;
+}
+
+static status decode_fields(struct source *f, const struct copy_field *fields, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct column_desc *column = f->c->columns[i];
+        const struct type        *t = type_by_oid(column->type);
+        status                    st;
+
+        f->nulls[i] = fields[i].is_null;
+        if (f->nulls[i]) {
+            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
+            continue;
+        }
+        st = t->input(&f->c->s->context, f->row, t, fields[i].text, column->typmod, &f->values[i]);
+        if (!st_ok(st))
+            return with_text(st, arena_printf(f->row, ", column %s", column->name), fields[i].text);
+    }
+    return STATUS_OK;
+}
+
+static status take_line(struct source *f, slice line)
+{
+    struct copy       *c = f->c;
+    struct copy_field *fields;
+    size_t             count;
+    status             st;
+
+    TRY_RETURN(string_check(line));
+    st = copy_split(&c->options, f->row, line, &fields, &count);
+    if (st_ok(st) && c->column_count == 0 && line.size == 0)
+        count = 0;
+    if (st_ok(st) && count > c->column_count)
+        st = status_new(ST_BAD_COPY_FILE, "extra data after last expected column");
+    if (!st_ok(st))
+        return with_text(st, "", line);
+    TRY_RETURN(decode_fields(f, fields, count));
+    if (count < c->column_count)
+        return with_text(
+            status_new(ST_BAD_COPY_FILE, "missing data for column \"%s\"", c->columns[count]->name),
+            "", line);
+    return STATUS_OK;
+}
+
+static status next_line(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+
+    f->given = false;
+    arena_reset(f->row);
+    for (;;) {
+        slice  line;
+        bool   found;
+        status st = copy_reader_line(&f->text, f->at_end, &line, &found);
+
+        if (!st_ok(st))
+            return in_line(f, st);
+        if (!found) {
+            if (f->at_end && f->header && f->c->options.header_match)
+                return in_line(f, check_header(f, SLICE_EMPTY)); /* never OK: a name is not empty */
+            if (f->at_end)
+                return STATUS_NO_DATA;
+            if (!st_ok(f->wrong_character) && !f->text.ended)
+                return in_line(f, status_copy(f->wrong_character));
+            TRY_RETURN(receive_piece(f));
+            continue;
+        }
+        if (f->header) {
+            f->header = false;
+            st = string_check(line);
+            if (!st_ok(st))
+                return in_line(f, st);
+            st = check_header(f, line);
+            if (!st_ok(st))
+                return in_line(f, with_text(st, "", line));
+            continue;
+        }
+        f->line = line;
+        st = take_line(f, line);
+        f->given = st_ok(st);
+        return st_ok(st) ? st : in_line(f, st);
+    }
+}
+
+/* ---- binary ---- */
+
+static status convert_field(struct source *f, uint32_t type, slice *value)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_init_in(&text, f->row);
+    TRY_RETURN(recode_binary(&f->c->recoder, RECODE_IN, type, *value, &text));
+    return arena_try_copy(f->row, buf_slice(&text), value);
+}
+
+static status receive_fields(struct source *f)
+{
+    for (size_t i = 0; i < f->c->column_count; i++) {
+        const struct column_desc *column = f->c->columns[i];
+        const struct type        *t = type_by_oid(column->type);
+        status                    st;
+
+        f->nulls[i] = f->fields[i].is_null;
+        if (f->nulls[i]) {
+            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
+            continue;
+        }
+        st = recoder_is_on(&f->c->recoder) ? convert_field(f, t->oid, &f->fields[i].text)
+                                           : STATUS_OK;
+        if (st_ok(st))
+            st = t->receive(&f->c->s->context, f->row, t, f->fields[i].text, column->typmod,
+                            &f->values[i]);
+        if (!st_ok(st))
+            return status_context(st, ", column %s", column->name);
+    }
+    return STATUS_OK;
+}
+
+static status next_binary(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+
+    f->given = false;
+    arena_reset(f->row);
+    for (;;) {
+        bool   found;
+        status st = copy_binary_row(&f->binary, f->at_end, f->fields, f->c->column_count, &found);
+
+        if (st_ok(st) && !found) {
+            if (f->at_end)
+                return STATUS_NO_DATA;
+            TRY_RETURN(receive_piece(f));
+            continue;
+        }
+        if (st_ok(st))
+            st = receive_fields(f);
+        f->given = st_ok(st);
+        return st_ok(st) ? st : in_line(f, st);
+    }
+}
+
+/* ---- the whole ---- */
+
+/* Whether a copy of the reader finds one more row. A fault is left to the reader itself. */
+static bool skip_row(struct source *f, struct copy_reader *text, struct copy_binary_reader *binary)
+{
+    slice  line;
+    bool   found = false;
+    status st = f->c->options.binary
+                    ? copy_binary_row(binary, f->at_end, f->fields, f->c->column_count, &found)
+                    : copy_reader_line(text, f->at_end, &line, &found);
+
+    found &= st_ok(st);
+    st_clear(st);
+    return found;
+}
+
+/* Receive ahead and count the rows, so that they can take their values of a sequence at once. */
+static status count_rows(struct source *f)
+{
+    struct copy_reader        text;
+    struct copy_binary_reader binary;
+
+    while (!f->at_end && st_ok(f->wrong_character) && !f->text.ended &&
+           f->text.pending.size - f->text.at + f->binary.pending.size - f->binary.at < COUNTED_SIZE)
+        TRY_RETURN(receive_piece(f));
+    text = f->text;
+    binary = f->binary;
+    while (skip_row(f, &text, &binary))
+        f->feed.rows_to_come++;
+    return STATUS_OK;
+}
+
+static status next_row(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+
+    f->given = false;
+    if (feed->must_count && feed->rows_to_come == 0 && f->filter == NULL)
+        TRY_RETURN(count_rows(f));
+    feed->rows_to_come -= feed->rows_to_come > 0;
+    TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
+    feed->line = line_at_hand(f);
+    return STATUS_OK;
+}
+
+static status next_passing(struct row_feed *feed)
+{
+    struct source *f = CONTAINER_OF(feed, struct source, feed);
+    bool           passes = false;
+
+    while (!passes) {
+        TRY_RETURN(next_row(feed));
+        TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
+        TRY_RETURN(sql_turn(&f->c->s->context));
+    }
+    return STATUS_OK;
+}
+
+static size_t inserted_count(const struct copy *c)
+{
+    return c->column_count + c->computed_count;
+}
+
+static status plan_insert(struct copy *c)
+{
+    const char *list = "", *values = "", *insert;
+
+    for (size_t i = 0; i < inserted_count(c); i++) {
+        list = arena_printf(c->arena, "%s%s%s", list, i > 0 ? ", " : "",
+                            copy_quoted(c->arena, c->columns[i]->name));
+        values = arena_printf(c->arena, "%s%s$%zu", values, i > 0 ? ", " : "", i + 1);
+    }
+    insert = inserted_count(c) == 0
+                 ? arena_printf(c->arena, "INSERT INTO %s DEFAULT VALUES", copy_relation_text(c))
+                 : arena_printf(c->arena, "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s)",
+                                copy_relation_text(c), list, values);
+    return copy_plan(c, insert, SLICE_EMPTY);
+}
+
+static status insert_all(struct source *f, uint64_t *rows)
+{
+    struct copy  *c = f->c;
+    struct runner r;
+    status        st;
+
+    runner_init(&r, &c->s->context, c->plan, &c->s->account);
+    r.params = f->values;
+    r.param_nulls = f->nulls;
+    r.param_count = inserted_count(c);
+    r.feed = &f->feed;
+    st = runner_run(&r, NULL, NULL, rows);
+    runner_deinit(&r);
+    if (st_ok(st) || (!f->given && f->feed.failed_line == 0))
+        return st;
+    /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. */
+    if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION)
+        st = with_text(st, "", f->line);
+    return in_line(f, st);
+}
+
+status copy_from(struct copy *c, slice text, uint64_t *rows)
+{
+    SCOPED(arena) struct arena *row = arena_new(c->s->heap, &c->s->account);
+    struct source               f = {.c = c, .row = row, .header = c->options.header};
+    status                      st;
+
+    if (c->stmt->where_clause != NULL)
+        TRY_RETURN(copy_filter_new(c, text, &f.filter));
+    TRY_RETURN(plan_insert(c));
+    TRY_RETURN(query_refusal(c->plan->planned->query));
+    if (policies_apply(c->s->view, c->s->context.user_oid, c->table))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security"),
+            "Use INSERT statements instead.");
+    /* Before the client is asked for data: what it has sent along would be taken for statements. */
+    if (txn_is_read_only(c->s->txn) && !c->table->is_temporary)
+        return status_new(ST_READ_ONLY_TRANSACTION,
+                          "cannot execute COPY FROM in a read-only transaction");
+    TRY_RETURN(c->s->sink->copy_in_begin(c->s->sink, copy_format_of(c), c->column_count));
+    f.feed.next = f.filter != NULL ? next_passing : next_row;
+    f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
+    f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
+    f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);
+    copy_reader_init(&f.text, &c->options, c->s->heap);
+    copy_binary_reader_init(&f.binary, c->s->heap);
+    buf_charge_to(&f.text.pending, &c->s->account);
+    buf_charge_to(&f.binary.pending, &c->s->account);
+    buf_init(&f.unconverted, c->s->heap);
+    buf_charge_to(&f.unconverted, &c->s->account);
+    st = insert_all(&f, rows);
+    st_clear(f.wrong_character);
+    buf_deinit(&f.unconverted);
+    copy_reader_deinit(&f.text);
+    copy_binary_reader_deinit(&f.binary);
+    return st;
+}

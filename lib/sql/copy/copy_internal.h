@@ -1,0 +1,45 @@
+/* lib/sql/copy/copy_internal.h: shared by the files of COPY. */
+#ifndef LINERA_SQL_COPY_COPY_INTERNAL_H
+#define LINERA_SQL_COPY_COPY_INTERNAL_H
+
+#include "sql/copy/copy_format.h"
+#include "sql/session/session_internal.h"
+
+struct copy {
+    struct sql_session        *s;
+    struct arena              *arena; /* of the statement */
+    const PgQuery__CopyStmt   *stmt;
+    const struct table_desc   *table; /* NULL: COPY (query) TO */
+    size_t                     column_count;
+    const struct column_desc **columns;    /* in the order of the COPY's list; NULL with a query */
+    size_t                     name_count; /* the names of columns, also of a query's */
+    const char               **names;
+    struct copy_options        options;
+    struct prepared           *plan;
+    size_t computed_count; /* columns behind `column_count`, whose defaults come before the WHERE */
+    const struct encoding *encoding; /* of the option; NULL: the client's */
+    struct recoder         recoder;
+};
+
+/* The options that need no columns, and are looked at before those; then the lists of columns. */
+status copy_set_options(struct copy *c) MUST_CHECK;
+status copy_set_columns(struct copy *c) MUST_CHECK;
+
+/* A name in double quotes, in `a`. */
+const char      *copy_quoted(struct arena *a, const char *name);
+const char      *copy_relation_text(struct copy *c);
+enum copy_format copy_format_of(const struct copy *c);
+/* Plan a statement written here, or, with `text` NULL, the query of COPY (query) TO. */
+status           copy_plan(struct copy *c, const char *text, slice whole) MUST_CHECK;
+
+/* COPY ... FROM STDIN. MAY_YIELD. */
+status copy_from(struct copy *c, slice text, uint64_t *rows) MUST_CHECK;
+
+/* Its WHERE, in the COPY's arena. `text` is the statement's. */
+struct copy_filter;
+status copy_filter_new(struct copy *c, slice text, struct copy_filter **out) MUST_CHECK;
+/* Fills in the computed columns. */
+status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
+                       bool *passes) MUST_CHECK;
+
+#endif

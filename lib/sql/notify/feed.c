@@ -1,0 +1,421 @@
+#include "sql/notify/feed.h"
+
+#include "base/assert.h"
+#include "base/codec.h"
+#include "kv/kv.h"
+#include "sql/notify/lanes.h"
+#include "sql/session/sessions.pb-c.h"
+
+enum {
+    SECOND_US = 1000 * 1000,
+    POLL_US = SECOND_US / 2, /* for news whose message was lost, or never sent */
+    RETRY_US = 20 * 1000,
+    SYNC_US = 10 * SECOND_US,
+    ECHO_US = 2 * SECOND_US,   /* a commit waits so long for the subscribers of its node */
+    DRAIN_US = SECOND_US,      /* subscribers get so long to make room */
+    SILENCE_US = LANE_KEEP_US, /* without a successful read; then entries may be gone anyway */
+    HELD_MAX = 32 << 20,
+    ENTRY_SIZE = 32 << 10, /* an entry takes notifications until it has so many bytes */
+    ENTRY_COST = 64,       /* of its header, and of its place in a queue */
+    LANES_APART = 21,      /* the first lanes of neighbouring nodes */
+    NODES_MAX = 256,
+};
+
+struct feed_entry {
+    size_t references, size;
+    char   data[];
+};
+
+struct feed {
+    struct env          *env;
+    struct txn_system   *txns;
+    struct mem_account  *account;
+    struct fiber        *fiber; /* NULL before the first use */
+    struct env_cond      work, progress;
+    struct list          subscribers;
+    struct lane_position position;
+    bool                 has_position, has_news, is_stopping;
+    uint64_t             reads_begun, last_good_read; /* by their numbers */
+    uint64_t             read_us;                     /* when that ended */
+    size_t               held;                        /* bytes of waiting entries */
+    size_t               appenders[LANE_COUNT];
+    uint64_t             untrimmed; /* the lanes with entries of this node, as bits */
+    uint64_t             trim_us;
+};
+
+static struct kv *kv_of(const struct feed *f)
+{
+    return txn_system_kv(f->txns);
+}
+
+/* ---- entries ---- */
+
+/* The notification at *offset (0: the first), which moves behind it. False: there is none. */
+static bool entry_next(slice entry, size_t *offset, struct notification *out)
+{
+    slice    rest = entry;
+    uint64_t database_oid, process_id;
+
+    if (!take_varint(&rest, &database_oid) || !take_varint(&rest, &process_id))
+        return false;
+    if (*offset != 0)
+        rest = slice_from(entry, *offset);
+    if (!take_sized(&rest, &out->channel) || !take_sized(&rest, &out->payload))
+        return false;
+    out->database_oid = (uint32_t)database_oid;
+    out->process_id = (uint32_t)process_id;
+    *offset = entry.size - rest.size;
+    return true;
+}
+
+static bool next_wanted(struct subscriber *x, slice entry, size_t *offset, struct notification *out)
+{
+    while (entry_next(entry, offset, out))
+        if (x->wants(x, out))
+            return true;
+    return false;
+}
+
+static struct feed_entry *entry_new(struct feed *f, slice data)
+{
+    struct feed_entry *e = heap_must_alloc(env_heap(f->env), 1, sizeof *e + data.size);
+
+    e->size = data.size;
+    memcpy(e->data, data.data, data.size);
+    f->held += e->size + ENTRY_COST;
+    mem_account_charge(f->account, e->size + ENTRY_COST);
+    return e;
+}
+
+/* ---- subscribers ---- */
+
+static void pop(struct subscriber *x)
+{
+    struct feed       *f = x->feed;
+    struct feed_entry *e = x->queue[x->first++];
+
+    x->offset = 0;
+    x->backlog -= e->size;
+    if (x->first * 2 >= x->count) {
+        x->count -= x->first;
+        memmove(x->queue, x->queue + x->first, x->count * sizeof *x->queue);
+        x->first = 0;
+    }
+    if (--e->references > 0)
+        return;
+    f->held -= e->size + ENTRY_COST;
+    mem_account_release(f->account, e->size + ENTRY_COST);
+    heap_free(e);
+}
+
+bool feed_take(struct subscriber *x, struct notification *out)
+{
+    for (; x->count > 0; pop(x)) {
+        const struct feed_entry *e = x->queue[x->first];
+
+        if (next_wanted(x, slice_make(e->data, e->size), &x->offset, out))
+            return true;
+    }
+    return false;
+}
+
+void feed_leave(struct subscriber *x)
+{
+    if (x->feed == NULL)
+        return;
+    while (x->count > 0)
+        pop(x);
+    heap_free(x->queue);
+    x->queue = NULL;
+    x->capacity = 0;
+    list_remove(&x->link);
+    x->feed = NULL;
+}
+
+static void drop(struct subscriber *x, const char *detail)
+{
+    feed_leave(x);
+    x->dropped(x, status_hint(status_detail(status_new(ST_CONNECTION_FAILURE,
+                                                       "terminating connection because it has "
+                                                       "missed notifications"),
+                                            "%s", detail),
+                              "Connect again, LISTEN, and then read the current state."));
+}
+
+static void drop_all(struct feed *f)
+{
+    LIST_FOR_EACH (it, &f->subscribers)
+        drop(CONTAINER_OF(it, struct subscriber, link),
+             "This node could not read the notifications of the cluster in time.");
+    f->has_position = false;
+}
+
+static struct subscriber *slowest(const struct feed *f)
+{
+    struct subscriber *found = NULL;
+
+    LIST_FOR_EACH (it, &f->subscribers) {
+        struct subscriber *x = CONTAINER_OF(it, struct subscriber, link);
+
+        if (found == NULL || x->backlog > found->backlog)
+            found = x;
+    }
+    return found;
+}
+
+/* One large transaction may fill the memory before a subscriber has had a turn. */
+static status make_room(struct feed *f)
+{
+    uint64_t deadline_us = env_deadline(f->env, DRAIN_US);
+
+    while (f->held > HELD_MAX / 2 && env_mono_us(f->env) < deadline_us)
+        TRY_RETURN(env_sleep_us(f->env, RETRY_US));
+    while (f->held > HELD_MAX / 2)
+        drop(slowest(f), "The client did not read them, or stayed in a transaction.");
+    return STATUS_OK;
+}
+
+static status distribute(void *feed, slice data)
+{
+    struct feed       *f = feed;
+    struct feed_entry *e = NULL;
+
+    if (f->held > HELD_MAX)
+        TRY_RETURN(make_room(f));
+    if (env_yield_due(f->env))
+        env_yield(f->env);
+    LIST_FOR_EACH (it, &f->subscribers) {
+        struct subscriber *x = CONTAINER_OF(it, struct subscriber, link);
+
+        if (!next_wanted(x, data, &(size_t){0}, &(struct notification){0}))
+            continue;
+        if (e == NULL)
+            e = entry_new(f, data);
+        e->references++;
+        HEAP_GROW(env_heap(f->env), x->queue, x->count, x->capacity);
+        x->queue[x->count++] = e;
+        x->backlog += e->size;
+        x->wake(x);
+    }
+    return STATUS_OK;
+}
+
+double feed_usage(const struct feed *f)
+{
+    return (double)MIN(f->held, (size_t)HELD_MAX) / HELD_MAX;
+}
+
+/* ---- the fiber ---- */
+
+/* Returns when to read again. */
+static uint64_t read_log(struct feed *f)
+{
+    uint64_t number = ++f->reads_begun;
+    status   st;
+
+    f->has_news = false;
+    st =
+        lanes_read(f->txns, env_heap(f->env), &f->position, f->has_position ? distribute : NULL, f);
+    if (st_ok(st)) {
+        f->has_position = true;
+        f->last_good_read = number;
+        f->read_us = env_mono_us(f->env);
+        env_broadcast(f->env, &f->progress);
+        return env_deadline(f->env, POLL_US);
+    }
+    if (f->has_position && (st == STATUS_NO_DATA || env_mono_us(f->env) - f->read_us > SILENCE_US))
+        drop_all(f);
+    st_clear(st);
+    return env_deadline(f->env, RETRY_US);
+}
+
+static void trim_log(struct feed *f)
+{
+    uint64_t lanes = f->untrimmed;
+
+    f->untrimmed = 0;
+    for (unsigned lane = 0; lane < LANE_COUNT; lane++) {
+        bool   is_empty = true;
+        status st =
+            (lanes >> lane & 1) != 0 ? lane_trim(f->txns, f->env, lane, &is_empty) : STATUS_OK;
+
+        if (!st_ok(st)) { /* the others would wait as long, and listeners with them */
+            f->untrimmed |= lanes >> lane << lane;
+            st_clear(st);
+            break;
+        }
+        f->untrimmed |= (uint64_t)!is_empty << lane;
+    }
+    f->trim_us = env_deadline(f->env, LANE_KEEP_US + SECOND_US);
+}
+
+static void feed_main(struct env *env, void *arg)
+{
+    struct feed *f = arg;
+
+    while (!f->is_stopping) {
+        uint64_t until_us = 0;
+
+        if (f->untrimmed != 0 && env_mono_us(env) >= f->trim_us)
+            trim_log(f);
+        if (list_empty(&f->subscribers))
+            f->has_position = f->has_news = false;
+        else
+            until_us = read_log(f);
+        if (until_us == 0 && f->untrimmed != 0)
+            until_us = f->trim_us;
+        if (!f->has_news)
+            st_clear(env_wait(env, &f->work, until_us));
+    }
+}
+
+static status start(struct feed *f)
+{
+    if (f->fiber != NULL)
+        return STATUS_OK;
+    return env_spawn(f->env, "notifications", feed_main, f, &f->fiber);
+}
+
+static void note_news(struct feed *f)
+{
+    f->has_news = true;
+    env_signal(f->env, &f->work);
+}
+
+static void on_news(void *feed, const struct rpc_peer *from, const ProtobufCMessage *message)
+{
+    (void)from, (void)message;
+    note_news(feed);
+}
+
+static status await_read(struct feed *f, uint64_t timeout_us)
+{
+    uint64_t number = f->reads_begun + 1, deadline_us = env_deadline(f->env, timeout_us);
+
+    note_news(f);
+    while (f->last_good_read < number)
+        TRY_RETURN(env_wait(f->env, &f->progress, deadline_us));
+    return STATUS_OK;
+}
+
+status feed_sync(struct feed *f)
+{
+    status st = await_read(f, SYNC_US);
+
+    if (status_code(st) != ST_TIMED_OUT)
+        return st;
+    st_clear(st);
+    return status_new(ST_CONNECTION_FAILURE, "could not reach the notifications of the cluster");
+}
+
+bool feed_has_subscribers(const struct feed *f)
+{
+    return !list_empty(&f->subscribers);
+}
+
+status feed_subscribe(struct feed *f, struct subscriber *x)
+{
+    TRY_RETURN(start(f));
+    if (x->feed == NULL)
+        list_push_back(&f->subscribers, &x->link);
+    x->feed = f;
+    return STATUS_OK;
+}
+
+/* ---- appending ---- */
+
+/* The first lane that this node does not use now, so that readers have few lanes to merge. */
+static unsigned choose_lane(const struct feed *f)
+{
+    unsigned first = (unsigned)(kv_node_id(kv_of(f)) * LANES_APART % LANE_COUNT), best = first;
+
+    for (unsigned i = 1; i < LANE_COUNT; i++)
+        if (f->appenders[(first + i) % LANE_COUNT] < f->appenders[best])
+            best = (first + i) % LANE_COUNT;
+    return best;
+}
+
+status feed_append(struct feed *f, struct txn *t, const struct notification *list, size_t count,
+                   unsigned *lane)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(f->env), NULL);
+    SCOPED(buf) struct buf      entry = {.heap = env_heap(f->env)};
+    slice                      *entries = NULL;
+    size_t                      entry_count = 0, capacity = 0;
+
+    *lane = choose_lane(f);
+    f->appenders[*lane]++;
+    TRY_RETURN(start(f));
+    for (size_t i = 0; i < count;) {
+        buf_reset(&entry);
+        buf_put_varint(&entry, list[i].database_oid);
+        buf_put_varint(&entry, list[i].process_id);
+        for (; i < count && entry.size < ENTRY_SIZE; i++) {
+            buf_put_sized(&entry, list[i].channel);
+            buf_put_sized(&entry, list[i].payload);
+        }
+        ARENA_GROW(a, entries, entry_count, capacity);
+        entries[entry_count++] = arena_copy(a, buf_slice(&entry));
+        if (env_yield_due(f->env))
+            env_yield(f->env);
+    }
+    return lane_append(t, a, *lane, entries, entry_count);
+}
+
+static void tell_nodes(struct feed *f)
+{
+    Sessions__News m = SESSIONS__NEWS__INIT;
+    uint64_t       nodes[NODES_MAX];
+    size_t         count = kv_rpc(kv_of(f)) != NULL ? kv_nodes(kv_of(f), nodes, NODES_MAX) : 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] != kv_node_id(kv_of(f)))
+            (void)rpc_send(kv_rpc(kv_of(f)), nodes[i], RPC_NOTIFY, &m.base);
+}
+
+void feed_appended(struct feed *f, unsigned lane, bool has_committed)
+{
+    f->appenders[lane]--;
+    if (f->untrimmed == 0) {
+        f->trim_us = env_deadline(f->env, SECOND_US);
+        env_signal(f->env, &f->work);
+    }
+    f->untrimmed |= UINT64_C(1) << lane;
+    if (!has_committed)
+        return;
+    tell_nodes(f);
+    if (!list_empty(&f->subscribers))
+        st_clear(await_read(f, ECHO_US));
+}
+
+/* ---- life ---- */
+
+struct feed *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account)
+{
+    struct feed *f = heap_must_alloc(env_heap(env), 1, sizeof *f);
+
+    *f = (struct feed){.env = env, .txns = txns, .account = account};
+    env_cond_init(&f->work);
+    env_cond_init(&f->progress);
+    list_init(&f->subscribers);
+    if (kv_rpc(kv_of(f)) != NULL)
+        rpc_on_message(kv_rpc(kv_of(f)), RPC_NOTIFY, &sessions__news__descriptor, on_news, f);
+    return f;
+}
+
+void feed_free(struct feed *f)
+{
+    if (f == NULL)
+        return;
+    ASSERT(list_empty(&f->subscribers));
+    if (kv_rpc(kv_of(f)) != NULL)
+        rpc_off(kv_rpc(kv_of(f)), RPC_NOTIFY);
+    f->is_stopping = true;
+    if (f->fiber != NULL) {
+        fiber_cancel(f->fiber);
+        fiber_join(f->fiber);
+    }
+    env_cond_deinit(&f->work);
+    env_cond_deinit(&f->progress);
+    heap_free(f);
+}

@@ -1,0 +1,218 @@
+#include "sql/notify/lanes.h"
+
+#include "base/codec.h"
+#include "range/keys.h"
+#include "kv/kv.h"
+
+enum {
+    SYSTEM_LANE_HEAD = 0x31,
+    SYSTEM_LANE_ENTRY = 0x32,
+    HEAD_SIZE = 24,
+    ENTRY_KEY_SIZE = 11,
+    BATCH_ROWS = 1024,
+    BATCH_SIZE = 128 << 10,
+};
+
+struct head {
+    uint64_t next, mark, marked_us;
+};
+
+static slice head_key(struct arena *a, unsigned lane)
+{
+    const char key[] = {KEY_SPACE_SYSTEM, SYSTEM_LANE_HEAD, (char)lane};
+
+    return arena_copy(a, slice_make(key, sizeof key));
+}
+
+static slice entry_key(struct arena *a, unsigned lane, uint64_t number)
+{
+    char key[ENTRY_KEY_SIZE] = {KEY_SPACE_SYSTEM, SYSTEM_LANE_ENTRY, (char)lane};
+
+    put_u64be(key + 3, number);
+    return arena_copy(a, slice_make(key, sizeof key));
+}
+
+static status head_decode(slice value, struct head *out)
+{
+    if (value.size != HEAD_SIZE)
+        return status_new(ST_CORRUPT, "head of notifications has %zu bytes, expected %d",
+                          value.size, HEAD_SIZE);
+    *out =
+        (struct head){get_u64be(value.data), get_u64be(value.data + 8), get_u64be(value.data + 16)};
+    return STATUS_OK;
+}
+
+/* ---- writing ---- */
+
+static status head_lock(struct txn *t, struct arena *a, unsigned lane, struct head *out)
+{
+    struct txn_stored stored;
+
+    *out = (struct head){0};
+    TRY_RETURN(txn_lock_read(t, head_key(a, lane), LOCK_UPDATE, LOCK_WAIT, a, &stored));
+    return stored.found ? head_decode(stored.value, out) : STATUS_OK;
+}
+
+/* The lock has brought the leaseholder's clock here, which is above all earlier appends. */
+static status head_store(struct txn *t, struct arena *a, unsigned lane, const struct head *h)
+{
+    char value[HEAD_SIZE];
+
+    put_u64be(value, h->next);
+    put_u64be(value + 8, h->mark);
+    put_u64be(value + 16, h->marked_us);
+    TRY_RETURN(txn_write_covered(t, head_key(a, lane), slice_make(value, sizeof value)));
+    return txn_commit_after_now(t);
+}
+
+status lane_append(struct txn *t, struct arena *a, unsigned lane, const slice *entries,
+                   size_t count)
+{
+    struct head h;
+
+    TRY_RETURN(head_lock(t, a, lane, &h));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(txn_write_covered(t, entry_key(a, lane, h.next++), entries[i]));
+    return head_store(t, a, lane, &h);
+}
+
+static status trim(struct txn *t, struct arena *a, uint64_t now_us, unsigned lane, bool *is_empty)
+{
+    struct head h;
+
+    TRY_RETURN(head_lock(t, a, lane, &h));
+    *is_empty = h.next == 0;
+    if (h.mark != 0 && now_us >= h.marked_us && now_us - h.marked_us < LANE_KEEP_US)
+        return STATUS_OK;
+    if (h.mark != 0)
+        TRY_RETURN(txn_delete_range(t, entry_key(a, lane, 0), entry_key(a, lane, h.mark)));
+    *is_empty = h.mark == h.next;
+    h.mark = *is_empty ? 0 : h.next;
+    h.marked_us = now_us;
+    TRY_RETURN(head_store(t, a, lane, &h));
+    return txn_commit(t);
+}
+
+status lane_trim(struct txn_system *txns, struct env *env, unsigned lane, bool *is_empty)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct txn                 *t;
+    status                      st;
+
+    TRY_RETURN(txn_begin(txns, NULL, &t));
+    st = trim(t, a, env_wall_us(env), lane, is_empty);
+    txn_free(t);
+    return st;
+}
+
+/* ---- reading ---- */
+
+struct reading {
+    struct kv            *kv;
+    struct kv_txn         scans;
+    hlc_ts                ts;
+    struct heap          *heap;
+    struct lane_position *position, end;
+    struct {
+        struct kv_scan scan;
+        size_t         at;
+    } batches[LANE_COUNT];
+};
+
+static status read_heads(struct txn *t, struct heap *heap, struct lane_position *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(heap, NULL);
+    struct txn_scan             scan = {.start = head_key(a, 0), .end = head_key(a, LANE_COUNT)};
+    struct txn_cursor          *c;
+    slice                       key, value;
+    struct head                 h = {0};
+    status                      st;
+
+    TRY_RETURN(txn_scan_open(t, &scan, &c));
+    while (st_ok(st = txn_cursor_next(c, &key, &value)) && st_ok(st = head_decode(value, &h)))
+        out->next[(uint8_t)key.data[2]] = h.next;
+    txn_cursor_close(c);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* The heads have fixed the snapshot, so nothing here is uncertain. */
+static status read_batch(struct reading *r, unsigned lane)
+{
+    struct kv_scan *scan = &r->batches[lane].scan;
+    struct arena   *a = scan->arena != NULL ? scan->arena : arena_new(r->heap, NULL);
+    slice           start;
+
+    arena_reset(a);
+    start = entry_key(a, lane, r->position->next[lane]);
+    r->batches[lane].at = 0;
+    do {
+        *scan = (struct kv_scan){.start = start,
+                                 .end = entry_key(a, lane, r->end.next[lane]),
+                                 .rows_max = BATCH_ROWS,
+                                 .bytes_max = BATCH_SIZE,
+                                 .with_ts = true,
+                                 .arena = a};
+        TRY_RETURN(kv_scan(r->kv, &r->scans, &(struct kv_read){.ts = r->ts, .limit = r->ts}, scan));
+        start = scan->resume;
+    } while (scan->row_count == 0 && scan->ended == KV_SCAN_LIMIT);
+    return scan->row_count > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+/* The next entry of a lane that has one. */
+static status peek(struct reading *r, unsigned lane, const struct kv_row **out)
+{
+    if (r->batches[lane].at == r->batches[lane].scan.row_count)
+        TRY_RETURN(read_batch(r, lane));
+    *out = &r->batches[lane].scan.rows[r->batches[lane].at];
+    return (*out)->key.size == ENTRY_KEY_SIZE &&
+                   get_u64be((*out)->key.data + 3) == r->position->next[lane]
+               ? STATUS_OK
+               : STATUS_NO_DATA;
+}
+
+static status merge(struct reading *r, lane_entry_fn *fn, void *arg)
+{
+    for (;;) {
+        const struct kv_row *first = NULL, *row;
+        unsigned             first_lane = 0;
+
+        for (unsigned lane = 0; lane < LANE_COUNT; lane++) {
+            if (r->position->next[lane] >= r->end.next[lane])
+                continue;
+            TRY_RETURN(peek(r, lane, &row));
+            if (first == NULL || row->ts < first->ts) {
+                first = row;
+                first_lane = lane;
+            }
+        }
+        if (first == NULL)
+            return STATUS_OK;
+        TRY_RETURN(fn(arg, first->value));
+        r->batches[first_lane].at++;
+        r->position->next[first_lane]++;
+    }
+}
+
+status lanes_read(struct txn_system *txns, struct heap *heap, struct lane_position *position,
+                  lane_entry_fn *fn, void *arg)
+{
+    struct reading r = {.kv = txn_system_kv(txns), .heap = heap, .position = position};
+    struct txn    *t;
+    status         st;
+
+    TRY_RETURN(txn_begin(txns, &(struct txn_options){.read_only = true}, &t));
+    st = read_heads(t, heap, &r.end);
+    r.ts = txn_read_ts(t);
+    r.scans.owner.id = txn_id(t);
+    if (st_ok(st) && fn != NULL)
+        st = merge(&r, fn, arg);
+    else if (st_ok(st))
+        *position = r.end;
+    kv_end(r.kv, &r.scans, false);
+    for (unsigned lane = 0; lane < LANE_COUNT; lane++)
+        arena_free(r.batches[lane].scan.arena);
+    if (st_ok(st))
+        st = txn_commit(t);
+    txn_free(t);
+    return st;
+}

@@ -1,0 +1,120 @@
+/* Who may come in, and how: pg_hba_file_rules, pg_ident_file_mappings, pg_stat_ssl. The column
+ * "error" is always null, because a text with an error cannot be set. */
+#include <gmp.h>
+
+#include "auth/name_map.h"
+#include "auth/rules.h"
+#include "cluster/setting_read.h"
+#include "sql/system/facts.h"
+#include "sql/catalog/rows.h"
+#include "sql/types/array.h"
+
+static status row_words(struct rows *r, size_t at, const struct word_list *list)
+{
+    datum *values = ARENA_ARRAY(r->a, datum, list->count);
+
+    if (list->count == 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < list->count; i++)
+        values[i].s = slice_cstr(list->words[i].text);
+    r->nulls[at] = false;
+    return array_build(r->a, type_by_oid(OID_TEXT), values, NULL, list->count, &r->values[at].s);
+}
+
+static status rule_row(struct rows *r, const struct auth_rule *x)
+{
+    row_begin(r);
+    row_int(r, COLUMN_AT(pg_hba_file_rules, line_number), x->line);
+    row_text(r, COLUMN_AT(pg_hba_file_rules, type), x->type);
+    TRY_RETURN(row_words(r, COLUMN_AT(pg_hba_file_rules, database), &x->databases));
+    TRY_RETURN(row_words(r, COLUMN_AT(pg_hba_file_rules, user_name), &x->users));
+    if (x->address.size > 0) {
+        row_text(r, COLUMN_AT(pg_hba_file_rules, address), ip_text(r->a, &x->address));
+        row_text(r, COLUMN_AT(pg_hba_file_rules, netmask), ip_text(r->a, &x->mask));
+    } else if (x->transports != TRANSPORT_SOCKET) {
+        row_text(r, COLUMN_AT(pg_hba_file_rules, address), "all");
+    }
+    row_text(r, COLUMN_AT(pg_hba_file_rules, auth_method), auth_method_name(x->method));
+    TRY_RETURN(row_words(r, COLUMN_AT(pg_hba_file_rules, options), &x->options));
+    return row_end(r);
+}
+
+status scan_pg_hba_file_rules(struct rows *r)
+{
+    struct auth_rules all;
+    const char       *text;
+
+    TRY_RETURN(cluster_setting_read(r->c->txn, r->a, RULES_SETTING, &text));
+    TRY_RETURN(rules_parse(r->a, text, &all));
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(rule_row(r, &all.rules[i]));
+    return STATUS_OK;
+}
+
+status scan_pg_ident_file_mappings(struct rows *r)
+{
+    struct name_map all;
+    const char     *text;
+
+    TRY_RETURN(cluster_setting_read(r->c->txn, r->a, NAME_MAP_SETTING, &text));
+    TRY_RETURN(name_map_parse(r->a, text, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        const struct name_mapping *m = &all.mappings[i];
+
+        row_begin(r);
+        row_int(r, COLUMN_AT(pg_ident_file_mappings, line_number), m->line);
+        row_text(r, COLUMN_AT(pg_ident_file_mappings, map_name), m->map);
+        row_text(r, COLUMN_AT(pg_ident_file_mappings, sys_name), m->name);
+        row_text(r, COLUMN_AT(pg_ident_file_mappings, pg_username), m->role);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}
+
+/* NULL: `hex` is no number. */
+static const char *to_decimal(struct arena *a, const char *hex)
+{
+    const char *text = NULL;
+    mpz_t       n;
+
+    if (mpz_init_set_str(n, hex, 16) == 0)
+        text = mpz_get_str(arena_alloc(a, mpz_sizeinbase(n, 10) + 2), 10, n);
+    mpz_clear(n);
+    return text;
+}
+
+static status describe_tls(struct rows *r, const struct session_tls *tls)
+{
+    const char *serial = to_decimal(r->a, tls->serial);
+
+    row_text(r, COLUMN_AT(pg_stat_ssl, version), tls->version);
+    row_text(r, COLUMN_AT(pg_stat_ssl, cipher), tls->cipher);
+    row_int(r, COLUMN_AT(pg_stat_ssl, bits), tls->bits);
+    if (serial == NULL)
+        return STATUS_OK;
+    row_text(r, COLUMN_AT(pg_stat_ssl, client_dn), tls->subject);
+    row_text(r, COLUMN_AT(pg_stat_ssl, issuer_dn), tls->issuer);
+    return row_input(r, COLUMN_AT(pg_stat_ssl, client_serial), serial);
+}
+
+status scan_pg_stat_ssl(struct rows *r)
+{
+    struct activity all = {0};
+
+    if (r->c->facts != NULL)
+        TRY_RETURN(
+            r->c->facts->activity(r->c, r->a, &(struct activity_query){.sessions = true}, &all));
+    for (size_t i = 0; i < all.session_count; i++) {
+        const struct session_info *s = &all.sessions[i];
+
+        if (s->is_hidden)
+            continue;
+        row_begin(r);
+        row_int(r, COLUMN_AT(pg_stat_ssl, pid), s->process_id);
+        row_bool(r, COLUMN_AT(pg_stat_ssl, ssl), s->tls.version != NULL);
+        if (s->tls.version != NULL)
+            TRY_RETURN(describe_tls(r, &s->tls));
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,289 @@
+/* What types and the other named objects have in pg_constraint, pg_depend and pg_description. */
+#include <stdlib.h>
+
+#include "sql/bind/bind.h"
+#include "base/ascii.h"
+#include "sql/system/pg_extensions.h"
+#include "sql/catalog/search.h"
+#include "sql/system/type_rows.h"
+#include "sql/catalog/uses.h"
+
+enum {
+    CLASS_PG_TYPE = 1247,
+    CLASS_PG_CLASS = 1259,
+    CLASS_PG_CONSTRAINT = 2606,
+    CLASS_PG_NAMESPACE = 2615,
+    CLASS_PG_REWRITE = 2618,
+    CLASS_PG_POLICY = 3256,
+};
+
+/* ---- the constraints of domains ---- */
+
+status domain_text_print(struct sql_context *c, struct arena *a, const struct named_desc *domain,
+                         const char *stored, bool pretty, const char **out)
+{
+    const struct table_desc *value = domain_as_table(a, domain);
+    struct buf text          SCOPED(buf);
+    struct expr             *e;
+
+    *out = NULL;
+    buf_init_in(&text, a);
+    if (stored == NULL)
+        return STATUS_OK;
+    TRY_RETURN(bind_expression_text(c, a, stored, value, 0, -1, &e));
+    TRY_RETURN(deparse_expr(c, a, e, value, pretty ? DEPARSE_PRETTY : DEPARSE_PLAIN, &text));
+    *out = arena_cstr(a, buf_slice(&text));
+    return STATUS_OK;
+}
+
+/* *check is NULL when no domain has it. */
+static status find_check(struct catalog_view *v, uint32_t oid, const struct named_desc **domain,
+                         const struct domain_check **check)
+{
+    TRY_RETURN(catalog_view_prove(v));
+    *domain = catalog_domain_of_check(v, oid);
+    *check = NULL;
+    for (size_t i = 0; *domain != NULL && i < (*domain)->type.check_count; i++)
+        if ((*domain)->type.checks[i].oid == oid)
+            *check = &(*domain)->type.checks[i];
+    return STATUS_OK;
+}
+
+status domain_check_print(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
+                          struct buf *out)
+{
+    const struct named_desc   *domain = NULL;
+    const struct domain_check *check;
+    const char                *text;
+
+    TRY_RETURN(find_check(c->catalog, oid, &domain, &check));
+    if (check == NULL)
+        return STATUS_OK;
+    TRY_RETURN(domain_text_print(c, a, domain, check->text, pretty, &text));
+    buf_printf(out, "CHECK (%s)%s", text, check->validated ? "" : " NOT VALID");
+    return STATUS_OK;
+}
+
+static status constraint_row(struct rows *r, const struct named_desc *n,
+                             const struct domain_check *check)
+{
+    row_begin(r);
+    for (size_t at = 0; at < r->table->column_count; at++)
+        if (r->table->columns[at].not_null)
+            row_int(r, at, 0);
+    row_int(r, COLUMN_AT(pg_constraint, oid), check->oid);
+    row_text(r, COLUMN_AT(pg_constraint, conname), check->name);
+    row_int(r, COLUMN_AT(pg_constraint, connamespace), n->schema_oid);
+    row_char(r, COLUMN_AT(pg_constraint, contype), CONSTRAINT_CHECK);
+    row_bool(r, COLUMN_AT(pg_constraint, convalidated), check->validated);
+    row_int(r, COLUMN_AT(pg_constraint, contypid), n->oid);
+    row_char(r, COLUMN_AT(pg_constraint, confupdtype), ' ');
+    row_char(r, COLUMN_AT(pg_constraint, confdeltype), ' ');
+    row_char(r, COLUMN_AT(pg_constraint, confmatchtype), ' ');
+    row_bool(r, COLUMN_AT(pg_constraint, conislocal), true);
+    row_text(r, COLUMN_AT(pg_constraint, conbin), check->text);
+    return row_end(r);
+}
+
+status domain_constraint_rows(struct rows *r)
+{
+    const struct named_desc **types;
+    size_t                    count;
+
+    if (!rows_want_int(r, COLUMN_AT(pg_constraint, conrelid), 0))
+        return STATUS_OK;
+    TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_TYPE, &types, &count));
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < types[i]->type.check_count; k++)
+            TRY_RETURN(constraint_row(r, types[i], &types[i]->type.checks[k]));
+    return STATUS_OK;
+}
+
+/* ---- pg_depend: pg_dump orders objects by it ---- */
+
+struct address {
+    uint32_t class, oid;
+    int64_t part;
+};
+
+static struct address type_address(uint32_t oid)
+{
+    return (struct address){CLASS_PG_TYPE, oid, 0};
+}
+
+static struct address used_address(const struct rows *r, uint32_t oid)
+{
+    const struct named_desc *n = catalog_peek_named(r->v, oid);
+
+    return (struct address){n != NULL ? named_class(n->kind) : CLASS_PG_TYPE, oid, 0};
+}
+
+static status depend(struct rows *r, struct address from, struct address on, char type)
+{
+    return depend_row(
+        r, (struct depend){from.class, from.oid, from.part, on.class, on.oid, on.part, type});
+}
+
+/* A default is shown as its column, which orders them alike. */
+static struct address user_address(struct address whole, const struct use *u)
+{
+    switch (u->part) {
+    case USE_COLUMN:
+    case USE_DEFAULT:
+        return (struct address){
+            CLASS_PG_CLASS, whole.class == CLASS_PG_REWRITE ? whole.oid & ~OID_MADE_UP : whole.oid,
+            u->sub};
+    case USE_CONSTRAINT:
+        return (struct address){CLASS_PG_CONSTRAINT, u->sub, 0};
+    case USE_INDEX:
+        return (struct address){CLASS_PG_CLASS, u->sub, 0};
+    case USE_POLICY:
+        return (struct address){CLASS_PG_POLICY, u->sub, 0};
+    case USE_RULE:
+        return (struct address){CLASS_PG_REWRITE, u->sub, 0};
+    case USE_WHOLE:
+        break;
+    }
+    return whole;
+}
+
+static status depends_of_uses(struct rows *r, struct address whole, struct uses uses)
+{
+    for (size_t i = 0; i < uses.count; i++) {
+        const struct use *u = &uses.items[i];
+        bool              is_repeated = false;
+
+        for (size_t k = i; k-- > 0 && !is_repeated && uses.items[k].sub == u->sub;)
+            is_repeated = uses.items[k].used == u->used;
+        if (!is_repeated)
+            TRY_RETURN(depend(r, user_address(whole, u), used_address(r, u->used), 'n'));
+    }
+    return STATUS_OK;
+}
+
+static status depends_of_table(struct rows *r, const struct table_desc *t)
+{
+    struct address relation = {CLASS_PG_CLASS, t->oid, 0}, type = type_address(listed_row_type(t));
+    struct address rule = {CLASS_PG_REWRITE, t->oid | OID_MADE_UP, 0};
+
+    if (type.oid == 0)
+        return STATUS_OK;
+    TRY_RETURN(t->kind == RELATION_COMPOSITE ? depend(r, relation, type, 'i')
+                                             : depend(r, type, relation, 'i'));
+    TRY_RETURN(depend(r, type_address(type.oid + OID_ARRAY_OFFSET), type, 'i'));
+    return depends_of_uses(r, t->view_text != NULL ? rule : relation, table_uses(r->v, r->a, t));
+}
+
+/* The sequence of nextval('16400'::regclass), or any other relation that a stored text names so. */
+static status depends_of_text(struct rows *r, struct address from, const char *text)
+{
+    for (const char *at = text; at != NULL && (at = strstr(at, "'::regclass")) != NULL; at++) {
+        const char *digits = at;
+
+        while (digits > text && ascii_is_digit(digits[-1]))
+            digits--;
+        uint32_t oid = (uint32_t)strtoul(digits, NULL, 10);
+
+        if (catalog_peek_table(r->v, oid) != NULL)
+            TRY_RETURN(depend(r, from, (struct address){CLASS_PG_CLASS, oid, 0}, 'n'));
+    }
+    return STATUS_OK;
+}
+
+static status depends_of_named(struct rows *r, const struct named_desc *n)
+{
+    struct address self = {named_class(n->kind), n->oid, 0};
+
+    TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
+    if (n->kind == OBJECT_TYPE)
+        TRY_RETURN(depend(r, type_address(n->oid + OID_ARRAY_OFFSET), self, 'i'));
+    for (size_t i = 0; i < n->need_count; i++) {
+        const struct named_need *need = &n->needs[i];
+
+        if (need->kind == OBJECT_TABLE)
+            TRY_RETURN(depend(r, self, (struct address){CLASS_PG_CLASS, need->oid, need->column},
+                              need->is_part ? 'a' : 'n'));
+        else if (need->is_part)
+            TRY_RETURN(depend(r, self, used_address(r, need->oid), 'i'));
+    }
+    for (size_t i = 0; i < n->type.check_count; i++) {
+        struct address check = {CLASS_PG_CONSTRAINT, n->type.checks[i].oid, 0};
+
+        TRY_RETURN(depend(r, check, self, 'a'));
+        TRY_RETURN(depends_of_text(r, check, n->type.checks[i].text));
+    }
+    TRY_RETURN(depends_of_text(r, self, n->type.default_text));
+    return depends_of_uses(r, self, named_uses(r->v, r->a, n));
+}
+
+status named_depend_rows(struct rows *r)
+{
+    const struct named_desc **named;
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(r->v, r->a, 0, &named, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(depends_of_named(r, named[i]));
+    TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(depends_of_table(r, tables[i]));
+    return depends_of_extensions(r);
+}
+
+/* ---- comments ---- */
+
+static status description_row(struct rows *r, uint32_t class, uint32_t oid, const char *text)
+{
+    if (text == NULL)
+        return STATUS_OK;
+    row_begin(r);
+    row_int(r, COLUMN_AT(pg_description, objoid), oid);
+    row_int(r, COLUMN_AT(pg_description, classoid), class);
+    row_int(r, COLUMN_AT(pg_description, objsubid), 0);
+    row_text(r, COLUMN_AT(pg_description, description), text);
+    return row_end(r);
+}
+
+static const char *composite_comment(const struct table_desc *t)
+{
+    return t != NULL && t->kind == RELATION_COMPOSITE ? t->comment : NULL;
+}
+
+status named_description_rows(struct rows *r)
+{
+    const struct named_desc **named;
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(r->v, r->a, 0, &named, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct named_desc *n = named[i];
+
+        TRY_RETURN(description_row(r, named_class(n->kind), n->oid, n->comment));
+        for (size_t k = 0; k < n->type.check_count; k++)
+            TRY_RETURN(description_row(r, CLASS_PG_CONSTRAINT, n->type.checks[k].oid,
+                                       n->type.checks[k].comment));
+    }
+    TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(description_row(r, CLASS_PG_TYPE, relation_row_type(tables[i]),
+                                   composite_comment(tables[i])));
+    return STATUS_OK;
+}
+
+const char *named_comment(struct catalog_view *v, uint32_t oid)
+{
+    const struct named_desc   *n = catalog_pin_named(v, oid);
+    const struct domain_check *check = NULL;
+
+    if (n != NULL)
+        return n->comment;
+    if (oid < OID_FIRST_USER || oid >= OID_ARRAY_OFFSET)
+        return user_type_element(oid) == oid
+                   ? composite_comment(catalog_peek_table(v, row_type_relation(oid)))
+                   : NULL;
+    if (catalog_peek_table(v, oid) == NULL)
+        st_clear(find_check(v, oid, &n, &check));
+    return check != NULL ? check->comment : NULL;
+}

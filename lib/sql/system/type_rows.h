@@ -1,0 +1,37 @@
+/* lib/sql/system/type_rows.h: what types and other named objects add to scans and functions that are
+ * mostly about relations. For lib/sql/catalog only. */
+#ifndef LINERA_SQL_SYSTEM_TYPE_ROWS_H
+#define LINERA_SQL_SYSTEM_TYPE_ROWS_H
+
+#include "sql/catalog/rows.h"
+#include "sql/catalog/types.h"
+
+/* pg_class.reltype. The row types of system tables are not listed. */
+static inline uint32_t listed_row_type(const struct table_desc *t)
+{
+    return t->oid >= OID_FIRST_USER ? relation_row_type(t) : 0;
+}
+
+/* ---- pg_named.c ---- */
+
+/* Rows of pg_constraint, pg_depend and pg_description. */
+status                domain_constraint_rows(struct rows *r) MUST_CHECK;
+status                named_depend_rows(struct rows *r) MUST_CHECK;
+status                named_description_rows(struct rows *r) MUST_CHECK;
+/* Of a named object, a composite type or a domain's constraint; NULL: none. */
+const char *MAY_YIELD named_comment(struct catalog_view *v, uint32_t oid);
+/* Append what pg_get_constraintdef() says of a domain's constraint; nothing if there is none. */
+status domain_check_print(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
+                          struct buf *out) MUST_CHECK;
+/* A stored text of a domain as it is shown, in `a`; NULL gives NULL. */
+status domain_text_print(struct sql_context *c, struct arena *a, const struct named_desc *domain,
+                         const char *stored, bool pretty, const char **out) MUST_CHECK;
+
+/* ---- information_schema_types.c ---- */
+
+/* Set data_type, the sizes, udt_... and domain_... of the current row of `columns`. */
+void   row_describe_column_type(struct rows *r, const struct column_desc *c);
+/* Rows of check_constraints. */
+status domain_check_clause_rows(struct rows *r) MUST_CHECK;
+
+#endif

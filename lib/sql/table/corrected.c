@@ -1,0 +1,130 @@
+#include "sql/table/corrected.h"
+
+#include "base/ascii.h"
+#include "sql/collation/collated.h"
+
+enum {
+    FN_INT2_TO_INT4 = 313, /* and to the kinds of OID */
+    FN_SUBSTRING_REGEX = 2073,
+    FN_SUBSTRING_SIMILAR = 2074,
+    FN_CITEXT_SPLIT_PART = 2000004133,
+    FN_INET_TO_CITEXT = 2000004139,
+};
+
+/* ---- the text of floats ---- */
+
+/* A row may have one. */
+static bool holds_floats(uint32_t oid)
+{
+    const struct type *t = type_by_oid(type_base_oid(oid));
+
+    if (t == NULL)
+        return false;
+    if (t->datum_kind == DATUM_FLOAT || t->category == 'G' || t->kind == TYPE_COMPOSITE ||
+        t->oid == OID_RECORD)
+        return true;
+    return t->element_oid != 0 ? holds_floats(t->element_oid)
+                               : t->subtype_oid != 0 && holds_floats(t->subtype_oid);
+}
+
+static bool holds_text(uint32_t oid)
+{
+    const struct type *t = type_by_oid(type_base_oid(oid));
+
+    return t != NULL && (t->category == 'S' || t->oid == OID_CSTRING ||
+                         (t->element_oid != 0 && holds_text(t->element_oid)));
+}
+
+/* ---- patterns ---- */
+
+/* Whether `e` may have a back reference, or one of the characters `marks`. With `variables`, also a
+ * variable of jsonpath. */
+static bool pattern_may_have(struct sql_context *c, const struct expr *e, const char *marks,
+                             bool variables)
+{
+    SCOPED(buf) struct buf out = {0};
+    const struct type     *t = type_by_oid(e->type);
+    const char            *text;
+    status                 st;
+
+    if (e->kind != EXPR_CONST || e->constant.is_null)
+        return e->kind != EXPR_CONST;
+    st = t->output(c, t, e->constant.value, &out);
+    if (!st_ok(st)) {
+        st_clear(st);
+        return true;
+    }
+    text = buf_cstr(&out);
+    for (const char *at = text; (at = strchr(at, '\\')) != NULL; at++)
+        if (ascii_is_digit(at[1]))
+            return true;
+    return strpbrk(text, marks) != NULL || (variables && strstr(text, "$\"") != NULL);
+}
+
+/* Where a match ends and what its groups hold was wrong only for groups, alternatives and counts.
+ * Whether there is a match depends on that only through back references. */
+static bool has_corrected_pattern(struct sql_context *c, const struct expr *e)
+{
+    const struct function *fn = e->call.fn;
+
+    if (e->call.arg_count < 2)
+        return false;
+    if (strstr(fn->name, "regex") != NULL || fn->oid == FN_SUBSTRING_REGEX)
+        return pattern_may_have(c, e->call.args[1], e->type == OID_BOOL ? "" : "(|{", false);
+    return strncmp(fn->name, "jsonb_path_", strlen("jsonb_path_")) == 0 &&
+           pattern_may_have(c, e->call.args[1], "", true);
+}
+
+/* ---- expressions ---- */
+
+static bool is_corrected_function(const struct function *fn, uint32_t result_type)
+{
+    if (fn->oid == FN_INT2_TO_INT4)
+        return type_base_oid(result_type) != OID_INT4;
+    return fn->oid == FN_SUBSTRING_SIMILAR || fn->oid == FN_CITEXT_SPLIT_PART ||
+           fn->oid == FN_INET_TO_CITEXT || fn->oid == FN_COLLATED_ROW ||
+           fn->oid == FN_COLLATED_ROWS;
+}
+
+static bool is_corrected_call(struct sql_context *c, const struct expr *e)
+{
+    for (size_t i = 0; i < e->call.arg_count; i++)
+        if (holds_text(e->type) && holds_floats(e->call.args[i]->type))
+            return true;
+    return is_corrected_function(e->call.fn, e->type) || has_corrected_pattern(c, e);
+}
+
+static bool is_corrected_cast(const struct expr *e)
+{
+    const struct cast_def *each = e->cast.element_cast;
+
+    return e->cast.method == CAST_WRAPPED || cast_wraps(each) ||
+           (each != NULL && each->fn != NULL &&
+            is_corrected_function(each->fn, each->target_type)) ||
+           (holds_text(e->type) && holds_floats(e->cast.arg->type));
+}
+
+/* x ~ ANY (patterns) and x @? ANY (paths) */
+static bool is_corrected_array_op(struct sql_context *c, const struct expr *e)
+{
+    const char *name = e->binary.op->fn->name;
+
+    return (strstr(name, "regex") != NULL || strstr(name, "jsonb_path_") != NULL) &&
+           pattern_may_have(c, e->binary.right, "$", false);
+}
+
+static bool is_unchanged(struct expr **place, void *c)
+{
+    const struct expr *e = *place;
+
+    if ((e->kind == EXPR_CALL && is_corrected_call(c, e)) ||
+        (e->kind == EXPR_CAST && is_corrected_cast(e)) ||
+        (e->kind == EXPR_ARRAY_OP && is_corrected_array_op(c, e)))
+        return false;
+    return expr_walk_children(*place, is_unchanged, c);
+}
+
+bool expr_was_corrected(struct sql_context *c, struct expr *e)
+{
+    return e != NULL && !is_unchanged(&e, c);
+}

@@ -1,0 +1,284 @@
+#include "sql/table/index_versions.h"
+
+#include <inttypes.h>
+#include <libstemmer.h>
+#include <unicode/uchar.h>
+#include <unicode/uversion.h>
+#include <xxhash.h>
+
+#include "sql/catalog/second_release.h"
+#include "sql/collation/collated.h"
+#include "sql/table/corrected.h"
+#include "sql/table/table_internal.h"
+#include "sql/search/objects.h"
+#include "sql/types/timezone.h"
+
+#define ALL_ZONES "tzdata"
+#define ONE_ZONE  "time zone "
+#define ICU       "ICU"
+#define UNICODE   "Unicode"
+#define STEMMERS  "Snowball"
+#define FUNCTIONS "built-in functions"
+
+/* ---- the versions of this node ---- */
+
+static const char *hash_text(struct arena *a, uint64_t hash)
+{
+    return arena_printf(a, "%08" PRIx32, (uint32_t)hash);
+}
+
+/* Releases of Snowball add languages, and change the stems of words like these. */
+static uint64_t stemmers_fingerprint(void)
+{
+    static const char *const languages[] = {"english", "german", "dutch", "french"};
+    static const char *const words[] = {"added",         "evening",     "geologist",  "university",
+                                        "skis",          "lehrerinnen", "haeuser",    "systeme",
+                                        "mogelijkheden", "gelopen",     "l'histoire", "bijoux"};
+    uint64_t                 hash = 0;
+
+    for (const char **name = sb_stemmer_list(); *name != NULL; name++)
+        hash = XXH3_64bits_withSeed(*name, strlen(*name), hash);
+    for (size_t i = 0; i < ARRAY_LEN(languages); i++) {
+        struct sb_stemmer *stemmer = sb_stemmer_new(languages[i], "UTF_8");
+
+        for (size_t k = 0; stemmer != NULL && k < ARRAY_LEN(words); k++) {
+            const sb_symbol *stem =
+                sb_stemmer_stem(stemmer, (const sb_symbol *)words[k], (int)strlen(words[k]));
+
+            if (stem != NULL)
+                hash = XXH3_64bits_withSeed(stem, (size_t)sb_stemmer_length(stemmer), hash);
+        }
+        sb_stemmer_delete(stemmer);
+    }
+    return hash;
+}
+
+static const char *zone_version(struct time_zones *zones, struct arena *a, slice name)
+{
+    const struct time_zone *tz;
+    status                  st = time_zone_find_abbreviated(zones, name, &tz);
+
+    if (st_ok(st))
+        return hash_text(a, time_zone_fingerprint(tz));
+    st_clear(st);
+    return "missing";
+}
+
+/* NULL: not known here. */
+static const char *version_of(struct sql_context *c, struct arena *a, slice name)
+{
+    UVersionInfo v;
+
+    if (slice_eq_cstr(name, ICU)) {
+        u_getVersion(v);
+        return arena_printf(a, "%d", v[0]);
+    }
+    if (slice_eq_cstr(name, UNICODE)) {
+        u_getUnicodeVersion(v);
+        return arena_printf(a, "%d.%d", v[0], v[1]);
+    }
+    if (slice_eq_cstr(name, FUNCTIONS))
+        return "3"; /* the cluster version that last corrected a result */
+    if (slice_eq_cstr(name, STEMMERS))
+        return hash_text(a, stemmers_fingerprint());
+    if (c->time_zones != NULL && slice_eq_cstr(name, ALL_ZONES))
+        return hash_text(a, time_zones_fingerprint(c->time_zones, c->env));
+    if (c->time_zones != NULL && slice_starts_with(name, SLICE_LIT(ONE_ZONE)))
+        return zone_version(c->time_zones, a, slice_from(name, strlen(ONE_ZONE)));
+    return NULL;
+}
+
+/* NULL: there are none. */
+static const char *list_versions(struct sql_context *c, struct arena *a, const char *const *names,
+                                 size_t count)
+{
+    const char *text = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *version = version_of(c, a, slice_cstr(names[i]));
+
+        if (version != NULL)
+            text = arena_printf(a, "%s%s=%s\n", text != NULL ? text : "", names[i], version);
+    }
+    return text;
+}
+
+const char *library_versions(struct sql_context *c, struct arena *a)
+{
+    static const char *const names[] = {ALL_ZONES, ICU, UNICODE, STEMMERS};
+
+    return list_versions(c, a, names, ARRAY_LEN(names));
+}
+
+const char *library_changes(struct sql_context *c, struct arena *a, const char *versions,
+                            bool *matters)
+{
+    const char *text = NULL, *sign, *end;
+
+    *matters = false;
+    for (const char *line = versions;
+         line != NULL && (sign = strchr(line, '=')) != NULL && (end = strchr(sign, '\n')) != NULL;
+         line = end + 1) {
+        slice       name = slice_make(line, (size_t)(sign - line));
+        slice       then = slice_make(sign + 1, (size_t)(end - sign - 1));
+        const char *here = version_of(c, a, name);
+
+        if (here == NULL || slice_eq_cstr(then, here))
+            continue;
+        *matters |= !slice_eq_cstr(name, UNICODE);
+        text = arena_printf(a, "%s%s%.*s (%.*s, not %s)", text != NULL ? text : "",
+                            text != NULL ? ", " : "", SLICE_FMT(name), SLICE_FMT(then), here);
+    }
+    return text;
+}
+
+/* ---- what an index depends on ---- */
+
+enum { ZONES_MAX = 8 }; /* an index that names more depends on all */
+
+struct needs {
+    struct arena *a;
+    const char   *names[ZONES_MAX + 5];
+    size_t        count;
+    bool          has_stale_collator;
+};
+
+static void need(struct needs *n, const char *name)
+{
+    for (size_t i = 0; i < n->count; i++)
+        if (strcmp(n->names[i], name) == 0)
+            return;
+    n->names[n->count++] = name;
+}
+
+static void need_zone(struct needs *n, const struct expr *e)
+{
+    struct time_abbreviation fixed;
+
+    if (e->kind != EXPR_CONST || n->count >= ZONES_MAX)
+        need(n, ALL_ZONES);
+    else if (!e->constant.is_null &&
+             (!time_zone_abbreviation(e->constant.value.s, &fixed) || fixed.changes))
+        need(n, arena_printf(n->a, ONE_ZONE "%.*s", SLICE_FMT(e->constant.value.s)));
+}
+
+static bool reads_letters(const struct function *fn)
+{
+    static const char *const words[] = {"lower",  "upper",     "initcap",   "regex",
+                                        "iclike", "icnlike",   "substring", "normalize",
+                                        "citext", "similarity"};
+
+    for (size_t i = 0; fn->arg_count > 0 && i < ARRAY_LEN(words); i++)
+        if (strstr(fn->name, words[i]) != NULL)
+            return type_by_oid(fn->arg_types[0]) != NULL &&
+                   type_by_oid(fn->arg_types[0])->category == 'S';
+    return false;
+}
+
+static void need_of_call(struct needs *n, const struct expr *e)
+{
+    const struct function *fn = e->call.fn;
+
+    if (strcmp(fn->name, "timezone") == 0 && fn->arg_types[0] == OID_TEXT)
+        need_zone(n, e->call.args[0]);
+    if (strcmp(fn->name, "date_trunc") == 0 && fn->arg_count == 3)
+        need_zone(n, e->call.args[2]);
+    if (strncmp(fn->name, "collated", strlen("collated")) == 0)
+        need(n, ICU);
+    if (e->type == OID_COLLATED && fn->arg_count == 3 && e->call.args[2]->kind == EXPR_CONST)
+        n->has_stale_collator |= (e->call.args[2]->constant.value.i & COLLATED_STALE) != 0;
+    if (fn->arg_count > 0 &&
+        (fn->arg_types[0] == OID_REGCONFIG || fn->arg_types[0] == OID_REGDICTIONARY)) {
+        need(n, STEMMERS);
+        need(n, UNICODE);
+    }
+    if (reads_letters(fn))
+        need(n, UNICODE);
+}
+
+static bool needs_visit(struct expr **place, void *ctx)
+{
+    if ((*place)->kind == EXPR_CALL)
+        need_of_call(ctx, *place);
+    return expr_walk_children(*place, needs_visit, ctx);
+}
+
+static struct needs needs_of(struct arena *a, struct index_layout *ix)
+{
+    struct needs n = {.a = a};
+
+    for (size_t i = 0; i < ix->part_count; i++) {
+        if (ix->parts[i].expression != NULL)
+            (void)needs_visit(&ix->parts[i].expression, &n);
+        if (ix->parts[i].terms == TERMS_TRIGRAM || strcmp(ix->parts[i].type->name, "citext") == 0)
+            need(&n, UNICODE);
+    }
+    if (ix->predicate != NULL)
+        (void)needs_visit(&ix->predicate, &n);
+    return n;
+}
+
+static bool computes(const struct index_desc *x)
+{
+    for (size_t i = 0; i < x->part_count; i++)
+        if (x->parts[i].column == 0)
+            return true;
+    return x->predicate_text != NULL;
+}
+
+bool index_versions_predate(const struct index_desc *x)
+{
+    return computes(x) && (x->versions == NULL || strstr(x->versions, FUNCTIONS "=") == NULL);
+}
+
+static bool has_older_results(struct sql_context *c, const struct index_layout *ix)
+{
+    if (!index_versions_predate(ix->desc))
+        return false;
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (expr_was_corrected(c, ix->parts[i].expression))
+            return true;
+    return expr_was_corrected(c, ix->predicate);
+}
+
+status index_versions_assumed(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                              const struct index_desc *x, const char **versions)
+{
+    struct index_layout ix = {0};
+
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    *versions = x->versions;
+    if (has_older_results(c, &ix))
+        *versions = arena_printf(a, "%s" FUNCTIONS "=2\n", x->versions != NULL ? x->versions : "");
+    return STATUS_OK;
+}
+
+status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                             struct index_desc *x)
+{
+    struct index_layout ix = {0};
+    struct needs        n;
+
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    n = needs_of(a, &ix);
+    /* Whatever it calls today: a column's new type can change that. */
+    if (computes(x) && !second_release_may_run(c->catalog))
+        need(&n, FUNCTIONS);
+    x->versions = list_versions(c, a, n.names, n.count);
+    return STATUS_OK;
+}
+
+/* Equal versions prove nothing: a node with others may have written entries. Only Unicode's tables
+ * are trusted then, so that lower(email) costs nothing: an update changes only new characters. */
+void index_versions_judge(struct sql_context *c, struct arena *a, struct index_layout *ix)
+{
+    struct needs n = needs_of(a, ix);
+
+    ix->may_be_stale = ix->is_outdated = has_older_results(c, ix);
+    if (n.count == 0 || ix->is_outdated)
+        return;
+    ix->may_be_stale = library_changes(c, a, ix->desc->versions, &ix->is_outdated) != NULL ||
+                       n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||
+                       index_is_inverted(ix->desc);
+    ix->is_outdated |= n.has_stale_collator;
+}

@@ -1,0 +1,84 @@
+/* lib/sql/table/table_build.h: building an index, or a copy of a table, in pieces.
+ *
+ * While a job fills such storage nobody else touches it. Writers note their rows in a change log:
+ *
+ *     /table/<storage_id>/<log_key_id>/<transaction><random> -> sized row key | the row before, if any
+ *
+ * The pieces come from different snapshots, so the storage may have entries of any version of a row.
+ * Every version but the newest is in the log. So the storage is right once each record has been
+ * applied: remove the entries of its old row, and write those of the row as it is now. The order of
+ * the records does not matter. */
+#ifndef LINERA_SQL_TABLE_TABLE_BUILD_H
+#define LINERA_SQL_TABLE_TABLE_BUILD_H
+
+#include "sql/table/table.h"
+
+/* ---- reading a table in pieces ---- */
+
+struct table_piece {
+    slice    from;         /* the key of the first row; empty: the first of the table */
+    uint64_t rows_max;     /* 0: no limit */
+    size_t   rows_to_come; /* while a row is visited: the table has at least so many behind it */
+    /* Results. */
+    uint64_t rows;
+    uint64_t entries; /* written by table_fill_index() or table_fill_copy() */
+    slice    next;    /* `from` of the next piece, in the table's arena; empty: there is none */
+};
+
+/* The row lives until the call returns, and so does what is put in `a`. NO_DATA: the piece ends
+ * before this row. */
+typedef status MAY_YIELD table_row_fn(void *arg, const struct table_row *row, struct arena *a);
+/* Call `fn` for the rows of a piece, with the `wanted` columns (NULL: all). */
+status MAY_YIELD table_read_piece(struct table *t, struct table_piece *p, const bool *wanted,
+                                  table_row_fn *fn, void *arg) MUST_CHECK;
+
+/* ---- writing entries in bulk, to storage that is private to the transaction ---- */
+
+/* Turns a row into that of a copy of its table; *out lives as `row` does. */
+typedef status MAY_YIELD table_convert_fn(void *arg, const struct table_row *row, struct arena *a,
+                                          struct table_row *out);
+/* A copy must have a distinct key for each distinct key of the original, in every unique index. */
+struct table_copy {
+    struct table     *to;
+    table_convert_fn *convert;
+    void             *arg;
+};
+
+/* The most that a piece should gather in memory. */
+size_t           table_piece_size(const struct sql_context *c);
+/* Write the entries of a piece, which ends at `size_max` bytes. UNIQUE_VIOLATION: two rows have one
+ * key. Entries that other transactions have written are replaced without notice. */
+status MAY_YIELD table_fill_index(struct table *t, size_t index, size_t size_max,
+                                  struct table_piece *p) MUST_CHECK;
+/* The same for the rows and all entries of a copy. */
+status MAY_YIELD table_fill_copy(struct table *t, const struct table_copy *copy, size_t size_max,
+                                 struct table_piece *p) MUST_CHECK;
+
+/* ---- applying the change log ---- */
+
+struct table_change {
+    slice             row_key;
+    struct table_row *old; /* NULL: the row was inserted */
+};
+/* From the value of a record; all of *out is in `a`. */
+status table_decode_change(const struct table_layout *l, struct arena *a, slice value,
+                           struct table_change *out) MUST_CHECK;
+
+/* Apply a record to a WRITE_ONLY index, under a lock on the row, at READ COMMITTED. */
+status MAY_YIELD table_mend_index(struct table *t, size_t index, const struct table_change *change,
+                                  enum lock_wait wait, bool *skipped) MUST_CHECK;
+/* Apply a record to a copy, with the row of the snapshot. */
+status MAY_YIELD table_mend_copy(struct table *t, const struct table_copy *copy,
+                                 const struct table_change *change, struct arena *a) MUST_CHECK;
+/* Drop an error that the values of an old row cause: such a row has never got an entry. */
+status           table_forgive_old_row(status st) MUST_CHECK;
+
+/* ---- proving a unique index, whose entries may have replaced each other ---- */
+
+/* Whether the index has as many entries as it should in the snapshot. */
+status MAY_YIELD table_counts_agree(struct table *t, size_t index, bool *out) MUST_CHECK;
+/* Whether the row lacks its entry in the snapshot. */
+status MAY_YIELD table_lacks_entry(struct table *t, size_t index, const struct table_row *row,
+                                   bool *out) MUST_CHECK;
+
+#endif

@@ -1,0 +1,149 @@
+/* lib/sql/table/table_internal.h: shared by table*.c only. */
+#ifndef LINERA_SQL_TABLE_TABLE_INTERNAL_H
+#define LINERA_SQL_TABLE_TABLE_INTERNAL_H
+
+#include "sql/table/entry_batch.h"
+#include "sql/exec/eval.h"
+#include "sql/table/terms.h"
+#include "txn/batch.h"
+
+/* Evaluators of one index's expressions, over a whole row as slots. */
+struct index_evals {
+    struct eval **parts; /* NULL where the part is a column */
+    struct eval  *predicate;
+    struct eval **exclusions; /* by part; compiled when they are first needed */
+};
+
+struct table {
+    const struct table_layout *layout;
+    struct sql_context        *c;
+    struct txn                *txn;
+    struct arena              *arena;
+    struct eval_context        eval;
+    struct index_evals        *evals;   /* NULL: no expressions */
+    struct arena              *scratch; /* what one row's change needs; reset by the next */
+    int64_t                    row_id_next;
+    struct buf                 key, value, key_old, value_old; /* being built */
+    struct entry_batch         removals;      /* its arena is NULL unless they are gathered */
+    size_t                     removals_room; /* bytes that may still be gathered */
+    /* table_ahead.c */
+    struct txn_objector        objector;
+    uint64_t                   objected_tag;
+    int64_t                    row_ids_expected; /* up to here */
+    size_t                     row_ids_step;
+    unsigned                   far_uses;
+    bool                       is_far;
+};
+
+/* The parts and the predicate of an index that need not be among those of `t` yet. */
+status MAY_YIELD index_layout_bind(struct sql_context *c, struct arena *a,
+                                   const struct table_desc *t, const struct index_desc *d,
+                                   struct index_layout *ix) MUST_CHECK;
+
+/* An entry of a secondary index for a row, or the row itself. */
+struct entry {
+    bool  exists;   /* false: the row does not fulfil the predicate */
+    bool  has_null; /* a part is null */
+    datum values[INDEX_KEY_PARTS_MAX];
+    bool  nulls[INDEX_KEY_PARTS_MAX];
+};
+
+/* Values of the index's parts for a row, expressions computed. `row` may be NULL. */
+status entry_compute(struct table *t, size_t index, const struct table_row *row, struct entry *out)
+    MUST_CHECK;
+/* Whether both have the same bytes in all parts, or neither exists. */
+bool entries_are_same(const struct index_layout *ix, const struct entry *x, const struct entry *y);
+/* Whole key and value of an entry; row->key must be set. */
+void entry_encode(const struct table_layout *l, const struct index_layout *ix,
+                  const struct entry *e, const struct table_row *row, struct buf *key,
+                  struct buf *value);
+/* A unique entry's key is complete without the row's key. */
+bool entry_key_is_unique(const struct index_layout *ix, bool has_null);
+
+/* Append the columns `stored` says (attnum order) as a row value. */
+void row_value_begin(const struct table_layout *l, struct buf *out);
+
+/* Rows of the primary index: key bytes without prefix, value. */
+void row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
+                    bool *inexact);
+void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
+/* Mark an encoded row as the successor of a deleted one with the same key. */
+void row_mark_successor(struct buf *value);
+bool row_is_successor(slice value);
+
+status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
+    MUST_CHECK;
+
+/* The same for two rows of an index that is being built. */
+status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
+    MUST_CHECK;
+
+/* Remove an entry that is not unique. The lock of its row protects it. */
+status MAY_YIELD remove_covered(struct table *t, slice key) MUST_CHECK;
+
+bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters);
+
+/* PostgreSQL locks rows, not keys: where there is no row, others may insert one. */
+static inline enum lock_keep table_row_keep(const struct table *t)
+{
+    return txn_isolation(t->txn) == TXN_READ_COMMITTED ? LOCK_KEEP_IF_FOUND : LOCK_KEEP;
+}
+
+/* With its bounds in t->key and t->key_old. */
+struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s);
+
+/* table_ahead.c */
+/* Insert t->key with t->value. If the key turns out to exist later, that is a unique violation. */
+status MAY_YIELD insert_unique(struct table *t, struct txn_existing *out) MUST_CHECK;
+/* Expect the locks of the next row ids. */
+void             expect_row_ids(struct table *t);
+
+/* table_exclusion.c */
+bool operator_is_equality(uint32_t oid);
+
+/* ---- table_terms.c: inverted indexes ---- */
+
+/* The terms of all parts with their heads: sorted, each once, in t->scratch. */
+status MAY_YIELD terms_of_row(struct table *t, size_t index, const struct table_row *row,
+                              struct term_list *out) MUST_CHECK;
+/* Into t->key and t->value. */
+void             term_entry_encode(struct table *t, size_t index, slice term, slice row_key);
+/* *out points into the key. CORRUPT. */
+status term_entry_row_key(const struct index_layout *ix, slice key, slice value, slice *out)
+    MUST_CHECK;
+/* Replace the entries of `old` by those of `row`; either may be NULL. A writer leaves alone the
+ * entries that both have. A job cannot rely on them. */
+status MAY_YIELD terms_change(struct table *t, size_t index, const struct table_row *old,
+                              const struct table_row *row, bool by_job) MUST_CHECK;
+
+/* Grouped terms: those of one part behind the values of the grouping parts. */
+enum { GROUPED_PART = 0xfe };
+size_t grouped_part(const struct index_layout *ix); /* SIZE_MAX: the index has no such terms */
+bool   part_is_grouping(const struct index_layout *ix, size_t part);
+/* In `a`. `values` are by part. */
+slice  group_head(const struct index_layout *ix, const datum *values, struct buf *text,
+                  struct arena *a);
+
+/* ---- table_log.c: what writers do for a table that has a job ---- */
+
+/* Note a change in the change log. `old` is NULL for an insert, `row` for a delete. */
+status MAY_YIELD log_change(struct table *t, const struct table_row *old,
+                            const struct table_row *row) MUST_CHECK;
+/* Whether the row of that key has, in its newest version, an entry with the key `key`. */
+status MAY_YIELD entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)
+    MUST_CHECK;
+/* Replace the entry of `old` by that of `row` in an index that may have stale entries, or lack some.
+ * Either may be NULL. */
+status MAY_YIELD change_doubted_entry(struct table *t, size_t index, const struct table_row *old,
+                                      const struct table_row *row) MUST_CHECK;
+
+/* An entry as it is stored, in t->scratch; the key is empty if the row has none. */
+struct stored_entry {
+    slice key, value;
+    bool  is_unique; /* the key does not tell the row */
+};
+/* For any ordered index, the primary one too. `row` may be NULL. */
+status entry_of_row(struct table *t, size_t index, const struct table_row *row,
+                    struct stored_entry *out) MUST_CHECK;
+
+#endif

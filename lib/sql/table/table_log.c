@@ -1,0 +1,269 @@
+/* What writers do for a table that has a job: they keep its change log, or an index that is not
+ * complete yet. The rules are in table_build.h. A unique index that `may_be_stale` is kept alike. */
+#include "base/assert.h"
+#include "env/env.h"
+#include "range/keys.h"
+#include "sql/table/table_build.h"
+#include "sql/table/table_internal.h"
+
+status entry_of_row(struct table *t, size_t index, const struct table_row *row,
+                    struct stored_entry *out)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct entry               e;
+
+    *out = (struct stored_entry){0};
+    if (row == NULL)
+        return STATUS_OK;
+    buf_reset(&t->key);
+    buf_reset(&t->value);
+    if (index == 0) {
+        buf_append_slice(&t->key, ix->prefix);
+        buf_append_slice(&t->key, row->key);
+        row_encode_value(t->layout, row, &t->value);
+    } else {
+        TRY_RETURN(entry_compute(t, index, row, &e));
+        if (!e.exists)
+            return STATUS_OK;
+        entry_encode(t->layout, ix, &e, row, &t->key, &t->value);
+        out->is_unique = entry_key_is_unique(ix, e.has_null);
+    }
+    out->key = arena_copy(t->scratch, buf_slice(&t->key));
+    out->value = arena_copy(t->scratch, buf_slice(&t->value));
+    return STATUS_OK;
+}
+
+status table_row_has_entry(struct table *t, const struct index_layout *ix,
+                           const struct table_row *row, slice key, bool *out)
+{
+    struct stored_entry e;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(entry_of_row(t, (size_t)(ix - t->layout->indexes), row, &e));
+    *out = slice_eq(e.key, key);
+    return STATUS_OK;
+}
+
+static bool entries_equal(const struct stored_entry *x, const struct stored_entry *y)
+{
+    return slice_eq(x->key, y->key) && slice_eq(x->value, y->value);
+}
+
+static slice whole_key(const struct table_layout *l, struct arena *a, slice row_key)
+{
+    slice prefix = l->indexes[0].prefix;
+    char *key = arena_alloc(a, prefix.size + row_key.size);
+
+    memcpy(key, prefix.data, prefix.size);
+    memcpy(key + prefix.size, row_key.data, row_key.size);
+    return slice_make(key, prefix.size + row_key.size);
+}
+
+/* ---- the change log ---- */
+
+static status log_row(struct table *t, slice row_key, const struct table_row *old)
+{
+    const struct table_desc *d = t->layout->desc;
+
+    buf_reset(&t->key);
+    key_append_index(&t->key, d->storage_id, d->log_key_id);
+    buf_put_ordered_u64(&t->key, txn_id(t->txn));
+    buf_put_ordered_u64(&t->key, env_rand64(t->c->env));
+    buf_reset(&t->value);
+    buf_put_sized(&t->value, row_key);
+    if (old != NULL)
+        row_encode_value(t->layout, old, &t->value);
+    return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+}
+
+static status keeps_terms(struct table *t, size_t index, const struct table_row *old,
+                          const struct table_row *row, bool *out)
+{
+    struct entry before, after;
+
+    TRY_RETURN(entry_compute(t, index, old, &before));
+    TRY_RETURN(entry_compute(t, index, row, &after));
+    *out = entries_are_same(&t->layout->indexes[index], &before, &after) &&
+           (!after.exists || slice_eq(old->key, row->key));
+    return STATUS_OK;
+}
+
+static status keeps_ordered(struct table *t, size_t index, const struct table_row *old,
+                            const struct table_row *row, bool *out)
+{
+    struct stored_entry before, after;
+
+    TRY_RETURN(entry_of_row(t, index, old, &before));
+    TRY_RETURN(entry_of_row(t, index, row, &after));
+    *out = entries_equal(&before, &after);
+    return STATUS_OK;
+}
+
+/* An expression that fails for a row fails the job, not the writer. */
+static bool keeps_entry(struct table *t, size_t index, const struct table_row *old,
+                        const struct table_row *row)
+{
+    bool keeps = false;
+
+    st_clear(index_is_inverted(t->layout->indexes[index].desc)
+                 ? keeps_terms(t, index, old, row, &keeps)
+                 : keeps_ordered(t, index, old, row, &keeps));
+    return keeps;
+}
+
+status log_change(struct table *t, const struct table_row *old, const struct table_row *row)
+{
+    const struct table_desc *d = t->layout->desc;
+    bool                     matters = d->is_being_copied;
+
+    for (size_t i = 1; !matters && i < d->index_count; i++)
+        matters = d->indexes[i].state == INDEX_LOGGED && !keeps_entry(t, i, old, row);
+    if (!matters)
+        return STATUS_OK;
+    if (old != NULL)
+        TRY_RETURN(log_row(t, old->key, old));
+    if (row != NULL && (old == NULL || !slice_eq(old->key, row->key)))
+        TRY_RETURN(log_row(t, row->key, NULL));
+    return STATUS_OK;
+}
+
+status table_decode_change(const struct table_layout *l, struct arena *a, slice value,
+                           struct table_change *out)
+{
+    value = arena_copy(a, value);
+    if (!take_sized(&value, &out->row_key))
+        return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged change log", l->desc->name);
+    out->old = NULL;
+    if (value.size == 0)
+        return STATUS_OK;
+    out->old = ARENA_NEW(a, struct table_row);
+    table_row_init(l, a, out->old);
+    return table_decode_entry(l, &l->indexes[0], a, whole_key(l, a, out->row_key), value, NULL,
+                              out->old);
+}
+
+/* ---- indexes whose entries are in doubt ---- */
+
+/* As table_get_for(), but the key of a row that is gone stays locked: it must not come back. */
+static status lock_row(struct table *t, slice row_key, enum lock_strength strength,
+                       enum lock_wait wait, struct table_row *row, struct txn_row *lock)
+{
+    slice key = whole_key(t->layout, t->scratch, row_key);
+
+    TRY_RETURN(txn_get_for(t->txn, key, strength, wait, t->scratch, lock));
+    if (!lock->found)
+        return STATUS_OK;
+    table_row_init(t->layout, t->scratch, row);
+    return table_decode_entry(t->layout, &t->layout->indexes[0], t->scratch, key, lock->value, NULL,
+                              row);
+}
+
+status entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)
+{
+    struct stored_entry e;
+    struct table_row    row;
+    struct txn_row      lock;
+
+    TRY_RETURN(lock_row(t, row_key, LOCK_KEY_SHARE, LOCK_WAIT, &row, &lock));
+    TRY_RETURN(entry_of_row(t, index, lock.found ? &row : NULL, &e));
+    *out = slice_eq(e.key, key);
+    return STATUS_OK;
+}
+
+/* Lock a unique key. *owner is the row that its entry names; a free key gets the entry `e`.
+ * *is_newer: a writer has made the entry after the snapshot, so it is not stale. */
+static status find_owner(struct table *t, size_t index, const struct stored_entry *e, slice *owner,
+                         bool *is_newer)
+{
+    struct txn_existing existing;
+    slice               value;
+
+    TRY_RETURN(txn_insert(t->txn, e->key, e->value, t->scratch, &existing));
+    value = existing.exists ? existing.value : e->value;
+    if (!take_sized(&value, owner))
+        return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged index entry",
+                          t->layout->desc->name);
+    *is_newer = existing.newer && !slice_eq(existing.value, e->value);
+    /* A job writes stale entries too. The snapshot cannot tell whether an unseen row has the key. */
+    if (*is_newer && t->layout->indexes[index].desc->state != INDEX_PUBLIC)
+        return txn_concurrent_update(false);
+    return STATUS_OK;
+}
+
+/* The job may have written an entry after the writer's snapshot. That is no conflict: the lock on
+ * the row protects its entries. */
+static status remove_entry(struct table *t, size_t index, const struct stored_entry *e,
+                           const struct table_row *row)
+{
+    slice owner = row->key;
+    bool  is_newer;
+
+    if (e->is_unique)
+        TRY_RETURN(find_owner(t, index, e, &owner, &is_newer));
+    return slice_eq(owner, row->key) ? txn_overwrite(t->txn, e->key, SLICE_EMPTY) : STATUS_OK;
+}
+
+static status put_entry(struct table *t, size_t index, const struct stored_entry *e,
+                        const struct table_row *row, bool by_job)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    slice                      owner = row->key;
+    bool                       is_taken = false;
+    struct entry               parts;
+
+    ASSERT(e->value.size > 0);
+    if (e->is_unique)
+        TRY_RETURN(find_owner(t, index, e, &owner, &is_taken));
+    if (!is_taken && !slice_eq(owner, row->key))
+        TRY_RETURN(entry_is_live(t, index, e->key, owner, &is_taken));
+    if (!is_taken)
+        return txn_overwrite(t->txn, e->key, e->value);
+    TRY_RETURN(entry_compute(t, index, row, &parts));
+    return by_job ? duplicate_in_build(t, ix, &parts) : unique_violation(t, ix, &parts);
+}
+
+static status change_entry(struct table *t, size_t index, const struct table_row *old,
+                           const struct table_row *row, bool by_job)
+{
+    struct stored_entry before, after;
+
+    if (index_is_inverted(t->layout->indexes[index].desc))
+        return terms_change(t, index, old, row, by_job);
+    TRY_RETURN(table_forgive_old_row(entry_of_row(t, index, old, &before)));
+    TRY_RETURN(entry_of_row(t, index, row, &after));
+    if (!by_job && entries_equal(&before, &after))
+        return STATUS_OK;
+    if (before.key.size > 0 && before.key.size <= TXN_KEY_SIZE_MAX &&
+        !entries_equal(&before, &after))
+        TRY_RETURN(remove_entry(t, index, &before, old));
+    return after.key.size > 0 ? put_entry(t, index, &after, row, by_job) : STATUS_OK;
+}
+
+status change_doubted_entry(struct table *t, size_t index, const struct table_row *old,
+                            const struct table_row *row)
+{
+    return change_entry(t, index, old, row, false);
+}
+
+status table_forgive_old_row(status st)
+{
+    if (!st_ok(st) && strncmp(status_sqlstate(st), "22", 2) != 0 &&
+        strncmp(status_sqlstate(st), "23", 2) != 0)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+status table_mend_index(struct table *t, size_t index, const struct table_change *change,
+                        enum lock_wait wait, bool *skipped)
+{
+    struct table_row row;
+    struct txn_row   lock;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(lock_row(t, change->row_key, LOCK_SHARE, wait, &row, &lock));
+    *skipped = lock.skipped;
+    if (lock.skipped)
+        return STATUS_OK;
+    return change_entry(t, index, change->old, lock.found ? &row : NULL, true);
+}

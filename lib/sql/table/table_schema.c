@@ -1,0 +1,397 @@
+/* Filling and emptying whole indexes and copies of tables, for schema changes. */
+#include "base/assert.h"
+#include "env/env.h"
+#include "range/keys.h"
+#include "sql/catalog/temporary.h"
+#include "sql/table/table_ahead.h"
+#include "sql/exec/disclose.h"
+#include "sql/table/entry_batch.h"
+#include "sql/table/table_build.h"
+#include "sql/table/table_internal.h"
+#include "sql/table/table_shards.h"
+
+enum { ROWS_PER_TURN = 64, PIECE_SIZE_MAX = 64 << 20 };
+
+status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
+{
+    status st =
+        status_new(ST_UNIQUE_VIOLATION, "could not create unique index \"%s\"", ix->desc->name);
+
+    st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "is duplicated");
+    return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,
+                               NULL, NULL, ix->desc->name);
+}
+
+/* ---- reading in pieces ---- */
+
+static status read_rows(struct table *t, struct txn_cursor *cursor, struct table_piece *p,
+                        const bool *wanted, table_row_fn *fn, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), NULL);
+    struct table_row            row;
+    slice                       key, value;
+    status                      st;
+
+    table_row_init(t->layout, t->arena, &row);
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
+        TRY_RETURN(
+            table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, wanted, &row));
+        p->rows_to_come = txn_cursor_rows_to_come(cursor);
+        st = p->rows_max != 0 && p->rows == p->rows_max ? STATUS_NO_DATA : fn(arg, &row, a);
+        if (st == STATUS_NO_DATA) {
+            p->next = arena_copy(t->arena, row.key);
+            break;
+        }
+        TRY_RETURN(st);
+        if (++p->rows % ROWS_PER_TURN == 0) {
+            arena_reset(a);
+            TRY_RETURN(sql_turn(t->c));
+        }
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status table_read_piece(struct table *t, struct table_piece *p, const bool *wanted,
+                        table_row_fn *fn, void *arg)
+{
+    struct table_scan  scan = {.index = &t->layout->indexes[0], .start = p->from};
+    struct txn_cursor *cursor;
+    status             st;
+
+    p->rows = 0;
+    p->next = SLICE_EMPTY;
+    TRY_RETURN(table_scan_open(t, &scan, &cursor));
+    st = read_rows(t, cursor, p, wanted, fn, arg);
+    txn_cursor_close(cursor);
+    return st;
+}
+
+/* The columns that the entries of an index are made of; NULL: all. */
+static const bool *columns_of(const struct table *t, size_t index)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+
+    return t->layout->has_expressions || index_is_inverted(ix->desc) ? NULL : ix->covers;
+}
+
+/* ---- filling ---- */
+
+struct filling {
+    struct table            *from, *to;
+    const struct table_copy *copy;       /* NULL: `to` is `from` */
+    size_t                   first, end; /* positions of the indexes */
+    struct entry_batch      *batches;    /* by position */
+    size_t                   size, size_max;
+};
+
+size_t table_piece_size(const struct sql_context *c)
+{
+    size_t size = PIECE_SIZE_MAX;
+
+    for (const struct mem_account *a = c->account; a != NULL; a = a->parent)
+        if (a->limit > 0)
+            size = MIN(size, a->limit / 8);
+    return size;
+}
+
+static status convert(const struct table_copy *copy, const struct table_row *row, struct arena *a,
+                      struct table_row *out)
+{
+    struct table *to = copy->to;
+
+    table_row_init(to->layout, a, out);
+    TRY_RETURN(copy->convert(copy->arg, row, a, out));
+    if (to->layout->desc->has_row_id) {
+        if (row->key.size < sizeof(uint64_t))
+            return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged key",
+                              to->layout->desc->name);
+        out->key =
+            row_id_key(to->layout, a, get_u64be(row->key.data + row->key.size - sizeof(uint64_t)));
+        return STATUS_OK;
+    }
+    buf_reset(&to->key);
+    row_encode_key(to->layout, out, &to->key, NULL);
+    out->key = arena_copy(a, buf_slice(&to->key));
+    return STATUS_OK;
+}
+
+static status gather_entries(struct filling *f, size_t index, const struct table_row *row)
+{
+    struct table       *t = f->to;
+    struct stored_entry e;
+    struct term_list    terms;
+
+    if (!index_is_inverted(t->layout->indexes[index].desc)) {
+        TRY_RETURN(entry_of_row(t, index, row, &e));
+        if (e.key.size > 0)
+            f->size += entry_batch_add(&f->batches[index], e.key, e.value, e.is_unique);
+        return STATUS_OK;
+    }
+    TRY_RETURN(terms_of_row(t, index, row, &terms));
+    for (size_t i = 0; i < terms.count; i++) {
+        term_entry_encode(t, index, terms.items[i], row->key);
+        f->size +=
+            entry_batch_add(&f->batches[index], buf_slice(&t->key), buf_slice(&t->value), false);
+    }
+    return STATUS_OK;
+}
+
+static status gather_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct filling  *f = arg;
+    struct table_row converted;
+
+    if (f->size > f->size_max)
+        return STATUS_NO_DATA;
+    if (f->copy != NULL)
+        TRY_RETURN(convert(f->copy, row, a, &converted));
+    arena_reset(f->to->scratch);
+    for (size_t i = f->first; i < f->end; i++)
+        TRY_RETURN(gather_entries(f, i, f->copy != NULL ? &converted : row));
+    return STATUS_OK;
+}
+
+static status refuse_duplicate(struct table *t, size_t index, slice value)
+{
+    struct table_row row;
+    struct entry     e;
+    slice            row_key = SLICE_EMPTY;
+    bool             found = take_sized(&value, &row_key);
+
+    ASSERT(found);
+    table_row_init(t->layout, t->scratch, &row);
+    TRY_RETURN(table_get(t, row_key, t->scratch, NULL, &row, &found));
+    TRY_RETURN(entry_compute(t, index, &row, &e));
+    return duplicate_in_build(t, &t->layout->indexes[index], &e);
+}
+
+static void expect_entries(struct table *t, const struct entry_batch *b, size_t from)
+{
+    struct txn_expected_lock how = {.strength = LOCK_UPDATE, .is_insert = true};
+    slice                    key, value;
+
+    txn_expect_list(t->txn);
+    for (size_t i = from; i < MIN(b->count, from + EXPECTED_ROWS_MAX); i++) {
+        (void)entry_batch_get(b, i, &key, &value);
+        txn_expect_lock(t->txn, key, &how);
+    }
+}
+
+static status write_batch(const struct filling *f, size_t index)
+{
+    struct entry_batch *b = &f->batches[index];
+    struct table       *t = f->to;
+
+    entry_batch_sort(b, t->c->env);
+    for (size_t i = 0; i < b->count; i++) {
+        struct txn_existing existing = {0};
+        slice               key, value;
+
+        if (i % EXPECTED_ROWS_MAX == 0 && table_is_far(t))
+            expect_entries(t, b, i);
+        if (entry_batch_get(b, i, &key, &value) && f->copy == NULL)
+            TRY_RETURN(txn_insert(t->txn, key, value, NULL, &existing));
+        else
+            TRY_RETURN(txn_put(t->txn, key, value));
+        if (existing.exists)
+            return refuse_duplicate(t, index, value);
+        if (i % ROWS_PER_TURN == 0)
+            TRY_RETURN(sql_turn(t->c));
+    }
+    return STATUS_OK;
+}
+
+static status fill(struct filling *f, const bool *wanted, struct table_piece *p)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(f->to->arena), f->to->c->account);
+
+    f->batches = ARENA_ARRAY(a, struct entry_batch, f->end);
+    for (size_t i = f->first; i < f->end; i++)
+        f->batches[i] =
+            (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
+    TRY_RETURN(table_read_piece(f->from, p, wanted, gather_row, f));
+    p->entries = 0;
+    for (size_t i = f->first; i < f->end; i++) {
+        TRY_RETURN(write_batch(f, i));
+        p->entries += f->batches[i].count;
+    }
+    return STATUS_OK;
+}
+
+status table_fill_index(struct table *t, size_t index, size_t size_max, struct table_piece *p)
+{
+    struct filling f = {.from = t, .to = t, .first = index, .end = index + 1, .size_max = size_max};
+
+    ASSERT(index > 0 && index < t->layout->index_count);
+    return fill(&f, columns_of(t, index), p);
+}
+
+status table_fill_copy(struct table *t, const struct table_copy *copy, size_t size_max,
+                       struct table_piece *p)
+{
+    struct filling f = {.from = t,
+                        .to = copy->to,
+                        .copy = copy,
+                        .end = copy->to->layout->index_count,
+                        .size_max = size_max};
+
+    return fill(&f, NULL, p);
+}
+
+status table_backfill_index(struct sql_context *c, const struct table_desc *desc,
+                            size_t index_position)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    const struct table_layout  *l;
+    struct table_piece          piece = {0};
+    struct table               *t;
+    status                      st;
+
+    TRY_RETURN(table_layout_new(c, a, desc, &l));
+    TRY_RETURN(table_open(c, a, l, &t));
+    TRY(st, table_catch_up(t), out);
+    do {
+        TRY(st, table_fill_index(t, index_position, table_piece_size(c), &piece), out);
+        piece.from = piece.next;
+    } while (piece.from.size > 0);
+out:
+    table_close(t);
+    return st;
+}
+
+/* ---- mending a copy ---- */
+
+static status remove_from_copy(struct table *t, size_t index, const struct table_row *old)
+{
+    struct stored_entry e;
+    slice               value, owner;
+    bool                found;
+
+    if (index_is_inverted(t->layout->indexes[index].desc))
+        return terms_change(t, index, old, NULL, true);
+    TRY_RETURN(table_forgive_old_row(entry_of_row(t, index, old, &e)));
+    if (e.key.size == 0 || e.key.size > TXN_KEY_SIZE_MAX)
+        return STATUS_OK;
+    if (e.is_unique) { /* another row may have taken the key since */
+        TRY_RETURN(txn_get(t->txn, e.key, t->scratch, &value, &found));
+        if (!found || !take_sized(&value, &owner) || !slice_eq(owner, old->key))
+            return STATUS_OK;
+    }
+    return txn_delete(t->txn, e.key);
+}
+
+static status remove_old_row(const struct table_copy *copy, const struct table_row *old,
+                             struct arena *a)
+{
+    struct table_row converted;
+    status           st = convert(copy, old, a, &converted);
+
+    if (!st_ok(st))
+        return table_forgive_old_row(st);
+    for (size_t i = 0; i < copy->to->layout->index_count; i++)
+        TRY_RETURN(remove_from_copy(copy->to, i, &converted));
+    return STATUS_OK;
+}
+
+status table_mend_copy(struct table *t, const struct table_copy *copy,
+                       const struct table_change *change, struct arena *a)
+{
+    struct table_row    row, converted;
+    struct stored_entry e;
+    bool                found;
+
+    txn_step_within_statement(t->txn); /* see what earlier records have written */
+    arena_reset(copy->to->scratch);
+    if (change->old != NULL)
+        TRY_RETURN(remove_old_row(copy, change->old, a));
+    table_row_init(t->layout, a, &row);
+    TRY_RETURN(table_get(t, change->row_key, a, NULL, &row, &found));
+    if (!found)
+        return STATUS_OK;
+    TRY_RETURN(convert(copy, &row, a, &converted));
+    for (size_t i = 0; i < copy->to->layout->index_count; i++) {
+        if (index_is_inverted(copy->to->layout->indexes[i].desc)) {
+            TRY_RETURN(terms_change(copy->to, i, NULL, &converted, true));
+            continue;
+        }
+        TRY_RETURN(entry_of_row(copy->to, i, &converted, &e));
+        if (e.key.size > 0)
+            TRY_RETURN(txn_put(t->txn, e.key, e.value));
+    }
+    return STATUS_OK;
+}
+
+/* ---- proving ---- */
+
+struct counting {
+    struct table *table;
+    size_t        index;
+    uint64_t      wanted;
+};
+
+static status count_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct counting *c = arg;
+    struct entry     e;
+
+    (void)a;
+    arena_reset(c->table->scratch);
+    TRY_RETURN(entry_compute(c->table, c->index, row, &e));
+    c->wanted += e.exists;
+    return STATUS_OK;
+}
+
+status table_counts_agree(struct table *t, size_t index, bool *out)
+{
+    struct counting    c = {.table = t, .index = index};
+    struct txn_cursor *cursor;
+    uint64_t           count = 0;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(table_read_piece(t, &(struct table_piece){0}, columns_of(t, index), count_row, &c));
+    TRY_RETURN(
+        table_scan_open(t, &(struct table_scan){.index = &t->layout->indexes[index]}, &cursor));
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value)))
+        if (++count % ROWS_PER_TURN == 0)
+            TRY(st, sql_turn(t->c), done);
+done:
+    txn_cursor_close(cursor);
+    *out = count == c.wanted;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status table_lacks_entry(struct table *t, size_t index, const struct table_row *row, bool *out)
+{
+    struct stored_entry e;
+    slice               value = SLICE_EMPTY;
+    bool                found;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(entry_of_row(t, index, row, &e));
+    if (e.key.size > 0)
+        TRY_RETURN(txn_get(t->txn, e.key, t->scratch, &value, &found));
+    *out = !slice_eq(value, e.value);
+    return STATUS_OK;
+}
+
+/* ---- emptying ---- */
+
+status table_wipe(struct sql_context *c, const struct table_desc *desc, size_t index_position)
+{
+    struct buf start, end;
+    status     st;
+
+    TRY_RETURN(temp_mark_rows(c->txn, desc));
+    buf_init(&start, NULL);
+    buf_init(&end, NULL);
+    if (index_position == SIZE_MAX)
+        key_append_table(&start, desc->storage_id);
+    else
+        key_append_index(&start, desc->storage_id, desc->indexes[index_position].key_id);
+    key_append_prefix_end(&end, buf_slice(&start));
+    st = txn_delete_range(c->txn, buf_slice(&start), buf_slice(&end));
+    buf_deinit(&start);
+    buf_deinit(&end);
+    return st;
+}

@@ -1,0 +1,471 @@
+/* Changing rows with all their entries, whatever the state of the index. */
+#include <string.h>
+
+#include "base/assert.h"
+#include "env/env.h"
+#include "range/keys.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/first_release.h"
+#include "sql/exec/disclose.h"
+#include "sql/table/table_build.h"
+#include "sql/table/table_exclusion.h"
+#include "sql/table/table_internal.h"
+#include "sql/table/table_shards.h"
+#include "txn/trail.h"
+
+/* ---- texts ---- */
+
+void table_describe_value(struct sql_context *c, const struct type *type, datum v, bool null,
+                          size_t size_max, struct buf *out)
+{
+    size_t from = out->size;
+
+    if (null || type == NULL) {
+        buf_append_cstr(out, "null");
+        return;
+    }
+    st_clear(type->output(c, type, v, out)); /* a detail that cannot be shown stays out */
+    if (size_max > 0 && out->size - from > size_max) {
+        size_t cut = from + size_max;
+
+        while (cut > from && ((uint8_t)out->data[cut] & 0xc0) == 0x80)
+            cut--; /* whole characters */
+        out->size = cut;
+        buf_append_cstr(out, "...");
+    }
+}
+
+void table_describe_key(struct sql_context *c, const struct table_layout *l,
+                        const struct index_layout *ix, const datum *parts, const bool *nulls,
+                        struct buf *out)
+{
+    buf_put_u8(out, '(');
+    for (size_t i = 0; i < ix->part_count; i++) {
+        const struct index_part *p = &ix->desc->parts[i];
+
+        buf_append_cstr(out, i > 0 ? ", " : "");
+        buf_append_cstr(out,
+                        p->column != 0 ? l->desc->columns[p->column - 1].name : p->expression_text);
+    }
+    buf_append_cstr(out, ")=(");
+    for (size_t i = 0; i < ix->part_count; i++) {
+        buf_append_cstr(out, i > 0 ? ", " : "");
+        table_describe_value(c, ix->parts[i].type, parts[i], nulls[i], 0, out);
+    }
+    buf_put_u8(out, ')');
+}
+
+const char *table_schema_name(struct sql_context *c, const struct table_desc *t)
+{
+    const struct schema_desc *schema = NULL;
+
+    if (c->catalog != NULL)
+        st_clear(catalog_schema_by_oid(c->catalog, t->schema_oid, &schema));
+    return schema != NULL ? schema->name : NULL;
+}
+
+status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
+{
+    status st = status_new(ST_UNIQUE_VIOLATION,
+                           "duplicate key value violates unique constraint \"%s\"", ix->desc->name);
+
+    st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "already exists");
+    return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,
+                               NULL, NULL, ix->desc->name);
+}
+
+/* ---- row ids ---- */
+
+/* Ids grow with time, so that a scan gives rows in the order they came. Two statements may hit on
+ * the same one: the insert notices, and takes the next. */
+static int64_t next_row_id(struct table *t)
+{
+    if (t->row_id_next == 0) {
+        uint64_t us = t->c->env != NULL ? env_wall_us(t->c->env) : 1;
+
+        t->row_id_next = (int64_t)(us << 11);
+    } else if (t->row_id_next >= t->row_ids_expected) {
+        expect_row_ids(t);
+    }
+    return t->row_id_next++;
+}
+
+/* Give the row its key; a table without a primary key hands out an id. */
+static void assign_key(struct table *t, struct arena *a, struct table_row *row)
+{
+    struct buf b;
+
+    if (t->layout->desc->has_row_id) {
+        row->key = row_id_key(t->layout, a, (uint64_t)next_row_id(t));
+        return;
+    }
+    buf_init(&b, arena_heap(a));
+    row_encode_key(t->layout, row, &b, NULL);
+    row->key = arena_copy(a, buf_slice(&b));
+    buf_deinit(&b);
+}
+
+/* ---- inserting ---- */
+
+bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters)
+{
+    for (size_t i = 0; i < arbiters->count; i++) {
+        if (arbiters->oids[i] == ix->oid)
+            return true;
+    }
+    return arbiters->count == 0;
+}
+
+static void begin_row(struct table *t)
+{
+    arena_reset(t->scratch);
+}
+
+/* The first release has columns of types whose values it cannot read. */
+static status admit_values(const struct table *t, const struct table_row *row)
+{
+    const struct table_layout *l = t->layout;
+
+    if (!first_release_may_run(t->c->catalog))
+        return STATUS_OK;
+    for (size_t i = 0; i < l->column_count; i++)
+        if (!row->nulls[i] && !l->desc->columns[i].dropped &&
+            !first_release_reads_value(l->types[i], row->values[i]))
+            return first_release_refuse(t->c->catalog, GATE_TYPES, "values of type",
+                                        l->types[i]->sql_name);
+    return STATUS_OK;
+}
+
+static status write_primary(struct table *t, struct table_row *row, struct arena *a, bool *exists,
+                            struct txn_existing *existing)
+{
+    for (;;) {
+        memset(existing, 0, sizeof *existing);
+        buf_reset(&t->key);
+        buf_append_slice(&t->key, t->layout->indexes[0].prefix);
+        buf_append_slice(&t->key, row->key);
+        TRY_RETURN(t->layout->desc->has_row_id ? txn_insert(t->txn, buf_slice(&t->key),
+                                                            buf_slice(&t->value), NULL, existing)
+                                               : insert_unique(t, existing));
+        *exists = existing->exists;
+        if (existing->own_deletion)
+            TRY_RETURN(txn_leave_sign(t->txn, buf_slice(&t->key), SLICE_EMPTY));
+        if (!*exists || !t->layout->desc->has_row_id)
+            return STATUS_OK;
+        assign_key(t, a, row);
+    }
+}
+
+/* Write one secondary entry. *existing tells of a clash in a unique index. */
+static status write_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
+                          const struct table_row *row, struct txn_existing *existing)
+{
+    memset(existing, 0, sizeof *existing);
+    buf_reset(&t->key);
+    buf_reset(&t->value);
+    entry_encode(t->layout, ix, e, row, &t->key, &t->value);
+    if (entry_key_is_unique(ix, e->has_null))
+        return insert_unique(t, existing);
+    return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+}
+
+static status primary_violation(struct table *t, const struct table_row *row)
+{
+    struct entry e;
+
+    TRY_RETURN(entry_compute(t, 0, row, &e));
+    return unique_violation(t, &t->layout->indexes[0], &e);
+}
+
+/* Whether a key may belong to another row than it seems. A key that is not unique names its row. */
+static bool is_doubted(const struct index_layout *ix)
+{
+    return ix->desc->state == INDEX_WRITE_ONLY ||
+           (ix->desc->state == INDEX_PUBLIC && ix->desc->unique && ix->may_be_stale);
+}
+
+static bool is_plain(const struct index_layout *ix)
+{
+    return ix->desc->state == INDEX_PUBLIC && !index_is_inverted(ix->desc) && !is_doubted(ix);
+}
+
+/* Serve the other indexes and the change log. */
+static status keep_others(struct table *t, const struct table_row *old, const struct table_row *row)
+{
+    const struct table_desc *d = t->layout->desc;
+
+    for (size_t i = 1; i < d->index_count; i++) {
+        if (is_doubted(&t->layout->indexes[i]))
+            TRY_RETURN(change_doubted_entry(t, i, old, row));
+        else if (d->indexes[i].state == INDEX_PUBLIC && index_is_inverted(&d->indexes[i]))
+            TRY_RETURN(terms_change(t, i, old, row, false));
+    }
+    return d->log_key_id != 0 ? log_change(t, old, row) : STATUS_OK;
+}
+
+static status insert_entries(struct table *t, const struct table_row *row)
+{
+    const struct table_layout *l = t->layout;
+
+    for (size_t i = 1; i < l->index_count; i++) {
+        const struct index_layout *ix = &l->indexes[i];
+        struct txn_existing        existing;
+        struct entry               e;
+
+        if (!is_plain(ix))
+            continue;
+        TRY_RETURN(entry_compute(t, i, row, &e));
+        if (!e.exists)
+            continue;
+        TRY_RETURN(write_entry(t, ix, &e, row, &existing));
+        if (existing.exists)
+            return unique_violation(t, ix, &e);
+    }
+    return STATUS_OK;
+}
+
+status table_insert(struct table *t, struct table_row *row)
+{
+    struct txn_existing existing;
+    bool                exists;
+
+    TRY_RETURN(admit_values(t, row));
+    begin_row(t);
+    assign_key(t, t->scratch, row);
+    buf_reset(&t->value);
+    row_encode_value(t->layout, row, &t->value);
+    TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
+    if (exists)
+        return primary_violation(t, row);
+    if (existing.own_deletion) {
+        row_mark_successor(&t->value);
+        TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
+    }
+    TRY_RETURN(insert_entries(t, row));
+    return keep_others(t, NULL, row);
+}
+
+/* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
+ * insert. */
+static status probe_unique(struct table *t, size_t index, struct table_row *row,
+                           const struct table_arbiters *how, struct arena *a,
+                           struct table_conflict *out)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct entry               e;
+    struct txn_row             lock;
+
+    TRY_RETURN(entry_compute(t, index, row, &e));
+    if (!e.exists || !entry_key_is_unique(ix, e.has_null))
+        return STATUS_OK;
+    buf_reset(&t->key);
+    buf_append_slice(&t->key, ix->prefix);
+    table_encode_parts(ix, e.values, e.nulls, ix->part_count, &t->key, NULL);
+    memset(&lock, 0, sizeof lock);
+    TRY_RETURN(
+        txn_get_for_if(t->txn, buf_slice(&t->key), how->strength, LOCK_WAIT, how->keep, a, &lock));
+    if (lock.is_unseen && lock.value.size > 0)
+        return txn_concurrent_update(false);
+    if (!lock.found)
+        return STATUS_OK;
+    out->found = true;
+    out->own_command = lock.own_command;
+    out->row_key =
+        index == 0 ? arena_copy(a, slice_from(buf_slice(&t->key), ix->prefix.size)) : SLICE_EMPTY;
+    if (index != 0 && !take_sized(&lock.value, &out->row_key))
+        return status_new(ST_CORRUPT, "index \"%s\" holds a damaged entry", ix->desc->name);
+    if (is_doubted(ix))
+        return entry_is_live(t, index, arena_copy(a, buf_slice(&t->key)), out->row_key,
+                             &out->found);
+    return STATUS_OK;
+}
+
+static bool is_deferrable(const struct table_desc *t, const struct index_desc *x)
+{
+    for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++)
+        if (k->index_oid == x->oid && k->deferrable && constraint_owns_index(k->kind))
+            return true;
+    return false;
+}
+
+status table_insert_or_find(struct table *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out)
+{
+    const struct table_layout *l = t->layout;
+
+    memset(out, 0, sizeof *out);
+    begin_row(t);
+    for (size_t i = 0; i < l->index_count && !out->found; i++) {
+        const struct index_desc *d = l->indexes[i].desc;
+
+        if (d->part_count == 0 || d->state == INDEX_LOGGED || !is_arbiter(d, arbiters))
+            continue;
+        if (d->enforces != 0 && is_deferrable(l->desc, d))
+            return status_new(ST_WRONG_STATE, "ON CONFLICT does not support deferrable unique "
+                                              "constraints/exclusion constraints as arbiters");
+        if (d->enforces != 0)
+            TRY_RETURN(exclusion_probe(t, i, row, a, out));
+        else if (d->unique)
+            TRY_RETURN(probe_unique(t, i, row, arbiters, a, out));
+    }
+    return out->found ? STATUS_OK : table_insert(t, row);
+}
+
+/* ---- deleting and updating ---- */
+
+void table_gather_removals(struct table *t)
+{
+    if (t->removals.arena != NULL)
+        return;
+    t->removals = (struct entry_batch){.arena = arena_new(arena_heap(t->arena), t->c->account)};
+    t->removals_room = table_piece_size(t->c) / 2;
+}
+
+/* The buffer of a transaction takes keys several times faster in their order. */
+status table_finish_removals(struct table *t)
+{
+    slice key, value;
+
+    if (t->removals.arena == NULL)
+        return STATUS_OK;
+    entry_batch_sort(&t->removals, t->c->env);
+    for (size_t i = 0; i < t->removals.count; i++) {
+        (void)entry_batch_get(&t->removals, i, &key, &value);
+        TRY_RETURN(txn_write_covered(t->txn, key, SLICE_EMPTY));
+        TRY_RETURN(sql_turn(t->c));
+    }
+    arena_free(t->removals.arena);
+    t->removals.arena = NULL;
+    return STATUS_OK;
+}
+
+status remove_covered(struct table *t, slice key)
+{
+    size_t size;
+
+    if (t->removals.arena == NULL)
+        return txn_write_covered(t->txn, key, SLICE_EMPTY);
+    size = entry_batch_add(&t->removals, key, SLICE_LIT(""), false);
+    t->removals_room -= MIN(size, t->removals_room);
+    if (t->removals_room > 0)
+        return STATUS_OK;
+    TRY_RETURN(table_finish_removals(t));
+    table_gather_removals(t);
+    return STATUS_OK;
+}
+
+/* Remove t->key_old. Only a unique key has other writers than those of its row. */
+static status remove_entry(struct table *t, const struct index_layout *ix, const struct entry *e)
+{
+    return entry_key_is_unique(ix, e->has_null) ? txn_delete(t->txn, buf_slice(&t->key_old))
+                                                : remove_covered(t, buf_slice(&t->key_old));
+}
+
+static status delete_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
+                           const struct table_row *row)
+{
+    buf_reset(&t->key_old);
+    buf_reset(&t->value_old);
+    entry_encode(t->layout, ix, e, row, &t->key_old, &t->value_old);
+    return remove_entry(t, ix, e);
+}
+
+static status delete_primary(struct table *t, slice row_key)
+{
+    buf_reset(&t->key_old);
+    buf_append_slice(&t->key_old, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key_old, row_key);
+    return txn_delete(t->txn, buf_slice(&t->key_old));
+}
+
+status table_delete(struct table *t, const struct table_row *old)
+{
+    const struct table_layout *l = t->layout;
+
+    begin_row(t);
+    for (size_t i = 1; i < l->index_count; i++) {
+        struct entry e;
+
+        if (!is_plain(&l->indexes[i]))
+            continue;
+        TRY_RETURN(entry_compute(t, i, old, &e));
+        if (e.exists)
+            TRY_RETURN(delete_entry(t, &l->indexes[i], &e, old));
+    }
+    TRY_RETURN(keep_others(t, old, NULL));
+    return delete_primary(t, old->key);
+}
+
+/* Replace the entry of one index. Entries whose key and value stay are left alone. */
+static status update_entry(struct table *t, size_t index, const struct table_row *old,
+                           const struct table_row *row)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct entry               before, after;
+    struct txn_existing        existing;
+    bool                       same_key;
+
+    TRY_RETURN(entry_compute(t, index, old, &before));
+    TRY_RETURN(entry_compute(t, index, row, &after));
+    buf_reset(&t->key_old);
+    buf_reset(&t->value_old);
+    if (before.exists)
+        entry_encode(t->layout, ix, &before, old, &t->key_old, &t->value_old);
+    if (!after.exists)
+        return before.exists ? remove_entry(t, ix, &before) : STATUS_OK;
+    buf_reset(&t->key);
+    buf_reset(&t->value);
+    entry_encode(t->layout, ix, &after, row, &t->key, &t->value);
+    same_key = before.exists && slice_eq(buf_slice(&t->key), buf_slice(&t->key_old));
+    if (same_key) {
+        if (slice_eq(buf_slice(&t->value), buf_slice(&t->value_old)))
+            return STATUS_OK;
+        return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+    }
+    if (before.exists)
+        TRY_RETURN(remove_entry(t, ix, &before));
+    if (!entry_key_is_unique(ix, after.has_null))
+        return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+    TRY_RETURN(insert_unique(t, &existing));
+    return existing.exists ? unique_violation(t, ix, &after) : STATUS_OK;
+}
+
+static status move_primary(struct table *t, const struct table_row *old, struct table_row *row)
+{
+    struct txn_existing existing;
+    bool                exists;
+
+    TRY_RETURN(delete_primary(t, old->key));
+    TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
+    if (exists)
+        return primary_violation(t, row);
+    return txn_leave_sign(t->txn, buf_slice(&t->key_old), buf_slice(&t->key));
+}
+
+status table_update(struct table *t, const struct table_row *old, struct table_row *row)
+{
+    const struct table_layout *l = t->layout;
+
+    TRY_RETURN(admit_values(t, row));
+    begin_row(t);
+    if (l->desc->has_row_id)
+        row->key = old->key;
+    else
+        assign_key(t, t->scratch, row);
+    buf_reset(&t->value);
+    row_encode_value(l, row, &t->value);
+    if (slice_eq(row->key, old->key)) {
+        buf_reset(&t->key);
+        buf_append_slice(&t->key, l->indexes[0].prefix);
+        buf_append_slice(&t->key, row->key);
+        TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
+    } else {
+        TRY_RETURN(move_primary(t, old, row));
+    }
+    for (size_t i = 1; i < l->index_count; i++)
+        if (is_plain(&l->indexes[i]))
+            TRY_RETURN(update_entry(t, i, old, row));
+    return keep_others(t, old, row);
+}
