@@ -1,7 +1,7 @@
 /* Any bytes as a stored jsonb value, as JSON text and as a JSON path. What was accepted prints as a
  * text that means the same, and keys order as values do. */
 #include "base/assert.h"
-#include "sql/func/jsonpath.h"
+#include "sql/func/json/jsonpath.h"
 #include "sql/types/json_ops.h"
 #include "sql/types/string.h"
 

@@ -1,6 +1,6 @@
 /* Patterns made to run for ever, or to nest without end, give an error in bounded time. What
  * patterns mean is tested against PostgreSQL's answers: data/regex.txt. */
-#include "sql/func/regex.h"
+#include "sql/func/text/regex.h"
 #include "tests/common/test.h"
 
 static status search(const char *pattern, slice text, bool *found)

@@ -6,7 +6,7 @@
 #include "control/call.h"
 #include "sql/catalog/catalog.h"
 #include "sql/ddl/ddl.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "sql/types/regtypes.h"

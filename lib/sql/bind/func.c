@@ -2,7 +2,7 @@
 #include "sql/catalog/named.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/bind/row_equality.h"
-#include "sql/func/aggregate_hypothetical.h"
+#include "sql/func/aggregate/aggregate_hypothetical.h"
 
 /* Function calls: PostgreSQL 15 section 10.3 and the rules of section 4.2.7 for aggregates. */
 

@@ -4,7 +4,7 @@
 #include "sql/catalog/first_release.h"
 #include "sql/collation/collated.h"
 #include "sql/collation/collation.h"
-#include "sql/func/aggregate_hypothetical.h"
+#include "sql/func/aggregate/aggregate_hypothetical.h"
 #include "sql/types/record.h"
 #include "sql/types/user.h"
 

@@ -1,6 +1,6 @@
 /* CREATE and ALTER TEXT SEARCH DICTIONARY and CONFIGURATION. search/objects.h has what they store. */
 #include "sql/ddl/extension.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/search/analyser.h"
 #include "sql/search/options.h"
 #include "sql/types/regtypes.h"

@@ -9,7 +9,7 @@
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
-#include "sql/func/aggregate_hypothetical.h"
+#include "sql/func/aggregate/aggregate_hypothetical.h"
 
 /* Rows of one group for an aggregate with DISTINCT or ORDER BY: kept until the group is finished.
  */

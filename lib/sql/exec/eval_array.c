@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/eval_internal.h"
-#include "sql/func/datetime.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/types/array.h"
 #include "sql/types/record.h"
 

@@ -5,7 +5,7 @@
 #include "base/utf8.h"
 #include "sql/extension/ops.h"
 #include "sql/func/compare.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/types/array.h"
 #include "sql/search/common.h"
 

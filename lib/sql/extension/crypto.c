@@ -7,7 +7,7 @@
 #include "base/ascii.h"
 #include "env/env.h"
 #include "sql/func/implement.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/types/string.h"
 
 enum {

@@ -2,7 +2,7 @@
 #include "sql/extension/hstore.h"
 #include "sql/extension/ops.h"
 #include "sql/func/compare.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/search/common.h"
 #include "sql/types/array.h"
 #include "sql/types/json.h"

@@ -3,7 +3,7 @@
 
 #include "env/env.h"
 #include "sql/func/implement.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 
 static void set_version(uint8_t *uuid, unsigned version)
 {

@@ -3,7 +3,7 @@
 
 #include "base/utf8.h"
 #include "sql/func/comparisons.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/func/value_set.h"
 #include "sql/types/array_edit.h"
 #include "sql/types/ops.h"

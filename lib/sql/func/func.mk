@@ -1,5 +1,5 @@
 # The catalogue of types, functions, operators and casts: tables made from the .def files (see README.md).
-CATALOGUE_DEF := $(sort $(wildcard lib/sql/types/*.def lib/sql/func/*.def))
+CATALOGUE_DEF := $(sort $(filter-out lib/sql/func/debug/%,$(wildcard lib/sql/types/*.def lib/sql/func/*.def lib/sql/func/*/*.def)))
 ifneq ($(filter -DLINERA_DEBUG,$(OPT)),)
 CATALOGUE_DEF += lib/sql/func/debug/functions.def
 endif

@@ -5,9 +5,9 @@
 #include "base/ascii.h"
 #include "base/version.h"
 #include "env/env.h"
-#include "sql/func/datetime.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/types/ops.h"
-#include "sql/func/text.h"
+#include "sql/func/text/text.h"
 #include "sql/types/numeric.h"
 
 status fn_clock_timestamp(FN_ARGS);

@@ -3,7 +3,7 @@
  * stays a filter. Its ends are expressions: a plan must be right for all values of its parameters. */
 #include <string.h>
 
-#include "sql/func/datetime.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/plan/planner_internal.h"
 
 enum { OPERATOR_TEXT_LIKE = 1209 };

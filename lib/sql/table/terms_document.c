@@ -8,7 +8,7 @@
 
 #include "sql/table/terms.h"
 #include "sql/extension/hstore.h"
-#include "sql/func/jsonpath.h"
+#include "sql/func/json/jsonpath.h"
 #include "sql/types/array.h"
 #include "sql/types/jsonb.h"
 

@@ -10,7 +10,7 @@
 #include "base/ascii.h"
 #include "sql/table/terms.h"
 #include "sql/extension/trigram.h"
-#include "sql/func/regex.h"
+#include "sql/func/text/regex.h"
 
 enum {
     WAYS_MAX = 16,           /* characters of a class, windows, and trigrams of one place */

@@ -1,0 +1,124 @@
+/* lib/sql/func/json/jsonpath.h: the SQL/JSON path language (PostgreSQL 15, sections 8.14.7 and 9.16.2).
+ *
+ * A datum of the type jsonpath is the path's text as it was written. jsonpath_parse() makes a tree
+ * of it. A node gives a sequence of items, and its `next` is applied to each of them. */
+#ifndef LINERA_SQL_FUNC_JSON_JSONPATH_H
+#define LINERA_SQL_FUNC_JSON_JSONPATH_H
+
+#include "sql/func/json/json.h"
+#include "sql/func/text/regex.h"
+#include "sql/func/template.h"
+
+/*  kind, how it is written, how tightly it binds (PATH_TIGHTEST: it has no operands beside it) */
+#define PATH_KINDS(X)                                                                              \
+    /* What a path begins with. */                                                                 \
+    X(LITERAL, "", PATH_TIGHTEST)                                                                  \
+    X(ROOT, "$", PATH_TIGHTEST)                                                                    \
+    X(CURRENT, "@", PATH_TIGHTEST)                                                                 \
+    X(VARIABLE, "$", PATH_TIGHTEST)                                                                \
+    X(LAST, "last", PATH_TIGHTEST)                                                                 \
+    /* Accessors. */                                                                               \
+    X(KEY, ".", PATH_TIGHTEST)                                                                     \
+    X(ALL_KEYS, ".*", PATH_TIGHTEST)                                                               \
+    X(ELEMENTS, "[", PATH_TIGHTEST)                                                                \
+    X(ALL_ELEMENTS, "[*]", PATH_TIGHTEST)                                                          \
+    X(DESCENDANTS, ".**", PATH_TIGHTEST)                                                           \
+    X(FILTER, "?", PATH_TIGHTEST)                                                                  \
+    /* Methods. */                                                                                 \
+    X(TYPE, "type", PATH_TIGHTEST)                                                                 \
+    X(SIZE, "size", PATH_TIGHTEST)                                                                 \
+    X(DOUBLE, "double", PATH_TIGHTEST)                                                             \
+    X(ABS, "abs", PATH_TIGHTEST)                                                                   \
+    X(FLOOR, "floor", PATH_TIGHTEST)                                                               \
+    X(CEILING, "ceiling", PATH_TIGHTEST)                                                           \
+    X(DATETIME, "datetime", PATH_TIGHTEST)                                                         \
+    X(KEYVALUE, "keyvalue", PATH_TIGHTEST)                                                         \
+    /* Arithmetic. */                                                                              \
+    X(PLUS, "+", 5)                                                                                \
+    X(MINUS, "-", 5)                                                                               \
+    X(MULTIPLY, "*", 4)                                                                            \
+    X(DIVIDE, "/", 4)                                                                              \
+    X(MODULO, "%", 4)                                                                              \
+    X(ADD, "+", 3)                                                                                 \
+    X(SUBTRACT, "-", 3)                                                                            \
+    /* Predicates. */                                                                              \
+    X(EQUAL, "==", 2)                                                                              \
+    X(NOT_EQUAL, "!=", 2)                                                                          \
+    X(LESS, "<", 2)                                                                                \
+    X(LESS_OR_EQUAL, "<=", 2)                                                                      \
+    X(GREATER, ">", 2)                                                                             \
+    X(GREATER_OR_EQUAL, ">=", 2)                                                                   \
+    X(STARTS_WITH, "starts with", 2)                                                               \
+    X(AND, "&&", 1)                                                                                \
+    X(OR, "||", 0)                                                                                 \
+    X(LIKE_REGEX, "like_regex", PATH_TIGHTEST)                                                     \
+    X(NOT, "!", PATH_TIGHTEST)                                                                     \
+    X(EXISTS, "exists ", PATH_TIGHTEST)                                                            \
+    X(IS_UNKNOWN, " is unknown", PATH_TIGHTEST)
+
+enum { PATH_TIGHTEST = 6 };
+
+enum path_kind {
+#define X(kind, text, precedence) PATH_##kind,
+    PATH_KINDS(X)
+#undef X
+};
+
+const char *path_kind_text(enum path_kind kind);
+int         path_kind_precedence(enum path_kind kind);
+
+#define PATH_LEVEL_LAST  UINT32_MAX /* .**{last} */
+#define PATH_REGEX_FLAGS "ismxq"
+
+struct path_range {
+    struct path_node  *from, *to; /* to: NULL for a single subscript */
+    struct path_range *next;
+};
+
+struct path_node {
+    enum path_kind          kind;
+    struct path_node       *next;
+    struct path_node       *left, *right; /* operands; a single one is `left` */
+    /* LITERAL: a jsonb value. VARIABLE, KEY: the name. LIKE_REGEX: the pattern. DATETIME: the
+     * template, if has_template. */
+    slice                   text;
+    struct path_range      *ranges;                  /* ELEMENTS */
+    uint32_t                first_level, last_level; /* DESCENDANTS */
+    unsigned                flags; /* LIKE_REGEX: a bit for each of PATH_REGEX_FLAGS */
+    struct regex           *regex;
+    bool                    has_template;
+    const struct template **templates; /* DATETIME: made at the first use */
+};
+
+struct jsonpath {
+    struct arena     *arena; /* holds the tree */
+    bool              is_strict;
+    struct path_node *root;
+};
+
+/* The tree lives in `a` and does not point into the text. 42601; 22P02 for an empty text; the errors
+ * of escapes and regular expressions. `c` may be NULL. MAY_YIELD. */
+status jsonpath_parse(struct sql_context *c, struct arena *a, slice text, struct jsonpath *out)
+    MUST_CHECK;
+
+/* ---- dates and times (jsonpath_datetime.c) ---- */
+
+struct path_moment {
+    uint32_t type; /* date, time, timetz, timestamp or timestamptz */
+    datum    value;
+    int32_t  east_s; /* the offset that a timestamptz was written with */
+};
+
+/* Make the templates of a DATETIME node, once. 22007: its template has a character that is neither
+ * a separator nor quoted. */
+status path_moment_prepare(struct fn_call *call, const struct jsonpath *path,
+                           struct path_node *node) MUST_CHECK;
+/* Read a text by the templates of a prepared node. Errors of class 22 say that it does not fit. */
+status path_moment_read(struct fn_call *call, const struct path_node *node, slice text,
+                        struct path_moment *out) MUST_CHECK;
+/* *are_comparable is false for a time of day and a date. 0A000 when only one of the two has a zone
+ * and the function may not use the session's. */
+status path_moment_compare(struct fn_call *call, struct path_moment a, struct path_moment b,
+                           bool *are_comparable, int *order) MUST_CHECK;
+
+#endif

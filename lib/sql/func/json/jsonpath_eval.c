@@ -1,0 +1,805 @@
+/* Evaluating JSON paths, and the functions jsonb_path_...() (PostgreSQL 15, section 9.16.2).
+ *
+ * Evaluation is depth first: a node hands each of its items to the next node at once, so that a
+ * test for existence stops at the first item that reaches the end.
+ *
+ * An error of class 22 says that the data does not fit the path. A predicate turns it into unknown,
+ * and a silent call into the end of its items. Other errors, and those marked fatal, always fail the
+ * statement. */
+#include <math.h>
+
+#include "sql/func/json/jsonpath.h"
+#include "sql/types/numeric.h"
+#include "sql/types/ops.h"
+
+struct item {
+    slice                     json;   /* of a date or time: its text, as a string */
+    const struct path_moment *moment; /* NULL: not a date or time */
+};
+
+struct items {
+    size_t       count, capacity;
+    struct item *far; /* all items, once `near` is too small */
+    struct item  near[2];
+    bool         wants_one; /* it only matters whether there is an item */
+};
+
+/* The document that items lie in, for the ids of .keyvalue(). */
+struct origin {
+    slice   json;
+    int64_t number;
+};
+
+struct evaluation {
+    struct fn_call        *call;
+    const struct jsonpath *path;
+    slice                  root, variables;
+    struct item            current;    /* @ */
+    int64_t                array_size; /* of the array whose subscript is computed */
+    bool                   is_lax;
+    bool                   forgives; /* a missing key or element gives no item, and no error */
+    bool                   is_fatal;
+    struct origin          origin;
+    int64_t                origins_made;
+};
+
+enum truth { IS_FALSE, IS_TRUE, IS_UNKNOWN };
+
+static struct item *item_at(struct items *l, size_t i)
+{
+    return l->far != NULL ? &l->far[i] : &l->near[i];
+}
+
+static bool is_full(const struct items *l)
+{
+    return l->wants_one && l->count > 0;
+}
+
+static status add_item(struct evaluation *e, struct items *l, struct item v)
+{
+    if (l->count >= MAX(l->capacity, ARRAY_LEN(l->near))) {
+        struct arena *a = e->call->arena;
+        void         *room;
+
+        TRY_RETURN(arena_try_alloc(a, 2 * l->count * sizeof v, &room));
+        mem_account_copy(arena_account(a), room, item_at(l, 0), l->count * sizeof v);
+        l->far = room;
+        l->capacity = 2 * l->count;
+    }
+    *item_at(l, l->count++) = v;
+    return STATUS_OK;
+}
+
+static status fatal(struct evaluation *e, status st)
+{
+    e->is_fatal |= !st_ok(st);
+    return st;
+}
+
+/* Take an error of the data as an answer. */
+static status absorb(const struct evaluation *e, status st, bool *failed)
+{
+    *failed = !st_ok(st);
+    if (!*failed || e->is_fatal || strncmp(status_sqlstate(st), "22", 2) != 0)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status apply(struct evaluation *e, struct path_node *n, struct item v, bool unwraps,
+                    struct items *out);
+
+static status hand_on(struct evaluation *e, const struct path_node *n, struct item v,
+                      struct items *out)
+{
+    return n->next != NULL ? apply(e, n->next, v, e->is_lax, out) : add_item(e, out, v);
+}
+
+static status hand_on_json(struct evaluation *e, const struct path_node *n, slice json,
+                           struct items *out)
+{
+    return hand_on(e, n, (struct item){.json = json}, out);
+}
+
+static status hand_on_number(struct evaluation *e, const struct path_node *n, slice numeric,
+                             struct items *out)
+{
+    return hand_on_json(e, n, jsonb_make_number(e->call->arena, numeric), out);
+}
+
+static status hand_on_origin(struct evaluation *e, const struct path_node *n, struct origin origin,
+                             slice json, struct items *out)
+{
+    struct origin outer = e->origin;
+    status        st;
+
+    e->origin = origin;
+    st = hand_on_json(e, n, json, out);
+    e->origin = outer;
+    return st;
+}
+
+/* The items of an operand. In lax mode each array stands for its elements. */
+static status collect(struct evaluation *e, struct path_node *n, struct item v, struct items *out)
+{
+    struct items found = {0};
+
+    TRY_RETURN(apply(e, n, v, e->is_lax, e->is_lax ? &found : out));
+    for (size_t i = 0; i < found.count; i++) {
+        struct item       one = *item_at(&found, i);
+        struct jsonb_view array = jsonb_open(one.json);
+
+        TRY_RETURN(fn_work(e->call, 1 + array.count));
+        if (jsonb_kind(one.json) != JSONB_ARRAY)
+            TRY_RETURN(add_item(e, out, one));
+        for (size_t k = 0; !array.is_object && k < array.count; k++)
+            TRY_RETURN(add_item(e, out, (struct item){.json = jsonb_at(&array, k)}));
+    }
+    return STATUS_OK;
+}
+
+static bool is_one_number(struct items *l)
+{
+    return l->count == 1 && jsonb_kind(item_at(l, 0)->json) == JSONB_NUMBER;
+}
+
+static bool is_string(struct item v)
+{
+    return v.moment == NULL && jsonb_kind(v.json) == JSONB_STRING;
+}
+
+/* ---- predicates ---- */
+
+static enum truth truth_of(bool b)
+{
+    return b ? IS_TRUE : IS_FALSE;
+}
+
+static bool order_satisfies(enum path_kind kind, int order)
+{
+    switch (kind) {
+    case PATH_EQUAL:
+        return order == 0;
+    case PATH_NOT_EQUAL:
+        return order != 0;
+    case PATH_LESS:
+        return order < 0;
+    case PATH_LESS_OR_EQUAL:
+        return order <= 0;
+    case PATH_GREATER:
+        return order > 0;
+    default:
+        return order >= 0;
+    }
+}
+
+/* Null differs from all else, and is neither less nor greater. Other kinds do not compare. */
+static status compare(struct evaluation *e, enum path_kind kind, struct item a, struct item b,
+                      enum truth *out)
+{
+    bool are_comparable = jsonb_is_scalar(a.json) && jsonb_kind(a.json) == jsonb_kind(b.json) &&
+                          (a.moment == NULL) == (b.moment == NULL);
+    int order = 0;
+
+    if ((jsonb_kind(a.json) == JSONB_NULL) != (jsonb_kind(b.json) == JSONB_NULL)) {
+        *out = truth_of(kind == PATH_NOT_EQUAL);
+        return STATUS_OK;
+    }
+    if (a.moment != NULL && b.moment != NULL)
+        TRY_RETURN(path_moment_compare(e->call, *a.moment, *b.moment, &are_comparable, &order));
+    else if (are_comparable)
+        order = jsonb_scalar_compare(a.json, b.json);
+    *out = are_comparable ? truth_of(order_satisfies(kind, order)) : IS_UNKNOWN;
+    return STATUS_OK;
+}
+
+static status test_pair(struct evaluation *e, const struct path_node *n, struct item a,
+                        struct item b, enum truth *out)
+{
+    bool found;
+
+    TRY_RETURN(fn_work(e->call, 8 + a.json.size / 8));
+    if (n->kind < PATH_STARTS_WITH)
+        return compare(e, n->kind, a, b, out);
+    *out = IS_UNKNOWN;
+    if (!is_string(a) || (n->kind == PATH_STARTS_WITH && !is_string(b)))
+        return STATUS_OK;
+    if (n->kind == PATH_STARTS_WITH)
+        found = slice_starts_with(jsonb_string(a.json), jsonb_string(b.json));
+    else
+        TRY_RETURN(
+            fatal(e, regex_search(n->regex, e->call, jsonb_string(a.json), 0, &found, NULL)));
+    *out = truth_of(found);
+    return STATUS_OK;
+}
+
+static status collect_operands(struct evaluation *e, const struct path_node *n, struct item v,
+                               struct items *left, struct items *right)
+{
+    TRY_RETURN(collect(e, n->left, v, left));
+    if (n->kind == PATH_LIKE_REGEX)
+        return add_item(e, right, v);
+    return n->kind == PATH_STARTS_WITH ? apply(e, n->right, v, e->is_lax, right)
+                                       : collect(e, n->right, v, right);
+}
+
+/* True if some pair of items passes. In strict mode one unknown pair makes the answer unknown. */
+static status test_pairs(struct evaluation *e, const struct path_node *n, struct item v,
+                         enum truth *out)
+{
+    struct items left = {0}, right = {0};
+    enum truth   decisive = e->is_lax ? IS_TRUE : IS_UNKNOWN, one;
+    bool         failed;
+
+    TRY_RETURN(absorb(e, collect_operands(e, n, v, &left, &right), &failed));
+    *out = failed ? IS_UNKNOWN : IS_FALSE;
+    for (size_t i = 0; !failed && i < left.count && *out != decisive; i++) {
+        for (size_t k = 0; k < right.count && *out != decisive; k++) {
+            TRY_RETURN(test_pair(e, n, *item_at(&left, i), *item_at(&right, k), &one));
+            *out = one != IS_FALSE ? one : *out;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Strict mode looks at all items, because an error may follow the first. */
+static status test_existence(struct evaluation *e, struct path_node *n, struct item v, bool *out)
+{
+    struct items found = {.wants_one = e->is_lax};
+
+    TRY_RETURN(apply(e, n, v, e->is_lax, &found));
+    *out = found.count > 0;
+    return STATUS_OK;
+}
+
+static status test(struct evaluation *e, const struct path_node *n, struct item v, enum truth *out)
+{
+    enum truth other, decisive = truth_of(n->kind == PATH_OR);
+    bool       exists = false, failed;
+
+    TRY_RETURN(sql_check_stack(e->call->context));
+    switch (n->kind) {
+    case PATH_AND:
+    case PATH_OR:
+        TRY_RETURN(test(e, n->left, v, out));
+        if (*out == decisive)
+            return STATUS_OK;
+        TRY_RETURN(test(e, n->right, v, &other));
+        *out = other == decisive || other == IS_UNKNOWN ? other : *out;
+        return STATUS_OK;
+    case PATH_NOT:
+        TRY_RETURN(test(e, n->left, v, &other));
+        *out = other == IS_UNKNOWN ? other : truth_of(other == IS_FALSE);
+        return STATUS_OK;
+    case PATH_IS_UNKNOWN:
+        TRY_RETURN(test(e, n->left, v, &other));
+        *out = truth_of(other == IS_UNKNOWN);
+        return STATUS_OK;
+    case PATH_EXISTS:
+        TRY_RETURN(absorb(e, test_existence(e, n->left, v, &exists), &failed));
+        *out = failed ? IS_UNKNOWN : truth_of(exists);
+        return STATUS_OK;
+    default:
+        return test_pairs(e, n, v, out);
+    }
+}
+
+static status apply_predicate(struct evaluation *e, const struct path_node *n, struct item v,
+                              struct items *out)
+{
+    enum truth t;
+
+    TRY_RETURN(test(e, n, v, &t));
+    return hand_on_json(e, n, t == IS_UNKNOWN ? JSONB_NULL_VALUE : jsonb_make_bool(t == IS_TRUE),
+                        out);
+}
+
+static status apply_filter(struct evaluation *e, const struct path_node *n, struct item v,
+                           struct items *out)
+{
+    struct item outer = e->current;
+    enum truth  t = IS_FALSE;
+    status      st;
+
+    e->current = v;
+    st = test(e, n->left, v, &t);
+    e->current = outer;
+    return st_ok(st) && t == IS_TRUE ? hand_on(e, n, v, out) : st;
+}
+
+/* ---- accessors ---- */
+
+static status misapplied(const struct evaluation *e, enum status_code code, const char *what,
+                         const char *kind)
+{
+    return e->forgives ? STATUS_OK
+                       : status_new(code, "jsonpath %s can only be applied to an %s", what, kind);
+}
+
+static status apply_key(struct evaluation *e, const struct path_node *n, slice v, struct items *out)
+{
+    slice value;
+
+    if (jsonb_get(v, n->text, &value))
+        return hand_on_json(e, n, value, out);
+    if (jsonb_kind(v) != JSONB_OBJECT || e->forgives)
+        return misapplied(e, ST_JSON_MEMBER_NOT_FOUND, "member accessor", "object");
+    return status_new(ST_JSON_MEMBER_NOT_FOUND, "JSON object does not contain key \"%.*s\"",
+                      SLICE_FMT(n->text));
+}
+
+/* The elements or values from position `from` to `to`, as far as the container has them. */
+static status hand_on_parts(struct evaluation *e, const struct path_node *n, slice container,
+                            int64_t from, int64_t to, struct items *out)
+{
+    struct jsonb_view view = jsonb_open(container);
+
+    for (int64_t i = MAX(from, 0); i <= to && i < (int64_t)view.count && !is_full(out); i++) {
+        TRY_RETURN(fn_work(e->call, 4));
+        TRY_RETURN(hand_on_json(e, n, jsonb_at(&view, (size_t)i), out));
+    }
+    return STATUS_OK;
+}
+
+static status compute_subscript(struct evaluation *e, struct path_node *n, struct item v,
+                                int64_t array_size, int64_t *out)
+{
+    struct items found = {0};
+    int64_t      outer = e->array_size;
+    int128_t     whole;
+    unsigned     scale;
+    slice        number;
+    status       st;
+
+    e->array_size = array_size;
+    st = apply(e, n, v, e->is_lax, &found);
+    e->array_size = outer;
+    TRY_RETURN(st);
+    if (!is_one_number(&found))
+        return status_new(ST_JSON_SUBSCRIPT,
+                          "jsonpath array subscript is not a single numeric value");
+    number = jsonb_number(item_at(&found, 0)->json);
+    if (numeric_scale(number) > 0)
+        TRY_RETURN(numeric_round_to(e->call->arena, number, 0, NUMERIC_TRUNC, &number));
+    if (!numeric_is_small(number, &whole, &scale) || whole < INT32_MIN || whole > INT32_MAX)
+        return status_new(ST_JSON_SUBSCRIPT, "jsonpath array subscript is out of integer range");
+    *out = (int64_t)whole;
+    return STATUS_OK;
+}
+
+/* In lax mode, any other item counts as an array of itself. */
+static status apply_elements(struct evaluation *e, const struct path_node *n, struct item v,
+                             struct items *out)
+{
+    bool    is_array = jsonb_kind(v.json) == JSONB_ARRAY;
+    int64_t size = is_array ? (int64_t)jsonb_open(v.json).count : 1, from = 0, to;
+
+    if (!is_array && !e->is_lax)
+        return misapplied(e, ST_JSON_ARRAY_NOT_FOUND,
+                          n->ranges != NULL ? "array accessor" : "wildcard array accessor",
+                          "array");
+    if (n->ranges == NULL)
+        return is_array ? hand_on_parts(e, n, v.json, 0, size, out) : hand_on(e, n, v, out);
+    for (const struct path_range *r = n->ranges; r != NULL && !is_full(out); r = r->next) {
+        TRY_RETURN(compute_subscript(e, r->from, v, size, &from));
+        to = from;
+        if (r->to != NULL)
+            TRY_RETURN(compute_subscript(e, r->to, v, size, &to));
+        if (!e->forgives && (from < 0 || from > to || to >= size))
+            return status_new(ST_JSON_SUBSCRIPT, "jsonpath array subscript is out of bounds");
+        if (is_array)
+            TRY_RETURN(hand_on_parts(e, n, v.json, from, to, out));
+        else if (from <= 0 && to >= 0)
+            TRY_RETURN(hand_on(e, n, v, out));
+    }
+    return STATUS_OK;
+}
+
+static status hand_on_descendants(struct evaluation *e, const struct path_node *n, struct item v,
+                                  struct items *out)
+{
+    struct jsonb_walk w SCOPED(jsonb_walk);
+    bool wants_leaves = n->first_level == PATH_LEVEL_LAST && n->last_level == PATH_LEVEL_LAST;
+
+    for (jsonb_walk_init(&w, v.json); !is_full(out) && jsonb_walk_next(&w);) {
+        bool is_leaf = w.depth > 0 && jsonb_is_scalar(w.value);
+
+        TRY_RETURN(fn_work(e->call, 4));
+        if (w.depth >= n->last_level)
+            jsonb_walk_skip(&w);
+        if (!w.closes && (wants_leaves ? is_leaf : w.depth >= n->first_level))
+            TRY_RETURN(w.depth == 0 ? hand_on(e, n, v, out) : hand_on_json(e, n, w.value, out));
+    }
+    return STATUS_OK;
+}
+
+/* Behind .** even strict mode forgives: few descendants have what the rest of the path asks for. */
+static status apply_descendants(struct evaluation *e, const struct path_node *n, struct item v,
+                                struct items *out)
+{
+    bool   outer = e->forgives;
+    status st;
+
+    e->forgives = true;
+    st = hand_on_descendants(e, n, v, out);
+    e->forgives = outer;
+    return st;
+}
+
+static status apply_variable(struct evaluation *e, const struct path_node *n, struct items *out)
+{
+    slice value;
+
+    /* The operators have no variables. */
+    if (e->variables.size == 0 || !jsonb_get(e->variables, n->text, &value))
+        return status_new(ST_UNDEFINED_OBJECT, "could not find jsonpath variable \"%.*s\"",
+                          SLICE_FMT(n->text));
+    return hand_on_origin(e, n, (struct origin){e->variables, 1}, value, out);
+}
+
+/* ---- methods ---- */
+
+static status wrong_item(enum status_code code, const struct path_node *n, const char *wanted)
+{
+    return status_new(code, "jsonpath item method .%s() can only be applied to %s",
+                      path_kind_text(n->kind), wanted);
+}
+
+static status apply_type(struct evaluation *e, const struct path_node *n, struct item v,
+                         struct items *out)
+{
+    const char *name = v.moment != NULL ? type_by_oid(v.moment->type)->sql_name
+                                        : jsonb_kind_name(jsonb_kind(v.json));
+    slice       json;
+
+    TRY_RETURN(jsonb_make_string(e->call->arena, slice_cstr(name), &json));
+    return hand_on_json(e, n, json, out);
+}
+
+static status apply_size(struct evaluation *e, const struct path_node *n, slice v,
+                         struct items *out)
+{
+    bool    is_array = jsonb_kind(v) == JSONB_ARRAY;
+    int64_t size = is_array ? (int64_t)jsonb_open(v).count : 1;
+
+    if (!is_array && !e->is_lax)
+        return misapplied(e, ST_JSON_ARRAY_NOT_FOUND, "item method .size()", "array");
+    return hand_on_number(e, n, numeric_from_int64(e->call->arena, size), out);
+}
+
+static status apply_rounding(struct evaluation *e, const struct path_node *n, slice v,
+                             struct items *out)
+{
+    struct arena *a = e->call->arena;
+    slice         number = jsonb_number(v);
+
+    if (jsonb_kind(v) != JSONB_NUMBER)
+        return wrong_item(ST_JSON_NOT_NUMERIC, n, "a numeric value");
+    if (n->kind != PATH_ABS)
+        TRY_RETURN(numeric_round_to(a, number, 0,
+                                    n->kind == PATH_FLOOR ? NUMERIC_FLOOR : NUMERIC_CEIL, &number));
+    else if (numeric_class(number) == NUMERIC_NEGATIVE)
+        number = numeric_negate(a, number);
+    return hand_on_number(e, n, number, out);
+}
+
+static status apply_double(struct evaluation *e, const struct path_node *n, struct item v,
+                           struct items *out)
+{
+    enum { DOUBLE_DIGITS = 15 };
+    struct arena *a = e->call->arena;
+    datum         d = {0};
+    slice         number;
+    bool          failed;
+
+    if (jsonb_kind(v.json) == JSONB_NUMBER) {
+        TRY_RETURN(absorb(e, numeric_to_double(jsonb_number(v.json), &d.f), &failed));
+        return !failed ? hand_on(e, n, v, out)
+                       : status_new(ST_JSON_NOT_NUMERIC,
+                                    "numeric argument of jsonpath item method .double() is out of "
+                                    "range for type double precision");
+    }
+    if (!is_string(v))
+        return wrong_item(ST_JSON_NOT_NUMERIC, n, "a string or numeric value");
+    TRY_RETURN(absorb(
+        e, float8_input(e->call->context, a, type_by_oid(OID_FLOAT8), jsonb_string(v.json), -1, &d),
+        &failed));
+    if (failed || !isfinite(d.f))
+        return status_new(ST_JSON_NOT_NUMERIC,
+                          "string argument of jsonpath item method .double() is not a valid "
+                          "representation of a double precision number");
+    TRY_RETURN(numeric_from_double(a, d.f, DOUBLE_DIGITS, &number));
+    return hand_on_number(e, n, number, out);
+}
+
+static status moment_as_string(struct arena *a, const struct path_moment *m, slice *out)
+{
+    struct buf text SCOPED(buf);
+
+    buf_init_in(&text, a);
+    json_format_datetime(m->type, m->value, m->east_s, &text);
+    return jsonb_make_string(a, buf_slice(&text), out);
+}
+
+static status apply_datetime(struct evaluation *e, struct path_node *n, struct item v,
+                             struct items *out)
+{
+    struct path_moment *m = ARENA_NEW(e->call->arena, struct path_moment);
+
+    if (!is_string(v))
+        return wrong_item(ST_JSON_DATETIME, n, "a string");
+    TRY_RETURN(fatal(e, path_moment_prepare(e->call, e->path, n)));
+    TRY_RETURN(fn_work(e->call, 256));
+    TRY_RETURN(path_moment_read(e->call, n, jsonb_string(v.json), m));
+    v.moment = m;
+    TRY_RETURN(moment_as_string(e->call->arena, m, &v.json));
+    return hand_on(e, n, v, out);
+}
+
+/* An object's id is its origin's number, then ten digits for its byte position there. */
+static status apply_keyvalue(struct evaluation *e, const struct path_node *n, slice v,
+                             struct items *out)
+{
+    struct arena     *a = e->call->arena;
+    struct jsonb_view object = jsonb_open(v);
+    slice             id;
+
+    if (!object.is_object)
+        return wrong_item(ST_JSON_OBJECT_NOT_FOUND, n, "an object");
+    id = jsonb_make_number(
+        a, numeric_from_scaled(a,
+                               (int128_t)e->origin.number * INT64_C(10000000000) +
+                                   (intptr_t)((uintptr_t)v.data - (uintptr_t)e->origin.json.data),
+                               0));
+    for (size_t i = 0; i < object.count && !is_full(out); i++) {
+        slice members[] = {SLICE_LIT("id"),    id,
+                           SLICE_LIT("key"),   SLICE_EMPTY,
+                           SLICE_LIT("value"), jsonb_at(&object, i)};
+        slice pair;
+
+        TRY_RETURN(fn_work(e->call, 64));
+        TRY_RETURN(jsonb_make_string(a, jsonb_key_at(&object, i), &members[3]));
+        TRY_RETURN(jsonb_make_object(
+            a, &(struct jsonb_list){.items = members, .count = ARRAY_LEN(members)}, &pair));
+        TRY_RETURN(hand_on_origin(e, n, (struct origin){pair, ++e->origins_made}, pair, out));
+    }
+    return STATUS_OK;
+}
+
+/* ---- arithmetic ---- */
+
+static status apply_sign(struct evaluation *e, const struct path_node *n, struct item v,
+                         struct items *out)
+{
+    struct items operands = {0};
+
+    TRY_RETURN(collect(e, n->left, v, &operands));
+    for (size_t i = 0; i < operands.count && !is_full(out); i++) {
+        slice json = item_at(&operands, i)->json, number = jsonb_number(json);
+
+        TRY_RETURN(fn_work(e->call, 16));
+        if (jsonb_kind(json) == JSONB_NUMBER)
+            TRY_RETURN(hand_on_number(
+                e, n, n->kind == PATH_MINUS ? numeric_negate(e->call->arena, number) : number,
+                out));
+        else if (!out->wants_one || n->next != NULL)
+            return status_new(ST_JSON_NUMBER_NOT_FOUND,
+                              "operand of unary jsonpath operator %s is not a numeric value",
+                              path_kind_text(n->kind));
+    }
+    return STATUS_OK;
+}
+
+static status apply_arithmetic(struct evaluation *e, const struct path_node *n, struct item v,
+                               struct items *out)
+{
+    static status (*const compute[])(struct arena *, slice, slice,
+                                     slice *) = {[PATH_MULTIPLY] = numeric_mul,
+                                                 [PATH_DIVIDE] = numeric_div,
+                                                 [PATH_MODULO] = numeric_mod,
+                                                 [PATH_ADD] = numeric_add,
+                                                 [PATH_SUBTRACT] = numeric_sub};
+    struct items left = {0}, right = {0};
+    slice        result;
+
+    TRY_RETURN(collect_operands(e, n, v, &left, &right));
+    if (!is_one_number(&left) || !is_one_number(&right))
+        return status_new(ST_JSON_NOT_SINGLETON,
+                          "%s operand of jsonpath operator %s is not a single numeric value",
+                          is_one_number(&left) ? "right" : "left", path_kind_text(n->kind));
+    TRY_RETURN(compute[n->kind](e->call->arena, jsonb_number(item_at(&left, 0)->json),
+                                jsonb_number(item_at(&right, 0)->json), &result));
+    TRY_RETURN(fn_work(e->call, result.size));
+    return hand_on_number(e, n, result, out);
+}
+
+/* ---- one node ---- */
+
+/* Whether lax mode applies the node to the elements of an array, not to the array. */
+static bool looks_into_arrays(enum path_kind kind)
+{
+    return kind == PATH_KEY || kind == PATH_ALL_KEYS || kind == PATH_FILTER ||
+           (kind >= PATH_DOUBLE && kind <= PATH_KEYVALUE);
+}
+
+static status apply_to_elements(struct evaluation *e, struct path_node *n, slice v,
+                                struct items *out)
+{
+    struct jsonb_view array = jsonb_open(v);
+
+    for (size_t i = 0; i < array.count && !is_full(out); i++)
+        TRY_RETURN(apply(e, n, (struct item){.json = jsonb_at(&array, i)}, false, out));
+    return STATUS_OK;
+}
+
+static status apply(struct evaluation *e, struct path_node *n, struct item v, bool unwraps,
+                    struct items *out)
+{
+    TRY_RETURN(sql_check_stack(e->call->context));
+    TRY_RETURN(fn_work(e->call, 8));
+    if (unwraps && jsonb_kind(v.json) == JSONB_ARRAY && looks_into_arrays(n->kind))
+        return apply_to_elements(e, n, v.json, out);
+    switch (n->kind) {
+    case PATH_LITERAL:
+        return hand_on_json(e, n, n->text, out);
+    case PATH_ROOT:
+        return hand_on_origin(e, n, (struct origin){e->root, 0}, e->root, out);
+    case PATH_CURRENT:
+        return hand_on(e, n, e->current, out);
+    case PATH_VARIABLE:
+        return apply_variable(e, n, out);
+    case PATH_LAST:
+        return hand_on_number(e, n, numeric_from_int64(e->call->arena, e->array_size - 1), out);
+    case PATH_KEY:
+        return apply_key(e, n, v.json, out);
+    case PATH_ALL_KEYS:
+        return jsonb_kind(v.json) == JSONB_OBJECT
+                   ? hand_on_parts(e, n, v.json, 0, INT64_MAX, out)
+                   : misapplied(e, ST_JSON_OBJECT_NOT_FOUND, "wildcard member accessor", "object");
+    case PATH_ELEMENTS:
+    case PATH_ALL_ELEMENTS:
+        return apply_elements(e, n, v, out);
+    case PATH_DESCENDANTS:
+        return apply_descendants(e, n, v, out);
+    case PATH_FILTER:
+        return apply_filter(e, n, v, out);
+    case PATH_TYPE:
+        return apply_type(e, n, v, out);
+    case PATH_SIZE:
+        return apply_size(e, n, v.json, out);
+    case PATH_DOUBLE:
+        return apply_double(e, n, v, out);
+    case PATH_ABS:
+    case PATH_FLOOR:
+    case PATH_CEILING:
+        return apply_rounding(e, n, v.json, out);
+    case PATH_DATETIME:
+        return apply_datetime(e, n, v, out);
+    case PATH_KEYVALUE:
+        return apply_keyvalue(e, n, v.json, out);
+    case PATH_PLUS:
+    case PATH_MINUS:
+        return apply_sign(e, n, v, out);
+    default:
+        return n->kind < PATH_EQUAL ? apply_arithmetic(e, n, v, out)
+                                    : apply_predicate(e, n, v, out);
+    }
+}
+
+/* ---- functions: (target, path, vars, silent), or (target, path) for the operators ---- */
+
+struct kept_path {
+    slice           text;
+    struct jsonpath path;
+};
+
+/* The call keeps the path of its first row: it is nearly always a constant. */
+static status path_of_call(struct fn_call *call, slice text, const struct jsonpath **out)
+{
+    struct kept_path *k = call->state;
+    struct arena     *a = k == NULL ? call->call_arena : call->arena;
+
+    if (k == NULL || !slice_eq(k->text, text)) {
+        k = ARENA_NEW(a, struct kept_path);
+        TRY_RETURN(arena_try_copy(a, text, &k->text));
+        TRY_RETURN(jsonpath_parse(call->context, a, text, &k->path));
+        call->state = call->state != NULL ? call->state : k;
+    }
+    *out = &k->path;
+    return STATUS_OK;
+}
+
+static bool is_silent(const struct fn_call *call, const datum *args)
+{
+    return call->arg_count == 2 || args[3].b;
+}
+
+/* *failed: a silent call has met an error; `out` has the items before it. */
+static status evaluate(struct fn_call *call, const datum *args, struct items *out, bool *failed)
+{
+    struct evaluation e = {.call = call, .root = args[0].s, .current.json = args[0].s};
+    status            st;
+
+    if (call->arg_count > 2 && jsonb_kind(args[2].s) != JSONB_OBJECT)
+        return status_detail(
+            JSON_REFUSE("\"vars\" argument is not an object"),
+            "Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.");
+    TRY_RETURN(path_of_call(call, args[1].s, &e.path));
+    e.variables = call->arg_count > 2 ? args[2].s : SLICE_EMPTY;
+    e.origins_made = call->arg_count > 2;
+    e.is_lax = e.forgives = !e.path->is_strict;
+    out->wants_one &= e.is_lax;
+    st = apply(&e, e.path->root, e.current, e.is_lax, out);
+    *failed = false;
+    return is_silent(call, args) ? absorb(&e, st, failed) : st;
+}
+
+FN(jsonb_path_exists)
+{
+    struct items found = {.wants_one = true};
+
+    TRY_RETURN(evaluate(call, args, &found, null));
+    out->b = found.count > 0;
+    return STATUS_OK;
+}
+
+FN(jsonb_path_match)
+{
+    struct items found = {0};
+    slice        json;
+    bool         failed;
+
+    TRY_RETURN(evaluate(call, args, &found, &failed));
+    json = found.count == 1 ? item_at(&found, 0)->json : JSONB_EMPTY_ARRAY;
+    out->b = jsonb_is_true(json);
+    *null = jsonb_kind(json) != JSONB_BOOL;
+    if (!*null || jsonb_kind(json) == JSONB_NULL || is_silent(call, args))
+        return STATUS_OK;
+    return status_new(ST_JSON_NOT_SINGLETON, "single boolean result is expected");
+}
+
+FN(jsonb_path_query_first)
+{
+    struct items found = {0};
+    bool         failed;
+
+    TRY_RETURN(evaluate(call, args, &found, &failed));
+    *null = found.count == 0;
+    out->s = item_at(&found, 0)->json;
+    return STATUS_OK;
+}
+
+FN(jsonb_path_query_array)
+{
+    struct items      found = {0};
+    struct jsonb_list l = {0};
+    bool              failed;
+
+    TRY_RETURN(evaluate(call, args, &found, &failed));
+    for (size_t i = 0; i < found.count; i++)
+        TRY_RETURN(jsonb_list_add(call->arena, &l, item_at(&found, i)->json));
+    return jsonb_make_array(call->arena, &l, &out->s);
+}
+
+struct items_left {
+    struct items found;
+    size_t       next;
+};
+
+FN_SET(jsonb_path_query)
+{
+    struct items_left *left = *cursor;
+
+    if (left == NULL) {
+        struct fn_call lasting = *call; /* the items outlive the first batch of rows */
+        bool           failed;
+
+        lasting.arena = call->call_arena;
+        *cursor = left = ARENA_NEW(call->call_arena, struct items_left);
+        TRY_RETURN(evaluate(&lasting, args, &left->found, &failed));
+    }
+    if (left->next == left->found.count)
+        return STATUS_NO_DATA;
+    out->s = item_at(&left->found, left->next++)->json;
+    return STATUS_OK;
+}

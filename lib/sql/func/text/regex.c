@@ -1,0 +1,382 @@
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include "sql/func/text/regex.h"
+
+#include <pcre2.h>
+
+#include "base/assert.h"
+#include "env/env.h"
+
+_Static_assert(REGEX_UNSET == PCRE2_UNSET, "spans are copied as they are");
+
+/* Steps of one attempt, which is at one place of the text. Backtracking past them ends with an error;
+ * longer texts may take more, as each character is one. */
+enum {
+    STEPS_MAX = 2000000,
+    STEPS_PER_BYTE = 8,
+    STEPS_WITHOUT_TURN = 200000,
+    BYTES_WITHOUT_TURN = 32 << 10,
+    BACKTRACK_KIB_MAX = 32 << 10,
+    LONGEST_WORKSPACE = 1000,
+    CALLOUT_END = 1, /* all other callouts are turns */
+};
+
+/* The forms in which a pattern is compiled. */
+enum form {
+    FORM_QUICK,    /* a turn before each attempt */
+    FORM_TURNS,    /* a turn before each item: several times slower */
+    FORM_ANYWHERE, /* behind a prefix that matches every text */
+    FORM_COUNT,
+};
+
+struct regex {
+    struct arena         *arena;
+    slice                 body;
+    pcre2_code           *codes[FORM_COUNT]; /* NULL: not needed yet */
+    enum regex_preference preference;
+    bool                  choices, has_back_reference;
+    uint32_t              options; /* of PCRE2, for every form of the pattern */
+    size_t                groups;
+    size_t                captures; /* of PCRE2: the groups, and those of add_rounds() */
+    struct capture {
+        uint16_t group;  /* 0: it is not the user's */
+        uint16_t parent; /* the capture around; 0: none */
+    } * capture_at;
+    int *workspace;
+};
+
+static void *arena_malloc(size_t size, void *arena)
+{
+    void  *p = NULL;
+    status st = arena_try_alloc(arena, size, &p);
+
+    st_clear(st); /* PCRE2 reports NULL as its own out-of-memory */
+    return p;
+}
+
+static void arena_no_free(void *p, void *arena)
+{
+    (void)p, (void)arena;
+}
+
+static void *heap_malloc(size_t size, void *heap)
+{
+    return heap_alloc(heap, size);
+}
+
+static void heap_release(void *p, void *heap)
+{
+    (void)heap;
+    heap_free(p);
+}
+
+static status compile_error(int code)
+{
+    PCRE2_UCHAR text[120];
+
+    if (code == PCRE2_ERROR_NOMEMORY || code == 121 /* no memory, while compiling */)
+        return STATUS_OOM;
+    if (code == 125) /* a lookbehind whose length is not known beforehand */
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "lookbehind constraints of variable length are not supported");
+    pcre2_get_error_message(code, text, sizeof text);
+    return status_new(ST_INVALID_REGEXP, "invalid regular expression: %s", (const char *)text);
+}
+
+/* Behind the whole pattern stands a callout: it refuses matches that do not end where the preferred
+ * one does (see settle()). */
+static status compile_form(struct regex *r, enum form form)
+{
+    pcre2_general_context *memory;
+    pcre2_compile_context *context;
+    SCOPED(buf) struct buf whole = {0};
+    PCRE2_SIZE             offset;
+    int                    code;
+    /* Possessive repeats would keep settle() from going back to another end. */
+    uint32_t               options = r->options | (r->choices ? PCRE2_NO_AUTO_POSSESS : 0) |
+                       (form == FORM_TURNS ? PCRE2_AUTO_CALLOUT : 0);
+
+    if (r->codes[form] != NULL)
+        return STATUS_OK;
+    memory = pcre2_general_context_create(arena_malloc, arena_no_free, r->arena);
+    context = memory != NULL ? pcre2_compile_context_create(memory) : NULL;
+    if (context == NULL)
+        return STATUS_OOM;
+    buf_init_in(&whole, r->arena);
+    buf_append_cstr(&whole, form == FORM_ANYWHERE ? "(?:(?C2).)*(?:" : "(?C2)(?:");
+    buf_append_slice(&whole, r->body);
+    buf_append_cstr(&whole, ")(?C1)");
+    TRY_RETURN(arena_check(r->arena));
+    pcre2_set_newline(context, PCRE2_NEWLINE_LF);
+    r->codes[form] =
+        pcre2_compile((PCRE2_SPTR)whole.data, whole.size, options, &code, &offset, context);
+    if (r->codes[form] == NULL && form == FORM_TURNS) /* too large with its callouts */
+        r->codes[form] = r->codes[FORM_QUICK];
+    return r->codes[form] != NULL ? STATUS_OK : compile_error(code);
+}
+
+/* In a translated pattern each parenthesis is one of a group. */
+static bool opens_capture(slice body, size_t at)
+{
+    return body.data[at] == '(' && body.data[at + 1] != '?';
+}
+
+/* Whether the group that opens at `at` is repeated, and has a group of the user's in it. */
+static bool repeats_capture(slice body, size_t at)
+{
+    bool has_capture = false;
+
+    for (size_t depth = 1; depth > 0;) {
+        has_capture |= opens_capture(body, ++at);
+        depth = depth + (body.data[at] == '(') - (body.data[at] == ')');
+    }
+    return has_capture && at + 1 < body.size && strchr("*+{", body.data[at + 1]) != NULL;
+}
+
+/* A group that took no part in the last round of a repetition keeps its text in PCRE2, and is null in
+ * PostgreSQL. So such repetitions capture too: a group that lies outside the capture around it is
+ * stale. Back references know the groups by their numbers, which must then stay. */
+static void add_rounds(struct regex *r, slice body, struct buf *out)
+{
+    uint16_t around[REGEX_DEPTH_MAX + 4] = {0};
+    size_t   depth = 0, capacity = 0;
+
+    ARENA_GROW(r->arena, r->capture_at, r->captures, capacity);
+    for (size_t at = 0; at < body.size; at++) {
+        bool is_group = opens_capture(body, at);
+        bool is_round = !r->has_back_reference &&
+                        slice_starts_with(slice_from(body, at), SLICE_LIT("(?:")) &&
+                        repeats_capture(body, at);
+
+        buf_put_u8(out, (uint8_t)body.data[at]);
+        depth -= body.data[at] == ')';
+        if (body.data[at] != '(')
+            continue;
+        depth++;
+        around[depth] = around[depth - 1];
+        if (!is_group && !is_round)
+            continue;
+        r->captures++;
+        ARENA_GROW(r->arena, r->capture_at, r->captures, capacity);
+        r->capture_at[r->captures] =
+            (struct capture){is_group ? (uint16_t)++r->groups : 0, around[depth]};
+        around[depth] = (uint16_t)r->captures;
+        at += is_round ? 2 : 0;
+    }
+}
+
+status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, struct regex **out)
+{
+    struct regex          *r = ARENA_NEW(a, struct regex);
+    SCOPED(buf) struct buf translated = {0}, body = {0};
+
+    r->arena = a;
+    r->options = PCRE2_UTF | PCRE2_NO_UTF_CHECK | PCRE2_DOTALL | (flags.ascii ? 0 : PCRE2_UCP);
+    buf_init_in(&translated, a);
+    buf_init_in(&body, a);
+    TRY_RETURN(regex_translate(pattern, flags, &translated, &r->preference, &r->choices));
+    TRY_RETURN(arena_check(a));
+    r->has_back_reference = strstr(buf_cstr(&translated), "\\g{") != NULL;
+    add_rounds(r, buf_slice(&translated), &body);
+    TRY_RETURN(arena_try_copy(a, buf_slice(&body), &r->body));
+    r->workspace = ARENA_ARRAY(a, int, LONGEST_WORKSPACE);
+    *out = r;
+    return compile_form(r, FORM_QUICK);
+}
+
+size_t regex_group_count(const struct regex *r)
+{
+    return r->groups;
+}
+
+static status match_error(int code)
+{
+    if (code == PCRE2_ERROR_NOMEMORY)
+        return STATUS_OOM;
+    return status_new(ST_INVALID_REGEXP, "regular expression failed: %s",
+                      code == PCRE2_ERROR_MATCHLIMIT || code == PCRE2_ERROR_HEAPLIMIT ||
+                              code == PCRE2_ERROR_DEPTHLIMIT
+                          ? "the search takes too many steps"
+                          : "the text or the expression cannot be matched");
+}
+
+struct search {
+    struct regex        *r;
+    struct fn_call      *call;
+    slice                text;
+    pcre2_match_context *context;
+    pcre2_match_data    *data;
+    pcre2_match_data    *longest;    /* has no groups */
+    status               st;         /* of a callout that has ended the search */
+    size_t               turns_left; /* before the search counts as slow; 0: it never does */
+    enum { END_ANY, END_BEST, END_EXACT } wants;
+    size_t end; /* the best so far, or the exact one */
+};
+
+enum { SEARCH_IS_SLOW = PCRE2_ERROR_CALLOUT, SEARCH_IS_OVER = -1000 };
+
+static int take_turn(struct search *s)
+{
+    struct sql_context *c = s->call->context;
+
+    if (LIKELY(c == NULL || c->env == NULL || !env_yield_due(c->env)))
+        return 0;
+    s->st = sql_turn(c);
+    if (!st_ok(s->st))
+        return SEARCH_IS_OVER;
+    return s->turns_left > 0 && --s->turns_left == 0 ? SEARCH_IS_SLOW : 0;
+}
+
+/* 0 continues, 1 goes back to the last choice. */
+static int callout(pcre2_callout_block *at, void *arg)
+{
+    struct search *s = arg;
+    size_t         end = at->current_position;
+
+    if (at->callout_number != CALLOUT_END || s->wants == END_ANY)
+        return take_turn(s);
+    if (s->wants == END_EXACT)
+        return end != s->end;
+    s->end = s->r->preference == REGEX_SHORTEST ? MIN(s->end, end) : MAX(s->end, end);
+    return s->r->preference == REGEX_SHORTEST || s->end < s->text.size;
+}
+
+static status search_error(struct search *s, int code)
+{
+    return st_ok(s->st) ? match_error(code) : s->st;
+}
+
+static int run_form(struct search *s, enum form form, size_t from, uint32_t options, size_t steps)
+{
+    s->st = compile_form(s->r, form);
+    if (!st_ok(s->st))
+        return SEARCH_IS_OVER;
+    pcre2_set_match_limit(s->context, (uint32_t)MIN(steps, (size_t)UINT32_MAX));
+    return pcre2_match(s->r->codes[form], (PCRE2_SPTR)s->text.data, s->text.size, from,
+                       options | PCRE2_NO_UTF_CHECK, s->data, s->context);
+}
+
+static int backtrack(struct search *s, size_t from, uint32_t options)
+{
+    int n = run_form(s, FORM_QUICK, from, options, STEPS_WITHOUT_TURN);
+
+    return n != PCRE2_ERROR_MATCHLIMIT
+               ? n
+               : run_form(s, FORM_TURNS, from, options, STEPS_MAX + STEPS_PER_BYTE * s->text.size);
+}
+
+/* Follows all choices at once. That takes one pass, but knows no groups and no back references. */
+static int follow_all(struct search *s, enum form form, size_t from, uint32_t options)
+{
+    if (s->r->has_back_reference)
+        return PCRE2_ERROR_DFA_UITEM;
+    s->st = compile_form(s->r, form);
+    if (!st_ok(s->st))
+        return SEARCH_IS_OVER;
+    pcre2_set_match_limit(s->context, UINT32_MAX);
+    return pcre2_dfa_match(s->r->codes[form], (PCRE2_SPTR)s->text.data, s->text.size, from,
+                           options | PCRE2_ANCHORED | PCRE2_NO_UTF_CHECK, s->longest, s->context,
+                           s->r->workspace, LONGEST_WORKSPACE);
+}
+
+static void read_spans(const struct search *s, int count, struct regex_span *spans)
+{
+    PCRE2_SIZE *ends = pcre2_get_ovector_pointer(s->data);
+
+    spans[0] = (struct regex_span){ends[0], ends[1]};
+    for (size_t i = 1; i <= s->r->captures; i++) {
+        struct capture    c = s->r->capture_at[i];
+        const PCRE2_SIZE *around = &ends[2 * c.parent];
+
+        /* PCRE2 may add a last round that is empty, which PostgreSQL does not. */
+        if (i >= (size_t)count || around[0] == PCRE2_UNSET ||
+            (ends[2 * i] < around[0] && around[0] < around[1]))
+            ends[2 * i] = ends[2 * i + 1] = PCRE2_UNSET;
+        if (c.group != 0)
+            spans[c.group] = (struct regex_span){ends[2 * i], ends[2 * i + 1]};
+    }
+}
+
+/* Where the preferred match ends that begins like `first`; in s->end. */
+static status find_end(struct search *s, struct regex_span first)
+{
+    int n = follow_all(s, s->text.size - first.begin > BYTES_WITHOUT_TURN ? FORM_TURNS : FORM_QUICK,
+                       first.begin, s->r->preference == REGEX_SHORTEST ? PCRE2_DFA_SHORTEST : 0);
+
+    s->end = n >= 0 ? pcre2_get_ovector_pointer(s->longest)[1] : first.end;
+    if (n == PCRE2_ERROR_DFA_UITEM || n == PCRE2_ERROR_DFA_WSSIZE) {
+        s->wants = END_BEST;
+        n = backtrack(s, first.begin, PCRE2_ANCHORED);
+    }
+    return n >= 0 || n == PCRE2_ERROR_NOMATCH ? STATUS_OK : search_error(s, n);
+}
+
+/* PCRE2 took the first match its choices led to; PostgreSQL takes the longest, or the shortest, of
+ * those that begin there. Where the two differ, match again with that end demanded, so that the
+ * groups are right too. */
+static status settle(struct search *s, struct regex_span *spans)
+{
+    int n;
+
+    if (s->r->preference != REGEX_SHORTEST && spans[0].end == s->text.size)
+        return STATUS_OK;
+    TRY_RETURN(find_end(s, spans[0]));
+    if (s->end == spans[0].end)
+        return STATUS_OK;
+    s->wants = END_EXACT;
+    n = backtrack(s, spans[0].begin, PCRE2_ANCHORED);
+    if (n > 0)
+        read_spans(s, n, spans);
+    return n > 0 || n == PCRE2_ERROR_NOMATCH ? STATUS_OK : search_error(s, n);
+}
+
+/* On a text that does not match, backtracking is exponential for expressions like (\w+\s?)*$, and
+ * quadratic for a.*b$. Following all choices at once tells whether there is a match, but not where.
+ * It is slower for the usual search, so it runs once that has taken about as long. */
+static status search(struct search *s, size_t from, bool *found, struct regex_span *spans)
+{
+    int n;
+
+    pcre2_set_callout(s->context, callout, s);
+    pcre2_set_heap_limit(s->context, BACKTRACK_KIB_MAX);
+    s->turns_left = 2 + (s->text.size - from) / BYTES_WITHOUT_TURN;
+    n = backtrack(s, from, 0);
+    s->turns_left = 0;
+    if (n == SEARCH_IS_SLOW || n == PCRE2_ERROR_MATCHLIMIT || n == PCRE2_ERROR_HEAPLIMIT) {
+        int any = follow_all(s, FORM_ANYWHERE, from, PCRE2_DFA_SHORTEST);
+
+        *found = any >= 0;
+        if (any == PCRE2_ERROR_NOMATCH || (*found && spans == NULL) || !st_ok(s->st))
+            return s->st;
+        if (n == SEARCH_IS_SLOW)
+            n = backtrack(s, from, 0);
+    }
+    *found = n > 0;
+    if (n < 0)
+        return n == PCRE2_ERROR_NOMATCH ? STATUS_OK : search_error(s, n);
+    if (spans == NULL)
+        return STATUS_OK;
+    read_spans(s, n, spans);
+    return s->r->choices ? settle(s, spans) : STATUS_OK;
+}
+
+status regex_search(struct regex *r, struct fn_call *call, slice text, size_t from, bool *found,
+                    struct regex_span *spans)
+{
+    pcre2_general_context *memory =
+        pcre2_general_context_create(heap_malloc, heap_release, arena_heap(call->arena));
+    struct search s = {.r = r, .call = call, .text = text.data != NULL ? text : SLICE_LIT("")};
+    status        st = STATUS_OOM;
+
+    if (memory == NULL)
+        return STATUS_OOM;
+    s.context = pcre2_match_context_create(memory);
+    s.data = pcre2_match_data_create((uint32_t)r->captures + 1, memory);
+    s.longest = pcre2_match_data_create(1, memory);
+    if (s.context != NULL && s.data != NULL && s.longest != NULL)
+        st = search(&s, from, found, spans);
+    pcre2_match_data_free(s.longest);
+    pcre2_match_data_free(s.data);
+    pcre2_match_context_free(s.context);
+    pcre2_general_context_free(memory);
+    return st;
+}

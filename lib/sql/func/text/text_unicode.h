@@ -1,0 +1,10 @@
+/* lib/sql/func/text/text_unicode.h: what a text must satisfy before ICU normalizes or collates it. */
+#ifndef LINERA_SQL_FUNC_TEXT_TEXT_UNICODE_H
+#define LINERA_SQL_FUNC_TEXT_TEXT_UNICODE_H
+
+#include "sql/func/function.h"
+
+/* 54000 for a long run of combining marks, on which ICU needs quadratic time. */
+status MAY_YIELD text_check_marks(struct fn_call *call, slice s) MUST_CHECK;
+
+#endif
