@@ -70,7 +70,7 @@ LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now $(LDOPT) $(LDFLAGS)
 LIB_SRC    := $(sort $(shell find lib -name '*.c' 2>/dev/null))
 PROTO_SRC  := $(sort $(shell find lib -name '*.proto' 2>/dev/null))
 PROGRAMS   := $(sort $(notdir $(patsubst %/,%,$(wildcard src/*/))))
-TEST_SRC   := $(sort $(wildcard tests/*/test_*.c))
+TEST_SRC   := $(sort $(shell find tests -name 'test_*.c'))
 TEST_COMMON := $(sort $(wildcard tests/common/*.c))
 BENCH_SRC  := $(sort $(wildcard tests/bench/bench_*.c))
 FUZZ_SRC   := $(sort $(wildcard tests/fuzz/fuzz_*.c))
@@ -197,7 +197,7 @@ check-fast:     ## the tests for each step: no lint, no release build, no cluste
 check-long:     ## what is too slow for every day: more seeds, the yield mode under ASan, the table of sizes
 	@SAN=$(SAN) scripts/check long
 
-# The unit tests of one configuration; TESTS=tests/base narrows them down.
+# The unit tests of one configuration; TESTS=tests/unit/base narrows them down.
 TESTS ?= tests
 UNIT_BIN = $(filter $(OUT)/$(TESTS)%,$(TEST_BIN) $(REPLAY_BIN))
 unit: $(UNIT_BIN)
@@ -213,18 +213,18 @@ sim:            ## run the simulations with SEEDS=FROM..TO (1..100)
 run-sim: $(filter $(OUT)/tests/sim/%,$(TEST_BIN))
 	@for t in $^; do LINERA_SEEDS=$(SEEDS) $$t || exit 1; done
 
-PLANTED_BIN = $(patsubst %.c,build/test/%,$(shell grep -l test_notices tests/*/test_*.c))
+PLANTED_BIN = $(patsubst %.c,build/test/%,$(shell grep -l test_notices $(TEST_SRC)))
 planted:        ## a table of the planted bugs with BUG in their names, and the first seed that notices each; minutes
 	@$(MAKE) -s -j2 BUILD=test $(PLANTED_BIN)
 	@tests/sim/planted "$(BUG)" $(PLANTED_BIN)
 .PHONY: planted
 
 conformance:    ## random work on every kind of engine with SEEDS=FROM..TO (1..100), against a model
-	@$(MAKE) -s -j2 BUILD=test build/test/tests/storage/test_engine_random
-	@LINERA_SEEDS=$(SEEDS) build/test/tests/storage/test_engine_random
+	@$(MAKE) -s -j2 BUILD=test build/test/tests/unit/storage/test_engine_random
+	@LINERA_SEEDS=$(SEEDS) build/test/tests/unit/storage/test_engine_random
 .PHONY: conformance
 
-RAFT_LOG_BIN := build/test/tests/storage/test_raft_log build/test/tests/storage/test_raft_log_segments
+RAFT_LOG_BIN := build/test/tests/unit/storage/test_raft_log build/test/tests/unit/storage/test_raft_log_segments
 raft-log:       ## the Raft logs under crashes, faults and flips: TIMES (20) as many seeds as in check, from SEED
 	@$(MAKE) -s -j2 BUILD=test $(RAFT_LOG_BIN)
 	@for t in $(RAFT_LOG_BIN); do RAFT_LOG_TIMES=$(or $(TIMES),20) $(if $(SEED),LINERA_SEED=$(SEED)) $$t || exit 1; done
@@ -285,16 +285,16 @@ bench-engines:  ## the storage engine against RocksDB and LMDB (librocksdb-dev, 
 
 RUNS ?= 200
 crash: all      ## kill -9 a node under load RUNS times and look for lost or half transactions
-	@tests/crash/kill9 $(RUNS)
+	@tests/trials/kill9 $(RUNS)
 
 KILLS ?= 100
 MINUTES ?= 10
 trials: all     ## clusters under load: the leader killed KILLS (100) times, nodes changed, one away for MINUTES (10)
-	@tests/crash/kill-leader $(KILLS)
-	@tests/crash/grow-and-shrink
-	@tests/crash/away-node $(MINUTES)
-	@tests/crash/start-and-kill
-	@tests/crash/partition
+	@tests/trials/kill-leader $(KILLS)
+	@tests/trials/grow-and-shrink
+	@tests/trials/away-node $(MINUTES)
+	@tests/trials/start-and-kill
+	@tests/trials/partition
 .PHONY: trials
 
 # ---- something to install: docs/design/33-installing.md -------------------------------------------------

@@ -5,9 +5,9 @@ admin-reference: $(OUT)/bin/linera-admin
 	@scripts/admin-reference $<
 .PHONY: admin-reference
 
-# For tests/programs/operations.bats: both programs, with one more entry in the table. tests/control/added shadows operations.def, and the files
+# For tests/programs/operations.bats: both programs, with one more entry in the table. tests/unit/control/added shadows operations.def, and the files
 # that expand the table are compiled again.
-ADDED_DIR  := tests/control/added
+ADDED_DIR  := tests/unit/control/added
 ADDED_BIN  := $(OUT)/$(ADDED_DIR)/linera-node $(OUT)/$(ADDED_DIR)/linera-admin
 objects_of  = $(patsubst %.c,$(OUT)/%.o,$(filter-out $(2),$(wildcard src/$(1)/*.c))) $(2)
 

@@ -1,5 +1,5 @@
 /* lib/storage/engine.h: what a store keeps its data in. Two kinds: in memory (optionally with a
- * durable log and checkpoints below it) and, later, the LSM; both pass tests/storage/conformance.
+ * durable log and checkpoints below it) and, later, the LSM; both pass tests/unit/storage/conformance.
  *
  * Two key spaces: versioned keys (user key, timestamp) with values or tombstones, and meta keys
  * without versions (applied state, descriptors, hard state). Keys are ordered by their bytes, the

@@ -1,5 +1,5 @@
 /* How long a cached plan takes, per execution, in a transaction that is already there. */
-#include "tests/sql_exec/fixture.h"
+#include "tests/unit/sql/exec/fixture.h"
 
 struct bench {
     const char *name, *sql;

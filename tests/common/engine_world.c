@@ -4,7 +4,7 @@
 
 #include "env/file.h"
 #include "storage/mem.h"
-#include "tests/env/sim_fixture.h"
+#include "tests/unit/env/sim_fixture.h"
 
 /* ---- the kinds ---- */
 

@@ -5,7 +5,7 @@
 
 #include "env/sim.h"
 #include "range/store.h"
-#include "tests/env/sim_fixture.h"
+#include "tests/unit/env/sim_fixture.h"
 
 enum { CLUSTER_NODES_MAX = 5, CLUSTER_PORT = 7432 };
 

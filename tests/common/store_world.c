@@ -4,7 +4,7 @@
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/table_walk.h"
 #include "tests/common/store_raft.h"
-#include "tests/env/sim_fixture.h"
+#include "tests/unit/env/sim_fixture.h"
 
 enum {
     OPS = 8,           /* of a batch */

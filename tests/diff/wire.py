@@ -1,6 +1,6 @@
 """A client of PostgreSQL's protocol 3.0, message by message, with the standard library alone.
 
-Messages and answers are written as in tests/pgwire/scripts (tests/common/wire_client.h lists them), so a sequence that
+Messages and answers are written as in tests/unit/pgwire/scripts (tests/common/wire_client.h lists them), so a sequence that
 was found here can stand there as a test.
 
     c = Client("127.0.0.1", 5432)

@@ -9,7 +9,7 @@ seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
     for program in "$ROOT"/tests/sim/test_*.c; do seeds 1001..1300 "sim/$(basename "$program" .c)"; done
 }
 
-@test "every engine agrees with its model for 300 more seeds" { seeds 1001..1300 storage/test_engine_random; }
+@test "every engine agrees with its model for 300 more seeds" { seeds 1001..1300 unit/storage/test_engine_random; }
 
 @test "more random schema changes, messages and foreign keys get the answers of PostgreSQL 15" {
     needs_postgres

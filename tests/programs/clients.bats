@@ -1,11 +1,11 @@
 #!/usr/bin/env bats
-# Client drivers as Debian and npm ship them, each with its own program in tests/clients/ against a node of its own.
+# Client drivers as Debian and npm ship them, each with its own program in tests/programs/drivers/ against a node of its own.
 bats_require_minimum_version 1.5.0
 load common
 load cluster
 load dialogue
 
-CLIENTS=$ROOT/tests/clients
+CLIENTS=$ROOT/tests/programs/drivers
 BUILT=$ROOT/build/clients # what compilers and npm make; never in the tree
 
 passes() { # COMMAND...: runs against a fresh node; what it prints is shown when it fails
@@ -46,7 +46,7 @@ install_node_modules() {
     cp "$CLIENTS"/node/*.js "$CLIENTS"/node/package.json "$CLIENTS"/node/package-lock.json "$dir"
     cmp -s "$dir/package-lock.json" "$dir/node_modules/installed-lock.json" && return
     npm ci --prefix "$dir" --no-audit --no-fund --prefer-offline --loglevel error || {
-        echo "npm could not install tests/clients/node/package-lock.json: is a registry within reach?"
+        echo "npm could not install tests/programs/drivers/node/package-lock.json: is a registry within reach?"
         return 1
     }
     cp "$dir/package-lock.json" "$dir/node_modules/installed-lock.json"

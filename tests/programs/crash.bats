@@ -5,14 +5,14 @@ load common
 
 @test "kill -9 at random moments loses no acknowledged commit and leaves no half of a transaction" {
     cd "$ROOT"
-    run tests/crash/kill9 6
+    run tests/trials/kill9 6
     [ "$status" -eq 0 ] || { echo "$output"; return 1; }
     [[ "$output" == *"nothing lost, no halves"* ]]
 }
 
 @test "the leader of three nodes is killed again and again: clients of the others go on, and all that they were told is true" {
     cd "$ROOT"
-    run tests/crash/kill-leader 4
+    run tests/trials/kill-leader 4
     [ "$status" -eq 0 ] || { echo "$output"; return 1; }
     [[ "$output" == *"nothing lost, none twice"* ]]
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# linera-admin key and upgrade on real nodes. tests/storage/test_rekey.c has the crashes during a rotation, compat.bats the older release.
+# linera-admin key and upgrade on real nodes. tests/unit/storage/test_rekey.c has the crashes during a rotation, compat.bats the older release.
 bats_require_minimum_version 1.5.0
 load common
 load cluster

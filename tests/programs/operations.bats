@@ -47,7 +47,7 @@ offers() {
 @test "one entry and one handler make a route, a verb, its help, man page, completions and API page" {
     local build=${LINERA_BIN:-$ROOT/build/test/bin} tree=$BATS_TEST_TMPDIR/tree
     run -2 linera-admin guest greet ada
-    PATH=${build%/bin}/tests/control/added:$PATH
+    PATH=${build%/bin}/tests/unit/control/added:$PATH
     start_node
     export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
 

@@ -10,8 +10,8 @@ dump() { # PG_DUMP_ARGUMENT...
 
 load_samples() {
     psql -X -q -v ON_ERROR_STOP=1 -c 'create database every'
-    psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/sql/every-object.sql" >/dev/null
-    psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/sql/text-objects.sql" >/dev/null
+    psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/programs/sql/every-object.sql" >/dev/null
+    psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/programs/sql/text-objects.sql" >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -c 'create database northwind'
     psql -X -q -v ON_ERROR_STOP=1 -d northwind -f "$ROOT/examples/northwind.sql" >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/examples/chinook.sql" >/dev/null 2>&1
@@ -174,7 +174,7 @@ restore_everything() { # FILE
     start_postgres
     start_node
     cd "$BATS_TEST_TMPDIR"
-    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/tests/sql/every-grant.sql"
+    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/tests/programs/sql/every-grant.sql"
     everything >ours.sql
     grep -q '^SET SESSION AUTHORIZATION clerk' ours.sql
     grep -q '^ALTER DEFAULT PRIVILEGES' ours.sql

@@ -16,8 +16,8 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     local name
     for name in roles privileges; do
         q "create database $name"
-        PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$name" <"$ROOT/tests/sql/$name.sql" >"$BATS_TEST_TMPDIR/out" 2>&1
-        diff -u "$ROOT/tests/sql/$name.out" "$BATS_TEST_TMPDIR/out"
+        PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$name" <"$ROOT/tests/programs/sql/$name.sql" >"$BATS_TEST_TMPDIR/out" 2>&1
+        diff -u "$ROOT/tests/programs/sql/$name.out" "$BATS_TEST_TMPDIR/out"
     done
 }
 

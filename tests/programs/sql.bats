@@ -5,8 +5,8 @@ bats_require_minimum_version 1.5.0
 load common
 
 answers_like_postgres() { # DATABASE
-    PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$1" <"$ROOT/tests/sql/$1.sql" >"$BATS_TEST_TMPDIR/$1.out" 2>&1
-    diff -u "$ROOT/tests/sql/$1.out" "$BATS_TEST_TMPDIR/$1.out"
+    PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$1" <"$ROOT/tests/programs/sql/$1.sql" >"$BATS_TEST_TMPDIR/$1.out" 2>&1
+    diff -u "$ROOT/tests/programs/sql/$1.out" "$BATS_TEST_TMPDIR/$1.out"
 }
 
 @test "Chinook loads unmodified and answers as PostgreSQL 15 does" {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # statement_timeout on a real clock: whatever a statement is busy with, it ends soon after its time. (Waits, and the other
-# time limits, are played in virtual time by tests/pgwire/test_server.c.)
+# time limits, are played in virtual time by tests/unit/pgwire/test_server.c.)
 bats_require_minimum_version 1.5.0
 load common
 

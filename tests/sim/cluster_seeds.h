@@ -5,7 +5,7 @@
 #include "tests/common/test.h"
 
 #include "simulation/simulation.h"
-#include "tests/env/sim_crashes.h"
+#include "tests/unit/env/sim_crashes.h"
 
 enum { ALL_FAULTS = (1u << SIMULATION_FAULT_COUNT) - 1 };
 

@@ -42,7 +42,7 @@ static void signals(void **state)
 }
 
 /* Seeds that have found something. What a seed does changes with the code, so they prove little by
- * themselves: tests/rpc has a test for the first mistake; the others have none of their own. */
+ * themselves: tests/unit/rpc has a test for the first mistake; the others have none of their own. */
 static void found_before(void **state)
 {
     static const uint64_t numbers[] = {

@@ -5,7 +5,7 @@
 #include "range/store.h"
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
-#include "tests/env/sim_crashes.h"
+#include "tests/unit/env/sim_crashes.h"
 
 enum { MS = 1000, SECOND_US = 1000 * MS, NODES = 5, SEEDS = 2 };
 

@@ -1,5 +1,5 @@
 /* Simulated clusters must notice the bugs that are planted in them. Those that need a rare moment
- * have directed tests: test_shipping.c, and tests/raft for a second vote in a term. */
+ * have directed tests: test_shipping.c, and tests/unit/raft for a second vote in a term. */
 #include "tests/sim/cluster_seeds.h"
 
 #include "ship/twin.h"

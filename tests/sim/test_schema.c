@@ -5,7 +5,7 @@
 #include "kv/kv.h"
 #include "node/node.h"
 #include "simulation/simulation.h"
-#include "tests/env/sim_crashes.h"
+#include "tests/unit/env/sim_crashes.h"
 
 enum { SEEDS = 48, PLANTED_SEEDS = 500, LOAD_US = 3000000 };
 

@@ -12,7 +12,7 @@
 #include "ship/travel.h"
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
-#include "tests/env/sim_crashes.h"
+#include "tests/unit/env/sim_crashes.h"
 #include "txn/ticket.h"
 
 enum {

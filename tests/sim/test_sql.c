@@ -19,7 +19,7 @@
 #include "sql/session/session.h"
 #include "storage/engine.h"
 #include "tests/common/sql_workload.h"
-#include "tests/env/sim_crashes.h"
+#include "tests/unit/env/sim_crashes.h"
 
 enum {
     CRASHES_MAX = 4,

@@ -12,7 +12,7 @@
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
  * and one level costs protobuf-c about 1.5 KiB of stack: 16,384 tokens of depth need less than
- * 128 MiB, half of the worker's large stack. Measured by tests/sql_bind/test_parse.c. */
+ * 128 MiB, half of the worker's large stack. Measured by tests/unit/sql/bind/test_parse.c. */
 
 /* A thousand tokens or two, which take some milliseconds. */
 enum { LARGE_TEXT = 4096 };
