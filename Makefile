@@ -297,7 +297,7 @@ trials: all     ## clusters under load: the leader killed KILLS (100) times, nod
 	@tests/trials/partition
 .PHONY: trials
 
-# ---- something to install: docs/design/33-installing.md -------------------------------------------------
+# ---- something to install: docs/design/17-operations.md -------------------------------------------------
 BINDIR  ?= $(PREFIX)/bin
 DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system

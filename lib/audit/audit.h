@@ -1,4 +1,4 @@
-/* lib/audit/audit.h: the audit log of one node (docs/design/32-audit-and-limits.md). Belongs to the
+/* lib/audit/audit.h: the audit log of one node (docs/design/16-security.md). Belongs to the
  * node's worker. Where a function takes NULL for the log, nothing is recorded. */
 #ifndef LINERA_AUDIT_AUDIT_H
 #define LINERA_AUDIT_AUDIT_H

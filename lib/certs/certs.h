@@ -1,4 +1,4 @@
-/* lib/certs/certs.h: the certificates of a running node (docs/design/27-certificates.md).
+/* lib/certs/certs.h: the certificates of a running node (docs/design/16-security.md).
  *
  * It gets the node its certificate, renews it, follows changes of the files, and keeps what is
  * trusted the same on all nodes. Everything belongs to the node's worker. */

@@ -11,7 +11,7 @@
  *     none is taken away before another is there.
  *  4. A range has as many voters as are wanted, as far as there are nodes; but an odd number, since
  *     an even one survives no more failures than one less.
- * These are improvements (balance.c, docs/design/47-placement.md):
+ * These are improvements (balance.c, docs/design/08-cluster.md):
  *  5. The lease goes to the node that leases are pinned to.
  *  6. Replicas move to other failure domains.
  *  7. The lease follows its clients, or else the ranges that it is used with.

@@ -1,4 +1,4 @@
-/* One process for each node (docs/design/18-membership.md).
+/* One process for each node (docs/design/08-cluster.md).
  *
  * Before a store takes part it asks whom it knows, and the address where it listened last, whether
  * it may. Nobody has to answer, or a cluster could not start. But one node that has met a newer life

@@ -1,7 +1,7 @@
 /* lib/cluster/membership.h: how a store becomes a node of a cluster, and what nodes know of each
  * other.
  *
- * docs/design/18-membership.md has the rules. Everything belongs to the node's worker. */
+ * docs/design/08-cluster.md has the rules. Everything belongs to the node's worker. */
 #ifndef LINERA_CLUSTER_MEMBERSHIP_H
 #define LINERA_CLUSTER_MEMBERSHIP_H
 

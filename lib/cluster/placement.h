@@ -1,6 +1,6 @@
 /* lib/cluster/placement.h: what this node knows for deciding where ranges go: the load of the nodes,
  * the load and the past of the ranges that it leads, and the reasons of its last decisions.
- * repair.h decides and acts. docs/design/47-placement.md has the rules.
+ * repair.h decides and acts. docs/design/08-cluster.md has the rules.
  *
  * All of it is a hint, and in memory. Only placement_hold() yields. */
 #ifndef LINERA_CLUSTER_PLACEMENT_H

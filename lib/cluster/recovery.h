@@ -1,7 +1,7 @@
 /* lib/cluster/recovery.h: ranges go on with what is left of them when an operator has given up
  * nodes without which they have no quorum.
  *
- * docs/design/20-failure-and-recovery.md has the rules. Everything belongs to the node's worker. */
+ * docs/design/09-failures.md has the rules. Everything belongs to the node's worker. */
 #ifndef LINERA_CLUSTER_RECOVERY_H
 #define LINERA_CLUSTER_RECOVERY_H
 

@@ -1,5 +1,5 @@
 /* lib/cluster/store_keys.h: lists and rotates the keys of any node's store
- * (docs/design/31-upgrades-and-keys.md). Each node reads its own key; none crosses the network. */
+ * (docs/design/08-cluster.md). Each node reads its own key; none crosses the network. */
 #ifndef LINERA_CLUSTER_STORE_KEYS_H
 #define LINERA_CLUSTER_STORE_KEYS_H
 

@@ -1,4 +1,4 @@
-/* lib/cluster/upgrade.h: how a cluster gets a newer version (docs/design/31-upgrades-and-keys.md). */
+/* lib/cluster/upgrade.h: how a cluster gets a newer version (docs/design/08-cluster.md). */
 #ifndef LINERA_CLUSTER_UPGRADE_H
 #define LINERA_CLUSTER_UPGRADE_H
 

@@ -1,5 +1,5 @@
 /* lib/cluster/version.h: the cluster's version, and the gates that it opens
- * (docs/design/31-upgrades-and-keys.md).
+ * (docs/design/08-cluster.md).
  *
  * A gate guards what a program of an older version cannot read, or would ignore to somebody's harm.
  * It opens when an operator finalizes the upgrade, and never closes. A new cluster and a node in

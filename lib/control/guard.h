@@ -1,4 +1,4 @@
-/* lib/control/guard.h: which requests reach a handler (docs/design/28-logins.md). */
+/* lib/control/guard.h: which requests reach a handler (docs/design/16-security.md). */
 #ifndef LINERA_CONTROL_GUARD_H
 #define LINERA_CONTROL_GUARD_H
 

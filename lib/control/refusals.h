@@ -2,7 +2,7 @@
  * client that tries again at the next host does not end the cluster node by node.
  *
  * A cluster tells them as settings "statement.ID": ID is a hash of the statement without its
- * literals, the value says what is known of it, the version is a time. docs/design/23-crashes.md
+ * literals, the value says what is known of it, the version is a time. docs/design/09-failures.md
  * has the reasons. Shapes of plans are such settings, too: ID is then a hash of their mark. */
 #ifndef LINERA_CONTROL_REFUSALS_H
 #define LINERA_CONTROL_REFUSALS_H

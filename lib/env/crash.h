@@ -6,7 +6,7 @@
  * process ends its connections stay open, so whoever lost a statement here hears of it after the
  * others do.
  *
- * Of the process, not of a worker; in the real world only. docs/design/23-crashes.md has the
+ * Of the process, not of a worker; in the real world only. docs/design/09-failures.md has the
  * reasons. */
 #ifndef LINERA_ENV_CRASH_H
 #define LINERA_ENV_CRASH_H

@@ -1,5 +1,5 @@
 /* lib/env/yields.h: a mode of test builds in which every possible yield happens. It is on in a
- * process that has LINERA_YIELD_ALWAYS=1 in its environment (docs/design/22-memory-and-turns.md). */
+ * process that has LINERA_YIELD_ALWAYS=1 in its environment (docs/design/02-environment.md). */
 #ifndef LINERA_ENV_YIELDS_H
 #define LINERA_ENV_YIELDS_H
 

@@ -1,4 +1,4 @@
-/* lib/kv/advisory.h: what advisory locks need of the lock table (docs/design/41-sessions.md).
+/* lib/kv/advisory.h: what advisory locks need of the lock table (docs/design/15-sessions.md).
  *
  * An advisory lock is a lock on a key that is never written. Its owner is a struct kv_txn that has
  * this one lock and no writes. On such keys, owners with one process id never conflict.

@@ -1,5 +1,5 @@
 /* lib/kv/batch.h: many reads and locks of a transaction in one message per leaseholder
- * (docs/design/45-batches.md).
+ * (docs/design/07-gateways.md).
  *
  * A batch is one attempt: it waits for no lock and repeats no message. The caller asks for what is
  * left with kv_get(), kv_scan() or kv_lock(), which wait, follow leases and report errors.

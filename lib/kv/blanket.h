@@ -1,5 +1,5 @@
 /* lib/kv/blanket.h: shared locks on system keys that a gateway keeps for all its transactions
- * (docs/design/50-blankets.md). With them, holding a table costs no message.
+ * (docs/design/07-gateways.md). With them, holding a table costs no message.
  *
  * A *blanket* is an ordinary lock at the leaseholder, of a visitor that is no transaction. A
  * transaction that it *covers* has a claim with the blanket's stamp, and no lock of its own.

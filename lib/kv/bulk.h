@@ -1,5 +1,5 @@
 /* lib/kv/bulk.h: commits of write sets that are larger than memory, where other nodes have replicas
- * (docs/design/21-large-transactions.md), and the locks of such transactions.
+ * (docs/design/06-transactions.md), and the locks of such transactions.
  *
  * The writes pass the logs of their ranges in bounded pieces. Those to fresh storage go to their
  * place at once. The others are staged, and applied under fences (fence.h) after the decision. The

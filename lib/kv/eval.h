@@ -184,7 +184,7 @@ status MAY_YIELD eval_commit(struct evaluator *e, struct eval_commit *c) MUST_CH
 /* ---- parts of a write set -----------------------------------------------------------------------
  * A write set in several ranges is prepared in all of them except the range of its first key, the
  * anchor: its keys are latched, its timestamp is fixed, and its writes are replicated as a record.
- * The anchor's commit is the decision (docs/design/16-replication.md). A new leaseholder takes the
+ * The anchor's commit is the decision (docs/design/05-replication.md). A new leaseholder takes the
  * latches of all prepared records before it serves. */
 
 /* Prepare a part. c->encode is not asked: `batch` has the writes, with any timestamps. On success

@@ -1,7 +1,7 @@
 /* lib/kv/fence.h: fences: latches on spans that outlive their lease.
  *
  * A large transaction fences the keys that it will write before it decides, and its writes lift the
- * fences from the front (docs/design/21-large-transactions.md). A fence lies in one range, which is
+ * fences from the front (docs/design/06-transactions.md). A fence lies in one range, which is
  * not split inside it. Its record is a meta key of that range, and a new leaseholder takes the latch
  * again before it serves:
  *

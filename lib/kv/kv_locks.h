@@ -1,5 +1,5 @@
 /* lib/kv/kv_locks.h: how locks outlive the lease that granted them
- * (docs/design/05-transactions.md, "Locks and leases").
+ * (docs/design/06-transactions.md, "Locks and leases").
  *
  * kv_tenure.c   at a store: since when it leads each key, and which claims it accepts
  * kv_announce.c a new leaseholder calls all gateways before it grants a lock; both ends

@@ -1,5 +1,5 @@
 /* lib/kv/kv_parallel.h: commits over several ranges in one round of replication
- * (docs/design/44-parallel-commits.md). stage.h is what each store does for them.
+ * (docs/design/06-transactions.md). stage.h is what each store does for them.
  *
  * kv_parallel.c the coordinator: one share of the write set for each leaseholder, all at once
  * kv_verdict.c  finding the verdict from the parts, for a coordinator or a store that lacks it

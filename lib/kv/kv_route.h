@@ -1,5 +1,5 @@
 /* lib/kv/kv_route.h: who leads the ranges that have no replica here, and where ranges end
- * (docs/design/49-routes.md). Routes are hints: a store that does not hold the lease refuses. */
+ * (docs/design/05-replication.md). Routes are hints: a store that does not hold the lease refuses. */
 #ifndef LINERA_KV_KV_ROUTE_H
 #define LINERA_KV_KV_ROUTE_H
 

@@ -1,4 +1,4 @@
-/* lib/kv/load.h: where in the key space a store's work goes (docs/design/47-placement.md).
+/* lib/kv/load.h: where in the key space a store's work goes (docs/design/08-cluster.md).
  *
  * Each request has an estimated cost, in microseconds of CPU. One request in so many microseconds
  * becomes a sample. Samples are kept by key and not by range, so a split or a merge has nothing to

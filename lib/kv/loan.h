@@ -1,4 +1,4 @@
-/* lib/kv/loan.h: reads at a follower (docs/design/51-loans.md).
+/* lib/kv/loan.h: reads at a follower (docs/design/07-gateways.md).
  *
  * A leaseholder *lends* the reads of a span to a node that has a replica, for promise_us at a time.
  * A writer of the span *warns* each borrower after it has its latch, and before it fixes its

@@ -1,5 +1,5 @@
 /* lib/kv/outside.h: what a node needs to have its transactions run by another node
- * (docs/design/46-shipped-transactions.md). */
+ * (docs/design/07-gateways.md). */
 #ifndef LINERA_KV_OUTSIDE_H
 #define LINERA_KV_OUTSIDE_H
 

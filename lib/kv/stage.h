@@ -1,5 +1,5 @@
 /* lib/kv/stage.h: the staged parts of parallel commits at one store
- * (docs/design/44-parallel-commits.md).
+ * (docs/design/06-transactions.md).
  *
  * A *part* is a run of a write set's keys in one range. It is *staged* when its record is
  * replicated: the writes, a timestamp, and the first keys of further parts. Following these keys

@@ -1,4 +1,4 @@
-/* lib/login/login.h: who may come in, for SQL and the control plane alike (docs/design/28-logins.md).
+/* lib/login/login.h: who may come in, for SQL and the control plane alike (docs/design/16-security.md).
  *
  * A protocol calls login_begin(), obtains the proof that it asks for, and reports the outcome to
  * login_end(). Everything belongs to the node's worker. */

@@ -5,7 +5,7 @@
  * raft_ready() says. Nothing here waits, reads a clock or does I/O.
  *
  * What differs from the paper: there are no heartbeats per group. Stores support each other
- * (docs/design/16-replication.md), and the state machine asks about that by callback: a follower
+ * (docs/design/05-replication.md), and the state machine asks about that by callback: a follower
  * whose store supports the leader's neither campaigns nor votes for others, and a leader's lease
  * lasts as long as a quorum supports it. A group in which nothing happens needs no ticks.
  *

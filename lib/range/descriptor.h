@@ -29,7 +29,7 @@ struct range_desc {
     uint64_t next_replica_id;
     size_t   replica_count;
     struct replica_desc replicas[REPLICAS_MAX];
-    /* For merges (docs/design/43-merges.md); all zero in a range that no merge has touched. */
+    /* For merges (docs/design/05-replication.md); all zero in a range that no merge has touched. */
     bool     has_merged; /* this range or one that it was split from; splits then set right_id */
     uint64_t right_id; /* the range that begins at `end`; 0: the first one that ever began there */
     uint64_t sealed_for; /* not 0: serves nothing, and waits for the left neighbour of this

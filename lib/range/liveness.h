@@ -1,4 +1,4 @@
-/* lib/range/liveness.h: stores support each other (docs/design/16-replication.md, "Store liveness").
+/* lib/range/liveness.h: stores support each other (docs/design/05-replication.md, "Store liveness").
  *
  * Support is what keeps a leader in office and its lease valid, for all ranges of two stores at
  * once: "I will not help to replace you for support_us from when I got this." The asker counts from

@@ -1,4 +1,4 @@
-/* Merging two ranges, at the store that holds both leases (docs/design/43-merges.md).
+/* Merging two ranges, at the store that holds both leases (docs/design/05-replication.md).
  *
  *     1. wait until all replicas of both ranges are caught up
  *     2. right log: the seal, a descriptor that names the generation of the left range

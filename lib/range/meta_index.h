@@ -1,5 +1,5 @@
 /* lib/range/meta_index.h: the index of all leases, which finds a range in one step
- * (docs/design/49-routes.md).
+ * (docs/design/05-replication.md).
  *
  * The three nodes with the lowest ids that answer are its keepers. Each has the whole index, in
  * memory only. Every node tells them of the leases that it gets, and of all its leases when a

@@ -1,4 +1,4 @@
-/* lib/range/shard.h: the shard in the keys of a hash-sharded index (docs/design/48-sharded-keys.md).
+/* lib/range/shard.h: the shard in the keys of a hash-sharded index (docs/design/14-indexes.md).
  *
  *     05 <storage id> <index id> | 7c | shard u8 | columns
  *

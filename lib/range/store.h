@@ -1,7 +1,7 @@
 /* lib/range/store.h: the replicas of one store: drives their Raft groups over one log, applies what is
  * committed, holds leases, sends and installs snapshots.
  *
- * docs/design/16-replication.md has the rules. Everything belongs to the store's worker. */
+ * docs/design/05-replication.md has the rules. Everything belongs to the store's worker. */
 #ifndef LINERA_RANGE_STORE_H
 #define LINERA_RANGE_STORE_H
 
@@ -99,7 +99,7 @@ status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint
     MUST_CHECK;
 
 /* Let range `left_id` take over the keys of its right neighbour `right_id`, which ends for good
- * (docs/design/43-merges.md). Both must have their voters on the same nodes, no other replicas, and
+ * (docs/design/05-replication.md). Both must have their voters on the same nodes, no other replicas, and
  * their leases on this store. The right range serves nothing for two rounds of replication; locks
  * and prepared records stay valid. The merged range has a higher generation than both.
  * WRONG_STATE: a lease is elsewhere, or the nodes differ. INVALID_PARAMETER_VALUE: the ranges are

@@ -1,5 +1,5 @@
 /* lib/ship/ship.h: sends a client's messages to the node where its transaction runs, and passes
- * the answers on unread (docs/design/46-shipped-transactions.md). For lib/pgwire only. */
+ * the answers on unread (docs/design/07-gateways.md). For lib/pgwire only. */
 #ifndef LINERA_SHIP_SHIP_H
 #define LINERA_SHIP_SHIP_H
 

@@ -1,5 +1,5 @@
 /* lib/ship/travel.h: a session whose transaction runs on another node
- * (docs/design/46-shipped-transactions.md).
+ * (docs/design/07-gateways.md).
  *
  * The client's session is *home*; the session on the other node is its *twin*. One of the two is in
  * charge at a time, and hands the other what has changed. The protocol layer carries those bytes

@@ -1,5 +1,5 @@
 /* lib/storage/rekey.h: new keys for an encrypted store that is in use
- * (docs/design/31-upgrades-and-keys.md). */
+ * (docs/design/08-cluster.md). */
 #ifndef LINERA_STORAGE_REKEY_H
 #define LINERA_STORAGE_REKEY_H
 

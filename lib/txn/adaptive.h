@@ -1,4 +1,4 @@
-/* lib/txn/adaptive.h: adaptive locks (docs/design/42-adaptive-locks.md).
+/* lib/txn/adaptive.h: adaptive locks (docs/design/06-transactions.md).
  *
  * A transaction that reads, computes and writes back loses when another does the same. A node learns
  * which reads lose, and makes them queue: each takes a guard first, and then moves its snapshot to

@@ -1,5 +1,5 @@
 /* lib/txn/batch.h: fewer round trips for keys whose leases are at other nodes
- * (docs/design/45-batches.md).
+ * (docs/design/07-gateways.md).
  *
  * A statement works row by row through txn.h. Two things put its requests into batches:
  * - It says which keys it *expects* to read or lock. The first request for one of them fetches it

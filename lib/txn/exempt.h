@@ -1,5 +1,5 @@
 /* lib/txn/exempt.h: what the commit of a SERIALIZABLE transaction need not prove
- * (docs/design/05-transactions.md, "Reads that need no proof"). */
+ * (docs/design/06-transactions.md, "Reads that need no proof"). */
 #ifndef LINERA_TXN_EXEMPT_H
 #define LINERA_TXN_EXEMPT_H
 

@@ -1,5 +1,5 @@
 /* lib/txn/ticket.h: a ticket lets another node find out whether a transaction has committed, when
- * the node that ran it is lost (docs/design/46-shipped-transactions.md).
+ * the node that ran it is lost (docs/design/07-gateways.md).
  *
  * It names the transaction, the first key that it writes, and its *fence*: a key that it has locked
  * and that nobody else wants. The other node takes that lock. From then on the transaction cannot

@@ -1,5 +1,5 @@
 /* lib/txn/trail.h: what has become of a row whose key has changed, or was given to another row
- * (docs/design/05-transactions.md, "Rows that move").
+ * (docs/design/06-transactions.md, "Rows that move").
  *
  * A transaction that moves a row, or reuses a key that it has deleted, leaves a *sign*: a tombstone at
  * `key | 00 | time u64be | new key`. No read sees a sign, and garbage collection drops it with the

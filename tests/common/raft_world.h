@@ -1,6 +1,6 @@
 /* tests/common/raft_world.h: one Raft group on a few simulated stores, in a world of numbers: time
  * is counted in milliseconds, disks and links are arrays. Each store drives its replica as
- * raft.h says, supports the others as docs/design/16-replication.md says, and everything that must
+ * raft.h says, supports the others as docs/design/05-replication.md says, and everything that must
  * hold is checked after each event by a ghost that sees all stores at once. */
 #ifndef LINERA_TESTS_COMMON_RAFT_WORLD_H
 #define LINERA_TESTS_COMMON_RAFT_WORLD_H

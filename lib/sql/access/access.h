@@ -1,4 +1,4 @@
-/* lib/sql/access/access.h: what a role may do (docs/design/29-roles-and-privileges.md).
+/* lib/sql/access/access.h: what a role may do (docs/design/16-security.md).
  *
  * Answers come from the newest descriptors that the view sees, also while the transaction holds an
  * older version of a table. Only calls marked MAY_YIELD prove the view: before the others, the

@@ -1,5 +1,5 @@
 /* lib/sql/bind/authorize.h: what a bound statement needs of each relation, whether its role has
- * that, and which rows the policies leave to it (docs/design/30-row-security.md).
+ * that, and which rows the policies leave to it (docs/design/16-security.md).
  *
  * The answers hold as long as the role, the setting row_security and catalog_version() stay the
  * same. A missing privilege is noted and not raised: PREPARE succeeds, and each run fails. */

@@ -1,4 +1,4 @@
-/* lib/sql/bind/rule.h: rules, bound (docs/design/38-queries.md).
+/* lib/sql/bind/rule.h: rules, bound (docs/design/13-execution.md).
  *
  * A rule is a query whose two tables are OLD and NEW, whose WHERE is the condition, and whose
  * companions are the actions. So an action names OLD and NEW as columns of the query around it. */

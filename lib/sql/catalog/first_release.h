@@ -1,5 +1,5 @@
 /* lib/sql/catalog/first_release.h: what the SQL of the first release has. Until the upgrade is
- * finalized, only that may be stored (docs/design/31-upgrades-and-keys.md). The lists name what is
+ * finalized, only that may be stored (docs/design/08-cluster.md). The lists name what is
  * old, so whatever is added to the program waits for the upgrade by itself. No call yields. */
 #ifndef LINERA_SQL_CATALOG_FIRST_RELEASE_H
 #define LINERA_SQL_CATALOG_FIRST_RELEASE_H

@@ -1,5 +1,5 @@
 /* lib/sql/catalog/policy.h: a table's policies, a view's options, and to whom policies apply
- * (docs/design/30-row-security.md). */
+ * (docs/design/16-security.md). */
 #ifndef LINERA_SQL_CATALOG_POLICY_H
 #define LINERA_SQL_CATALOG_POLICY_H
 

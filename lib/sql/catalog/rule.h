@@ -1,4 +1,4 @@
-/* lib/sql/catalog/rule.h: the rules of a table or view (docs/design/38-queries.md). The rule "_RETURN"
+/* lib/sql/catalog/rule.h: the rules of a table or view (docs/design/13-execution.md). The rule "_RETURN"
  * that PostgreSQL gives each view is none of them. */
 #ifndef LINERA_SQL_CATALOG_RULE_H
 #define LINERA_SQL_CATALOG_RULE_H

@@ -1,5 +1,5 @@
 /* lib/sql/catalog/second_release.h: what the SQL of release 1f179565, of cluster version 2, lacks
- * (docs/design/31-upgrades-and-keys.md). No call yields. */
+ * (docs/design/08-cluster.md). No call yields. */
 #ifndef LINERA_SQL_CATALOG_SECOND_RELEASE_H
 #define LINERA_SQL_CATALOG_SECOND_RELEASE_H
 

@@ -1,7 +1,7 @@
 /* lib/sql/catalog/sequence.h: the values of sequences: nextval() and its kin.
  *
  * Values are outside transactions: what was taken is never given back. They come in order through
- * all nodes; a fault may skip some (docs/design/25-sequences.md). A sequence's position lives under
+ * all nodes; a fault may skip some (docs/design/11-catalog.md). A sequence's position lives under
  * its storage_id. ALTER SEQUENCE takes a new storage_id, which makes it transactional. */
 #ifndef LINERA_SQL_CATALOG_SEQUENCE_H
 #define LINERA_SQL_CATALOG_SEQUENCE_H

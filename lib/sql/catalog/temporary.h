@@ -1,5 +1,5 @@
 /* lib/sql/catalog/temporary.h: the temporary schema of a session
- * (docs/design/39-writes-and-relations.md).
+ * (docs/design/13-execution.md).
  *
  * It is stored like any schema, under a name and an OID that no other session ever has. Only its
  * session calls it pg_temp, and searches it first unless the search path names it. */

@@ -1,5 +1,5 @@
 /* lib/sql/exec/ahead.h: what operators know of the rows that are still to come, so that requests to
- * other nodes can go out in batches (docs/design/45-batches.md). */
+ * other nodes can go out in batches (docs/design/07-gateways.md). */
 #ifndef LINERA_SQL_EXEC_AHEAD_H
 #define LINERA_SQL_EXEC_AHEAD_H
 

@@ -1,4 +1,4 @@
-/* lib/sql/notify/lanes.h: the cluster's log of notifications (docs/design/41-sessions.md).
+/* lib/sql/notify/lanes.h: the cluster's log of notifications (docs/design/15-sessions.md).
  *
  * The log is kept in lanes, so that commits do not queue behind one lock. A transaction appends to
  * one lane, whose head it locks. The order of the log is that of commit timestamp, then lane.

@@ -1,5 +1,5 @@
 /* lib/sql/parse/dialect.h: the language is PostgreSQL 15's, whichever grammar the system's
- * libpg_query has (docs/design/08-parse-and-bind.md). With libpg_query 15 these calls change and
+ * libpg_query has (docs/design/12-planning.md). With libpg_query 15 these calls change and
  * refuse nothing. No call yields. */
 #ifndef LINERA_SQL_PARSE_DIALECT_H
 #define LINERA_SQL_PARSE_DIALECT_H

@@ -1,4 +1,4 @@
-/* lib/sql/session/advisory.h: the advisory locks of a session (docs/design/41-sessions.md).
+/* lib/sql/session/advisory.h: the advisory locks of a session (docs/design/15-sessions.md).
  *
  * Each lock has an owner of its own in the lock table, so it can end at any time and outlives a
  * transaction that is run again. A lock that nothing counts for is released by advisory_sweep(). */

@@ -1,4 +1,4 @@
-/* Limits per role (docs/design/32-audit-and-limits.md). They belong to the role that logged in,
+/* Limits per role (docs/design/16-security.md). They belong to the role that logged in,
  * whatever SET ROLE chooses later, and do not bind superusers. */
 #include <stdio.h>
 #include <stdlib.h>

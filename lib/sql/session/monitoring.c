@@ -1,6 +1,6 @@
 /* What monitoring tools ask of PostgreSQL's log and files. A cluster has many logs, so its "position"
  * is a number that keeps the two promises that tools rely on: it never falls, and it moves only after
- * a commit (docs/design/41-sessions.md). */
+ * a commit (docs/design/15-sessions.md). */
 #include "sql/catalog/descriptor.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"

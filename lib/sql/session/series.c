@@ -1,6 +1,6 @@
 /* A series: one statement that writes, sent several times without a wait for the answers. Where the
  * leases are elsewhere, its first run does the work of the others
- * (docs/design/45-batches.md). Each still passes through the session as a statement of its own. */
+ * (docs/design/07-gateways.md). Each still passes through the session as a statement of its own. */
 #include "base/assert.h"
 #include "sql/catalog/sequence.h"
 #include "sql/exec/write.h"

@@ -1,5 +1,5 @@
 /* What sessions keep only to save work: cached statements, and the plans of prepared ones. They give
- * it back before any statement fails for want of memory (docs/design/22-memory-and-turns.md). */
+ * it back before any statement fails for want of memory (docs/design/02-environment.md). */
 #include "sql/session/session_internal.h"
 
 void spare_note(struct sql_session *s)

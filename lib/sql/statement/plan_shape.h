@@ -1,5 +1,5 @@
 /* lib/sql/statement/plan_shape.h: what statements have in common that may crash a node in the same way
- * (docs/design/23-crashes.md). Names, literals and the lengths of lists are no part of a shape. */
+ * (docs/design/09-failures.md). Names, literals and the lengths of lists are no part of a shape. */
 #ifndef LINERA_SQL_STATEMENT_PLAN_SHAPE_H
 #define LINERA_SQL_STATEMENT_PLAN_SHAPE_H
 

@@ -1,5 +1,5 @@
 /* lib/sql/table/corrected.h: immutable expressions for which programs of cluster version 2 or below
- * compute other values than this one (docs/design/40-indexes-and-constraints.md). */
+ * compute other values than this one (docs/design/14-indexes.md). */
 #ifndef LINERA_SQL_TABLE_CORRECTED_H
 #define LINERA_SQL_TABLE_CORRECTED_H
 

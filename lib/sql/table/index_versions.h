@@ -1,5 +1,5 @@
 /* lib/sql/table/index_versions.h: the libraries that the keys of an index depend on: time zones, ICU,
- * Unicode's tables, the stemmers (docs/design/40-indexes-and-constraints.md).
+ * Unicode's tables, the stemmers (docs/design/14-indexes.md).
  *
  * index_desc.versions has a line "name=version" for each. A library without a version number has a
  * hash of its behaviour. The program's own functions count as a library (corrected.h). */

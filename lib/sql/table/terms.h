@@ -1,5 +1,5 @@
 /* lib/sql/table/terms.h: what an inverted index keeps of a value, and what a condition asks of it
- * (docs/design/40-indexes-and-constraints.md).
+ * (docs/design/14-indexes.md).
  *
  * A term is a string of bytes. No term of one kind (enum term_kind) begins with another. Terms are
  * stored, so the terms of a value never change.

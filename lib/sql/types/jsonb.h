@@ -1,4 +1,4 @@
-/* lib/sql/types/jsonb.h: jsonb values: reading, walking and making them (docs/design/34-json.md).
+/* lib/sql/types/jsonb.h: jsonb values: reading, walking and making them (docs/design/10-types.md).
  *
  * A datum of the type is a slice. Its first byte says what it is:
  *

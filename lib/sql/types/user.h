@@ -1,4 +1,4 @@
-/* lib/sql/types/user.h: the types that users define (docs/design/35-user-types.md).
+/* lib/sql/types/user.h: the types that users define (docs/design/10-types.md).
  *
  * What never changes about such a type, its struct type, is in a register of the node, where
  * type_by_oid() finds it without a context. What ALTER can change (labels, fields, constraints) is in

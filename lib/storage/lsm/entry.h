@@ -1,4 +1,4 @@
-/* lib/storage/lsm/entry.h: what the sources of the LSM engine hold (docs/design/14-lsm-engine.md).
+/* lib/storage/lsm/entry.h: what the sources of the LSM engine hold (docs/design/03-storage.md).
  */
 #ifndef LINERA_STORAGE_LSM_ENTRY_H
 #define LINERA_STORAGE_LSM_ENTRY_H

@@ -1,4 +1,4 @@
-/* lib/storage/lsm/lsm.h: the LSM engine (docs/design/14-lsm-engine.md). For files of lib/storage
+/* lib/storage/lsm/lsm.h: the LSM engine (docs/design/03-storage.md). For files of lib/storage
  * only; everyone else goes through engine.h. */
 #ifndef LINERA_STORAGE_LSM_LSM_H
 #define LINERA_STORAGE_LSM_LSM_H

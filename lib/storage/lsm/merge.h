@@ -5,7 +5,7 @@
  * thread, one at a time, while a fiber reads what the next step eats and writes what the last one
  * made. All its memory is malloc's.
  *
- * What it leaves out (docs/design/14-lsm-engine.md, "Compaction"): what a newer source hides;
+ * What it leaves out (docs/design/03-storage.md, "Compaction"): what a newer source hides;
  * CLEARED entries and clears that no older source can need; versions below a threshold of garbage
  * collection, but the newest at or below it, and that too when it is a tombstone over nothing
  *. */

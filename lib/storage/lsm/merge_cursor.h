@@ -1,6 +1,6 @@
 /* lib/storage/lsm/merge_cursor.h: several sources read as one, as readers see them: of equal
  * entries the newest source's, nothing that a newer clear hides, no CLEARED entries
- * (docs/design/14-lsm-engine.md, "Sources, not sequence numbers"). */
+ * (docs/design/03-storage.md, "Sources, not sequence numbers"). */
 #ifndef LINERA_STORAGE_LSM_MERGE_CURSOR_H
 #define LINERA_STORAGE_LSM_MERGE_CURSOR_H
 

@@ -1,6 +1,6 @@
 /* lib/storage/lsm/picker.h: what to compact next. Decides from a version alone; no I/O, no clock.
  *
- * Leveled, with targets from below (docs/design/14-lsm-engine.md): the largest level decides, each
+ * Leveled, with targets from below (docs/design/03-storage.md): the largest level decides, each
  * above it gets a tenth, down to `base_size_min`; the first level that has a target, or a table, is
  * the base level, where level 0 goes. So nine tenths of the data are in one level, and a small
  * store has a single one.

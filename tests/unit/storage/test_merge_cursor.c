@@ -1,4 +1,4 @@
-/* The merging cursor over memtables against a sorted array: the rules of chapter 14, "Sources, not
+/* The merging cursor over memtables against a sorted array: the rules of chapter 3, "Sources, not
  * sequence numbers". */
 #include "storage/lsm/merge_cursor.h"
 
