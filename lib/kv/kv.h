@@ -13,7 +13,7 @@
 #ifndef LINERA_KV_KV_H
 #define LINERA_KV_KV_H
 
-#include "kv/eval.h"
+#include "kv/store/eval.h"
 #include "rpc/rpc.h"
 
 struct kv;

@@ -3,7 +3,7 @@
 #include "base/hmap.h"
 #include "base/keyenc.h"
 #include "base/sort.h"
-#include "kv/eval.h"
+#include "kv/store/eval.h"
 #include "range/keys.h"
 
 enum {

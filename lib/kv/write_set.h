@@ -4,7 +4,7 @@
 #define LINERA_KV_WRITE_SET_H
 
 #include "base/arena.h"
-#include "kv/latch.h"
+#include "kv/store/latch.h"
 #include "storage/batch.h"
 
 enum { LATCH_POINTS_MAX = 1024 }; /* larger write sets latch spans */

@@ -6,7 +6,7 @@
 #include "storage/ingest.h"
 
 enum threshold_kind {
-    THRESHOLD_OWN,      /* of this store's collection: lib/kv/gc.c */
+    THRESHOLD_OWN,      /* of this store's collection: lib/kv/store/gc.c */
     THRESHOLD_RECEIVED, /* the highest of the stores that have sent it a snapshot */
 };
 

@@ -30,7 +30,7 @@
 #include "base/slice.h"
 #include "base/status.h"
 #include "hlc/hlc.h"
-#include "kv/lock.h"
+#include "kv/lock/lock.h"
 
 struct env;
 struct kv;
@@ -185,7 +185,7 @@ status MAY_YIELD txn_catch_up(struct txn *t, slice start, slice end) MUST_CHECK;
  * After a move, reads see every commit that was acknowledged before the call. */
 status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 
-/* Lock first, then read: enum lock_strength and enum lock_wait are in kv/lock.h. */
+/* Lock first, then read: enum lock_strength and enum lock_wait are in kv/lock/lock.h. */
 struct txn_row {
     bool  found;
     slice value; /* a copy in the caller's arena; when found */

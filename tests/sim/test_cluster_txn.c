@@ -8,7 +8,7 @@
 
 #include <inttypes.h>
 
-#include "kv/stage.h"
+#include "kv/store/stage.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 

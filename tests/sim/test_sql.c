@@ -8,7 +8,7 @@
 /* Stand-ins that can be told to see no changes, or some that are not there; and to find all results
  * alike. */
 #define eval_refresh real_eval_refresh
-#include "../../lib/kv/eval.c"
+#include "../../lib/kv/store/eval.c"
 #undef eval_refresh
 #define wire_digest_end real_wire_digest_end
 #include "../../lib/pgwire/digest.c"

@@ -1,7 +1,7 @@
 #include "sql/session/activity.h"
 
 #include "kv/kv.h"
-#include "kv/lock_table.h"
+#include "kv/lock/lock_table.h"
 #include "sql/session/session_internal.h"
 
 enum { KEY_PREFIX_MAX = 32 }; /* holds a descriptor's key, and the table and index of a row's */

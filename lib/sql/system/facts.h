@@ -7,7 +7,7 @@
 #define LINERA_SQL_SYSTEM_FACTS_H
 
 #include "base/arena.h"
-#include "kv/lock.h"
+#include "kv/lock/lock.h"
 #include "sql/context.h"
 #include "sql/datum.h"
 

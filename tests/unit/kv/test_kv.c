@@ -1,10 +1,10 @@
 /* Transactions whose keys are elsewhere: one case each, on three nodes with make-believe
  * replication. The lists and accounts of tests/sim are what finds the cases that nobody thought of.
  */
-#include "kv/eval_internal.h"
+#include "kv/store/eval_internal.h"
 #include "tests/common/lease_world.h"
 
-#include "kv/stage.h"
+#include "kv/store/stage.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 

@@ -3,8 +3,8 @@
 #include "tests/common/test.h"
 
 #include "kv/hash.h"
-#include "kv/lock_span.h"
-#include "kv/lock_table.h"
+#include "kv/lock/lock_span.h"
+#include "kv/lock/lock_table.h"
 
 enum { OWNERS = 3, KEYS = 24, SAVEPOINTS = 4, STEPS = 300, SEEDS = 2000 };
 

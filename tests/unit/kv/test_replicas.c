@@ -3,7 +3,7 @@
 
 #include <time.h>
 
-#include "kv/eval_internal.h"
+#include "kv/store/eval_internal.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
 #include "range/keys.h"

@@ -3,7 +3,7 @@
 
 #include "base/prng.h"
 #include "kv/hash.h"
-#include "kv/tscache.h"
+#include "kv/store/tscache.h"
 
 enum { SPACE = 200, READS = 3000 };
 

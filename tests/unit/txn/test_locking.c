@@ -1,7 +1,7 @@
 /* Row locks between transactions: conflicts, queues, time-outs, deadlocks. */
 #include "tests/common/txn_fixture.h"
 
-#include "kv/lock_table.h"
+#include "kv/lock/lock_table.h"
 
 TXN_TEST(conflict_table)
 {

@@ -2,7 +2,7 @@
  * keep all of it there. */
 #include "storage/runs.h"
 
-#include "kv/eval.h"
+#include "kv/store/eval.h"
 #include "range/keys.h"
 #include "tests/common/engine_world.h"
 #include "tests/common/txn_model.h"

@@ -1,0 +1,251 @@
+/* Asking the leaseholder of a key on another node.
+ *
+ * A local replica knows the leader. Without one a cached route is used, which is a hint only: a
+ * store that does not hold the lease refuses the request and names the leaseholder if it knows
+ * it. */
+#include "base/assert.h"
+#include "range/keys.h"
+#include "kv/bulk.h"
+#include "kv/gateway/kv_route.h"
+
+enum {
+    MS = 1000,
+    ATTEMPT_US = 400 * MS, /* a read takes less; after a loss there is a new leader by then */
+    ATTEMPT_MAX_US = 5000 * MS,
+    PAUSE_MAX_US = 10 * MS, /* short, so that requests resume soon after an election */
+};
+
+void ask_init(struct ask *q, slice key, struct arena *arena)
+{
+    *q = (struct ask){.key = key, .arena = arena};
+    kv__request__init(&q->request);
+}
+
+static status nobody_answers(const struct kv *kv, slice key)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    status                      st =
+        status_new(ST_CONNECTION_FAILURE, "no node answers for the data at %s", key_print(a, key));
+
+    return status_hint(st, "Too many nodes may be down, or this one cut off from the others.");
+}
+
+status attempt_pause(struct kv *kv, struct attempts *t, slice key)
+{
+    uint64_t now_us = env_mono_us(kv->env);
+
+    if (t->give_up_us == 0)
+        t->give_up_us = now_us + kv->options.patience_us;
+    else if (now_us >= t->give_up_us)
+        return nobody_answers(kv, key);
+    t->pause_us = t->pause_us == 0 ? MS / 2 : MIN(2 * t->pause_us, (uint64_t)PAUSE_MAX_US);
+    return env_sleep_us(kv->env, t->pause_us / 2 + env_rand_below(kv->env, t->pause_us));
+}
+
+uint64_t attempt_guess(struct kv *kv, slice key, struct attempts *t)
+{
+    struct range_lease lease;
+    uint64_t           node = 0, hint = t->hint;
+    enum range_place   place = replicator_find(kv->replicator, key, &lease, &node);
+
+    t->hint = 0;
+    t->here = place == RANGE_HERE;
+    if (t->here || place == RANGE_SOON || kv->options.rpc == NULL)
+        return 0;
+    if (hint != 0)
+        return hint;
+    if (place == RANGE_UNKNOWN) {
+        const struct route *r = route_at(kv, key);
+
+        node = r != NULL ? r->node : route_look_up(kv, key);
+    }
+    return node == kv->options.node_id ? 0 : node;
+}
+
+status attempt_next(struct kv *kv, slice key, struct attempts *t, uint64_t *node)
+{
+    while ((*node = attempt_guess(kv, key, t)) == 0 && !t->here)
+        TRY_RETURN(attempt_pause(kv, t, key));
+    return STATUS_OK;
+}
+
+status range_bounds(struct kv *kv, slice key, struct arena *a, struct kv_span *out)
+{
+    struct attempts tries = {0};
+
+    for (;;) {
+        struct range_lease  lease;
+        uint64_t            node;
+        const struct route *r;
+
+        if (replicator_find(kv->replicator, key, &lease, &node) == RANGE_HERE) {
+            *out = (struct kv_span){arena_copy(a, lease.start), arena_copy(a, lease.end)};
+            return STATUS_OK;
+        }
+        r = route_at(kv, key);
+        if (r != NULL) {
+            *out = (struct kv_span){arena_copy(a, r->start), arena_copy(a, r->end)};
+            return STATUS_OK;
+        }
+        TRY_RETURN(attempt_next(kv, key, &tries, &node));
+        if (node != 0)
+            tries.hint = route_ask(kv, key, node);
+        if (node != 0 && (tries.hint == 0 || tries.hint == node) && route_at(kv, key) == NULL)
+            TRY_RETURN(attempt_pause(kv, &tries, key));
+    }
+}
+
+void ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node)
+{
+    struct kv_contact *c = contact_add(kv, t, node, q->key);
+
+    c->requests++;
+    c->locks |= q->waits;
+    q->request.next_report = kv->reports + 1;
+    q->request.txn_id = t->owner.id;
+    q->request.process_id = t->owner.process_id;
+    q->request.visit = c->visit;
+    q->request.client = t->client;
+    if (q->at != NULL)
+        q->at->observed = c->snapshot == t->snapshot ? c->observed : 0;
+}
+
+void ask_learn(struct kv *kv, const struct kv_txn *t, const struct ask *q)
+{
+    struct kv_contact *c = contact_get(t, q->node);
+    const Kv__Answer  *a = q->answer;
+
+    if (a->visit != 0 && a->visit >= c->visit) {
+        /* Keep the visit of a store that was upgraded meanwhile: it proves that locks are lost. */
+        if (!c->is_old)
+            c->visit = a->visit;
+        c->is_old |= a->clock_us == 0;
+        c->clock_us = a->clock_us;
+        c->answered_us = env_mono_us(kv->env);
+    }
+    if (q->at != NULL && q->at->observed == 0) {
+        c->observed = a->observed;
+        c->snapshot = t->snapshot;
+    }
+}
+
+/* At least 1, since 0 means no limit. */
+static uint64_t left_until(const struct kv *kv, uint64_t until_us)
+{
+    uint64_t now_us = env_mono_us(kv->env);
+
+    return until_us > now_us ? until_us - now_us : 1;
+}
+
+/* A request on its way to the leaseholder of its key. */
+struct errand {
+    struct kv *kv;
+    slice      key;
+    uint64_t   node;
+};
+
+/* The leader of the key's range, as a local replica knows it; 0: not known. */
+static uint64_t known_leader(struct kv *kv, slice key)
+{
+    struct range_lease lease;
+    uint64_t           node = 0;
+
+    switch (replicator_find(kv->replicator, key, &lease, &node)) {
+    case RANGE_HERE:
+    case RANGE_SOON:
+        return kv->options.node_id;
+    case RANGE_ELSEWHERE:
+        return node;
+    case RANGE_UNKNOWN:
+        break;
+    }
+    return 0;
+}
+
+/* Stop waiting for a node that no longer leads: it may be frozen or cut off, and its time limit for
+ * locks and commits is long. A local replica learns of the new leader much earlier. */
+static bool is_vain(void *ctx)
+{
+    const struct errand *e = ctx;
+    uint64_t             leader = known_leader(e->kv, e->key);
+
+    return leader != 0 && leader != e->node;
+}
+
+status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, uint64_t timeout_us)
+{
+    struct errand           e = {kv, q->key, node};
+    struct rpc_watch        by_key = {is_vain, &e};
+    const struct rpc_watch *watch = q->watch == NULL && q->key.size > 0 ? &by_key : q->watch;
+    ProtobufCMessage       *answer = NULL;
+
+    q->node = node;
+    q->answer = NULL;
+    if (q->until_us != 0)
+        q->request.lock->timeout_us = left_until(kv, q->until_us);
+    if (q->waits)
+        q->sent_us = env_mono_us(kv->env);
+    if (t != NULL)
+        ask_introduce(kv, t, q, node);
+    TRY_RETURN(rpc_call_watched(kv->options.rpc, node, RPC_KV, &q->request.base,
+                                env_deadline(kv->env, timeout_us), watch, q->arena,
+                                &kv__answer__descriptor, &answer));
+    q->answer = (Kv__Answer *)answer;
+    if (t != NULL)
+        ask_learn(kv, t, q);
+    return STATUS_OK;
+}
+
+/* Whether the request was not served, or may be served again. */
+static bool may_repeat(const struct ask *q, status st)
+{
+    switch (status_code(st)) {
+    case ST_CONNECTION_REFUSED:
+    case ST_ADMIN_SHUTDOWN:
+        return true;
+    case ST_OUTCOME_UNKNOWN:
+        return !q->once;
+    default:
+        return false;
+    }
+}
+
+/* Asked only when it is time to give up. */
+static bool is_fenced(struct kv *kv, const struct attempts *t, const struct ask *q)
+{
+    return q->node != 0 && t->give_up_us != 0 && env_mono_us(kv->env) >= t->give_up_us &&
+           bulk_delays_reads(kv, q->node);
+}
+
+status attempt_failed(struct kv *kv, struct attempts *t, const struct ask *q, status st)
+{
+    if (!st_ok(st) && !may_repeat(q, st))
+        return st;
+    if (st_ok(st))
+        t->hint = q->answer->leader != kv->options.node_id ? q->answer->leader : 0;
+    else if (status_code(st) == ST_OUTCOME_UNKNOWN && (q->waits || is_fenced(kv, t, q)))
+        t->give_up_us = 0; /* it waits for a lock or a fence that somebody holds */
+    st_clear(st);
+    route_forget(kv, q->key);
+    return t->hint == 0 || ++t->count % HOPS_MAX == 0 ? attempt_pause(kv, t, q->key) : STATUS_OK;
+}
+
+status ask(struct kv *kv, struct kv_txn *t, struct ask *q)
+{
+    struct attempts a = {0};
+    uint64_t        timeout_us = q->timeout_us != 0 ? q->timeout_us : ATTEMPT_US;
+
+    for (;; timeout_us = MIN(2 * timeout_us, (uint64_t)ATTEMPT_MAX_US)) {
+        uint64_t node;
+        status   st;
+
+        q->answer = NULL;
+        TRY_RETURN(attempt_next(kv, q->key, &a, &node));
+        if (node == 0)
+            return STATUS_OK;
+        st = ask_node(kv, t, q, node, timeout_us);
+        if (st_ok(st) && !q->answer->moved)
+            return STATUS_OK;
+        TRY_RETURN(attempt_failed(kv, &a, q, st));
+    }
+}

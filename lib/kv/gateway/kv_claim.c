@@ -1,0 +1,576 @@
+/* A claim is the gateway's record of a lock that is not in its own lock table: key, strength,
+ * stage, and the stamp of the lease that has the lock. To reclaim is to show claims to a store,
+ * which gives each a new stamp or refuses it. The lock is on one key or on a span. A claim on a span
+ * never changes its keys: to cut it is to drop it and to add two.
+ *
+ * The transaction's own fiber and fibers that follow announcements may reclaim at the same time. A
+ * verdict counts only for a claim that still has the stamp with which it was sent. */
+#include "base/assert.h"
+#include "kv/gateway/span_claims.h"
+#include "range/keys.h"
+
+enum {
+    RECLAIM_US = 500 * 1000,
+    BATCH_CLAIMS = 512, /* in one message */
+    BATCH_LOOKS = 8192, /* claims looked at between two yields */
+    RECENT = 8,         /* claims among which a repeated lock is looked for */
+    FEW = 64,
+};
+
+struct claim {
+    struct share      *share; /* NULL: it was undone, or the lock is in this store's table */
+    size_t             key_at;
+    uint32_t           key_size;
+    uint32_t           end_size; /* of a span, behind the key; 0: the lock is on the key alone */
+    uint32_t           stage;
+    uint32_t           added_stage; /* of the transaction; never falls from one claim to the next */
+    enum lock_strength strength;
+};
+
+static slice key_of(const struct claims *c, const struct claim *m)
+{
+    return slice_make(c->keys.data + m->key_at, m->key_size);
+}
+
+static slice end_of(const struct claims *c, const struct claim *m)
+{
+    return slice_make(c->keys.data + m->key_at + m->key_size, m->end_size);
+}
+
+static bool has_stamp(const struct share *s, const struct stamp *stamp)
+{
+    return s != NULL && memcmp(&s->grant->stamp, stamp, sizeof *stamp) == 0;
+}
+
+/* ---- the record ---- */
+
+/* Count one more claim with that stamp. */
+static struct share *share_join(struct kv *kv, struct claims *c, const struct stamp *stamp)
+{
+    struct share *s;
+
+    LIST_FOR_EACH (it, &c->shares) {
+        s = CONTAINER_OF(it, struct share, link);
+        if (has_stamp(s, stamp)) {
+            s->count++;
+            return s;
+        }
+    }
+    s = heap_must_alloc(env_heap(kv->env), 1, sizeof *s);
+    s->grant = grant_acquire(kv, stamp);
+    s->count = 1;
+    list_push_front(&c->shares, &s->link);
+    return s;
+}
+
+static void share_free(struct kv *kv, struct share *s)
+{
+    list_remove(&s->link);
+    grant_release(kv, s->grant);
+    heap_free(s);
+}
+
+static void claim_move(struct kv *kv, struct claim *m, struct share *to)
+{
+    if (m->share != NULL && --m->share->count == 0)
+        share_free(kv, m->share);
+    m->share = to;
+}
+
+static struct claims *claims_of(struct kv *kv, struct kv_txn *t)
+{
+    if (t->claims == NULL) {
+        t->claims = heap_must_alloc(env_heap(kv->env), 1, sizeof *t->claims);
+        t->claims->txn = t;
+        list_init(&t->claims->shares);
+        buf_init(&t->claims->keys, env_heap(kv->env));
+        list_push_back(&kv->claimants, &t->claims->link);
+    }
+    return t->claims;
+}
+
+/* The keys of `lock` must not lie in the record. Its end is empty for a row lock. */
+static struct grant *append(struct kv *kv, struct claims *c, const struct stamp *stamp,
+                            const struct span_lock *lock)
+{
+    struct share *s = share_join(kv, c, stamp);
+
+    HEAP_GROW(env_heap(kv->env), c->all, c->count, c->capacity);
+    c->all[c->count++] = (struct claim){.share = s,
+                                        .key_at = c->keys.size,
+                                        .key_size = (uint32_t)lock->start.size,
+                                        .end_size = (uint32_t)lock->end.size,
+                                        .stage = lock->stage,
+                                        .added_stage = c->txn->owner.stage,
+                                        .strength = lock->strength};
+    buf_append_slice(&c->keys, lock->start);
+    buf_append_slice(&c->keys, lock->end);
+    return s->grant;
+}
+
+struct grant *claim_add(struct kv *kv, struct kv_txn *t, const struct stamp *stamp, slice key,
+                        enum lock_strength strength, uint32_t stage)
+{
+    struct claims *c = claims_of(kv, t);
+    /* A load comes in order of key, and repeats no lock. */
+    bool is_loading = c->count > FEW && slice_cmp(key, key_of(c, &c->all[c->count - 1])) > 0;
+
+    for (size_t i = c->count - MIN(c->count, (size_t)RECENT); i < c->count && !is_loading; i++) {
+        const struct claim *m = &c->all[i];
+
+        if (m->strength >= strength && m->stage <= stage && slice_eq(key_of(c, m), key) &&
+            has_stamp(m->share, stamp))
+            return m->share->grant;
+    }
+    return append(kv, c, stamp, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
+}
+
+/* Replace the claim on a span by two that meet at `key`, at the end of the record. Returns the
+ * first. */
+static struct claim *cut_claim(struct kv *kv, struct claims *c, size_t position, slice key)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct claim                m = c->all[position];
+    slice start = arena_copy(a, key_of(c, &m)), end = arena_copy(a, end_of(c, &m));
+
+    (void)append(kv, c, &m.share->grant->stamp,
+                 &(struct span_lock){start, key, m.strength, m.stage});
+    (void)append(kv, c, &m.share->grant->stamp, &(struct span_lock){key, end, m.strength, m.stage});
+    claim_move(kv, &c->all[position], NULL);
+    return &c->all[c->count - 2];
+}
+
+/* Whether the claim is on a span that has keys on both sides of `key`. */
+static bool is_across(const struct claims *c, const struct claim *m, slice key)
+{
+    return slice_cmp(key_of(c, m), key) < 0 && slice_cmp(key, end_of(c, m)) < 0;
+}
+
+size_t kv_claims_size(const struct kv_txn *t)
+{
+    return t->claims != NULL ? t->claims->count * sizeof(struct claim) + t->claims->keys.size : 0;
+}
+
+/* Free what is no longer needed, unless another fiber has positions in the record. */
+static void tidy(struct claims *c)
+{
+    if (c->pins > 0)
+        return;
+    while (c->count > 0 && c->all[c->count - 1].share == NULL)
+        c->keys.size = c->all[--c->count].key_at;
+    if (c->txn != NULL)
+        return;
+    buf_deinit(&c->keys);
+    heap_free(c->all);
+    heap_free(c);
+}
+
+void claims_pin(struct claims *c)
+{
+    c->pins++;
+}
+
+void claims_unpin(struct claims *c)
+{
+    ASSERT(c->pins > 0);
+    c->pins--;
+    tidy(c);
+}
+
+void claims_undo(struct kv *kv, struct kv_txn *t, uint32_t stage)
+{
+    struct claims *c = t->claims;
+
+    if (c == NULL)
+        return;
+    for (size_t i = c->count; i > 0 && c->all[i - 1].added_stage >= stage; i--) {
+        if (c->all[i - 1].stage >= stage)
+            claim_move(kv, &c->all[i - 1], NULL);
+    }
+    tidy(c);
+}
+
+void claims_end(struct kv *kv, struct kv_txn *t)
+{
+    struct claims *c = t->claims;
+
+    LIST_FOR_EACH (it, &c->shares)
+        share_free(kv, CONTAINER_OF(it, struct share, link));
+    list_remove(&c->link);
+    c->count = 0;
+    c->txn = NULL;
+    t->claims = NULL;
+    tidy(c);
+}
+
+/* ---- from many claims to few ---- */
+
+slice claims_key_of(const struct claims *c, const struct share *s)
+{
+    size_t at = c->count;
+
+    while (c->all[--at].share != s)
+        ASSERT(at > 0);
+    return key_of(c, &c->all[at]);
+}
+
+/* What one span of the store replaces. */
+struct hull {
+    const struct claim *first, *last;
+    enum lock_strength  strength;
+    uint32_t            stage;
+};
+
+static bool is_covered(const struct claims *c, const struct claim *m, const struct span_lock *s)
+{
+    return m->strength <= s->strength && m->stage >= s->stage &&
+           slice_cmp(key_of(c, m), s->start) >= 0 && slice_cmp(key_of(c, m), s->end) < 0 &&
+           slice_cmp(end_of(c, m), s->end) <= 0;
+}
+
+static bool ends_later(const struct claims *c, const struct claim *m, const struct claim *other)
+{
+    int order = slice_cmp(m->end_size > 0 ? end_of(c, m) : key_of(c, m),
+                          other->end_size > 0 ? end_of(c, other) : key_of(c, other));
+
+    return order > 0 || (order == 0 && m->end_size == 0);
+}
+
+static void hull_add(const struct claims *c, struct hull *h, const struct claim *m)
+{
+    if (h->first == NULL)
+        *h = (struct hull){m, m, m->strength, m->stage};
+    if (slice_cmp(key_of(c, m), key_of(c, h->first)) < 0)
+        h->first = m;
+    if (ends_later(c, m, h->last))
+        h->last = m;
+    h->strength = MAX(h->strength, m->strength);
+    h->stage = MIN(h->stage, m->stage);
+}
+
+/* Close the gaps of dropped claims. */
+static void compact(struct claims *c)
+{
+    size_t count = 0, size = 0;
+
+    ASSERT(c->pins == 0);
+    for (size_t i = 0; i < c->count; i++) {
+        struct claim m = c->all[i];
+
+        if (m.share == NULL)
+            continue;
+        memmove(c->keys.data + size, c->keys.data + m.key_at, (size_t)m.key_size + m.end_size);
+        m.key_at = size;
+        size += (size_t)m.key_size + m.end_size;
+        c->all[count++] = m;
+    }
+    c->count = count;
+    c->keys.size = size;
+}
+
+/* The new claims are no wider than the old ones together. Keys beyond them may have followed
+ * another lease while the store's answer was on its way. */
+void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
+                     const struct span_lock *spans, size_t count, bool keeps_spans)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct hull                *hulls = ARENA_ARRAY(a, struct hull, count + 1);
+    struct span_lock           *made = ARENA_ARRAY(a, struct span_lock, count + 1);
+    bool                       *is_replaced = ARENA_ARRAY(a, bool, c->count + 1);
+    size_t                      before = c->count, made_count = 0, at = 0;
+
+    if (c->pins > 0)
+        return;
+    for (size_t i = 0; i < before; i++) {
+        const struct claim *m = &c->all[i];
+
+        /* Begin with the span of the claim before. */
+        for (size_t n = 0; n < count && !is_replaced[i] && has_stamp(m->share, stamp); n++) {
+            is_replaced[i] = is_covered(c, m, &spans[at]);
+            if (is_replaced[i])
+                hull_add(c, &hulls[at], m);
+            else
+                at = (at + 1) % count;
+        }
+    }
+    for (const struct hull *h = hulls; h < hulls + count; h++) {
+        if (h->first != NULL)
+            made[made_count++] =
+                (struct span_lock){arena_copy(a, key_of(c, h->first)),
+                                   h->last->end_size > 0 ? arena_copy(a, end_of(c, h->last))
+                                                         : key_next(a, key_of(c, h->last)),
+                                   h->strength, h->stage};
+    }
+    for (size_t i = 0; i < made_count && keeps_spans; i++) /* first, so that the grant stays */
+        (void)append(kv, c, stamp, &made[i]);
+    for (size_t i = 0; i < before; i++) {
+        if (is_replaced[i])
+            claim_move(kv, &c->all[i], NULL);
+    }
+    compact(c);
+}
+
+/* ---- the end of a lease of this store ---- */
+
+struct ending {
+    struct kv   *kv;
+    struct stamp stamp;
+    uint64_t     now_us;
+};
+
+static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
+{
+    const struct ending *e = ctx;
+    struct kv_txn       *t;
+
+    if (o->is_visitor)
+        return visitor_has_claims(CONTAINER_OF(o, struct visitor, owner));
+    t = CONTAINER_OF(o, struct kv_txn, owner);
+    if (!t->has_ended)
+        grant_note(append(e->kv, claims_of(e->kv, t), &e->stamp, lock), e->now_us, false);
+    return true;
+}
+
+static bool keep_claim(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+                       uint32_t stage)
+{
+    return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
+}
+
+void claims_take_over(struct kv *kv, const struct lease_event *ended)
+{
+    struct ending e = {.kv = kv,
+                       .stamp = {.node = kv->options.node_id,
+                                 .lease = {ended->range_id, ended->term, VERSION_UNKNOWN}},
+                       .now_us = env_mono_us(kv->env)};
+
+    lock_spans_take(eval_locks(kv->evaluator), ended->start, ended->end, keep_span, &e);
+    lock_table_drop(eval_locks(kv->evaluator), ended->start, ended->end, keep_claim, &e);
+}
+
+/* ---- reclaiming ---- */
+
+struct batch {
+    struct kv     *kv;
+    struct claims *claims;
+    struct arena  *arena;
+    Kv__Reclaim    message;
+    size_t        *positions; /* of the message's claims in the record */
+    uint64_t       node, sent_us;
+    bool           is_served; /* the store holds the lease of some claim */
+};
+
+/* For how long the store may have been free to release the locks. */
+static uint64_t overdue_us(const struct kv *kv, const struct grant *g)
+{
+    uint64_t now_us = env_mono_us(kv->env), due_us = g->heard_us + on_any_clock(KEEP_US);
+
+    return now_us > due_us ? now_us - due_us : 0;
+}
+
+static void batch_init(struct batch *b, struct kv *kv, struct claims *c, uint64_t node,
+                       struct arena *a)
+{
+    size_t capacity = MIN(c->count, (size_t)BATCH_CLAIMS) + 1;
+
+    *b = (struct batch){
+        .kv = kv, .claims = c, .arena = a, .message = KV__RECLAIM__INIT, .node = node};
+    b->message.claims = ARENA_ARRAY(a, Kv__Claim *, capacity);
+    b->positions = ARENA_ARRAY(a, size_t, capacity);
+}
+
+static void batch_add(struct batch *b, size_t position)
+{
+    const struct claim *m = &b->claims->all[position];
+    Kv__Claim          *out = ARENA_NEW(b->arena, Kv__Claim);
+
+    kv__claim__init(out);
+    out->key = pb_bytes(arena_copy(b->arena, key_of(b->claims, m)));
+    if (m->end_size > 0)
+        out->end = pb_bytes(arena_copy(b->arena, end_of(b->claims, m)));
+    out->strength = m->strength;
+    out->stage = m->stage;
+    out->stamp = stamp_put(b->arena, &m->share->grant->stamp);
+    out->overdue_us = overdue_us(b->kv, m->share->grant);
+    b->positions[b->message.n_claims] = position;
+    b->message.claims[b->message.n_claims++] = out;
+}
+
+static void lose(const struct batch *b, struct claim *m)
+{
+    claim_move(b->kv, m, NULL);
+    if (!kv_has_bug(b->kv, KV_BUG_SILENT_LOSS))
+        b->claims->txn->owner.lost = true;
+}
+
+static void accept_stamp(const struct batch *b, struct claim *m, const Kv__Verdict *v)
+{
+    struct stamp stamp = stamp_take(v->stamp);
+
+    stamp.node = b->node;
+    if (b->node == b->kv->options.node_id && tenure_is_held(b->kv, key_of(b->claims, m))) {
+        claim_move(b->kv, m, NULL);
+        own_lease_note(b->kv, b->claims->txn, stamp.lease);
+        return;
+    }
+    claim_move(b->kv, m, share_join(b->kv, b->claims, &stamp));
+    grant_note(m->share->grant, b->sent_us, v->serves);
+}
+
+static void take_verdicts(struct batch *b, const Kv__Verdicts *verdicts)
+{
+    for (size_t i = 0; i < verdicts->n_each; i++) {
+        const Kv__Verdict *v = verdicts->each[i];
+        struct claim      *m = &b->claims->all[b->positions[i]];
+        struct stamp       sent = stamp_take(b->message.claims[i]->stamp);
+
+        b->is_served |= v->serves;
+        if (!has_stamp(m->share, &sent))
+            continue;
+        if (v->stamp != NULL && is_across(b->claims, m, pb_slice(v->end)))
+            m = cut_claim(b->kv, b->claims, b->positions[i], pb_slice(v->end));
+        /* Compare the times again: the request may have been on its way for long. */
+        if (v->stamp != NULL && (v->kept || overdue_us(b->kv, m->share->grant) <= v->age_us))
+            accept_stamp(b, m, v);
+        else if (v->serves)
+            lose(b, m);
+    }
+    env_broadcast(b->kv->env, &b->kv->grants_changed);
+}
+
+/* `key`: stop waiting when another node leads that key; empty: never. */
+static status present_elsewhere(struct batch *b, slice key)
+{
+    struct kv_txn *t = b->claims->txn;
+    struct ask     q;
+
+    ask_init(&q, key, b->arena);
+    q.waits = true;
+    q.request.of_case = KV__REQUEST__OF_RECLAIM;
+    q.request.reclaim = &b->message;
+    b->message.stage = t->owner.stage;
+    ask_introduce(b->kv, t, &q, b->node);
+    TRY_RETURN(ask_node(b->kv, NULL, &q, b->node, RECLAIM_US));
+    if (b->claims->txn == NULL) { /* its End may have overtaken this request */
+        say_ended(b->kv, b->node, q.request.txn_id);
+        return STATUS_OK;
+    }
+    if (q.answer->of_case != KV__ANSWER__OF_VERDICTS ||
+        q.answer->verdicts->n_each != b->message.n_claims)
+        return ask_malformed(&q);
+    ask_learn(b->kv, t, &q);
+    take_verdicts(b, q.answer->verdicts);
+    return STATUS_OK;
+}
+
+static status present(struct batch *b, slice key)
+{
+    if (b->message.n_claims == 0)
+        return STATUS_OK;
+    b->sent_us = env_mono_us(b->kv->env);
+    if (b->node != b->kv->options.node_id)
+        return present_elsewhere(b, key);
+    take_verdicts(b, tenure_judge(b->kv, &b->claims->txn->owner, 0, &b->message, b->arena));
+    return STATUS_OK;
+}
+
+/* ---- after an announcement ---- */
+
+static bool must_follow(const struct claims *c, size_t position, const Kv__Announce *news)
+{
+    const struct claim *m = &c->all[position];
+    const Kv__NewLease *l = m->share != NULL ? announcement_find(news, key_of(c, m)) : NULL;
+
+    return l != NULL && (l->range_id != m->share->grant->stamp.lease.range_id ||
+                         l->term > m->share->grant->stamp.lease.term);
+}
+
+bool claims_may_follow(const struct claims *c, const Kv__Announce *m)
+{
+    bool may = c->count > FEW;
+
+    for (size_t i = 0; i < c->count && !may; i++)
+        may = c->all[i].end_size > 0 || must_follow(c, i, m);
+    return may && !c->txn->owner.lost;
+}
+
+/* Cut a claim on a span where an announced lease begins inside it. */
+static void cut_at_news(struct kv *kv, struct claims *c, size_t position, const Kv__Announce *news)
+{
+    for (size_t i = 0; i < news->n_leases && c->all[position].end_size > 0; i++) {
+        slice start = pb_slice(news->leases[i]->start);
+
+        if (c->all[position].share != NULL && is_across(c, &c->all[position], start))
+            (void)cut_claim(kv, c, position, start);
+    }
+}
+
+status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__Announce *m)
+{
+    ASSERT(c->pins > 0);
+    for (size_t at = 0; at < c->count && !c->txn->owner.lost; env_yield(kv->env)) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+        size_t                      end = MIN(c->count, at + BATCH_LOOKS);
+        struct batch                b;
+
+        batch_init(&b, kv, c, node, a);
+        for (; at < end && b.message.n_claims < BATCH_CLAIMS; at++) {
+            cut_at_news(kv, c, at, m);
+            if (must_follow(c, at, m))
+                batch_add(&b, at);
+        }
+        TRY_RETURN(present(&b, SLICE_EMPTY));
+    }
+    return STATUS_OK;
+}
+
+/* ---- in doubt ---- */
+
+/* The position of the first doubted claim from `at` on; the count of claims if there is none. */
+static size_t next_doubted(const struct claims *c, size_t at)
+{
+    while (at < c->count && (c->all[at].share == NULL || !c->all[at].share->grant->is_doubted))
+        at++;
+    return at;
+}
+
+/* Present some doubted claims from `at` on to the leaseholder of the first one. */
+static status renew_from(struct kv *kv, struct claims *c, size_t at, struct attempts *tries)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       key = arena_copy(a, key_of(c, &c->all[at]));
+    struct batch                b;
+    uint64_t                    node;
+    status                      st;
+
+    if (tries->give_up_us == 0) /* later no successor would accept the claims */
+        tries->give_up_us = env_deadline(kv->env, KEEP_US);
+    TRY_RETURN(attempt_next(kv, key, tries, &node));
+    batch_init(&b, kv, c, node != 0 ? node : kv->options.node_id, a);
+    while (b.message.n_claims < BATCH_CLAIMS && (at = next_doubted(c, at)) < c->count)
+        batch_add(&b, at++);
+    st = present(&b, key);
+    if (b.is_served || b.message.n_claims == 0) {
+        *tries = (struct attempts){0};
+        env_yield(kv->env);
+        return st;
+    }
+    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
+        return st; /* a store of the previous release collects no locks */
+    st_clear(st);
+    route_forget(kv, key);
+    return attempt_pause(kv, tries, key);
+}
+
+status claims_renew(struct kv *kv, struct claims *c)
+{
+    struct attempts tries = {0};
+    status          st = STATUS_OK;
+    size_t          at = 0;
+
+    claims_pin(c);
+    while (st_ok(st) && !c->txn->owner.lost && (at = next_doubted(c, at)) < c->count)
+        st = renew_from(kv, c, at, &tries);
+    claims_unpin(c);
+    return st;
+}

@@ -1,0 +1,782 @@
+/* Commits of write sets that lie in one range, on this store or another, or in several ranges.
+ *
+ * A commit over several ranges is tried in one round first (kv_parallel.h). If that declines, it has
+ * two phases. First all parts except the *anchor*, the part with
+ * the first key, are prepared: latched at a timestamp, with their writes replicated as a record.
+ * Then the anchor's part commits, together with a record of the decision, at a timestamp that suits
+ * all parts. At that moment the transaction is committed, and the client is told. The other parts
+ * are told afterwards; readers of their keys wait until then.
+ *
+ * Parts are prepared from the last to the first, so that commits which wait for each other's
+ * latches all wait in one direction. */
+#include "base/assert.h"
+#include "base/sort.h"
+#include "kv/hash.h"
+#include "range/keys.h"
+#include "kv/kv_locks.h"
+#include "kv/gateway/kv_parallel.h"
+#include "kv/gateway/kv_route.h"
+#include "rpc/version.h"
+
+enum {
+    MS = 1000,
+    COMMIT_US = 2000 * MS, /* for one attempt, and more for each MiB */
+    COMMIT_MIB_US = 100 * MS,
+    CHECK_US = 500 * MS,    /* to ask whether locks are there still */
+    CUTS_MAX = 10,          /* times that bounds may change under one part */
+    PROOFS_MAX = 5,         /* times that the stamps of its locks may change */
+    YIELD_EVERY = 4096,     /* operations */
+    PIECE_SIZE = 512 << 10, /* of a write set that is sent in pieces */
+};
+
+/* ---- in one range ---- */
+
+struct read_at_store {
+    uint64_t       node;
+    struct kv_span span;
+};
+
+static int compare_nodes(const void *a, const void *b, void *ctx)
+{
+    return sort_compare_u64(&((const struct read_at_store *)a)->node,
+                            &((const struct read_at_store *)b)->node, ctx);
+}
+
+/* The spans in `a`: first those of this store, then those of each other one, as far as is known. */
+static struct kv_span *sort_by_store(struct kv *kv, const struct kv_span *spans, size_t count,
+                                     struct arena *a)
+{
+    struct read_at_store *reads = ARENA_ARRAY(a, struct read_at_store, count);
+    struct kv_span       *out = ARENA_ARRAY(a, struct kv_span, count);
+
+    for (size_t i = 0; i < count; i++) {
+        struct range_lease  lease;
+        const struct route *route;
+
+        reads[i].span = spans[i];
+        if (replicator_find(kv->replicator, spans[i].start, &lease, &reads[i].node) ==
+                RANGE_UNKNOWN &&
+            (route = route_at(kv, spans[i].start)) != NULL)
+            reads[i].node = route->node;
+    }
+    sort_stable(env_heap(kv->env), reads, count, sizeof *reads, compare_nodes, NULL);
+    for (size_t i = 0; i < count; i++)
+        out[i] = reads[i].span;
+    return out;
+}
+
+status prove_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
+                   hlc_ts from, hlc_ts to, bool *changed)
+{
+    struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
+    bool           moved;
+    status         st = local_refresh(kv, &r, &moved);
+
+    *changed = r.changed;
+    if (st_ok(st) && moved)
+        st = kv_refresh(kv, txn_id,
+                        sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv, &r)),
+                        count - r.at, from, to, changed);
+    arena_free(r.arena);
+    return st;
+}
+
+status own_proof_of_reads(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+{
+    const struct own_proof *p = arg;
+
+    return prove_reads(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count, from, to,
+                       changed);
+}
+
+/* A store of the previous release gives no stamps; it is asked about the transaction. */
+static status check_locks_at(struct kv *kv, struct kv_txn *t, const struct kv_contact *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Check                   check;
+    status                      st;
+
+    ask_init(&q, c->key, a);
+    kv__check__init(&check);
+    q.request.of_case = KV__REQUEST__OF_CHECK;
+    q.request.check = &check;
+    st = ask_node(kv, t, &q, c->node, CHECK_US);
+    if (st_ok(st))
+        return STATUS_OK;
+    /* A node that cannot be reached may have lost its leases. */
+    st_clear(st);
+    return locks_have_moved();
+}
+
+static status check_old_stores(struct kv *kv, struct kv_txn *t, uint64_t but_node)
+{
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->locks && c->is_old && c->node != but_node)
+            TRY_RETURN(check_locks_at(kv, t, c));
+    }
+    return STATUS_OK;
+}
+
+status own_proof_of_locks(void *arg)
+{
+    const struct own_proof *p = arg;
+
+    TRY_RETURN(check_old_stores(p->kv, p->txn, 0));
+    return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_FOR_WRITE);
+}
+
+/* The result of an attempt at one store that did not fail. */
+enum verdict {
+    DONE,
+    MOVED,    /* the lease is not there */
+    IN_PIECES /* the write set is not in one range */
+};
+
+static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
+                          const struct eval_decision *decision, enum verdict *verdict)
+{
+    struct own_proof    proof = {kv, t, c};
+    struct local_commit l = {.commit = {.latch = c->latch,
+                                        .txn_id = t->owner.id,
+                                        .ts = c->ts,
+                                        .read_ts = c->read_ts,
+                                        .prove = c->read_count > 0 ? own_proof_of_reads : NULL,
+                                        .prove_arg = &proof,
+                                        .confirm = own_proof_of_locks,
+                                        .encode = c->encode,
+                                        .encode_arg = c->encode_arg,
+                                        .tables = c->tables,
+                                        .decision = decision,
+                                        .batch = c->batch}};
+    bool                moved;
+    status              st = local_commit(kv, &l, &moved);
+
+    *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
+    if (*verdict != DONE) {
+        engine_batch_reset(c->batch); /* a refused proposal has left versions of its timestamp */
+        return st;
+    }
+    c->ts = l.commit.ts;
+    c->pushed = l.commit.pushed;
+    c->refreshed = l.commit.refreshed;
+    return st;
+}
+
+static bool has_visit(const struct kv_txn *t, uint64_t node)
+{
+    const struct kv_contact *c = contact_get(t, node);
+
+    return c != NULL && c->locks && c->visit != 0;
+}
+
+/* A commit request that arrives late, after the outcome was asked for, finds no visitor and does
+ * nothing. The request for a lock makes the visitor, whether the lock is granted or not. */
+status commit_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, bool *was_there)
+{
+    struct kv_lock l = {.key = key, .strength = LOCK_UPDATE, .wait = LOCK_SKIP};
+
+    *was_there = has_visit(t, node);
+    if (*was_there)
+        return STATUS_OK;
+    l.hash = key_hash(key);
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED)); /* locks may be on their way there */
+    return has_visit(t, node) ? STATUS_OK : kv_lock(kv, t, &l);
+}
+
+/* Add to a Commit what its store needs to confirm the locks. */
+static status put_locks(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node)
+{
+    const struct kv_contact *store = contact_get(t, node);
+
+    TRY_RETURN(check_old_stores(kv, t, node));
+    TRY_RETURN(kv_confirm_locks(kv, t, store->is_old ? KV_LOCKS_ASKED : KV_LOCKS_RECENT));
+    q->request.commit->locks = locks_put_proof(kv, t, store, q->arena);
+    return STATUS_OK;
+}
+
+static status send_piece(struct kv *kv, struct kv_txn *t, uint64_t node, slice batch, size_t offset)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Writes                  m;
+
+    ask_init(&q, SLICE_EMPTY, a);
+    kv__writes__init(&m);
+    m.offset = offset;
+    m.total = batch.size;
+    m.piece =
+        pb_bytes(slice_make(batch.data + offset, MIN(batch.size - offset, (size_t)PIECE_SIZE)));
+    q.request.of_case = KV__REQUEST__OF_WRITES;
+    q.request.writes = &m;
+    return ask_node(kv, t, &q, node, COMMIT_US);
+}
+
+/* Send a write set that is too large for one message. Nothing is written before the Commit or
+ * Prepare arrives, so a lost answer does no harm. */
+static status send_pieces(struct kv *kv, struct kv_txn *t, uint64_t node, slice batch)
+{
+    status st = STATUS_OK;
+
+    for (size_t at = 0; st_ok(st) && batch.size > PIECE_SIZE && at < batch.size; at += PIECE_SIZE)
+        st = send_piece(kv, t, node, batch, at);
+    if (status_code(st) != ST_OUTCOME_UNKNOWN)
+        return st;
+    st_clear(st);
+    return status_new(ST_CONNECTION_REFUSED, "the writes of a transaction were lost on the way");
+}
+
+static void put_writes(struct ask *q, slice batch)
+{
+    bool     in_pieces = batch.size > PIECE_SIZE;
+    uint64_t sent = in_pieces ? batch.size : 0;
+
+    if (in_pieces)
+        batch = SLICE_EMPTY;
+    if (q->request.of_case == KV__REQUEST__OF_COMMIT) {
+        q->request.commit->batch = pb_bytes(batch);
+        q->request.commit->sent = sent;
+    } else {
+        q->request.prepare->batch = pb_bytes(batch);
+        q->request.prepare->sent = sent;
+    }
+}
+
+/* Send a Commit or Prepare of the batch to the leaseholder; never repeat one that may have been
+ * served. */
+static status send_writes(struct kv *kv, struct kv_txn *t, struct ask *q, slice batch,
+                          enum verdict *verdict)
+{
+    uint64_t        timeout_us = COMMIT_US + (batch.size >> 20) * (uint64_t)COMMIT_MIB_US;
+    struct attempts tries = {0};
+    int             proofs = 0;
+
+    q->once = true;
+    put_writes(q, batch);
+    for (;;) {
+        uint64_t node;
+        bool     was_there;
+        status   st;
+
+        TRY_RETURN(attempt_next(kv, q->key, &tries, &node));
+        *verdict = node == 0 ? MOVED : DONE;
+        if (node == 0)
+            return STATUS_OK;
+        TRY_RETURN(commit_visit(kv, t, node, q->key, &was_there));
+        if (!was_there)
+            continue;
+        st = send_pieces(kv, t, node, batch);
+        if (st_ok(st) && q->request.of_case == KV__REQUEST__OF_COMMIT)
+            TRY_RETURN(put_locks(kv, t, q, node));
+        if (st_ok(st))
+            st = ask_node(kv, t, q, node, timeout_us);
+        if (!st_ok(st) || q->answer->moved) {
+            TRY_RETURN(attempt_failed(kv, &tries, q, st));
+            continue;
+        }
+        if (q->answer->of_case != KV__ANSWER__OF_COMMITTED)
+            return ask_malformed(q);
+        *verdict = q->answer->committed->in_pieces ? IN_PIECES : DONE;
+        if (!q->answer->committed->unproved)
+            return STATUS_OK;
+        if (++proofs == PROOFS_MAX)
+            return locks_have_moved();
+        TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED));
+    }
+}
+
+static status put_commit(struct kv_commit *c, const struct eval_decision *decision, struct arena *a,
+                         Kv__Commit *out)
+{
+    kv__commit__init(out);
+    out->ts = c->ts;
+    out->read_ts = c->read_ts;
+    out->n_reads = c->read_count;
+    out->reads = put_spans(a, c->reads, c->read_count);
+    out->keep_locks = c->keep_locks;
+    out->fresh = ARENA_ARRAY(a, uint64_t, c->latch.point_count + 1);
+    for (size_t i = 0; i < c->latch.point_count; i++) {
+        if (c->latch.points[i].leaves_no_garbage)
+            out->fresh[out->n_fresh++] = i;
+    }
+    if (decision != NULL) {
+        out->begun = decision->begun;
+        out->parts = put_keys(a, decision->parts, decision->part_count);
+        out->n_parts = decision->part_count;
+    }
+    engine_batch_reset(c->batch);
+    return c->encode(c->encode_arg, 0, c->batch);
+}
+
+static status commit_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
+                               const struct eval_decision *decision, enum verdict *verdict)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    const Kv__Committed        *got;
+    struct ask                  q;
+    Kv__Commit                  m;
+
+    ask_init(&q, latch_first_key(&c->latch), a);
+    q.request.of_case = KV__REQUEST__OF_COMMIT;
+    q.request.commit = &m;
+    TRY_RETURN(put_commit(c, decision, a, &m));
+    TRY_RETURN(send_writes(kv, t, &q, engine_batch_encoded(c->batch), verdict));
+    engine_batch_reset(c->batch);
+    if (*verdict != DONE)
+        return STATUS_OK;
+    got = q.answer->committed;
+    if (!got->committed)
+        return ask_malformed(&q);
+    c->ts = got->ts;
+    c->pushed = got->pushed;
+    c->refreshed = got->refreshed;
+    if (!c->keep_locks)
+        contact_add(kv, t, q.node, q.key)->locks = false;
+    return STATUS_OK;
+}
+
+/* Commit at the leaseholder, here or elsewhere, wherever the lease moves meanwhile. */
+static status commit_at_leaseholder(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
+                                    const struct eval_decision *decision, enum verdict *verdict)
+{
+    for (;;) {
+        bool   cancellable;
+        status st = commit_here(kv, t, c, decision, verdict);
+
+        if (LIKELY(*verdict != MOVED || !st_ok(st)))
+            return st;
+        cancellable = env_set_cancellable(kv->env, false);
+        st = commit_elsewhere(kv, t, c, decision, verdict);
+        env_set_cancellable(kv->env, cancellable);
+        if (*verdict != MOVED || !st_ok(st))
+            return st;
+    }
+}
+
+/* ---- lost answers ---- */
+
+/* *moved: the lease is here. */
+static status ask_outcome(struct kv *kv, struct kv_txn *t, slice key, struct commit_outcome *out,
+                          bool *moved)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Outcome                 m;
+
+    ask_init(&q, key, a);
+    kv__outcome__init(&m);
+    m.key = pb_bytes(key);
+    q.request.of_case = KV__REQUEST__OF_OUTCOME;
+    q.request.outcome = &m;
+    TRY_RETURN(ask(kv, t, &q));
+    *moved = q.answer == NULL;
+    if (*moved)
+        return STATUS_OK;
+    if (q.answer->of_case != KV__ANSWER__OF_COMMITTED)
+        return ask_malformed(&q);
+    out->committed = q.answer->committed->committed;
+    out->memory_us = q.answer->committed->memory_us;
+    return STATUS_OK;
+}
+
+static status find_outcome(struct kv *kv, struct kv_txn *t, slice key, struct commit_outcome *out)
+{
+    bool moved;
+
+    do {
+        TRY_RETURN(local_outcome(kv, key, t->owner.id, out, &moved));
+        if (moved)
+            TRY_RETURN(ask_outcome(kv, t, key, out, &moved));
+    } while (moved);
+    return STATUS_OK;
+}
+
+status commit_was_lost(void)
+{
+    return status_new(ST_SERIALIZATION,
+                      "could not commit: the data moved to another node meanwhile");
+}
+
+/* The answer to a commit, or its leader, was lost. Ask the present leader for the outcome. It knows
+ * it unless its store was started after the commit had begun. The commit is not sent again. */
+status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint64_t since_us,
+                     status unknown)
+{
+    struct commit_outcome o = {0};
+    status                st = find_outcome(kv, t, latch_first_key(&c->latch), &o);
+
+    if (!st_ok(st) || !outcome_is_certain(&o, env_mono_us(kv->env) - since_us)) {
+        st_clear(st);
+        return unknown;
+    }
+    st_clear(unknown);
+    if (!o.committed)
+        return commit_was_lost();
+    /* The commit timestamp is lost, but it was at or below the clock when the answer was given. */
+    c->ts = MAX(c->ts, hlc_last(kv->options.clock));
+    return STATUS_OK;
+}
+
+/* ---- cutting a write set into ranges ---- */
+
+struct part {
+    struct env         *env;
+    slice               start, end; /* of its range, as far as was known */
+    struct engine_batch batch;
+    struct latch        latch;
+    slice               key;
+    bool                has_latch;
+};
+
+struct parts {
+    struct kv    *kv;
+    struct arena *arena;
+    struct part **parts; /* in order of key */
+    size_t        count, capacity;
+    size_t        prepared; /* the last so many have a record, or may have one */
+    slice         anchor;   /* the first key */
+};
+
+static void parts_free(struct parts *p)
+{
+    for (size_t i = 0; i < p->count; i++)
+        engine_batch_deinit(&p->parts[i]->batch);
+    p->count = 0;
+}
+
+/* The part of the range that has the key, made if need be. Bounds may be older than a split or a
+ * merge, so a new part ends at its neighbours, and several parts may lie in one range. */
+static status part_of(struct parts *p, slice key, struct part **out)
+{
+    struct kv_span range;
+    struct part *new;
+    size_t at = 0;
+
+    for (; at < p->count && slice_cmp(p->parts[at]->start, key) <= 0; at++) {
+        *out = p->parts[at];
+        if ((*out)->end.size == 0 || slice_cmp(key, (*out)->end) < 0)
+            return STATUS_OK;
+    }
+    TRY_RETURN(range_bounds(p->kv, key, p->arena, &range));
+    if (at > 0 && slice_cmp(range.start, p->parts[at - 1]->end) < 0)
+        range.start = p->parts[at - 1]->end;
+    if (at < p->count && (range.end.size == 0 || slice_cmp(range.end, p->parts[at]->start) > 0))
+        range.end = p->parts[at]->start;
+    ARENA_GROW(p->arena, p->parts, p->count, p->capacity);
+    new = ARENA_NEW(p->arena, struct part);
+    new->env = p->kv->env;
+    new->start = range.start;
+    new->end = range.end;
+    engine_batch_init(&new->batch, env_heap(p->kv->env));
+    memmove(&p->parts[at + 1], &p->parts[at], (p->count - at) * sizeof(struct part *));
+    p->parts[at] = *out = new;
+    p->count++;
+    return STATUS_OK;
+}
+
+static status cut_clear(struct parts *p, slice start, slice end)
+{
+    for (;;) {
+        struct part *part;
+        bool         is_last;
+
+        TRY_RETURN(part_of(p, start, &part));
+        is_last = !span_ends_before(part->end, end);
+        TRY_RETURN(engine_batch_clear_range(&part->batch, start, is_last ? end : part->end));
+        if (is_last)
+            return STATUS_OK;
+        start = part->end;
+    }
+}
+
+static status cut(struct parts *p, slice encoded)
+{
+    struct part    *part = NULL;
+    struct batch_op op;
+    size_t          count = 0;
+
+    while (batch_take_op(&encoded, &op)) {
+        if (++count % YIELD_EVERY == 0)
+            env_yield(p->kv->env);
+        if (op.kind == BATCH_CLEAR_RANGE) {
+            TRY_RETURN(cut_clear(p, op.key, op.end));
+            continue;
+        }
+        TRY_RETURN(part_of(p, op.key, &part));
+        if (op.kind == BATCH_PUT)
+            TRY_RETURN(engine_batch_put(&part->batch, op.key, 0, op.value));
+        else
+            TRY_RETURN(engine_batch_delete(&part->batch, op.key, 0));
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        part = p->parts[i];
+        if (part->has_latch)
+            continue;
+        part->has_latch = true;
+        TRY_RETURN(
+            batch_latch(p->kv->env, engine_batch_encoded(&part->batch), p->arena, &part->latch));
+        part->key = latch_first_key(&part->latch);
+    }
+    return STATUS_OK;
+}
+
+/* A store has refused the last unprepared part, because its range was split. The first key of all
+ * stays the first, so the prepared parts still name the right anchor. */
+static status cut_again(struct parts *p)
+{
+    size_t       at = p->count - 1 - p->prepared;
+    struct part *old = p->parts[at];
+    status       st;
+
+    memmove(&p->parts[at], &p->parts[at + 1], p->prepared * sizeof(struct part *));
+    p->count--;
+    route_forget(p->kv, old->key);
+    st = cut(p, engine_batch_encoded(&old->batch));
+    engine_batch_deinit(&old->batch);
+    return st;
+}
+
+/* ---- in several ranges ---- */
+
+static status prepare_elsewhere(struct kv *kv, struct kv_txn *t, const struct part *part,
+                                slice anchor, hlc_ts *ts, enum verdict *verdict)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Prepare                 m;
+
+    ask_init(&q, part->key, a);
+    kv__prepare__init(&m);
+    m.ts = *ts;
+    m.anchor = pb_bytes(anchor);
+    q.request.of_case = KV__REQUEST__OF_PREPARE;
+    q.request.prepare = &m;
+    TRY_RETURN(send_writes(kv, t, &q, engine_batch_encoded(&part->batch), verdict));
+    if (*verdict == DONE)
+        *ts = q.answer->committed->ts;
+    return STATUS_OK;
+}
+
+static status prepare(struct kv *kv, struct kv_txn *t, const struct part *part, slice anchor,
+                      hlc_ts *ts, enum verdict *verdict)
+{
+    do {
+        struct local_prepare l = {.txn_id = t->owner.id,
+                                  .latch = &part->latch,
+                                  .anchor = anchor,
+                                  .batch = engine_batch_encoded(&part->batch),
+                                  .ts = *ts};
+        bool                 moved;
+
+        TRY_RETURN(local_prepare(kv, &l, &moved));
+        *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
+        if (!moved)
+            *ts = l.ts;
+        else
+            TRY_RETURN(prepare_elsewhere(kv, t, part, anchor, ts, verdict));
+    } while (*verdict == MOVED);
+    return STATUS_OK;
+}
+
+/* Prepare the last unprepared part. *ts becomes the lowest timestamp that suits all so far. */
+static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc_ts *ts,
+                           enum verdict *verdict)
+{
+    hlc_ts own = *ts;
+    status st = prepare(kv, t, p->parts[p->count - 1 - p->prepared], p->anchor, &own, verdict);
+
+    if (st_ok(st) && *verdict != DONE)
+        return STATUS_OK;
+    p->prepared++;
+    *ts = MAX(*ts, own);
+    if (status_code(st) != ST_OUTCOME_UNKNOWN)
+        return st;
+    st_clear(st); /* the part may be prepared, but nothing is decided */
+    return commit_was_lost();
+}
+
+static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
+{
+    const struct part *part = arg;
+
+    return batch_append_at(part->env, out, engine_batch_encoded(&part->batch), ts);
+}
+
+/* Commit the anchor's part, and with it the transaction. */
+static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const struct parts *p,
+                     hlc_ts begun, hlc_ts ts, enum verdict *verdict)
+{
+    struct part         *anchor = p->parts[0];
+    struct eval_decision decision = {.anchor = anchor->key, .begun = begun};
+    struct kv_commit     first = *c;
+    slice               *keys = ARENA_ARRAY(p->arena, slice, p->count);
+    status               st;
+
+    for (size_t i = 1; i < p->count; i++)
+        keys[decision.part_count++] = p->parts[i]->key;
+    decision.parts = keys;
+    first.latch = anchor->latch;
+    first.ts = ts;
+    first.encode = encode_part;
+    first.encode_arg = anchor;
+    engine_batch_reset(c->batch);
+    st = commit_at_leaseholder(kv, t, &first, p->count > 1 ? &decision : NULL, verdict);
+    if (*verdict != DONE)
+        return st;
+    c->ts = first.ts;
+    c->pushed = first.pushed;
+    c->refreshed = first.refreshed;
+    return st;
+}
+
+bool commit_is_forgotten(const struct kv *kv, hlc_ts begun)
+{
+    return hlc_wall_us(hlc_last(kv->options.clock)) >= hlc_wall_us(begun) + EVAL_DECISION_US;
+}
+
+/* Ask the anchor whether the transaction has committed. If not, it no longer can. */
+static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit *c, slice anchor,
+                              hlc_ts begun, status unknown)
+{
+    bool   committed = false;
+    hlc_ts ts = 0;
+    status st = find_decision(kv, t->owner.id, anchor, &committed, &ts);
+
+    if (!st_ok(st) || (!committed && commit_is_forgotten(kv, begun))) {
+        st_clear(st);
+        return unknown;
+    }
+    st_clear(unknown);
+    if (!committed)
+        return commit_was_lost();
+    c->ts = ts;
+    return STATUS_OK;
+}
+
+/* The commit timestamp; 0: it has not committed. */
+static void tell_parts(struct kv *kv, const struct kv_txn *t, const struct parts *p, hlc_ts ts)
+{
+    slice *keys = ARENA_ARRAY(p->arena, slice, p->prepared);
+
+    for (size_t i = 0; i < p->prepared; i++)
+        keys[i] = p->parts[p->count - 1 - i]->key;
+    resolve_later(kv, t->owner.id, ts, p->anchor, keys, p->prepared);
+}
+
+static status commit_parts(struct kv *kv, struct kv_txn *t, struct kv_commit *c, struct parts *p)
+{
+    hlc_ts ts = c->ts, begun;
+
+    TRY_RETURN(hlc_now(kv->options.clock, &begun));
+    p->anchor = arena_copy(p->arena, p->parts[0]->key);
+    for (int cuts = 0; cuts < CUTS_MAX;) {
+        enum verdict verdict;
+
+        if (p->prepared + 1 < p->count) {
+            TRY_RETURN(prepare_next(kv, t, p, &ts, &verdict));
+        } else {
+            ASSERT(slice_eq(p->anchor, p->parts[0]->key));
+            status st = decide(kv, t, c, p, begun, ts, &verdict);
+
+            if (status_code(st) == ST_OUTCOME_UNKNOWN && p->count > 1)
+                return settle_decision(kv, t, c, p->anchor, begun, st);
+            if (!st_ok(st) || verdict == DONE)
+                return st;
+        }
+        cuts = verdict == DONE ? 0 : cuts + 1;
+        if (verdict != DONE)
+            TRY_RETURN(cut_again(p));
+    }
+    return status_new(ST_SERIALIZATION, "could not commit: the ranges of the data keep changing");
+}
+
+static status commit_in_pieces(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct parts                p = {.kv = kv, .arena = a};
+    struct engine_batch         writes;
+    status                      st;
+
+    engine_batch_init(&writes, env_heap(kv->env));
+    TRY(st, c->encode(c->encode_arg, 0, &writes), done);
+    TRY(st, cut(&p, engine_batch_encoded(&writes)), done);
+    st = commit_parts(kv, t, c, &p);
+    if (p.prepared > 0 && status_code(st) != ST_OUTCOME_UNKNOWN) /* else they ask for themselves */
+        tell_parts(kv, t, &p, st_ok(st) ? c->ts : 0);
+done:
+    parts_free(&p);
+    engine_batch_deinit(&writes);
+    return st;
+}
+
+/* ---- tables ---- */
+
+enum { VERSION_STAMPED_TABLES = 2 }; /* an older program cannot read their manifest */
+
+status kv_open_runs(struct kv *kv, struct engine_runs **out)
+{
+    if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
+    return engine_runs_open(kv->options.engine, out);
+}
+
+bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
+{
+    return !t->owner.lost && replicator_may_ingest(kv->replicator) &&
+           lock_table_take_span(eval_locks(kv->evaluator), &t->owner, first, last, key_group);
+}
+
+/* This node leads all ranges as long as there is no other node. */
+static status commit_tables(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+{
+    enum verdict verdict;
+    status       st;
+
+    do
+        st = commit_here(kv, t, c, NULL, &verdict);
+    while (st_ok(st) && verdict == MOVED && replicator_may_ingest(kv->replicator));
+    if (!st_ok(st) || verdict == DONE)
+        return st;
+    return status_new(ST_SERIALIZATION, "could not commit: the data moved to another node");
+}
+
+/* ---- the door ---- */
+
+/* The write set is not in one range of this store. `verdict` says what this store has found. */
+static status commit_further(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
+                             uint64_t since_us, enum verdict verdict)
+{
+    bool   declined;
+    status st = commit_in_parallel(kv, t, c, &declined);
+
+    if (!st_ok(st) || !declined)
+        return st;
+    if (verdict == MOVED)
+        st = commit_at_leaseholder(kv, t, c, NULL, &verdict);
+    if (status_code(st) == ST_OUTCOME_UNKNOWN)
+        return commit_settle(kv, t, c, since_us, st);
+    return st_ok(st) && verdict != DONE ? commit_in_pieces(kv, t, c) : st;
+}
+
+status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+{
+    uint64_t     since_us = kv->options.rpc != NULL ? env_mono_us(kv->env) : 0;
+    enum verdict verdict;
+    status       st;
+    bool         cancellable;
+
+    /* Wait for a lease that is moving now, before any latch is held. */
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
+    if (UNLIKELY(c->tables != NULL))
+        return commit_tables(kv, t, c);
+    st = commit_here(kv, t, c, NULL, &verdict);
+    if (LIKELY(verdict == DONE && status_code(st) != ST_OUTCOME_UNKNOWN))
+        return st;
+    cancellable = env_set_cancellable(kv->env, false);
+    if (st_ok(st))
+        st = commit_further(kv, t, c, since_us, verdict);
+    else if (status_code(st) == ST_OUTCOME_UNKNOWN)
+        st = commit_settle(kv, t, c, since_us, st);
+    env_set_cancellable(kv->env, cancellable);
+    return st;
+}

@@ -1,0 +1,311 @@
+/* Proving that a transaction has held all its locks without a gap.
+ *
+ * A lock in this store's table is held while its lease is. A claim is held for `promise_us` after
+ * its store has confirmed the stamp, because no successor grants a lock earlier. */
+#include "base/assert.h"
+#include "kv/advisory.h"
+#include "kv/gateway/span_claims.h"
+
+enum {
+    RECENT_US = 100 * 1000, /* less than a new leaseholder waits for a gateway that falls silent */
+    LOOK_US = 50 * 1000,    /* to ask again when there was no fiber for a question */
+};
+
+/* ---- locks in this store's table ---- */
+
+static const struct lease_id *own_lease(const struct kv_txn *t, size_t position)
+{
+    return position < KV_TXN_LEASES ? &t->leases[position]
+                                    : &t->more_leases[position - KV_TXN_LEASES];
+}
+
+void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id)
+{
+    for (size_t i = t->lease_count; i > 0; i--) {
+        if (memcmp(own_lease(t, i - 1), &id, sizeof id) == 0)
+            return;
+    }
+    if (t->lease_count < KV_TXN_LEASES) {
+        t->leases[t->lease_count++] = id;
+        return;
+    }
+    HEAP_GROW(env_heap(kv->env), t->more_leases, t->lease_count - KV_TXN_LEASES, t->more_capacity);
+    t->more_leases[t->lease_count++ - KV_TXN_LEASES] = id;
+    t->leases_held_us = 0;
+}
+
+void own_leases_forget(struct kv_txn *t)
+{
+    if (UNLIKELY(t->more_leases != NULL))
+        heap_free(t->more_leases);
+    t->more_leases = NULL;
+    t->lease_count = t->more_capacity = 0;
+}
+
+/* Find the leases again, after one has ended or was split. False: a lock has none at the moment. */
+static bool find_own_leases(struct kv *kv, struct kv_txn *t)
+{
+    struct range_lease lease = {0};
+    struct lock_walk   walk = {.owner = &t->owner};
+    uint64_t           leader;
+    slice              key;
+
+    t->lease_count = 0;
+    while (lock_walk_next(&walk, &key)) {
+        if (t->lease_count > 0 && lease_has(&lease, key))
+            continue;
+        if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE) {
+            own_lease_note(kv, t, (struct lease_id){.version = VERSION_UNKNOWN});
+            return false;
+        }
+        own_lease_note(kv, t, lease_id_of(&lease));
+    }
+    return own_span_leases_note(kv, t);
+}
+
+static bool own_leases_hold(struct kv *kv, struct kv_txn *t, uint64_t age_us)
+{
+    /* With many leases, looking at each of them would cost more than the read that asks. */
+    uint64_t now_us = t->lease_count > KV_TXN_LEASES ? env_mono_us(kv->env) : 0;
+
+    if (now_us != 0 && t->leases_held_us != 0 && now_us - t->leases_held_us < age_us)
+        return true;
+    for (size_t i = 0; i < t->lease_count; i++) {
+        if (!lease_id_holds(kv, *own_lease(t, i)))
+            return find_own_leases(kv, t);
+    }
+    t->leases_held_us = now_us;
+    return true;
+}
+
+/* ---- at the gateway ---- */
+
+enum standing { HELD, ASKED, DOUBTED };
+
+/* Ask about the claims that are not known to have been held at `since_us`. */
+static enum standing review_claims(struct kv *kv, const struct kv_txn *t, uint64_t since_us)
+{
+    enum standing standing = HELD;
+
+    if (t->claims == NULL)
+        return HELD;
+    LIST_FOR_EACH (it, &t->claims->shares) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+
+        if (g->is_doubted)
+            return DOUBTED;
+        if (g->held_us < since_us) {
+            grants_ask(kv, g->stamp.node);
+            standing = ASKED;
+        }
+    }
+    return standing;
+}
+
+static status await_answers(struct kv *kv)
+{
+    status st = env_wait(kv->env, &kv->grants_changed, env_deadline(kv->env, LOOK_US));
+
+    if (status_code(st) != ST_TIMED_OUT)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status confirm(struct kv *kv, struct kv_txn *t, uint64_t age_us)
+{
+    uint64_t        now_us = env_mono_us(kv->env), since_us = now_us - MIN(now_us, age_us);
+    struct attempts tries = {0};
+
+    while (!t->owner.lost) {
+        enum standing standing = review_claims(kv, t, since_us);
+
+        if (standing == DOUBTED)
+            TRY_RETURN(claims_renew(kv, t->claims));
+        else if (standing == ASKED)
+            TRY_RETURN(await_answers(kv));
+        else if (own_leases_hold(kv, t, age_us))
+            return STATUS_OK;
+        else /* the lease will be served again, or end and leave claims */
+            TRY_RETURN(attempt_pause(kv, &tries, SLICE_EMPTY));
+    }
+    return locks_were_lost();
+}
+
+static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)
+{
+    switch (certainty) {
+    case KV_LOCKS_RECENT:
+        return RECENT_US;
+    case KV_LOCKS_CURRENT:
+        return on_any_clock(kv->options.promise_us);
+    case KV_LOCKS_FOR_WRITE:
+        return kv->has_old_peers ? 0 : on_any_clock(kv->options.promise_us);
+    case KV_LOCKS_ASKED:
+        break;
+    }
+    return 0;
+}
+
+status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+{
+    uint64_t age_us = allowed_age_us(kv, certainty);
+    status   st;
+
+    if (LIKELY(!t->owner.lost && t->claims == NULL && own_leases_hold(kv, t, age_us)))
+        return STATUS_OK;
+    st = confirm(kv, t, age_us);
+    if (st_ok(st) || status_code(st) == ST_CANCELLED)
+        return st;
+    /* During an upgrade every move to a node of the previous release ends locks. */
+    t->owner.lost |= status_code(st) != ST_FEATURE_NOT_SUPPORTED;
+    st_clear(st);
+    return t->owner.lost ? locks_were_lost() : locks_have_moved();
+}
+
+uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
+{
+    uint64_t held_us = env_mono_us(kv->env);
+
+    if (t->owner.lost || !own_leases_hold(kv, t, 0))
+        return 0;
+    if (t->claims == NULL)
+        return held_us;
+    LIST_FOR_EACH (it, &t->claims->shares) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+
+        if (g->held_us + RECENT_US < held_us)
+            grants_ask(kv, g->stamp.node);
+        held_us = MIN(held_us, g->held_us);
+    }
+    return held_us;
+}
+
+Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
+                               const struct kv_contact *store, struct arena *a)
+{
+    Kv__LockProof *out = ARENA_NEW(a, Kv__LockProof);
+    uint64_t       held_us = env_mono_us(kv->env), until_us;
+    size_t         capacity = 0;
+    struct list    none;
+
+    kv__lock_proof__init(out);
+    out->is_covered = t->covers != NULL;
+    for (size_t i = 0; i < t->lease_count; i++) {
+        struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
+
+        ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
+        out->stamps[out->n_stamps++] = stamp_put(a, &own);
+        if (!lease_id_holds(kv, own.lease))
+            held_us = 0;
+    }
+    list_init(&none);
+    LIST_FOR_EACH (it, t->claims != NULL ? &t->claims->shares : &none) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+
+        ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
+        out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
+        if (g->stamp.node != store->node)
+            held_us = MIN(held_us, g->held_us);
+    }
+    /* The store's clock showed at least clock_us when its last answer arrived here. */
+    until_us = held_us + allowed_age_us(kv, KV_LOCKS_FOR_WRITE);
+    if (held_us != 0 && until_us > store->answered_us)
+        out->until_us = store->clock_us + on_any_clock(until_us - store->answered_us);
+    return out;
+}
+
+/* ---- at a store ---- */
+
+/* The era since which this store has kept all locks of the gateway. */
+static uint64_t kept_from(const struct kv *kv, uint64_t gateway)
+{
+    const struct gateway *g = umap_get(&kv->gateways, gateway);
+
+    return gateway == kv->options.node_id ? 0 : g != NULL ? g->kept_from : UINT64_MAX;
+}
+
+static bool stamp_holds(struct kv *kv, uint64_t gateway, const Kv__Stamp *m)
+{
+    return m->era >= kept_from(kv, gateway) && lease_id_holds(kv, stamp_take(m).lease);
+}
+
+/* A commit may be evaluated after its gateway has given it up and released the locks. */
+static bool is_running(const struct kv *kv, uint64_t gateway, uint64_t txn_id)
+{
+    const struct visitor *v = umap_get(&kv->visitors, txn_id);
+
+    if (gateway != kv->options.node_id)
+        return v != NULL && !v->ended;
+    LIST_FOR_EACH (it, &kv->travellers) {
+        if (CONTAINER_OF(it, struct kv_txn, link)->owner.id == txn_id)
+            return true;
+    }
+    return false;
+}
+
+Kv__Confirmed *locks_confirm_here(struct kv *kv, uint64_t txn_id, const Kv__Confirm *m,
+                                  struct arena *a)
+{
+    Kv__Confirmed *out = ARENA_NEW(a, Kv__Confirmed);
+    bool           runs = txn_id == 0 || is_running(kv, m->gateway, txn_id);
+
+    kv__confirmed__init(out);
+    out->runs = runs;
+    out->kept_from = kept_from(kv, m->gateway);
+    out->n_held = m->n_stamps;
+    out->held = ARENA_ARRAY(a, protobuf_c_boolean, m->n_stamps + 1);
+    for (size_t i = 0; i < m->n_stamps; i++)
+        out->held[i] = runs && stamp_holds(kv, m->gateway, m->stamps[i]);
+    return out;
+}
+
+/* Ask the store of the stamp at `position` about all its stamps, unless that was done before. */
+static bool prove_elsewhere(struct kv *kv, uint64_t gateway, uint64_t txn_id,
+                            const Kv__LockProof *proof, size_t position)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    uint64_t                    node = proof->stamps[position]->node;
+    Kv__Confirm                 m = KV__CONFIRM__INIT;
+    const Kv__Confirmed        *got = NULL;
+    size_t                      capacity = 0, held = 0;
+
+    m.gateway = gateway;
+    for (size_t i = 0; i < proof->n_stamps; i++) {
+        if (proof->stamps[i]->node != node)
+            continue;
+        if (i < position)
+            return true;
+        ARENA_GROW(a, m.stamps, m.n_stamps, capacity);
+        m.stamps[m.n_stamps++] = proof->stamps[i];
+    }
+    st_clear(ask_to_confirm(kv, node, txn_id, &m, a, &got));
+    while (got != NULL && held < got->n_held && got->held[held])
+        held++;
+    return held == m.n_stamps;
+}
+
+/* Ask the gateway. If it runs the transaction now, it has released none of its locks before. */
+static bool runs_at_gateway(struct kv *kv, uint64_t gateway, uint64_t txn_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Kv__Confirm                 m = KV__CONFIRM__INIT;
+    const Kv__Confirmed        *got = NULL;
+
+    m.gateway = gateway;
+    st_clear(ask_to_confirm(kv, gateway, txn_id, &m, a, &got));
+    return got != NULL && got->runs;
+}
+
+bool locks_prove(struct kv *kv, uint64_t gateway, uint64_t txn_id, const Kv__LockProof *m)
+{
+    bool is_promised = env_mono_us(kv->env) < m->until_us, held = true;
+
+    for (size_t i = 0; i < m->n_stamps && held; i++) {
+        if (m->stamps[i]->node == kv->options.node_id)
+            held = stamp_holds(kv, gateway, m->stamps[i]);
+        else
+            held = is_promised || prove_elsewhere(kv, gateway, m->is_covered ? 0 : txn_id, m, i);
+    }
+    return held && (is_promised || !m->is_covered || runs_at_gateway(kv, gateway, txn_id));
+}

@@ -1,0 +1,263 @@
+/* The end of parallel commits: all parts write their versions, then all drop their markers.
+ *
+ * Nobody waits for this, so one fiber does it for all transactions of the node, ten times a second,
+ * with one request to each store. Under load most parts are resolved by then, and the request only
+ * confirms it. A transaction that does not get finished here is left to the recovery of its
+ * stores. */
+#include "base/assert.h"
+#include "kv/gateway/kv_parallel.h"
+
+enum {
+    MS = 1000,
+    TICK_US = 100 * MS,
+    SETTLE_US = 20 * MS, /* so long a part may wait for an entry that takes it along */
+    CALL_US = 400 * MS,
+    TICKS_MAX = 30,      /* for one transaction */
+    ENDINGS_MAX = 16384, /* in one request */
+};
+
+struct unfinished_part {
+    slice key;
+    bool  is_done; /* with the present step */
+};
+
+/* In one allocation, with the keys behind the parts. */
+struct unfinished {
+    struct unfinished     *next;
+    uint64_t               txn_id, due_us;
+    hlc_ts                 ts;
+    int                    ticks;
+    bool                   is_coordinator, forgets;
+    size_t                 count;
+    struct unfinished_part parts[];
+};
+
+/* ---- at a store ---- */
+
+/* Whether this store holds the key's lease, and knows its records. */
+static status find_lease(struct kv *kv, slice key, struct range_lease *lease, bool *is_here)
+{
+    uint64_t leader;
+
+    *is_here = replicator_find(kv->replicator, key, lease, &leader) == RANGE_HERE;
+    return *is_here ? stage_await(kv->evaluator, key) : STATUS_OK;
+}
+
+static bool is_resolved(const struct kv *kv, const Kv__Ending *m)
+{
+    return m->forget || stage_is_resolved(kv->evaluator, m->txn_id, pb_slice(m->key));
+}
+
+static status finish_here(struct kv *kv, const Kv__Finish *m, struct arena *a,
+                          protobuf_c_boolean *done)
+{
+    struct range_lease *leases = ARENA_ARRAY(a, struct range_lease, m->n_endings + 1);
+    bool                must_write = false;
+
+    for (size_t i = 0; i < m->n_endings; i++) {
+        const Kv__Ending *ending = m->endings[i];
+        bool              is_here;
+
+        TRY_RETURN(find_lease(kv, pb_slice(ending->key), &leases[i], &is_here));
+        done[i] = is_here;
+        if (ending->forget)
+            stage_forget(kv->evaluator, ending->txn_id);
+        else
+            TRY_RETURN(stage_decide(kv->evaluator, ending->txn_id, ending->ts));
+        must_write |= is_here && !is_resolved(kv, ending);
+    }
+    if (must_write)
+        stage_write_pending(kv->evaluator);
+    for (size_t i = 0; i < m->n_endings; i++)
+        done[i] = done[i] && is_resolved(kv, m->endings[i]) &&
+                  replicator_holds(kv->replicator, &leases[i]);
+    return STATUS_OK;
+}
+
+status serve_finish(struct kv *kv, const Kv__Finish *m, struct arena *a, Kv__Answer *answer)
+{
+    Kv__Finished *out = ARENA_NEW(a, Kv__Finished);
+
+    kv__finished__init(out);
+    out->done = ARENA_ARRAY(a, protobuf_c_boolean, m->n_endings + 1);
+    out->n_done = m->n_endings;
+    answer->of_case = KV__ANSWER__OF_FINISHED;
+    answer->finished = out;
+    return finish_here(kv, m, a, out->done);
+}
+
+/* ---- one tick ---- */
+
+/* The request of a tick to one store. */
+struct errand {
+    uint64_t                 node; /* 0: this one */
+    Kv__Finish               request;
+    struct unfinished_part **parts;
+    size_t                   capacity, part_capacity;
+};
+
+struct tick {
+    struct kv     *kv;
+    struct arena  *arena;
+    struct errand *errands;
+    size_t         count, capacity;
+};
+
+static struct errand *errand_to(struct tick *t, uint64_t node)
+{
+    for (size_t i = 0; i < t->count; i++) {
+        if (t->errands[i].node == node && t->errands[i].request.n_endings < ENDINGS_MAX)
+            return &t->errands[i];
+    }
+    ARENA_GROW(t->arena, t->errands, t->count, t->capacity);
+    t->errands[t->count] = (struct errand){.node = node, .request = KV__FINISH__INIT};
+    return &t->errands[t->count++];
+}
+
+/* Does not wait for a range that has no leaseholder now. */
+static void add_ending(struct tick *t, const struct unfinished *u, struct unfinished_part *part)
+{
+    struct attempts once = {.give_up_us = 1};
+    uint64_t        node;
+    status          st = attempt_next(t->kv, part->key, &once, &node);
+    struct errand  *e;
+    Kv__Ending     *m;
+
+    if (!st_ok(st)) {
+        st_clear(st);
+        return;
+    }
+    e = errand_to(t, node);
+    m = ARENA_NEW(t->arena, Kv__Ending);
+    kv__ending__init(m);
+    m->txn_id = u->txn_id;
+    m->key = pb_bytes(part->key);
+    m->ts = u->ts;
+    m->forget = u->forgets;
+    ARENA_GROW(t->arena, e->parts, e->request.n_endings, e->part_capacity);
+    ARENA_GROW(t->arena, e->request.endings, e->request.n_endings, e->capacity);
+    e->parts[e->request.n_endings] = part;
+    e->request.endings[e->request.n_endings++] = m;
+}
+
+static status send_errand(struct tick *t, struct errand *e, protobuf_c_boolean *done)
+{
+    struct ask q;
+
+    if (e->node == 0)
+        return finish_here(t->kv, &e->request, t->arena, done);
+    ask_init(&q, SLICE_EMPTY, t->arena);
+    q.request.of_case = KV__REQUEST__OF_FINISH;
+    q.request.finish = &e->request;
+    TRY_RETURN(ask_node(t->kv, NULL, &q, e->node, CALL_US));
+    if (q.answer->of_case != KV__ANSWER__OF_FINISHED ||
+        q.answer->finished->n_done != e->request.n_endings)
+        return ask_malformed(&q);
+    memcpy(done, q.answer->finished->done, e->request.n_endings * sizeof *done);
+    return STATUS_OK;
+}
+
+static void run_errand(struct tick *t, struct errand *e)
+{
+    protobuf_c_boolean *done = ARENA_ARRAY(t->arena, protobuf_c_boolean, e->request.n_endings);
+    status              st = send_errand(t, e, done);
+
+    for (size_t i = 0; i < e->request.n_endings; i++) {
+        e->parts[i]->is_done = st_ok(st) && done[i];
+        if (!e->parts[i]->is_done)
+            route_forget(t->kv, e->parts[i]->key);
+    }
+    st_clear(st);
+}
+
+/* Go on to the next step if all parts have done theirs. Returns whether work is left. */
+static bool advance(struct kv *kv, struct unfinished *u)
+{
+    size_t done = 0;
+
+    for (size_t i = 0; i < u->count; i++)
+        done += u->parts[i].is_done;
+    if (done < u->count && !(kv_has_stage_bug(kv, STAGE_BUG_EARLY_FORGET) && done > 0))
+        return ++u->ticks < TICKS_MAX;
+    if (u->ts == 0 || u->forgets)
+        return false;
+    if (!u->is_coordinator) {
+        stage_note_told(kv->evaluator, u->txn_id);
+        return false;
+    }
+    u->forgets = true;
+    for (size_t i = 0; i < u->count; i++)
+        u->parts[i].is_done = false;
+    return true;
+}
+
+static void enqueue(struct kv *kv, struct unfinished *u)
+{
+    u->next = kv->unfinished;
+    kv->unfinished = u;
+}
+
+static void run_tick(struct kv *kv, uint64_t now_us)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct tick                 t = {.kv = kv, .arena = a};
+    struct unfinished          *all = kv->unfinished;
+
+    kv->unfinished = NULL;
+    for (struct unfinished *u = all; u != NULL; u = u->next) {
+        for (size_t i = 0; i < u->count && u->due_us <= now_us; i++) {
+            if (!u->parts[i].is_done)
+                add_ending(&t, u, &u->parts[i]);
+        }
+    }
+    for (size_t i = 0; i < t.count; i++)
+        run_errand(&t, &t.errands[i]);
+    for (struct unfinished *u = all, *next; u != NULL; u = next) {
+        next = u->next;
+        if (advance(kv, u))
+            enqueue(kv, u);
+        else
+            heap_free(u);
+    }
+}
+
+static void finisher_main(struct env *env, void *arg)
+{
+    struct kv *kv = arg;
+
+    while (kv->unfinished != NULL && !kv->stopping) {
+        st_clear(env_wait(env, &kv->stop, env_deadline(env, TICK_US)));
+        run_tick(kv, kv->stopping ? UINT64_MAX : env_mono_us(env));
+    }
+    for (struct unfinished *u; (u = kv->unfinished) != NULL; heap_free(u))
+        kv->unfinished = u->next;
+    kv->finishing = false;
+    background_end(kv);
+}
+
+void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_keys *parts,
+                  bool is_coordinator)
+{
+    size_t             size = sizeof(struct unfinished);
+    struct unfinished *u;
+    char              *bytes;
+
+    if (!kv->finishing)
+        kv->finishing = background_start(kv, "kv finish", finisher_main, kv);
+    if (!kv->finishing)
+        return;
+    for (size_t i = 0; i < parts->count; i++)
+        size += sizeof(struct unfinished_part) + parts->keys[i].size;
+    u = heap_must_alloc(env_heap(kv->env), 1, size);
+    u->txn_id = txn_id;
+    u->ts = ts;
+    u->due_us = env_deadline(kv->env, SETTLE_US);
+    u->is_coordinator = is_coordinator;
+    u->count = parts->count;
+    bytes = (char *)&u->parts[u->count];
+    for (size_t i = 0; i < u->count; bytes += parts->keys[i++].size) {
+        memcpy(bytes, parts->keys[i].data, parts->keys[i].size);
+        u->parts[i].key = slice_make(bytes, parts->keys[i].size);
+    }
+    enqueue(kv, u);
+}

@@ -1,0 +1,530 @@
+/* The coordinator of a parallel commit.
+ *
+ * It divides the write set into *shares* by leaseholder, and sends them all at once. It need not
+ * know the bounds of ranges: each store cuts its share into parts. Writes that a store has not
+ * staged, because a lease has moved, are divided again and sent in a further round. Their first key
+ * is named by the records that exist, and stays the first key of a part.
+ *
+ * The transaction has committed when the last part is staged. So "not committed" is certain only if
+ * some writes are known not to be staged, since nobody else sends them. */
+#include "base/assert.h"
+#include "kv/kv_locks.h"
+#include "kv/gateway/kv_parallel.h"
+#include "range/keys.h"
+#include "rpc/version.h"
+
+enum {
+    WRITES_SIZE_MAX = 512 << 10, /* parts stay in memory, and a share is one message */
+    STAGE_US = 2000 * 1000,
+    PROOFS_MAX = 5, /* times that the stamps of the locks may change */
+};
+
+struct coordinator;
+
+/* The writes of one round for one store. */
+struct shipment {
+    struct coordinator *k;
+    uint64_t            node; /* 0: this one */
+    slice               key;
+    char               *bytes; /* of the batch, unless it is all that the round has */
+    uint64_t           *fresh;
+    size_t              key_count;
+    struct stage_share  share;
+    struct ask          ask;
+    struct fiber       *fiber;
+    status              st;
+    bool                is_unproved;
+};
+
+struct coordinator {
+    struct kv        *kv;
+    struct kv_txn    *t;
+    struct kv_commit *c;
+    struct arena     *arena;
+    struct own_proof  proof;
+    hlc_ts            begun, ts;
+    uint64_t          since_us;
+    slice            *unstaged; /* batches that are known not to be staged */
+    size_t            unstaged_count, unstaged_capacity;
+    struct part_keys  parts; /* that are staged, or may be */
+    uint64_t         *nodes; /* that have such parts, and lack the verdict; 0: this one */
+    size_t            node_count, node_capacity;
+    int               rounds, proofs;
+    bool              is_busy;
+    bool   is_whole; /* another store has got all writes, and may commit them in one range */
+    status unknown;  /* the answer for some share was lost */
+};
+
+static slice first_key(slice batch)
+{
+    struct batch_op op = {0};
+
+    (void)batch_take_op(&batch, &op);
+    return op.key;
+}
+
+static void add_unstaged(struct coordinator *k, slice batch)
+{
+    ARENA_GROW(k->arena, k->unstaged, k->unstaged_count, k->unstaged_capacity);
+    k->unstaged[k->unstaged_count++] = batch;
+}
+
+/* ---- dividing ---- */
+
+struct round {
+    struct shipment *all;
+    size_t           count, capacity;
+    size_t          *of_key; /* the position of its shipment, for each key */
+    size_t           key_count, key_capacity;
+};
+
+static size_t shipment_to(struct coordinator *k, struct round *r, uint64_t node, slice key)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->all[i].node == node)
+            return i;
+    }
+    ARENA_GROW(k->arena, r->all, r->count, r->capacity);
+    r->all[r->count] = (struct shipment){.k = k, .node = node, .key = key};
+    return r->count++;
+}
+
+static status assign_keys(struct coordinator *k, slice batch, struct round *r)
+{
+    struct attempts tries = {0};
+    struct batch_op op;
+
+    for (slice rest = batch; batch_take_op(&rest, &op); batch = rest) {
+        uint64_t node;
+        size_t   at;
+
+        TRY_RETURN(attempt_next(k->kv, op.key, &tries, &node));
+        at = shipment_to(k, r, node, op.key);
+        r->all[at].share.batch.size += batch.size - rest.size;
+        r->all[at].key_count++;
+        ARENA_GROW(k->arena, r->of_key, r->key_count, r->key_capacity);
+        r->of_key[r->key_count++] = at;
+    }
+    return STATUS_OK;
+}
+
+static void fill_shipments(struct coordinator *k, slice batch, struct round *r)
+{
+    const struct latch *all = &k->c->latch;
+    bool                knows_fresh = k->rounds == 0 && all->point_count == r->key_count;
+    struct batch_op     op;
+    size_t              position = 0;
+
+    for (struct shipment *s = r->all; s < r->all + r->count; s++) {
+        s->bytes = r->count > 1 ? arena_alloc(k->arena, s->share.batch.size) : NULL;
+        s->share.batch = (slice){s->bytes != NULL ? s->bytes : batch.data, 0};
+        s->share.fresh = s->fresh = ARENA_ARRAY(k->arena, uint64_t, s->key_count);
+        s->key_count = 0;
+    }
+    for (slice rest = batch; batch_take_op(&rest, &op); batch = rest, position++) {
+        struct shipment *s = &r->all[r->of_key[position]];
+
+        if (s->bytes != NULL)
+            memcpy(s->bytes + s->share.batch.size, batch.data, batch.size - rest.size);
+        s->share.batch.size += batch.size - rest.size;
+        if (knows_fresh && all->points[position].leaves_no_garbage)
+            s->fresh[s->share.fresh_count++] = s->key_count;
+        s->key_count++;
+    }
+}
+
+/* Taking a lock may show that a lease has moved; then divide again. */
+static status divide(struct coordinator *k, slice batch, struct round *r)
+{
+    for (bool is_ready = false; !is_ready;) {
+        r->count = r->key_count = 0;
+        TRY_RETURN(assign_keys(k, batch, r));
+        is_ready = true;
+        for (size_t i = 0; i < r->count && is_ready; i++) {
+            if (r->all[i].node != 0)
+                TRY_RETURN(commit_visit(k->kv, k->t, r->all[i].node, r->all[i].key, &is_ready));
+        }
+    }
+    fill_shipments(k, batch, r);
+    return STATUS_OK;
+}
+
+/* ---- sending ---- */
+
+/* One share of the first round proves the reads up to the timestamp that all are asked for. A share
+ * that is pushed above it proves them itself. */
+static void describe(struct coordinator *k, const struct round *r, struct shipment *s)
+{
+    struct stage_share *share = &s->share;
+    struct part_keys    others = {0};
+
+    for (size_t i = 0; i < k->parts.count; i++)
+        part_keys_add(&others, k->arena, k->parts.keys[i]);
+    for (size_t i = 0; i < k->unstaged_count; i++)
+        part_keys_add(&others, k->arena, first_key(k->unstaged[i]));
+    for (size_t i = 0; i < r->count; i++) {
+        if (&r->all[i] != s)
+            part_keys_add(&others, k->arena, r->all[i].key);
+    }
+    share->txn_id = k->t->owner.id;
+    share->others = others.keys;
+    share->other_count = others.count;
+    share->begun = k->begun;
+    share->ts = k->ts;
+    share->read_ts = k->c->read_ts;
+    share->proved_ts = k->rounds == 0 && s != r->all ? k->ts : 0;
+    share->prove = k->c->read_count > 0 ? own_proof_of_reads : NULL;
+    share->confirm = own_proof_of_locks;
+    share->prove_arg = &k->proof;
+    share->load = k->kv->load;
+    share->arena = k->arena;
+}
+
+static void put_request(struct coordinator *k, struct shipment *s, Kv__Span **reads)
+{
+    const struct stage_share *share = &s->share;
+    Kv__Commit               *m = ARENA_NEW(k->arena, Kv__Commit);
+
+    kv__commit__init(m);
+    m->batch = pb_bytes(share->batch);
+    m->ts = share->ts;
+    m->read_ts = share->read_ts;
+    m->reads = reads;
+    m->n_reads = k->c->read_count;
+    m->fresh = s->fresh;
+    m->n_fresh = share->fresh_count;
+    m->keep_locks = k->c->keep_locks || share->other_count > 0; /* other stores may ask for them */
+    m->locks = locks_put_proof(k->kv, k->t, contact_get(k->t, s->node), k->arena);
+    m->staging = ARENA_NEW(k->arena, Kv__Staging);
+    kv__staging__init(m->staging);
+    m->staging->begun = share->begun;
+    m->staging->proved_ts = share->proved_ts;
+    m->staging->others = put_keys(k->arena, share->others, share->other_count);
+    m->staging->n_others = share->other_count;
+    ask_init(&s->ask, s->key, k->arena);
+    s->ask.request.of_case = KV__REQUEST__OF_COMMIT;
+    s->ask.request.commit = m;
+}
+
+/* The store may have acted on an answer that makes no sense. */
+static status bad_answer(const struct shipment *s)
+{
+    return status_new(ST_OUTCOME_UNKNOWN, "node %llu gave an invalid answer to a commit",
+                      (unsigned long long)s->node);
+}
+
+static status take_pieces(struct shipment *s, const Kv__Committed *m)
+{
+    struct stage_share *share = &s->share;
+    slice               rest = share->batch;
+
+    share->pieces = ARENA_ARRAY(share->arena, struct stage_piece, m->n_pieces + 1);
+    for (; share->piece_count < m->n_pieces; share->piece_count++) {
+        const Kv__Piece *piece = m->pieces[share->piece_count];
+
+        if (piece->size == 0 || piece->size > rest.size ||
+            !batch_is_valid(slice_make(rest.data, piece->size)))
+            return bad_answer(s);
+        share->pieces[share->piece_count] =
+            (struct stage_piece){slice_make(rest.data, piece->size), piece->is_staged};
+        rest = slice_from(rest, piece->size);
+    }
+    return rest.size == 0 || (m->committed && m->n_pieces == 0) ? STATUS_OK : bad_answer(s);
+}
+
+static status stage_elsewhere(struct shipment *s)
+{
+    struct stage_share  *share = &s->share;
+    const Kv__Committed *got;
+    status               st = ask_node(s->k->kv, s->k->t, &s->ask, s->node, STAGE_US);
+
+    share->result = STAGE_MOVED;
+    if (status_code(st) == ST_CONNECTION_REFUSED || status_code(st) == ST_ADMIN_SHUTDOWN) {
+        st_clear(st);
+        return STATUS_OK;
+    }
+    if (!st_ok(st) || s->ask.answer->moved)
+        return st;
+    if (s->ask.answer->of_case != KV__ANSWER__OF_COMMITTED)
+        return bad_answer(s);
+    got = s->ask.answer->committed;
+    s->is_unproved = got->unproved;
+    if (got->unproved || got->busy) {
+        share->result = got->busy ? STAGE_BUSY : STAGE_MOVED;
+        return STATUS_OK;
+    }
+    share->result = got->committed ? STAGE_COMMITTED : STAGE_PROPOSED;
+    share->ts = got->ts;
+    share->pushed = got->pushed;
+    share->refreshed = got->refreshed;
+    return take_pieces(s, got);
+}
+
+static void ship(struct env *env, void *arg)
+{
+    struct shipment *s = arg;
+
+    (void)env;
+    s->st = s->node == 0 ? stage_share(s->k->kv->evaluator, &s->share) : stage_elsewhere(s);
+}
+
+/* This fiber takes the share of this store, or else the first. */
+static void ship_all(struct coordinator *k, struct round *r)
+{
+    struct shipment *own = r->all;
+    Kv__Span       **reads = NULL;
+
+    for (struct shipment *s = r->all; s < r->all + r->count; s++) {
+        describe(k, r, s);
+        if (s->node == 0) {
+            own = s;
+            continue;
+        }
+        if (reads == NULL)
+            reads = put_spans(k->arena, k->c->reads, k->c->read_count);
+        put_request(k, s, reads);
+    }
+    for (struct shipment *s = r->all; s < r->all + r->count; s++) {
+        if (s != own)
+            s->st = env_spawn(k->kv->env, "kv stage", ship, s, &s->fiber);
+    }
+    ship(k->kv->env, own);
+    for (struct shipment *s = r->all; s < r->all + r->count; s++) {
+        if (s->fiber != NULL)
+            fiber_join(s->fiber);
+    }
+}
+
+/* ---- results ---- */
+
+static void note_node(struct coordinator *k, uint64_t node)
+{
+    for (size_t i = 0; i < k->node_count; i++) {
+        if (k->nodes[i] == node)
+            return;
+    }
+    ARENA_GROW(k->arena, k->nodes, k->node_count, k->node_capacity);
+    k->nodes[k->node_count++] = node;
+}
+
+static void forget_routes(struct kv *kv, slice batch)
+{
+    struct batch_op op;
+
+    while (batch_take_op(&batch, &op))
+        route_forget(kv, op.key);
+}
+
+static void note_pieces(struct coordinator *k, const struct shipment *s)
+{
+    const struct stage_share *share = &s->share;
+
+    k->ts = MAX(k->ts, share->ts);
+    k->c->pushed |= share->pushed;
+    for (size_t i = 0; i < share->piece_count; i++) {
+        if (share->pieces[i].is_staged)
+            part_keys_add(&k->parts, k->arena, first_key(share->pieces[i].batch));
+        else
+            add_unstaged(k, share->pieces[i].batch);
+    }
+    if (share->result == STAGE_PROPOSED)
+        note_node(k, s->node);
+    else if (s->node != 0 && !k->c->keep_locks)
+        contact_get(k->t, s->node)->locks = false;
+}
+
+/* Returns the error of a share that will never be staged. */
+static status note_result(struct coordinator *k, const struct shipment *s)
+{
+    k->c->refreshed |= s->share.refreshed;
+    if (status_code(s->st) == ST_OUTCOME_UNKNOWN) {
+        st_clear(k->unknown);
+        k->unknown = s->st;
+        part_keys_add(&k->parts, k->arena, s->key);
+        note_node(k, s->node);
+        return STATUS_OK;
+    }
+    TRY_RETURN(s->st);
+    if (s->share.result == STAGE_MOVED || s->share.result == STAGE_BUSY) {
+        k->is_busy |= s->share.result == STAGE_BUSY;
+        if (s->share.result == STAGE_MOVED && !s->is_unproved)
+            forget_routes(k->kv, s->share.batch);
+        add_unstaged(k, s->share.batch);
+    } else {
+        note_pieces(k, s);
+    }
+    return STATUS_OK;
+}
+
+static status run_round(struct coordinator *k, slice batch)
+{
+    struct round r = {0};
+    bool         is_unproved = false;
+    status       st = STATUS_OK;
+
+    TRY_RETURN(divide(k, batch, &r));
+    TRY_RETURN(kv_confirm_locks(k->kv, k->t, KV_LOCKS_RECENT));
+    ship_all(k, &r);
+    k->rounds++;
+    k->is_whole = r.all[0].node != 0 && r.all[0].share.other_count == 0;
+    for (size_t i = 0; i < r.count; i++) {
+        status own = note_result(k, &r.all[i]);
+
+        is_unproved |= r.all[i].is_unproved;
+        if (st_ok(st))
+            st = own;
+        else
+            st_clear(own);
+    }
+    if (!st_ok(st) || !is_unproved)
+        return st;
+    return ++k->proofs == PROOFS_MAX ? locks_have_moved()
+                                     : kv_confirm_locks(k->kv, k->t, KV_LOCKS_ASKED);
+}
+
+/* After an error some writes are not staged. */
+static status stage_all(struct coordinator *k, slice batch)
+{
+    struct attempts tries = {0};
+
+    TRY_RETURN(run_round(k, batch));
+    while (k->unstaged_count > 0 && !k->is_busy && st_ok(k->unknown)) {
+        batch = k->unstaged[--k->unstaged_count];
+        TRY_RETURN(attempt_pause(k->kv, &tries, first_key(batch)));
+        TRY_RETURN(run_round(k, batch));
+    }
+    return STATUS_OK;
+}
+
+/* ---- the verdict ---- */
+
+/* All writes were sent, and some answer was lost. */
+static status settle(struct coordinator *k)
+{
+    status unknown = k->unknown, st = STATUS_OK;
+    hlc_ts ts = 0;
+
+    k->unknown = STATUS_OK;
+    if (!kv_has_stage_bug(k->kv, STAGE_BUG_NO_PROBE))
+        st = find_verdict(k->kv, k->t->owner.id, k->arena, &k->parts, &ts);
+    if (!st_ok(st) || (ts == 0 && commit_is_forgotten(k->kv, k->begun))) {
+        st_clear(st);
+        return unknown;
+    }
+    if (ts == 0 && k->is_whole) {
+        st = commit_settle(k->kv, k->t, k->c, k->since_us, unknown);
+        k->ts = k->c->ts;
+        if (st_ok(st))
+            k->parts.count = k->node_count = 0;
+        return st;
+    }
+    st_clear(unknown);
+    k->ts = ts;
+    return ts != 0 ? STATUS_OK : commit_was_lost();
+}
+
+/* One message, without an answer, opens the latches at a store and releases the locks behind them.
+ * If it is lost, the verdict comes with finish_later(). */
+static void tell_node(struct coordinator *k, uint64_t node, hlc_ts ts, bool keeps_locks)
+{
+    uint64_t     txn_id = k->t->owner.id;
+    Kv__Decision decision = KV__DECISION__INIT;
+    Kv__End      m = KV__END__INIT;
+
+    decision.txn_id = txn_id;
+    decision.ts = ts;
+    m.decision = &decision;
+    m.ended = &txn_id;
+    m.n_ended = !keeps_locks;
+    if (rpc_send(k->kv->options.rpc, node, RPC_KV_END, &m.base) && !keeps_locks)
+        contact_get(k->t, node)->locks = false;
+}
+
+static void tell(struct coordinator *k, hlc_ts ts)
+{
+    for (size_t i = 0; i < k->node_count; i++) {
+        if (k->nodes[i] == 0)
+            st_clear(stage_decide(k->kv->evaluator, k->t->owner.id, ts));
+        else
+            tell_node(k, k->nodes[i], ts, ts == 0 || k->c->keep_locks);
+    }
+    if (k->parts.count > 0)
+        finish_later(k->kv, k->t->owner.id, ts, &k->parts, true);
+}
+
+static status coordinate(struct coordinator *k, slice batch, bool *declined)
+{
+    status st = stage_all(k, batch);
+
+    if (status_code(st) == ST_OUTCOME_UNKNOWN) { /* of a question, not of a share */
+        st_clear(st);
+        st = commit_was_lost();
+    }
+    if (st_ok(st) && k->unstaged_count > 0) {
+        *declined = st_ok(k->unknown);
+        st = *declined ? STATUS_OK : commit_was_lost();
+    } else if (st_ok(st) && !st_ok(k->unknown)) {
+        st = settle(k);
+    }
+    st_clear(k->unknown);
+    if (status_code(st) == ST_OUTCOME_UNKNOWN) /* the stores will recover it */
+        return st;
+    tell(k, st_ok(st) && !*declined ? k->ts : 0);
+    if (st_ok(st) && !*declined)
+        k->c->ts = k->ts;
+    return st;
+}
+
+/* ---- the door ---- */
+
+static bool knows_old_store(const struct kv_txn *t)
+{
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->is_old)
+            return true;
+    }
+    return false;
+}
+
+/* Followers hear of system keys when the versions are written, which must not be put off. */
+static bool may_be_staged(struct kv *kv, const struct kv_txn *t, const struct latch *writes)
+{
+    return (writes->point_count > 1 || writes->span_count > 0) &&
+           (uint8_t)latch_first_key(writes).data[0] > KEY_SPACE_SYSTEM &&
+           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) && !knows_old_store(t);
+}
+
+/* Spans that are cleared come first. */
+static bool has_only_points(slice batch)
+{
+    struct batch_op op;
+
+    return batch_take_op(&batch, &op) && op.kind != BATCH_CLEAR_RANGE;
+}
+
+status commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_commit *c, bool *declined)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct coordinator          k = {.kv = kv,
+                                     .t = t,
+                                     .c = c,
+                                     .arena = a,
+                                     .proof = {kv, t, c},
+                                     .ts = c->ts,
+                                     .since_us = env_mono_us(kv->env)};
+    slice                       batch;
+    status                      st = STATUS_OK;
+
+    *declined = !may_be_staged(kv, t, &c->latch);
+    if (*declined)
+        return STATUS_OK;
+    engine_batch_reset(c->batch);
+    TRY_RETURN(hlc_now(kv->options.clock, &k.begun));
+    TRY_RETURN(c->encode(c->encode_arg, 0, c->batch));
+    batch = engine_batch_encoded(c->batch);
+    *declined = batch.size > WRITES_SIZE_MAX || !has_only_points(batch);
+    if (!*declined)
+        st = coordinate(&k, batch, declined);
+    engine_batch_reset(c->batch);
+    return st;
+}

@@ -1,0 +1,187 @@
+/* The end of a commit over several ranges: the parts learn the decision, then the record of the
+ * decision is deleted. Normally the coordinator does this at once, in a fiber of its own. If it is
+ * gone, the stores do it: a prepared part asks the anchor for the decision, and the anchor tells
+ * the parts. */
+#include "base/assert.h"
+#include "kv/gateway/kv_parallel.h"
+
+enum { LEFT_BEHIND_US = 3 * 1000 * 1000 };
+
+/* ---- one part, one decision ---- */
+
+static status ask_to_resolve(struct kv *kv, uint64_t txn_id, slice key, hlc_ts ts, bool *moved)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Resolve                 m;
+
+    ask_init(&q, key, a);
+    kv__resolve__init(&m);
+    m.key = pb_bytes(key);
+    m.ts = ts;
+    q.request.txn_id = txn_id;
+    q.request.of_case = KV__REQUEST__OF_RESOLVE;
+    q.request.resolve = &m;
+    TRY_RETURN(ask(kv, NULL, &q));
+    *moved = q.answer == NULL;
+    return STATUS_OK;
+}
+
+static status resolve_part(struct kv *kv, uint64_t txn_id, slice key, hlc_ts ts)
+{
+    bool moved;
+
+    do {
+        TRY_RETURN(local_resolve(kv, key, txn_id, ts, &moved));
+        if (moved)
+            TRY_RETURN(ask_to_resolve(kv, txn_id, key, ts, &moved));
+    } while (moved);
+    return STATUS_OK;
+}
+
+static status ask_to_decide(struct kv *kv, uint64_t txn_id, slice anchor, bool forget,
+                            bool *committed, hlc_ts *ts, bool *moved)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct ask                  q;
+    Kv__Decide                  m;
+
+    ask_init(&q, anchor, a);
+    kv__decide__init(&m);
+    m.anchor = pb_bytes(anchor);
+    m.forget = forget;
+    q.request.txn_id = txn_id;
+    q.request.of_case = KV__REQUEST__OF_DECIDE;
+    q.request.decide = &m;
+    TRY_RETURN(ask(kv, NULL, &q));
+    *moved = q.answer == NULL;
+    if (*moved)
+        return STATUS_OK;
+    if (q.answer->of_case != KV__ANSWER__OF_COMMITTED)
+        return ask_malformed(&q);
+    *committed = q.answer->committed->committed;
+    *ts = q.answer->committed->ts;
+    return STATUS_OK;
+}
+
+status find_decision(struct kv *kv, uint64_t txn_id, slice anchor, bool *committed, hlc_ts *ts)
+{
+    bool moved;
+
+    do {
+        TRY_RETURN(local_decide(kv, anchor, txn_id, committed, ts, &moved));
+        if (moved)
+            TRY_RETURN(ask_to_decide(kv, txn_id, anchor, false, committed, ts, &moved));
+    } while (moved);
+    return STATUS_OK;
+}
+
+static status forget_decision(struct kv *kv, uint64_t txn_id, slice anchor)
+{
+    bool   moved, committed;
+    hlc_ts ts;
+
+    do {
+        local_forget_decision(kv, anchor, txn_id, &moved);
+        if (moved)
+            TRY_RETURN(ask_to_decide(kv, txn_id, anchor, true, &committed, &ts, &moved));
+    } while (moved);
+    return STATUS_OK;
+}
+
+static status resolve_parts(struct kv *kv, uint64_t txn_id, hlc_ts ts, const slice *parts,
+                            size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(resolve_part(kv, txn_id, parts[i], ts));
+    return STATUS_OK;
+}
+
+/* ---- by the coordinator ---- */
+
+struct resolution {
+    struct kv    *kv;
+    struct arena *arena;
+    uint64_t      txn_id;
+    hlc_ts        ts;
+    slice         anchor;
+    slice        *parts;
+    size_t        count;
+};
+
+static void resolution_main(struct env *env, void *arg)
+{
+    struct resolution *r = arg;
+    struct kv         *kv = r->kv;
+    status             st = resolve_parts(kv, r->txn_id, r->ts, r->parts, r->count);
+
+    (void)env;
+    if (st_ok(st) && r->ts != 0)
+        st = forget_decision(kv, r->txn_id, r->anchor);
+    st_clear(st); /* after an error the stores finish it */
+    arena_free(r->arena);
+    background_end(kv);
+}
+
+void resolve_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, slice anchor, const slice *parts,
+                   size_t count)
+{
+    struct arena      *a = arena_new(env_heap(kv->env), NULL);
+    struct resolution *r = ARENA_NEW(a, struct resolution);
+
+    *r = (struct resolution){.kv = kv,
+                             .arena = a,
+                             .txn_id = txn_id,
+                             .ts = ts,
+                             .anchor = arena_copy(a, anchor),
+                             .parts = ARENA_ARRAY(a, slice, count)};
+    for (; r->count < count; r->count++)
+        r->parts[r->count] = arena_copy(a, parts[r->count]);
+    if (!background_start(kv, "kv resolve", resolution_main, r))
+        arena_free(a); /* the parts will ask */
+}
+
+/* ---- by the stores ---- */
+
+static status see_to(struct kv *kv, const struct eval_leftover *l)
+{
+    bool   committed = false;
+    hlc_ts ts = 0;
+
+    if (l->part_count > 0) {
+        TRY_RETURN(resolve_parts(kv, l->txn_id, l->ts, l->parts, l->part_count));
+        eval_note_told(kv->evaluator, l->anchor, l->txn_id);
+        return STATUS_OK;
+    }
+    TRY_RETURN(find_decision(kv, l->txn_id, l->anchor, &committed, &ts));
+    return resolve_part(kv, l->txn_id, l->part, committed ? ts : 0);
+}
+
+static void recovery_main(struct env *env, void *arg)
+{
+    struct kv           *kv = arg;
+    struct arena        *a = arena_new(env_heap(env), NULL);
+    struct eval_leftover l;
+
+    kv->recovers_again = false;
+    recover_staged(kv, LEFT_BEHIND_US);
+    /* A failed attempt is repeated later. */
+    while (!kv->stopping && eval_next_leftover(kv->evaluator, LEFT_BEHIND_US, a, &l)) {
+        st_clear(see_to(kv, &l));
+        arena_reset(a);
+    }
+    if (!kv->stopping)
+        st_clear(eval_sweep_decisions(kv->evaluator));
+    arena_free(a);
+    kv->recovering = false;
+    if (kv->recovers_again)
+        recover_leftovers(kv);
+    background_end(kv);
+}
+
+void recover_leftovers(struct kv *kv)
+{
+    kv->recovers_again = true;
+    if (!kv->recovering && !kv->stopping && eval_has_records(kv->evaluator))
+        kv->recovering = background_start(kv, "kv recovery", recovery_main, kv);
+}

@@ -1,0 +1,155 @@
+/* A route comes from the meta index or from its leaseholder. One that has failed stays in the map,
+ * marked: the index may still have it, so only the leaseholder's word replaces it. */
+#include "kv/gateway/kv_route.h"
+
+#include "kv/outside.h"
+
+enum {
+    CALL_US = 400 * 1000,
+    CACHED_MAX = 1 << 16, /* routes */
+    POLLED_MAX = 8,       /* nodes in one search without the index */
+    RANGES_MAX = 64,      /* that are looked at for the leader of a prefix */
+    HAS_FAILED = 1,       /* a route's mark */
+};
+
+static struct route *cached_at(const struct kv *kv, slice key)
+{
+    return kv->route_cache != NULL ? route_map_at(kv->route_cache, key) : NULL;
+}
+
+const struct route *route_at(const struct kv *kv, slice key)
+{
+    const struct route *r = cached_at(kv, key);
+
+    return r != NULL && r->mark != HAS_FAILED ? r : NULL;
+}
+
+void route_forget(struct kv *kv, slice key)
+{
+    struct route *r = cached_at(kv, key);
+
+    if (r != NULL)
+        r->mark = HAS_FAILED;
+}
+
+void routes_free(struct kv *kv)
+{
+    route_map_free(kv->route_cache);
+    kv->route_cache = NULL;
+}
+
+static void remember(struct kv *kv, uint64_t node, slice start, slice end)
+{
+    if (!key_is_below(start, end))
+        return;
+    if (kv->route_cache == NULL)
+        kv->route_cache = route_map_new(env_heap(kv->env));
+    if (route_map_count(kv->route_cache) >= CACHED_MAX)
+        route_map_evict(kv->route_cache, env_rand64(kv->env));
+    (void)route_map_put(kv->route_cache, &(struct route){.start = start, .end = end, .node = node});
+}
+
+uint64_t route_ask(struct kv *kv, slice key, uint64_t node)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Kv__Lookup                  q;
+    ProtobufCMessage           *answer = NULL;
+    const Kv__Place            *place;
+    status                      st;
+
+    kv__lookup__init(&q);
+    q.key = pb_bytes(key);
+    st = rpc_call(kv->options.rpc, node, RPC_RANGE_LOOKUP, &q.base, env_deadline(kv->env, CALL_US),
+                  a, &kv__place__descriptor, &answer);
+    if (!st_ok(st)) {
+        st_clear(st);
+        return 0;
+    }
+    place = (const Kv__Place *)answer;
+    if (place->has_range && place->range != NULL)
+        remember(kv, node, pb_slice(place->range->start), pb_slice(place->range->end));
+    return place->node;
+}
+
+/* Ask `node`, and the nodes that it names, until one holds the lease. */
+static uint64_t MAY_YIELD follow(struct kv *kv, slice key, uint64_t node)
+{
+    for (int hops = 0; hops < HOPS_MAX && node != 0 && node != kv->options.node_id; hops++) {
+        uint64_t next = route_ask(kv, key, node);
+
+        if (next == node)
+            return node;
+        node = next;
+    }
+    return 0;
+}
+
+/* Ask some nodes, from a random one on; the next search takes others. */
+static uint64_t MAY_YIELD poll_nodes(struct kv *kv, slice key, struct arena *a)
+{
+    uint64_t *nodes = ARENA_ARRAY(a, uint64_t, KV_NODES_MAX), found = 0;
+    size_t    count = kv_nodes(kv, nodes, KV_NODES_MAX);
+    size_t    first = count > 0 ? env_rand_below(kv->env, count) : 0;
+
+    for (size_t i = 0; i < MIN(count, (size_t)POLLED_MAX) && found == 0; i++)
+        found = follow(kv, key, nodes[(first + i) % count]);
+    return found;
+}
+
+/* Whether the cache has nothing for the keys of `r`. */
+static bool is_news(const struct kv *kv, const struct route *r)
+{
+    const struct route *known =
+        kv->route_cache != NULL ? route_map_from(kv->route_cache, r->start) : NULL;
+
+    return known == NULL || !key_is_below(known->start, r->end);
+}
+
+uint64_t route_look_up(struct kv *kv, slice key)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct route                found[META_INDEX_ANSWER_MAX];
+    size_t                      count = meta_index_find(kv->meta_index, key, a, found);
+    const struct route         *r;
+    uint64_t                    node;
+
+    for (size_t i = 0; i < count; i++) {
+        if (found[i].node != kv->options.node_id && is_news(kv, &found[i]))
+            remember(kv, found[i].node, found[i].start, found[i].end);
+    }
+    r = route_at(kv, key);
+    if (r != NULL)
+        return r->node;
+    node = count > 0 ? follow(kv, key, found[0].node) : 0;
+    return node != 0 ? node : poll_nodes(kv, key, a);
+}
+
+/* The route of a key that a live other node leads; NULL: there is none now. That node is always
+ * asked: a route stays in the cache when its range splits. */
+static const struct route *MAY_YIELD foreign_route(struct kv *kv, slice key)
+{
+    uint64_t node = attempt_guess(kv, key, &(struct attempts){0});
+
+    if (node == 0 || kv_health(kv, node) == PEER_SILENT)
+        return NULL;
+    return route_ask(kv, key, node) == node ? route_at(kv, key) : NULL;
+}
+
+uint64_t kv_leader_of_prefix(struct kv *kv, slice prefix)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       key = prefix;
+    uint64_t                    leader = 0;
+
+    for (int i = 0; i < RANGES_MAX; i++) {
+        const struct route *r = foreign_route(kv, key);
+
+        if (r == NULL || (leader != 0 && r->node != leader))
+            return 0;
+        leader = r->node;
+        if (!slice_starts_with(r->end, prefix))
+            return leader;
+        key = arena_copy(a, r->end);
+    }
+    return 0;
+}

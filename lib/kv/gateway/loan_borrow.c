@@ -1,0 +1,445 @@
+/* Loans at a follower. A loan covers one index in one range. Reads begin and renew it, so an unused
+ * loan costs nothing. A loan that saves too few messages is given up for a while. */
+#include "kv/borrowed_value.h"
+#include "kv/store/eval_internal.h"
+#include "kv/hash.h"
+#include "kv/kv_locks.h"
+#include "kv/loan.h"
+#include "range/keys.h"
+#include "rpc/version.h"
+
+enum {
+    MS = 1000,
+    SLOTS = 128,
+    BLOCKS_MAX = 256, /* of a loan; with more, its whole span is blocked */
+    DEMAND_MIN = 16,  /* reads within DEMAND_US */
+    DEMAND_US = 25 * MS,
+    ROWS_PER_READ = 64, /* of a scan, cost as much to send as a call does */
+    CALL_US = 400 * MS,
+    REVIEW_US = 200 * MS,
+    REST_US = 1000 * MS,
+    REST_DOUBLINGS_MAX = 5,
+};
+
+struct block {
+    struct list link;
+    uint64_t    serial;
+    slice       key; /* behind it, in the same allocation */
+};
+
+/* A replica that has applied `index` has the writes of all latches below `serial`. */
+struct mark {
+    uint64_t serial, index;
+};
+
+struct borrowed {
+    uint64_t       id;   /* its remainder is the slot */
+    struct kv_span span; /* behind it, in the same allocation */
+    uint64_t       lender, range_id;
+    uint64_t       version; /* of this store's replica */
+    uint64_t       term;    /* of the lease; 0: no answer yet */
+    uint64_t       asked_us, until_us;
+    bool           is_asking;
+    hlc_ts         limit; /* it reads nothing above */
+    hlc_ts         certain_from;
+    uint64_t       has_below;   /* the replica has the writes of all latches below this serial */
+    uint64_t       needs_below; /* no key is read before has_below is this high */
+    struct mark    next;        /* serial 0: none */
+    struct list    blocks;
+    size_t         block_count;
+    uint64_t       review_us, reads, calls; /* since the last review */
+};
+
+/* Spans that share a slot displace each other's demand. */
+struct slot {
+    uint64_t         name, since_us, rest_until_us;
+    unsigned         demand, failures;
+    struct borrowed *loan; /* NULL: none */
+};
+
+struct borrower {
+    struct slot slots[SLOTS];
+};
+
+/* ---- blocks ---- */
+
+static void drop_blocks(struct borrowed *b, uint64_t below)
+{
+    LIST_FOR_EACH (it, &b->blocks) {
+        struct block *k = CONTAINER_OF(it, struct block, link);
+
+        if (k->serial >= below)
+            continue;
+        list_remove(it);
+        b->block_count--;
+        heap_free(k);
+    }
+}
+
+static void add_blocks(struct kv *kv, struct borrowed *b, const Linera__Loan__Warning *m)
+{
+    if (m->n_keys == 0 || b->block_count + m->n_keys > BLOCKS_MAX) {
+        b->needs_below = MAX(b->needs_below, m->serial + 1);
+        return;
+    }
+    for (size_t i = 0; i < m->n_keys; i++) {
+        struct block *k = heap_must_alloc(env_heap(kv->env), 1, sizeof *k + m->keys[i].len);
+
+        k->serial = m->serial;
+        k->key = kv_span_copy_to((char *)(k + 1), pb_slice(m->keys[i]), SLICE_EMPTY).start;
+        list_push_back(&b->blocks, &k->link);
+        b->block_count++;
+    }
+}
+
+/* `last` is the key itself for a single key, else the end of the span. */
+static bool is_blocked(const struct borrowed *b, slice first, slice last)
+{
+    LIST_FOR_EACH (it, &b->blocks) {
+        slice key = CONTAINER_OF(it, struct block, link)->key;
+
+        if (slice_cmp(key, first) >= 0 && slice_cmp(key, last) <= 0)
+            return true;
+    }
+    return b->has_below < b->needs_below;
+}
+
+static void pass_mark(struct kv *kv, struct borrowed *b, const struct range_copy *copy)
+{
+    if (b->next.serial == 0 ||
+        (copy->applied < b->next.index && !loan_has_bug(kv, LOAN_BUG_NOT_APPLIED)))
+        return;
+    b->has_below = MAX(b->has_below, b->next.serial);
+    b->next = (struct mark){0};
+    drop_blocks(b, b->has_below);
+}
+
+/* ---- the life of a loan ---- */
+
+static struct borrowed *loan_by_id(const struct kv *kv, uint64_t id)
+{
+    struct borrowed *b = kv->borrower != NULL ? kv->borrower->slots[id % SLOTS].loan : NULL;
+
+    return b != NULL && b->id == id ? b : NULL;
+}
+
+/* The lender is not told: its side runs out. */
+static void give_up(struct slot *s)
+{
+    if (s->loan == NULL)
+        return;
+    drop_blocks(s->loan, UINT64_MAX);
+    heap_free(s->loan);
+    s->loan = NULL;
+}
+
+void borrower_free(struct kv *kv)
+{
+    for (size_t i = 0; kv->borrower != NULL && i < SLOTS; i++)
+        give_up(&kv->borrower->slots[i]);
+    heap_free(kv->borrower);
+}
+
+static void take_answer(struct kv *kv, struct borrowed *b, const Linera__Loan__Answer *m)
+{
+    /* Serials and indexes of another lease mean nothing here. */
+    if (m->range_id != b->range_id || (b->term != 0 && m->term != b->term)) {
+        give_up(&kv->borrower->slots[b->id % SLOTS]);
+        return;
+    }
+    b->term = m->term;
+    b->until_us = b->asked_us + on_any_clock(kv->options.promise_us);
+    b->limit = m->ts;
+    b->certain_from = m->certain_from;
+    if (!loan_has_bug(kv, LOAN_BUG_UNSETTLED))
+        b->needs_below = MAX(b->needs_below, m->since);
+    /* A newer mark would move away from a replica that is always a little behind. */
+    if (b->next.serial == 0 && m->oldest > b->has_below)
+        b->next = (struct mark){m->oldest, m->applied};
+}
+
+struct renewal {
+    struct kv *kv;
+    uint64_t   id;
+};
+
+static void MAY_YIELD renew(struct kv *kv, struct borrowed *b)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Linera__Loan__Request       q = LINERA__LOAN__REQUEST__INIT;
+    Linera__Loan__Borrow        m = LINERA__LOAN__BORROW__INIT;
+    ProtobufCMessage           *answer = NULL;
+
+    m.start = pb_bytes(arena_copy(a, b->span.start));
+    m.end = pb_bytes(arena_copy(a, b->span.end));
+    q.id = b->id;
+    q.borrow = &m;
+    b->asked_us = env_mono_us(kv->env);
+    b->calls++;
+    metric_add(&kv->loan_metrics.renewals, 1);
+    st_clear(rpc_call(kv->options.rpc, b->lender, RPC_LOAN, &q.base, b->asked_us + CALL_US, a,
+                      &linera__loan__answer__descriptor, &answer));
+    if ((b = loan_by_id(kv, q.id)) == NULL)
+        return;
+    b->is_asking = false;
+    if (answer != NULL && ((const Linera__Loan__Answer *)answer)->ts != 0)
+        take_answer(kv, b, (const Linera__Loan__Answer *)answer);
+}
+
+static void renewal_main(struct env *env, void *arg)
+{
+    struct renewal   r = *(struct renewal *)arg;
+    struct borrowed *b = loan_by_id(r.kv, r.id);
+
+    (void)env;
+    heap_free(arg);
+    if (b != NULL)
+        renew(r.kv, b);
+    background_end(r.kv);
+}
+
+static void renew_if_due(struct kv *kv, struct borrowed *b, uint64_t now_us)
+{
+    struct renewal *r;
+
+    if (b->is_asking || now_us - b->asked_us < kv->options.promise_us / 2)
+        return;
+    r = heap_must_alloc(env_heap(kv->env), 1, sizeof *r);
+    *r = (struct renewal){kv, b->id};
+    b->is_asking = background_start(kv, "kv loan", renewal_main, r);
+    if (!b->is_asking)
+        heap_free(r);
+}
+
+static void begin_loan(struct kv *kv, struct slot *s, slice index, const struct range_copy *copy,
+                       uint64_t now_us)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       start = slice_cmp(index, copy->start) < 0 ? copy->start : index;
+    slice                       end = key_prefix_end(a, index);
+    struct borrowed            *b;
+
+    if (span_ends_before(copy->end, end))
+        end = copy->end;
+    b = s->loan = heap_must_alloc(env_heap(kv->env), 1, sizeof *b + start.size + end.size);
+    b->id = env_rand64(kv->env) / SLOTS * SLOTS + s->name % SLOTS;
+    b->span = kv_span_copy_to((char *)(b + 1), start, end);
+    b->lender = copy->leader_node;
+    b->range_id = copy->range_id;
+    b->version = copy->version;
+    b->review_us = now_us + REVIEW_US;
+    list_init(&b->blocks);
+}
+
+/* ---- which spans are borrowed ---- */
+
+static void review(struct kv *kv, struct slot *s, uint64_t now_us)
+{
+    struct borrowed *b = s->loan;
+
+    if (now_us < b->review_us)
+        return;
+    if (now_us - b->asked_us > REVIEW_US) { /* unused: the slot is free for others */
+        give_up(s);
+    } else if (b->reads > b->calls || kv->options.eager_loans) {
+        s->failures = 0;
+        b->reads = b->calls = 0;
+        b->review_us = now_us + REVIEW_US;
+    } else {
+        s->rest_until_us = now_us + ((uint64_t)REST_US << s->failures);
+        s->failures = MIN(s->failures + 1, (unsigned)REST_DOUBLINGS_MAX);
+        give_up(s);
+    }
+}
+
+static bool is_in_demand(const struct kv *kv, struct slot *s, uint64_t name, size_t reads,
+                         uint64_t now_us)
+{
+    if (now_us < s->rest_until_us)
+        return false;
+    if (s->name != name)
+        *s = (struct slot){.name = name};
+    if (now_us - s->since_us > DEMAND_US) {
+        s->since_us = now_us;
+        s->demand = 0;
+    }
+    s->demand += (unsigned)MIN(reads, (size_t)DEMAND_MIN);
+    return s->demand >= DEMAND_MIN || kv->options.eager_loans;
+}
+
+/* The loan for the key, which may not be usable yet; NULL: there is none. */
+static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_t now_us)
+{
+    struct range_copy copy;
+    struct slot      *s;
+    uint64_t          name;
+
+    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE ||
+        !rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) ||
+        !replicator_copy(kv->replicator, key, &copy) || copy.leader_node == 0 ||
+        copy.leader_node == kv->options.node_id)
+        return NULL;
+    if (kv->borrower == NULL)
+        kv->borrower = heap_must_alloc(env_heap(kv->env), 1, sizeof *kv->borrower);
+    name = key_hash(key_group(key)) + copy.range_id;
+    s = &kv->borrower->slots[name % SLOTS];
+    if (s->loan != NULL)
+        review(kv, s, now_us);
+    if (s->loan != NULL && s->name != name)
+        return NULL;
+    if (s->loan != NULL &&
+        (s->loan->version != copy.version || s->loan->lender != copy.leader_node))
+        give_up(s);
+    if (s->loan == NULL && is_in_demand(kv, s, name, reads, now_us))
+        begin_loan(kv, s, key_group(key), &copy, now_us);
+    if (s->loan == NULL)
+        return NULL;
+    pass_mark(kv, s->loan, &copy);
+    renew_if_due(kv, s->loan, now_us);
+    return s->loan;
+}
+
+/* ---- reading ---- */
+
+/* A read under a loan. The loan may end while it runs. */
+struct reading {
+    struct kv_read read;
+    uint64_t       id, version;
+    bool           is_observed; /* an uncertain version is as uncertain at the leaseholder */
+};
+
+/* The uncertainty of a snapshot ends at the leaseholder's clock when it first came there. A long
+ * transaction must come early, or later writes would move it again and again. */
+static bool bound_uncertainty(struct kv_txn *t, const struct borrowed *b, struct reading *r)
+{
+    const struct kv_contact *c = contact_get(t, b->lender);
+    hlc_ts                   observed = c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
+
+    r->is_observed = observed != 0 || r->read.limit == r->read.ts;
+    r->read.observed = observed != 0 ? MAX(observed, b->certain_from) : r->read.limit;
+    if (!r->is_observed && t->unobserved_reads == 0)
+        return false;
+    t->unobserved_reads -= !r->is_observed;
+    return true;
+}
+
+/* On success the caller must record the read before it yields. `last` is as in is_blocked(). */
+static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice last,
+                          struct reading *r)
+{
+    const struct evaluator *e = kv->evaluator;
+    uint64_t                now_us = env_mono_us(kv->env);
+    /* Large writes to storage that nobody else can read take no latch, and send no warning. */
+    struct borrowed        *b = r->read.untracked ? NULL : loan_for(kv, first, 1, now_us);
+
+    if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
+        last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
+        return false;
+    if (now_us >= b->until_us || r->read.ts > b->limit || b->has_below < b->needs_below) {
+        t->lendable++;
+        return false;
+    }
+    /* What an earlier lease of this store has left would be mistaken for the present. */
+    if (is_blocked(b, first, last) || !list_empty(&e->restoring) ||
+        latches_oldest_serial(&e->latches, b->span.start, b->span.end) != e->latches.next_serial)
+        return false;
+    b->reads++;
+    r->id = b->id;
+    r->version = b->version;
+    return true;
+}
+
+/* Whether the result counts. The leaseholder repeats a read that has failed here. */
+static bool end_reading(struct kv *kv, slice key, const struct reading *r, status st,
+                        bool needs_observation)
+{
+    struct range_copy copy;
+    bool              counts = st_ok(st) && (r->is_observed || !needs_observation) &&
+                  replicator_copy(kv->replicator, key, &copy) && copy.version == r->version;
+
+    st_clear(st);
+    metric_add(&kv->loan_metrics.reads, counts);
+    return counts;
+}
+
+bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
+                  uint64_t hash, struct arena *a, struct engine_value *out)
+{
+    struct reading r = {.read = *read};
+    status         st;
+    bool           is_kept;
+
+    if (!begin_reading(kv, t, key, key, &r))
+        return false;
+    st = eval_get(kv->evaluator, &r.read, key, hash, out);
+    if (!end_reading(kv, key, &r, st, st_ok(st) && out->found && out->ts > read->ts))
+        return false;
+    if (a != NULL && out->found && !out->tombstone)
+        st = borrowed_value_keep(a, &out->value);
+    is_kept = st_ok(st);
+    st_clear(st); /* the read at the leaseholder reports it */
+    return is_kept;
+}
+
+bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                   struct kv_scan *scan)
+{
+    struct reading   r = {.read = *read};
+    struct borrowed *b;
+    status           st;
+
+    if (!begin_reading(kv, t, scan->start, scan->end, &r))
+        return false;
+    st = eval_scan(kv->evaluator, &r.read, scan);
+    /* A scan that continues needs the observation now. Later it would have to move, and fail. */
+    if (!end_reading(kv, scan->start, &r, st, scan->ended != KV_SCAN_DONE))
+        return false;
+    if ((b = loan_by_id(kv, r.id)) != NULL)
+        b->reads += scan->row_count / ROWS_PER_READ;
+    return true;
+}
+
+void borrower_note_scan(struct kv *kv, const struct kv_scan *scan)
+{
+    size_t reads = scan->row_count / ROWS_PER_READ;
+
+    if (reads > 0)
+        (void)loan_for(kv, scan->rows[0].key, reads, env_mono_us(kv->env));
+}
+
+/* ---- warnings ---- */
+
+static bool is_well_formed(const Linera__Loan__Warning *m)
+{
+    for (size_t i = 0; i < m->n_keys; i++) {
+        if (m->keys[i].len > ENGINE_KEY_SIZE_MAX)
+            return false;
+    }
+    return m->n_keys <= LOAN_KEYS_MAX && m->serial != UINT64_MAX;
+}
+
+/* The timestamp cache still has the reads of a loan that was given up. */
+status borrower_heed(struct kv *kv, uint64_t id, const Linera__Loan__Warning *m, struct arena *a,
+                     Linera__Loan__Answer *out)
+{
+    static const struct kv_span everything = {0};
+    struct borrowed            *b = loan_by_id(kv, id);
+    struct latch latch = {.spans = &everything, .span_count = m->n_keys == 0, .txn_id = m->txn_id};
+
+    if (!is_well_formed(m))
+        return status_new(ST_PROTOCOL_VIOLATION, "a warning of a write is malformed");
+    if (b != NULL && !loan_has_bug(kv, LOAN_BUG_NO_BLOCK)) {
+        b->calls++;
+        add_blocks(kv, b, m);
+    }
+    latch.points = ARENA_ARRAY(a, struct latch_point, m->n_keys + 1);
+    for (; latch.point_count < m->n_keys; latch.point_count++) {
+        slice key = pb_slice(m->keys[latch.point_count]);
+
+        latch.points[latch.point_count] = (struct latch_point){.key = key, .hash = key_hash(key)};
+    }
+    out->ts = m->ts;
+    if (loan_has_bug(kv, LOAN_BUG_NO_PUSH))
+        return STATUS_OK;
+    return eval_above_reads(kv->evaluator, &latch, &out->ts);
+}

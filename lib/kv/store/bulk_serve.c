@@ -1,0 +1,411 @@
+/* The requests of large transactions at a leaseholder. Any of them may arrive twice, and late. */
+#include "base/assert.h"
+#include "kv/bulk_internal.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/fence.h"
+#include "kv/kv_locks.h"
+#include "kv/leaseholder.h"
+
+enum {
+    PROPOSALS_MAX = 12, /* of one request that are under way together */
+    PROBE_US = 1000 * 1000,
+};
+
+/* What this store knows of a transaction. It serves one request of the transaction at a time. */
+struct pass {
+    struct list     link;
+    uint64_t        txn_id;
+    uint64_t        ticket; /* 0: none is valid */
+    struct lease_id lease;  /* for which it was given */
+    uint64_t        used_us;
+    bool            is_busy;
+};
+
+struct served {
+    struct bulk         *bulk;
+    struct kv           *kv;
+    const Bulk__Request *q;
+    struct arena        *arena;
+    Bulk__Answer        *answer;
+    struct pass         *pass;
+    struct range_lease   lease; /* its bounds are copies */
+    struct kv_span       span;  /* of the request, as far as the lease goes */
+};
+
+static status malformed(const char *what)
+{
+    return status_new(ST_PROTOCOL_VIOLATION, "a request of a large transaction has %s", what);
+}
+
+static status check_lease(const struct served *s)
+{
+    return replicator_holds(s->kv->replicator, &s->lease)
+               ? STATUS_OK
+               : status_new(ST_SERIALIZATION, "the lease has moved");
+}
+
+/* ---- tickets ---- */
+
+static struct pass *pass_find(const struct bulk *b, uint64_t txn_id)
+{
+    LIST_FOR_EACH (it, &b->passes) {
+        struct pass *p = CONTAINER_OF(it, struct pass, link);
+
+        if (p->txn_id == txn_id)
+            return p;
+    }
+    return NULL;
+}
+
+static status pass_enter(struct bulk *b, uint64_t txn_id, struct pass **out)
+{
+    struct pass *p;
+
+    while ((p = pass_find(b, txn_id)) != NULL && p->is_busy)
+        TRY_RETURN(env_wait(b->kv->env, &b->pass_left, 0));
+    if (p == NULL) {
+        p = heap_must_alloc(env_heap(b->kv->env), 1, sizeof *p);
+        p->txn_id = txn_id;
+        list_push_back(&b->passes, &p->link);
+    }
+    p->is_busy = true;
+    *out = p;
+    return STATUS_OK;
+}
+
+static void pass_leave(struct bulk *b, struct pass *p)
+{
+    p->is_busy = false;
+    p->used_us = env_mono_us(b->kv->env);
+    env_broadcast(b->kv->env, &b->pass_left);
+}
+
+void bulk_expire_tickets(struct bulk *b, uint64_t idle_us)
+{
+    LIST_FOR_EACH (it, &b->passes) {
+        struct pass *p = CONTAINER_OF(it, struct pass, link);
+
+        if (p->is_busy || env_mono_us(b->kv->env) - p->used_us < idle_us)
+            continue;
+        list_remove(it);
+        heap_free(p);
+    }
+}
+
+static void give_ticket(struct served *s)
+{
+    /* Random, so that it is no ticket of another store, or of a former life of this one. */
+    s->answer->ticket = s->pass->ticket = env_rand64(s->kv->env) | 1;
+    s->pass->lease = lease_id_of(&s->lease);
+}
+
+static bool use_ticket(struct served *s)
+{
+    struct lease_id lease = lease_id_of(&s->lease);
+    bool            is_valid = s->q->ticket != 0 && s->q->ticket == s->pass->ticket &&
+                    is_same_term(lease, s->pass->lease) && lease.version == s->pass->lease.version;
+
+    if (bulk_has_bug(s->bulk, BULK_BUG_NO_TICKETS))
+        is_valid = slice_eq(s->span.end, pb_slice(s->q->end));
+    if (is_valid)
+        give_ticket(s);
+    else
+        s->bulk->stats.void_tickets++;
+    return is_valid;
+}
+
+/* ---- writing ---- */
+
+slice batch_take_below(slice *encoded, slice end)
+{
+    slice           all = *encoded, rest = *encoded;
+    struct batch_op op;
+
+    while (batch_take_op(&rest, &op) && slice_cmp(op.key, end) < 0)
+        *encoded = rest;
+    return slice_make(all.data, all.size - encoded->size);
+}
+
+slice batch_take_size(slice *encoded, size_t size)
+{
+    slice           all = *encoded;
+    struct batch_op op;
+
+    while (all.size - encoded->size < size && batch_take_op(encoded, &op))
+        ;
+    return slice_make(all.data, all.size - encoded->size);
+}
+
+/* The clears of the request's batch, and the puts and deletes behind them. */
+static status take_batch(const struct served *s, slice *clears, slice *points)
+{
+    slice           all = pb_slice(s->q->batch), rest = all, last = SLICE_EMPTY;
+    struct batch_op op;
+
+    *points = all;
+    while (batch_take_op(&rest, &op)) {
+        if (op.kind == BATCH_CLEAR_RANGE && last.size == 0 && op.end.size > 0) {
+            *points = rest;
+            continue;
+        }
+        if ((op.kind != BATCH_PUT && op.kind != BATCH_DELETE) || slice_cmp(last, op.key) >= 0 ||
+            slice_cmp(op.key, pb_slice(s->q->start)) < 0 ||
+            slice_cmp(op.key, pb_slice(s->q->end)) >= 0)
+            return malformed("a write that is out of place");
+        last = op.key;
+    }
+    *clears = slice_make(all.data, all.size - points->size);
+    return rest.size > 0 || (all.size > 0 && s->q->ts == 0) ? malformed("a damaged batch")
+                                                            : STATUS_OK;
+}
+
+struct proposal {
+    const struct served *s;
+    slice                ops;
+    struct fiber        *fiber;
+    status               st;
+};
+
+static void proposal_main(struct env *env, void *arg)
+{
+    struct proposal    *p = arg;
+    struct engine_batch batch;
+
+    engine_batch_init(&batch, env_heap(env));
+    p->st = batch_append_at(env, &batch, p->ops, p->s->q->ts);
+    if (st_ok(p->st))
+        p->st = replicator_propose(p->s->kv->replicator, &p->s->lease, 0, &batch);
+    engine_batch_deinit(&batch);
+}
+
+/* Write the puts and deletes as several entries, which share the writes to the logs. After an
+ * error any of them may be applied. */
+static status write_points(const struct served *s, slice points)
+{
+    size_t size = MIN(points.size / 2 + 1, (size_t)BULK_ENTRY_SIZE);
+    status st = STATUS_OK;
+
+    if (s->q->ts > hlc_last(s->kv->options.clock))
+        TRY_RETURN(hlc_update(s->kv->options.clock, s->q->ts));
+    while (st_ok(st) && points.size > 0) {
+        struct proposal each[PROPOSALS_MAX];
+        size_t          count = 0;
+
+        for (; count < PROPOSALS_MAX && points.size > 0; count++) {
+            struct proposal *p = &each[count];
+            status           spawned;
+
+            *p = (struct proposal){.s = s, .ops = batch_take_size(&points, size)};
+            spawned = env_spawn(s->kv->env, "bulk write", proposal_main, p, &p->fiber);
+            if (!st_ok(spawned))
+                p->st = spawned;
+        }
+        for (size_t i = 0; i < count; i++) {
+            if (each[i].fiber != NULL)
+                fiber_join(each[i].fiber);
+            if (st_ok(st))
+                st = each[i].st;
+            else
+                st_clear(each[i].st);
+        }
+    }
+    return st;
+}
+
+static status clear_span(const struct served *s, slice start, slice end)
+{
+    struct engine_batch batch;
+    status              st;
+
+    if (slice_cmp(start, end) >= 0)
+        return STATUS_OK;
+    engine_batch_init(&batch, env_heap(s->kv->env));
+    st = engine_batch_clear_range(&batch, start, end);
+    if (st_ok(st))
+        st = replicator_propose(s->kv->replicator, &s->lease, 0, &batch);
+    engine_batch_deinit(&batch);
+    return st;
+}
+
+/* ---- the requests ---- */
+
+static status serve_write(struct served *s)
+{
+    slice clears, points;
+
+    TRY_RETURN(take_batch(s, &clears, &points));
+    if (!use_ticket(s))
+        return STATUS_OK;
+    if (clears.size > 0 || !slice_eq(s->span.end, pb_slice(s->q->end)))
+        return malformed("writes that its ticket does not cover");
+    return write_points(s, points);
+}
+
+static status serve_fence(struct served *s)
+{
+    if (!use_ticket(s))
+        return STATUS_OK;
+    if (!slice_eq(s->span.end, pb_slice(s->q->end)))
+        return malformed("keys that its ticket does not cover");
+    /* That wait may be longer than a request may take. */
+    if (fence_is_in_the_way(s->kv->evaluator, s->q->txn_id, s->span))
+        return STATUS_OK;
+    s->bulk->stats.fences++;
+    s->answer->ts = s->q->ts;
+    return fence_raise(s->kv->evaluator, &s->lease, s->q->txn_id, s->span, &s->answer->ts);
+}
+
+/* Nobody else writes under the fence, so this may be done any number of times until it is lifted. */
+static status write_fenced(const struct served *s, struct kv_span part, slice clears, slice points)
+{
+    struct batch_op op;
+
+    while (batch_take_op(&clears, &op))
+        TRY_RETURN(clear_span(s, key_max(op.key, part.start), key_min(op.end, part.end)));
+    (void)batch_take_below(&points, part.start);
+    return write_points(s, batch_take_below(&points, part.end));
+}
+
+static status serve_apply(struct served *s)
+{
+    struct evaluator *e = s->kv->evaluator;
+    struct kv_span    part;
+    slice             clears, points;
+
+    s->pass->ticket = 0;
+    TRY_RETURN(take_batch(s, &clears, &points));
+    if (!fence_find(e, s->q->txn_id, s->span, &part))
+        return STATUS_OK;
+    if (slice_cmp(part.start, s->span.start) < 0)
+        return malformed("skipped keys that are fenced");
+    part.start = arena_copy(s->arena, part.start);
+    part.end = arena_copy(s->arena, key_min(part.end, s->span.end));
+    s->answer->resume = pb_bytes(part.end);
+    if (bulk_has_bug(s->bulk, BULK_BUG_EARLY_LIFT)) {
+        TRY_RETURN(fence_lift(e, &s->lease, s->q->txn_id, part, s->q->ts));
+        return write_fenced(s, part, clears, points);
+    }
+    TRY_RETURN(write_fenced(s, part, clears, points));
+    return fence_lift(e, &s->lease, s->q->txn_id, part, s->q->ts);
+}
+
+/* The latch waits for the decision's write of the record, which may follow its answer. */
+static status serve_clear(struct served *s)
+{
+    struct latches *latches = &s->kv->evaluator->latches;
+    struct latch    latch = {.spans = &s->span, .span_count = 1};
+    status          st;
+
+    s->pass->ticket = 0;
+    TRY_RETURN(latches_acquire(latches, &latch));
+    st = clear_span(s, s->span.start, s->span.end);
+    latches_release(latches, &latch);
+    return st;
+}
+
+/* Find the lease, once the fences of the request's keys are known. */
+static status find_lease(struct served *s)
+{
+    slice    start = pb_slice(s->q->start);
+    uint64_t leader;
+
+    if (replicator_find(s->kv->replicator, start, &s->lease, &leader) != RANGE_HERE)
+        return status_new(ST_SERIALIZATION, "the lease is not here");
+    s->lease.start = arena_copy(s->arena, s->lease.start);
+    s->lease.end = arena_copy(s->arena, s->lease.end);
+    s->span = (struct kv_span){start, end_within(pb_slice(s->q->end), s->lease.end)};
+    s->answer->resume = pb_bytes(s->span.end);
+    TRY_RETURN(eval_await_span(s->kv->evaluator, s->span.start, s->span.end));
+    return check_lease(s);
+}
+
+static status serve(struct served *s, const struct rpc_peer *from)
+{
+    TRY_RETURN(find_lease(s));
+    switch (s->q->kind) {
+    case BULK__REQUEST__KIND__ADMIT:
+        give_ticket(s);
+        return STATUS_OK;
+    case BULK__REQUEST__KIND__WRITE:
+        return serve_write(s);
+    case BULK__REQUEST__KIND__FENCE:
+        return serve_fence(s);
+    case BULK__REQUEST__KIND__APPLY:
+        return serve_apply(s);
+    case BULK__REQUEST__KIND__CLEAR:
+        return serve_clear(s);
+    case BULK__REQUEST__KIND__CONDENSE:
+        s->bulk->stats.condensed++;
+        return bulk_serve_condense(s->kv, from, s->q, &s->lease, s->arena, s->answer);
+    default:
+        return malformed("an unknown kind");
+    }
+}
+
+status bulk_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                  struct arena *a, ProtobufCMessage **answer)
+{
+    struct bulk  *b = ctx;
+    struct served s = {.bulk = b,
+                       .kv = b->kv,
+                       .q = (const Bulk__Request *)request,
+                       .arena = a,
+                       .answer = ARENA_NEW(a, Bulk__Answer)};
+    status        st;
+
+    bulk__answer__init(s.answer);
+    *answer = &s.answer->base;
+    s.answer->has_fences = b->kv->evaluator->fences != NULL;
+    if (s.q->kind == BULK__REQUEST__KIND__PROBE)
+        return STATUS_OK;
+    if (s.q->start.len == 0 || slice_cmp(pb_slice(s.q->start), pb_slice(s.q->end)) >= 0)
+        return malformed("no keys");
+    TRY_RETURN(pass_enter(b, s.q->txn_id, &s.pass));
+    st = serve(&s, from);
+    pass_leave(b, s.pass);
+    return st;
+}
+
+/* ---- calling ---- */
+
+Bulk__Request bulk_request(Bulk__Request__Kind kind, uint64_t txn_id, struct kv_span span)
+{
+    Bulk__Request q = BULK__REQUEST__INIT;
+
+    q.kind = kind;
+    q.txn_id = txn_id;
+    q.start = pb_bytes(span.start);
+    q.end = pb_bytes(span.end);
+    return q;
+}
+
+status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const Bulk__Answer **out)
+{
+    struct leaseholder_call call = {.key = pb_slice(q->start),
+                                    .method = RPC_KV_BULK,
+                                    .request = &q->base,
+                                    .answer = &bulk__answer__descriptor,
+                                    .serve = bulk_serve,
+                                    .stand_in = bulk_serve, /* a node that is starting: try again */
+                                    .ctx = b};
+    ProtobufCMessage       *answer;
+
+    TRY_RETURN(env_sleep_us(b->kv->env, 1)); /* to be cancelled: this store's proposals cannot be */
+    TRY_RETURN(leaseholder_call(b->kv, &call, a, &answer));
+    *out = (const Bulk__Answer *)answer;
+    if (slice_cmp(pb_slice((*out)->resume), call.key) <= 0)
+        return status_new(ST_PROTOCOL_VIOLATION, "a leaseholder has answered for no keys");
+    return STATUS_OK;
+}
+
+bool bulk_delays_reads(struct kv *kv, uint64_t node)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Bulk__Request               q = BULK__REQUEST__INIT;
+    ProtobufCMessage           *answer = NULL;
+
+    q.kind = BULK__REQUEST__KIND__PROBE;
+    st_clear(rpc_call(kv_rpc(kv), node, RPC_KV_BULK, &q.base, env_deadline(kv->env, PROBE_US), a,
+                      &bulk__answer__descriptor, &answer));
+    return answer != NULL && ((const Bulk__Answer *)answer)->has_fences;
+}

@@ -1,0 +1,62 @@
+#include "kv/store/deletions.h"
+
+#include "kv/store/eval_internal.h"
+
+struct found {
+    struct kv_scan *scan;
+    size_t          capacity;
+};
+
+static void add(struct found *f, slice key, hlc_ts ts)
+{
+    struct kv_scan *s = f->scan;
+
+    ARENA_GROW(s->arena, s->rows, s->row_count, f->capacity);
+    s->rows[s->row_count++] = (struct kv_row){.key = arena_copy(s->arena, key), .ts = ts};
+}
+
+static void add_unwritten(void *ctx, const struct latch_point *p)
+{
+    struct found *f = ctx;
+
+    if (p->is_tombstone && p->latch->ts > f->scan->deleted_after)
+        add(f, p->key, p->latch->ts);
+}
+
+status deletions_scan(struct evaluator *e, struct kv_scan *scan, hlc_ts ts)
+{
+    struct engine_iter_options options = {.mode = ENGINE_ITER_VERSIONS,
+                                          .start = scan->start,
+                                          .end = scan->end,
+                                          .ts = ts,
+                                          .newer_than = scan->deleted_after};
+    struct found               f = {.scan = scan};
+    struct engine_iter        *it;
+    status                     st;
+
+    if (eval_is_too_old(e, scan->deleted_after))
+        return eval_too_old();
+    scan->ended = KV_SCAN_DONE;
+    if (e->latches.open_count > 0)
+        latches_values_in(&e->latches, scan->start, scan->end, ts, add_unwritten, &f);
+    TRY_RETURN(engine_iter_open(e->engine, &options, &it));
+    for (st = engine_iter_first(it); st_ok(st) && it->valid; st = engine_iter_next(it)) {
+        if (it->tombstone)
+            add(&f, it->key, it->ts);
+    }
+    engine_iter_close(it);
+    return st;
+}
+
+struct kv_scan deletions_of_key(struct arena *a, slice key, hlc_ts after)
+{
+    char *end = arena_cstr(a, key);
+
+    end[key.size] = 1;
+    return (struct kv_scan){.start = slice_make(end, key.size),
+                            .end = slice_make(end, key.size + 1),
+                            .with_ts = true,
+                            .rows_max = 1,
+                            .deleted_after = after,
+                            .arena = a};
+}

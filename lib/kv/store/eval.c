@@ -1,0 +1,493 @@
+#include "kv/store/eval.h"
+
+#include "base/assert.h"
+#include "kv/borrowed_value.h"
+#include "kv/store/deletions.h"
+#include "kv/hash.h"
+#include "range/keys.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/unwritten.h"
+
+enum { GC_RETENTION_US = 4000000, GC_INTERVAL_US = 500000 };
+
+static void eval_free(struct evaluator *e)
+{
+    eval_gc_deinit(e);
+    stage_deinit(e);
+    tscache_free(e->tscache);
+    lock_table_free(e->locks);
+    latches_deinit(&e->latches);
+    heap_free(e);
+}
+
+/* ---- leases ---- */
+
+/* A lease begins: earlier leaseholders may have served reads up to the end of their leases, and
+ * have written. The clock is already above all of that. */
+static void on_lease_begins(void *ctx, const struct lease_event *l)
+{
+    struct evaluator *e = ctx;
+    hlc_ts            now = hlc_last(e->clock);
+
+    tscache_add_span(e->tscache, l->start, l->end, now, 0);
+    e->certain_from = MAX(e->certain_from, now);
+    eval_restore(e, l->start, l->end);
+    eval_gc_want_sweep(e); /* what followers apply is not queued */
+    e->options.lease_begins(e->options.ctx, l);
+}
+
+static void on_lease_continues(void *ctx, const struct lease_event *l)
+{
+    struct evaluator *e = ctx;
+
+    e->options.lease_continues(e->options.ctx, l);
+}
+
+static void on_lease_ends(void *ctx, const struct lease_event *l)
+{
+    struct evaluator *e = ctx;
+
+    e->options.lease_ends(e->options.ctx, l);
+    eval_drop_prepared(e, l->start, l->end);
+}
+
+static bool is_announcing(void *ctx, slice start, slice end)
+{
+    const struct evaluator *e = ctx;
+
+    return e->options.is_announcing(e->options.ctx, start, end);
+}
+
+static void on_applied(void *ctx, slice encoded_batch)
+{
+    struct evaluator *e = ctx;
+
+    e->gc.applied = true;
+    if (e->options.applied != NULL)
+        e->options.applied(e->options.ctx, encoded_batch);
+}
+
+/* ---- opening ---- */
+
+status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
+                 struct replicator *replicator, const struct eval_options *options,
+                 struct evaluator **out)
+{
+    struct evaluator *e = heap_must_alloc(env_heap(env), 1, sizeof *e);
+    hlc_ts            now;
+    status            st;
+
+    *e = (struct evaluator){
+        .env = env,
+        .clock = clock,
+        .engine = engine,
+        .replicator = replicator,
+        .events = {e, on_lease_begins, on_lease_continues, on_lease_ends, on_applied,
+                   eval_may_split, is_announcing},
+        .options = *options,
+    };
+    if (e->options.gc_retention_us == 0)
+        e->options.gc_retention_us = GC_RETENTION_US;
+    if (e->options.gc_interval_us == 0)
+        e->options.gc_interval_us = GC_INTERVAL_US;
+    latches_init(&e->latches, env);
+    stage_init(e);
+    list_init(&e->guards);
+    list_init(&e->prepared);
+    list_init(&e->decisions);
+    list_init(&e->deciding);
+    list_init(&e->doubts);
+    list_init(&e->restoring);
+    env_cond_init(&e->restore);
+    env_cond_init(&e->restored);
+    env_cond_init(&e->resolved);
+    e->locks = lock_table_new(env);
+    /* Reads of former runs were below the clock's persisted bound, which is below `now`. */
+    TRY(st, hlc_now(clock, &now), fail);
+    e->tscache = tscache_new(env_heap(env), now, &options->tscache);
+    TRY(st, eval_gc_init(e), fail);
+    TRY(st, eval_prepare_start(e), fail);
+    replicator_set_events(replicator, &e->events);
+    *out = e;
+    return STATUS_OK;
+
+fail:
+    eval_free(e);
+    return st;
+}
+
+void eval_close(struct evaluator *e)
+{
+    if (e == NULL)
+        return;
+    eval_gc_stop(e);
+    replicator_set_events(e->replicator, NULL);
+    eval_prepare_stop(e);
+    eval_end_doubts(e);
+    eval_free(e);
+}
+
+struct env *eval_env(const struct evaluator *e)
+{
+    return e->env;
+}
+
+status eval_span_size(struct evaluator *e, slice start, slice end, uint64_t *size)
+{
+    return engine_span_size(e->engine, start, end, size);
+}
+
+struct lock_table *eval_locks(const struct evaluator *e)
+{
+    return e->locks;
+}
+
+void eval_stats(const struct evaluator *e, struct eval_stats *out)
+{
+    *out = e->stats;
+    out->garbage_queued = e->gc.count;
+    LIST_FOR_EACH (it, &e->latches.held)
+        out->latches += CONTAINER_OF(it, struct latch, link)->state == LATCH_UNDECIDED;
+    LIST_FOR_EACH (record, &e->prepared)
+        out->prepared++;
+}
+
+/* ---- point reads ---- */
+
+status eval_too_old(void)
+{
+    return status_new(ST_SERIALIZATION,
+                      "the transaction's snapshot is too old: its versions are gone");
+}
+
+static status check_threshold(const struct evaluator *e, const struct kv_read *read)
+{
+    if (!eval_is_too_old(e, read->ts))
+        return STATUS_OK;
+    /* Each store has a threshold of its own, so one that has just got the lease may have dropped
+     * more than the one that the transaction began with. */
+    return read->as_of ? status_new(ST_WRONG_STATE, "data of that time is no longer kept")
+                       : eval_too_old();
+}
+
+/* How far a version may be above the read and yet have been acknowledged before it began.
+ *
+ * A write under a lease of this store is acknowledged only when this store's clock is at or above
+ * it (rule 3), so what was acknowledged before a certain time of this clock is below that time.
+ * What was written under earlier leases of others, or got its timestamp from another range, is
+ * below `certain_from`. */
+static hlc_ts uncertainty_limit(const struct evaluator *e, const struct kv_read *read)
+{
+    hlc_ts seen = MAX(read->observed, e->certain_from);
+
+    return MIN(read->limit, MAX(read->ts, seen));
+}
+
+static hlc_ts recorded_ts(const struct evaluator *e, const struct kv_read *read)
+{
+    if (LIKELY(!read->records_limit))
+        return read->ts;
+    return MAX(read->ts, MIN(uncertainty_limit(e, read), hlc_last(e->clock)));
+}
+
+/* False: no open latch has a version at or below `ts`. One that has is not behind the engine. */
+static bool get_from_latch(const struct evaluator *e, slice key, uint64_t hash, hlc_ts ts,
+                           struct engine_value *out)
+{
+    const struct latch_point *p;
+
+    if (LIKELY(e->latches.open_count == 0) || stage_has_bug(e, STAGE_BUG_NO_VALUES))
+        return false;
+    p = latches_value_at(&e->latches, key, hash, ts);
+    if (p != NULL)
+        *out = (struct engine_value){true, p->is_tombstone, p->latch->ts, p->value};
+    return p != NULL;
+}
+
+status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint64_t hash,
+                struct engine_value *out)
+{
+    hlc_ts limit;
+
+    DASSERT(read->limit >= read->ts);
+    TRY_RETURN(check_threshold(e, read));
+    TRY_RETURN(eval_await_key(e, key));
+    if (!read->untracked)
+        tscache_add_point(e->tscache, hash, recorded_ts(e, read), read->txn_id);
+    do {
+        limit = uncertainty_limit(e, read);
+        TRY_RETURN(latches_wait_point(&e->latches, key, hash, limit));
+    } while (limit < uncertainty_limit(e, read)); /* the awaited write may have raised it */
+    if (get_from_latch(e, key, hash, limit, out))
+        return STATUS_OK;
+    return engine_get(e->engine, NULL, key, limit, out);
+}
+
+static status await_writes(struct evaluator *e, slice key, uint64_t hash)
+{
+    TRY_RETURN(eval_await_key(e, key));
+    return latches_wait_point(&e->latches, key, hash, HLC_TS_MAX);
+}
+
+status eval_get_newest(struct evaluator *e, slice key, uint64_t hash, struct engine_value *out)
+{
+    TRY_RETURN(await_writes(e, key, hash));
+    if (get_from_latch(e, key, hash, HLC_TS_MAX, out))
+        return STATUS_OK;
+    return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
+}
+
+status eval_get_newest_seen(struct evaluator *e, slice key, uint64_t hash, hlc_ts seen,
+                            struct engine_value *out)
+{
+    ASSERT(seen != 0);
+    TRY_RETURN(await_writes(e, key, hash));
+    if (get_from_latch(e, key, hash, HLC_TS_MAX, out))
+        return STATUS_OK;
+    TRY_RETURN(engine_get_since(e->engine, key, seen, out));
+    if (out->found)
+        return STATUS_OK;
+    if (eval_is_too_old(e, seen)) /* a later tombstone may have been collected */
+        return engine_get(e->engine, NULL, key, HLC_TS_MAX, out);
+    *out = (struct engine_value){.found = true, .ts = seen - 1};
+    return STATUS_OK;
+}
+
+void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_id)
+{
+    tscache_add_point(e->tscache, hash, ts, txn_id);
+}
+
+/* ---- scan ---- */
+
+struct scan_state {
+    struct kv_scan *scan;
+    size_t          capacity, bytes;
+};
+
+/* The row's slices are in the scan's arena, or pinned. */
+static void scan_add(struct scan_state *s, struct kv_row row)
+{
+    struct kv_scan *scan = s->scan;
+
+    if (scan->row_count == s->capacity) {
+        size_t capacity = s->capacity == 0 ? MIN(scan->rows_max, (size_t)16) : 2 * s->capacity;
+
+        scan->rows = arena_realloc(scan->arena, scan->rows, s->capacity * sizeof *scan->rows,
+                                   capacity * sizeof *scan->rows);
+        s->capacity = capacity;
+    }
+    scan->rows[scan->row_count++] = row;
+    s->bytes += row.key.size + row.value.size;
+}
+
+static status add_stored(struct scan_state *s, struct engine_iter *it)
+{
+    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
+    const struct kv_scan *scan = s->scan;
+    slice                 value = it->value;
+
+    if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
+        TRY_RETURN(borrowed_value_keep(scan->arena, &value));
+    scan_add(s, (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts});
+    return STATUS_OK;
+}
+
+static bool scan_is_full(const struct scan_state *s)
+{
+    return s->scan->row_count >= s->scan->rows_max || s->bytes >= s->scan->bytes_max;
+}
+
+/* Where a scan that stops after `key` continues. */
+static slice resume_behind(const struct kv_scan *scan, slice key)
+{
+    return scan->reverse ? arena_copy(scan->arena, key) : key_next(scan->arena, key);
+}
+
+static status scan_move(struct engine_iter *it, bool reverse, bool begin)
+{
+    if (begin)
+        return reverse ? engine_iter_last(it) : engine_iter_first(it);
+    return reverse ? engine_iter_prev(it) : engine_iter_next(it);
+}
+
+/* Whether the scan ends at a version with this timestamp. */
+static bool is_uncertain(const struct kv_read *read, struct kv_scan *scan, hlc_ts ts)
+{
+    if (LIKELY(ts <= read->ts))
+        return false;
+    scan->ended = KV_SCAN_UNCERTAIN;
+    scan->uncertain_ts = ts;
+    return true;
+}
+
+/* Whether the scan ends behind its last row. */
+static bool is_at_limit(const struct scan_state *s)
+{
+    if (!scan_is_full(s))
+        return false;
+    s->scan->ended = KV_SCAN_LIMIT;
+    s->scan->resume = resume_behind(s->scan, s->scan->rows[s->scan->row_count - 1].key);
+    return true;
+}
+
+/* Take the first of the unwritten versions. Returns whether the scan ends there. */
+static bool take_unwritten(struct scan_state *s, const struct kv_read *read, struct unwritten *u)
+{
+    const struct unwritten_version *v = u->versions++;
+
+    u->count--;
+    if (is_uncertain(read, s->scan, v->row.ts))
+        return true;
+    if (v->is_tombstone)
+        return false;
+    scan_add(s, v->row);
+    return is_at_limit(s);
+}
+
+static status scan_rows(struct engine_iter *it, const struct kv_read *read, struct kv_scan *scan,
+                        struct unwritten u)
+{
+    struct scan_state s = {.scan = scan};
+
+    scan->ended = KV_SCAN_DONE;
+    for (bool begin = true;; begin = false) {
+        int order = 1;
+
+        TRY_RETURN(scan_move(it, scan->reverse, begin));
+        while (UNLIKELY(u.count > 0) && order != 0) {
+            order = it->valid ? unwritten_order(&u, it->key) : -1;
+            if (order > 0)
+                break;
+            if (take_unwritten(&s, read, &u))
+                return STATUS_OK;
+        }
+        if (order == 0)
+            continue;
+        if (!it->valid || is_uncertain(read, scan, it->ts))
+            return STATUS_OK;
+        if (it->tombstone)
+            continue;
+        TRY_RETURN(add_stored(&s, it));
+        if (is_at_limit(&s))
+            return STATUS_OK;
+    }
+}
+
+/* The part that was read goes into the timestamp cache. */
+static void note_scanned(struct evaluator *e, const struct scan_guard *guard,
+                         const struct kv_scan *scan)
+{
+    slice start = scan->start, end = scan->end;
+
+    if (scan->ended == KV_SCAN_LIMIT && scan->reverse)
+        start = scan->resume;
+    else if (scan->ended == KV_SCAN_LIMIT)
+        end = scan->resume;
+    tscache_add_span(e->tscache, start, end, guard->ts, guard->owner);
+}
+
+static status scan_guarded(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
+{
+    struct engine_iter_options options = {.start = scan->start, .end = scan->end};
+    struct engine_iter        *it = NULL;
+    struct unwritten           unwritten = {0};
+    status                     st;
+
+    do {
+        options.ts = uncertainty_limit(e, read);
+        TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, options.ts));
+    } while (options.ts < uncertainty_limit(e, read));
+    if (UNLIKELY(scan->deleted_after != 0))
+        return deletions_scan(e, scan, read->ts);
+    /* With an uncertainty interval the newest version up to its top matters, tombstones too. */
+    options.mode = options.ts > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
+    if (UNLIKELY(e->latches.open_count > 0) && !stage_has_bug(e, STAGE_BUG_NO_VALUES))
+        unwritten = unwritten_collect(&e->latches, scan, options.ts);
+    TRY_RETURN(engine_iter_open(e->engine, &options, &it));
+    st = scan_rows(it, read, scan, unwritten);
+    engine_iter_close(it);
+    return st;
+}
+
+status eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
+{
+    struct scan_guard guard = {
+        .start = scan->start, .end = scan->end, .ts = recorded_ts(e, read), .owner = read->txn_id};
+    status st;
+
+    ASSERT(scan->rows_max > 0);
+    TRY_RETURN(check_threshold(e, read));
+    TRY_RETURN(eval_await_span(e, scan->start, scan->end));
+    scan->rows = NULL;
+    scan->row_count = 0;
+    if (read->untracked)
+        return scan_guarded(e, read, scan);
+    list_push_back(&e->guards, &guard.link);
+    st = scan_guarded(e, read, scan);
+    /* A failed scan may have returned rows to its caller before. */
+    note_scanned(e, &guard, scan);
+    list_remove(&guard.link);
+    return st;
+}
+
+/* ---- refresh ---- */
+
+static status point_changed(struct evaluator *e, uint64_t txn_id, slice key, uint64_t hash,
+                            hlc_ts from, hlc_ts to, bool *changed)
+{
+    struct engine_value v;
+
+    *changed = latches_written_point(&e->latches, txn_id, key, hash, from, to);
+    if (*changed)
+        return STATUS_OK;
+    TRY_RETURN(engine_get(e->engine, NULL, key, to, &v));
+    *changed = v.found && v.ts > from;
+    return STATUS_OK;
+}
+
+static status span_changed(struct evaluator *e, uint64_t txn_id, const struct kv_span *span,
+                           hlc_ts from, hlc_ts to, bool *changed)
+{
+    struct engine_iter_options options = {
+        .mode = ENGINE_ITER_VERSIONS,
+        .start = span->start,
+        .end = span->end,
+        .ts = to,
+        .newer_than = from,
+    };
+    struct engine_iter *it = NULL;
+    status              st;
+
+    *changed = latches_written_span(&e->latches, txn_id, span->start, span->end, from, to);
+    if (*changed)
+        return STATUS_OK;
+    TRY_RETURN(engine_iter_open(e->engine, &options, &it));
+    st = engine_iter_first(it);
+    *changed = st_ok(st) && it->valid;
+    engine_iter_close(it);
+    return st;
+}
+
+status eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans, size_t count,
+                    hlc_ts from, hlc_ts to, bool *changed)
+{
+    *changed = count > 0 && eval_is_too_old(e, from); /* a deleted key may have left no trace */
+    for (size_t i = 0; i < count && !*changed; i++) {
+        const struct kv_span *s = &spans[i];
+
+        TRY_RETURN(eval_await_span(e, s->start, s->end));
+        /* Record the reads first: writes that fix their timestamp later go above `to`, and those
+         * that fixed it before hold a latch or are applied. */
+        if (kv_span_is_point(s)) {
+            uint64_t hash = key_hash(s->start);
+
+            tscache_add_point(e->tscache, hash, to, txn_id);
+            TRY_RETURN(point_changed(e, txn_id, s->start, hash, from, to, changed));
+        } else {
+            tscache_add_span(e->tscache, s->start, s->end, to, txn_id);
+            TRY_RETURN(span_changed(e, txn_id, s, from, to, changed));
+        }
+    }
+    return STATUS_OK;
+}

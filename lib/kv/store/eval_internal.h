@@ -1,0 +1,173 @@
+/* lib/kv/store/eval_internal.h: what eval.c, eval_commit.c and gc.c share. */
+#ifndef LINERA_KV_STORE_EVAL_INTERNAL_H
+#define LINERA_KV_STORE_EVAL_INTERNAL_H
+
+#include "kv/store/stage_internal.h"
+
+/* A running scan. Writers treat its span as read from the beginning; the timestamp cache gets the
+ * exact span when the scan has ended. */
+struct scan_guard {
+    struct list link;
+    slice       start, end;
+    hlc_ts      ts;
+    uint64_t    owner;
+};
+
+/* A key with versions that nobody will read once the threshold is at or above `ts`. */
+struct garbage {
+    struct garbage *next;
+    hlc_ts          ts;
+    uint32_t        key_size;
+    char            key[];
+};
+
+enum { GARBAGE_MAX = 1 << 20 }; /* entries; beyond it a sweep of the whole store takes over */
+
+struct eval_gc {
+    hlc_ts               threshold; /* nobody reads below */
+    hlc_ts               saved;     /* what is durable of it */
+    struct garbage      *first, **last;
+    size_t               count;
+    bool                 sweep; /* look at every key, from `sweep_at` */
+    bool                 sweep_again;
+    bool                 applied; /* as a follower, since the last round */
+    struct buf           sweep_at;
+    struct fiber        *fiber;
+    bool                 stopping;
+    struct env_cond      wake;
+    eval_oldest_read_fn *oldest;
+    void                *oldest_ctx;
+};
+
+/* A part of a transaction that waits for the decision. */
+struct prepared {
+    struct list        link;
+    struct arena      *arena;  /* has all that follows, and the keys of the latch */
+    struct eval_commit commit; /* its latch is held */
+    slice              key, last, anchor, batch;
+    uint64_t           looked_us;
+    bool               busy; /* a fiber prepares or resolves it */
+    bool               gone; /* the lease has ended: the fiber that is busy with it frees it */
+};
+
+/* At an anchor. */
+struct decision {
+    struct list   link;
+    struct arena *arena;
+    uint64_t      txn_id;
+    slice         anchor;
+    slice        *parts;
+    size_t        part_count;
+    hlc_ts        ts; /* 0: it has not committed */
+    hlc_ts        made;
+    uint64_t      looked_us;
+    bool          told; /* its parts know it; its coordinator may not */
+    bool          done, sweeping;
+};
+
+/* A span whose lease has begun and whose records are not read yet. */
+struct restoring {
+    struct list link;
+    bool        ended; /* the lease is over again */
+    slice       start, end;
+};
+
+/* A transaction that is being decided; on the stack of the deciding fiber. */
+struct deciding {
+    struct list link;
+    uint64_t    txn_id;
+};
+
+struct evaluator {
+    struct env              *env;
+    struct hlc              *clock;
+    struct engine           *engine;
+    struct replicator       *replicator;
+    struct replicator_events events;
+    struct eval_options      options;
+    struct latches           latches;
+    struct lock_table       *locks;
+    struct tscache          *tscache;
+    struct list              guards;
+    /* Timestamps that this clock gives from here on are at or above every write that was
+     * acknowledged before: see uncertainty_limit(). */
+    hlc_ts                   certain_from;
+    struct list              prepared, decisions, deciding, doubts;
+    struct list              restoring;
+    struct fence            *fences; /* fence.h */
+    struct env_cond          restore, restored, resolved;
+    struct fiber            *restorer;
+    bool                     closing;
+    struct stage             stage;
+    struct eval_gc           gc;
+    struct eval_stats        stats;
+};
+
+/* ---- eval_commit.c ---- */
+/* With the latch held: fix the timestamp, check locks and reads, encode, propose. */
+status MAY_YIELD eval_write_latched(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
+void             eval_note_garbage(struct evaluator *e, const struct eval_commit *c);
+
+/* Before eval_above_reads(), which must not be followed by a wait. */
+static inline status MAY_YIELD eval_warn(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
+{
+    return e->options.warn != NULL ? e->options.warn(e->options.ctx, latch, ts) : STATUS_OK;
+}
+
+/* Raise *ts above what other transactions have read under the latch. */
+status MAY_YIELD eval_above_reads(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
+    MUST_CHECK;
+status eval_reads_changed(void) MUST_CHECK;
+
+/* ---- eval_doubt.c ---- */
+/* The latch's proposal has an unknown outcome: hold a copy until it can no longer apply unseen. */
+void MAY_YIELD eval_keep_latch(struct evaluator *e, const struct latch *latch);
+/* When `closing` is set. */
+void MAY_YIELD eval_end_doubts(struct evaluator *e);
+
+/* ---- eval_prepare.c ---- */
+enum { EVAL_DECIDE_WITHIN_US = 30 * 1000 * 1000 }; /* from the first part to the commit */
+/* The error of a commit that comes too late for one of its parts. */
+status           eval_given_up(void) MUST_CHECK;
+status           eval_prepare_start(struct evaluator *e) MUST_CHECK;
+void MAY_YIELD   eval_prepare_stop(struct evaluator *e);
+void             eval_restore(struct evaluator *e, slice start, slice end);
+bool             eval_may_split(void *ctx, slice key);
+void             eval_drop_prepared(struct evaluator *e, slice start, slice end);
+status MAY_YIELD eval_await_restored(struct evaluator *e, slice start, slice end) MUST_CHECK;
+
+/* Wait until the prepared records of the span are read, after its lease has begun. `end` empty: no
+ * upper end; {key, key}: a single key. */
+static inline status eval_await_span(struct evaluator *e, slice start, slice end)
+{
+    return LIKELY(list_empty(&e->restoring)) ? STATUS_OK : eval_await_restored(e, start, end);
+}
+
+static inline status eval_await_key(struct evaluator *e, slice key)
+{
+    return eval_await_span(e, key, key);
+}
+
+status MAY_YIELD eval_await_latch(struct evaluator *e, const struct latch *latch) MUST_CHECK;
+
+/* eval_write_latched() for the anchor, unless there is a decision already. */
+status MAY_YIELD eval_commit_decision(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
+status           eval_encode_decision(const struct eval_commit *c) MUST_CHECK;
+
+/* Whether versions may be gone that a read at `ts` would see. */
+static inline bool eval_is_too_old(const struct evaluator *e, hlc_ts ts)
+{
+    return UNLIKELY(ts < e->gc.threshold || ts < e->replicator->received_threshold);
+}
+
+status eval_too_old(void) MUST_CHECK;
+
+/* Load the threshold; free the queue. */
+status eval_gc_init(struct evaluator *e) MUST_CHECK;
+void   eval_gc_deinit(struct evaluator *e);
+/* A version of `key` was written at `ts`: older ones are garbage once nobody reads below it. */
+void   eval_gc_note(struct evaluator *e, slice key, hlc_ts ts);
+/* The same for more keys than the queue should hold. */
+void   eval_gc_want_sweep(struct evaluator *e);
+
+#endif

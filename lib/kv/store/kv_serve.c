@@ -1,0 +1,863 @@
+/* Requests of other nodes' transactions: unpack, do what a transaction of this node would do
+ * (kv_local.c), pack. */
+#include "base/assert.h"
+#include "kv/batch_internal.h"
+#include "kv/store/deletions.h"
+#include "kv/hash.h"
+#include "kv/clocks.h"
+#include "kv/holders.h"
+#include "range/keys.h"
+#include "kv/kv_locks.h"
+#include "kv/gateway/kv_parallel.h"
+#include "kv/load.h"
+
+struct served {
+    struct kv             *kv;
+    const struct rpc_peer *from;
+    const Kv__Request     *q;
+    struct arena          *arena;
+    Kv__Answer            *answer;
+    slice                  key; /* of a write set, the first */
+};
+
+/* Of rows in one answer: as many as are wanted at once, and not all that there are. */
+enum { ROWS_BYTES_MAX = 16 << 20 };
+
+static status malformed(const char *what)
+{
+    return status_new(ST_PROTOCOL_VIOLATION, "a request for a key has %s", what);
+}
+
+/* ---- reads ---- */
+
+/* The first time that a transaction reads here it learns the clock: what is written above it from
+ * now on was not acknowledged before the transaction began. */
+static status take_read(struct served *s, const Kv__ReadAt *at, struct kv_read *out)
+{
+    struct hlc *clock = s->kv->options.clock;
+
+    if (at == NULL || at->limit < at->ts)
+        return malformed("no time");
+    /* The frame's clock was adopted already, so this does nothing for an honest peer. */
+    if (at->ts > hlc_last(clock))
+        TRY_RETURN(hlc_update(clock, at->ts));
+    s->answer->observed = at->observed != 0 ? at->observed : hlc_last(clock);
+    *out = (struct kv_read){.ts = at->ts,
+                            .limit = at->limit,
+                            .txn_id = s->q->txn_id,
+                            .observed = s->answer->observed,
+                            .untracked = at->untracked,
+                            .records_limit = at->records_limit,
+                            .as_of = at->as_of};
+    return STATUS_OK;
+}
+
+static Kv__Version *put_version(struct arena *a, const struct engine_value *v, bool with_value)
+{
+    Kv__Version *out = ARENA_NEW(a, Kv__Version);
+
+    kv__version__init(out);
+    out->found = v->found;
+    out->tombstone = v->tombstone;
+    out->ts = v->found ? v->ts : 0;
+    if (v->found && !v->tombstone && with_value)
+        out->value = pb_bytes(v->value);
+    return out;
+}
+
+static status serve_get(struct served *s, const Kv__Get *m)
+{
+    slice               key = pb_slice(m->key);
+    struct kv_read      read;
+    struct engine_value v = {0};
+    bool                moved;
+
+    TRY_RETURN(take_read(s, m->at, &read));
+    TRY_RETURN(local_get(s->kv, &read, key, key_hash(key), m->without_value ? NULL : s->arena, &v,
+                         &moved));
+    s->answer->moved = moved;
+    if (moved)
+        return STATUS_OK;
+    s->answer->of_case = KV__ANSWER__OF_VERSION;
+    s->answer->version = put_version(s->arena, &v, !m->without_value);
+    return STATUS_OK;
+}
+
+static void put_rows(struct served *s, const struct kv_scan *scan)
+{
+    Kv__Rows *out = ARENA_NEW(s->arena, Kv__Rows);
+    Kv__Row  *each = ARENA_ARRAY(s->arena, Kv__Row, scan->row_count + 1);
+
+    kv__rows__init(out);
+    out->n_rows = scan->row_count;
+    out->rows = ARENA_ARRAY(s->arena, Kv__Row *, scan->row_count + 1);
+    for (size_t i = 0; i < scan->row_count; i++) {
+        kv__row__init(&each[i]);
+        each[i].key = pb_bytes(scan->rows[i].key);
+        each[i].value = pb_bytes(scan->rows[i].value);
+        each[i].ts = scan->with_ts ? scan->rows[i].ts : 0;
+        out->rows[i] = &each[i];
+    }
+    out->ended = scan->ended;
+    if (scan->ended == KV_SCAN_LIMIT)
+        out->resume = pb_bytes(scan->resume);
+    out->uncertain_ts = scan->uncertain_ts;
+    s->answer->of_case = KV__ANSWER__OF_ROWS;
+    s->answer->rows = out;
+}
+
+static status serve_scan(struct served *s, const Kv__Scan *m)
+{
+    struct kv_read read;
+    struct kv_scan scan = {.reverse = m->reverse,
+                           .with_ts = m->with_ts,
+                           .deleted_after = m->deleted_after,
+                           .rows_max = m->rows_max,
+                           .bytes_max = MIN(m->bytes_max, (uint64_t)ROWS_BYTES_MAX),
+                           .arena = s->arena};
+    bool           moved;
+
+    if (m->span == NULL || m->rows_max == 0)
+        return malformed("no span");
+    scan.start = pb_slice(m->span->start);
+    scan.end = pb_slice(m->span->end);
+    TRY_RETURN(take_read(s, m->at, &read));
+    TRY_RETURN(local_scan(s->kv, &read, &scan, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_rows(s, &scan);
+    return STATUS_OK;
+}
+
+static struct kv_span *take_spans(struct arena *a, Kv__Span *const *spans, size_t count)
+{
+    struct kv_span *out = ARENA_ARRAY(a, struct kv_span, count + 1);
+
+    for (size_t i = 0; i < count; i++) {
+        slice start = pb_slice(spans[i]->start), end = pb_slice(spans[i]->end);
+
+        /* A single key is written with the same bytes twice; see kv_span_is_point(). */
+        if (end.size == start.size + 1 && end.data[start.size] == 0 &&
+            slice_starts_with(end, start))
+            start.data = end.data;
+        out[i] = (struct kv_span){start, end};
+    }
+    return out;
+}
+
+static status serve_refresh(struct served *s, const Kv__Refresh *m)
+{
+    struct refresh r = {.txn_id = s->q->txn_id,
+                        .spans = take_spans(s->arena, m->spans, m->n_spans),
+                        .count = m->n_spans,
+                        .from = m->from,
+                        .to = m->to,
+                        .arena = s->arena};
+    Kv__Refreshed *out = ARENA_NEW(s->arena, Kv__Refreshed);
+    bool           moved;
+
+    if (m->to > hlc_last(s->kv->options.clock))
+        TRY_RETURN(hlc_update(s->kv->options.clock, m->to));
+    TRY_RETURN(local_refresh(s->kv, &r, &moved));
+    /* What follows is elsewhere: the gateway goes on from there. */
+    s->answer->moved = moved && r.at == 0 && r.resume.size == 0;
+    if (s->answer->moved)
+        return STATUS_OK;
+    kv__refreshed__init(out);
+    out->changed = r.changed;
+    out->done = r.at;
+    out->resume = pb_bytes(r.resume);
+    s->answer->of_case = KV__ANSWER__OF_REFRESHED;
+    s->answer->refreshed = out;
+    return STATUS_OK;
+}
+
+static void put_number(struct served *s, int64_t value, bool found, slice resume)
+{
+    Kv__Number *out = ARENA_NEW(s->arena, Kv__Number);
+
+    kv__number__init(out);
+    out->value = value;
+    out->found = found;
+    out->resume = pb_bytes(resume);
+    s->answer->of_case = KV__ANSWER__OF_NUMBER;
+    s->answer->number = out;
+}
+
+static status serve_counter(struct served *s, const Kv__Counter *m)
+{
+    struct kv_increment i = {.key = pb_slice(m->key), .delta = m->delta, .set = m->set};
+    bool                moved, found = true;
+
+    if (i.key.size == 0)
+        return malformed("no key");
+    if (m->write)
+        TRY_RETURN(local_increment(s->kv, &i, &moved));
+    else
+        TRY_RETURN(local_counter_get(s->kv, i.key, &i.value, &found, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_number(s, i.value, found, SLICE_EMPTY);
+    return STATUS_OK;
+}
+
+static status serve_size(struct served *s, const Kv__Size *m)
+{
+    uint64_t size = 0;
+    slice    resume;
+    bool     moved;
+
+    if (m->span == NULL)
+        return malformed("no span");
+    TRY_RETURN(local_span_size(s->kv, pb_slice(m->span->start), pb_slice(m->span->end), s->arena,
+                               &size, &resume, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_number(s, (int64_t)size, true, resume);
+    return STATUS_OK;
+}
+
+/* ---- locks ---- */
+
+/* Record that the newest version was read: at the transaction's time, or up to now if it has none
+ * yet or must move it up. */
+static status note_read(struct served *s, const Kv__Lock *m, struct kv_lock *l)
+{
+    struct kv *kv = s->kv;
+
+    /* The clock leads all versions and frames already, or somebody is wrong. */
+    l->noted_ts = MAX(m->read_ts, l->newest.ts);
+    if (l->noted_ts > hlc_last(kv->options.clock))
+        TRY_RETURN(hlc_update(kv->options.clock, l->noted_ts));
+    if (m->read_ts == 0 || l->newest.ts > m->read_ts)
+        TRY_RETURN(hlc_now(kv->options.clock, &l->noted_ts));
+    eval_note_read(kv->evaluator, l->hash, l->noted_ts, s->q->txn_id);
+    return STATUS_OK;
+}
+
+/* Saves the holder of a hot row a round trip. After an error it asks by itself. */
+static void MAY_YIELD look_for_deletions(struct served *s, struct kv_lock *l)
+{
+    struct kv_read read = {
+        .ts = l->newest.ts, .limit = l->newest.ts, .txn_id = s->q->txn_id, .untracked = true};
+    struct kv_scan scan = deletions_of_key(s->arena, l->key, l->read_ts);
+    bool           moved;
+    status         st = local_scan(s->kv, &read, &scan, &moved);
+
+    l->has_no_deletions = st_ok(st) && !moved && scan.ended == KV_SCAN_DONE && scan.row_count == 0;
+    st_clear(st);
+}
+
+static void put_locked(struct served *s, const struct kv_lock *l, uint64_t served_us)
+{
+    Kv__Locked  *out = ARENA_NEW(s->arena, Kv__Locked);
+    struct stamp stamp = {s->kv->options.node_id, s->kv->era, lease_id_of(&l->lease)};
+
+    kv__locked__init(out);
+    out->granted = l->granted;
+    out->waited = l->waited;
+    out->noted_ts = l->noted_ts;
+    out->has_no_deletions = l->has_no_deletions;
+    out->stamp = stamp_put(s->arena, &stamp);
+    out->served_us = served_us;
+    if (l->granted && l->read)
+        out->newest = put_version(s->arena, &l->newest, l->arena != NULL);
+    s->answer->of_case = KV__ANSWER__OF_LOCKED;
+    s->answer->locked = out;
+}
+
+static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
+{
+    struct kv_lock l = {.key = pb_slice(m->key),
+                        .hash = key_hash(pb_slice(m->key)),
+                        .strength = (enum lock_strength)m->strength,
+                        .wait = (enum lock_wait)m->wait,
+                        .timeout_us = m->timeout_us,
+                        .read = m->read,
+                        .read_ts = m->read_ts,
+                        .arena = m->without_value ? NULL : s->arena};
+    uint64_t       from_us = env_mono_us(s->kv->env), heard_us;
+    bool           moved;
+
+    s->answer->visit = v->visit;
+    v->owner.stage = MAX(v->owner.stage, m->stage);
+    TRY_RETURN(local_lock(s->kv, &v->owner, &l, &moved));
+    if (!moved && l.granted && m->asks_deletions && l.read_ts != 0 && l.newest.ts > l.read_ts)
+        look_for_deletions(s, &l);
+    if (!moved && l.granted && m->read && m->note)
+        TRY_RETURN(note_read(s, m, &l));
+    /* The gateway counts the promises of the stamp from this moment. */
+    heard_us = gateway_heard(s->kv, s->from)->heard_us;
+    s->answer->moved = moved || !replicator_holds(s->kv->replicator, &l.lease);
+    if (!s->answer->moved)
+        put_locked(s, &l, heard_us - from_us);
+    return STATUS_OK;
+}
+
+static bool is_lock(ProtobufCBinaryData key, uint32_t strength)
+{
+    return key.len > 0 && strength != LOCK_NONE && strength < LOCK_STRENGTH_COUNT;
+}
+
+static status serve_lock(struct served *s, const Kv__Lock *m)
+{
+    struct visitor *v;
+    status          st;
+
+    if (!is_lock(m->key, m->strength) || m->wait > LOCK_SKIP)
+        return malformed("no lock that there is");
+    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    st = lock(s, v, m);
+    if (v->ended) { /* that has cancelled the wait; the gateway's stamps tell what it has lost */
+        st_clear(st);
+        st = STATUS_OK;
+        s->answer->moved = true;
+    }
+    visitor_leave(s->kv, v, false);
+    return st;
+}
+
+static status serve_batch(struct served *s, const Kv__Batch *m)
+{
+    struct kv_read read;
+
+    TRY_RETURN(take_read(s, m->at, &read));
+    return batch_serve(s->kv, s->from, s->q, &read, s->arena, s->answer);
+}
+
+static status serve_reclaim(struct served *s, const Kv__Reclaim *m)
+{
+    struct gateway *g = gateway_heard(s->kv, s->from);
+    struct visitor *v;
+
+    for (size_t i = 0; i < m->n_claims; i++) {
+        if (!is_lock(m->claims[i]->key, m->claims[i]->strength) || m->claims[i]->stamp == NULL)
+            return malformed("an invalid claim");
+    }
+    v = visitor_meet(s->kv, s->from, s->q);
+    if (v == NULL)
+        return locks_have_moved();
+    g->claimed_us = g->heard_us;
+    v->owner.stage = MAX(v->owner.stage, m->stage);
+    s->answer->visit = v->visit;
+    s->answer->of_case = KV__ANSWER__OF_VERDICTS;
+    s->answer->verdicts = tenure_judge(s->kv, &v->owner, g->kept_from, m, s->arena);
+    return STATUS_OK;
+}
+
+static status serve_confirm(struct served *s, const Kv__Confirm *m)
+{
+    (void)gateway_heard(s->kv, s->from);
+    s->answer->of_case = KV__ANSWER__OF_CONFIRMED;
+    s->answer->confirmed = locks_confirm_here(s->kv, s->q->txn_id, m, s->arena);
+    return STATUS_OK;
+}
+
+static status serve_check(struct served *s)
+{
+    struct visitor *v;
+    bool            held;
+
+    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    held = s->q->visit != 0 && local_locks_hold(s->kv, &v->owner);
+    visitor_leave(s->kv, v, false);
+    return held ? STATUS_OK : status_new(ST_SERIALIZATION, "locks were lost");
+}
+
+/* ---- commits ---- */
+
+static status serve_writes(struct served *s, const Kv__Writes *m)
+{
+    struct visitor *v;
+    status          st = STATUS_OK;
+
+    if (s->q->visit == 0 || m->total > ENGINE_BATCH_SIZE_MAX)
+        return malformed("no locks that it rests on, or too many writes");
+    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    if (m->offset > v->writes.size || m->piece.len > m->total - m->offset) {
+        st = malformed("a piece of writes that does not fit the others");
+    } else {
+        v->writes.size = m->offset;
+        /* At once, so that it is not copied while it grows; memory is taken when it is filled. */
+        (void)buf_reserve(&v->writes, m->total - m->offset);
+        buf_append_slice(&v->writes, pb_slice(m->piece));
+    }
+    visitor_leave(s->kv, v, false);
+    return st;
+}
+
+/* The write set of a Commit or Prepare. */
+static status take_writes(struct served *s, const struct visitor *v, ProtobufCBinaryData batch,
+                          uint64_t sent, slice *out)
+{
+    struct batch_op first;
+    slice           rest;
+
+    *out = rest = sent > 0 ? buf_slice(&v->writes) : pb_slice(batch);
+    if ((sent > 0 && sent != out->size) || !batch_take_op(&rest, &first))
+        return malformed("not the writes that belong to it");
+    s->key = arena_copy(s->arena, first.key);
+    return STATUS_OK;
+}
+
+struct writes {
+    struct env *env;
+    slice       batch;
+};
+
+static status encode_writes(void *arg, hlc_ts ts, struct engine_batch *out)
+{
+    const struct writes *w = arg;
+
+    return batch_append_at(w->env, out, w->batch, ts);
+}
+
+struct proof {
+    struct kv            *kv;
+    uint64_t              txn_id;
+    const struct kv_span *reads;
+    size_t                count;
+    const struct visitor *visitor;
+    const Kv__LockProof  *locks;    /* NULL: the gateway keeps no claims */
+    bool                  unproved; /* out */
+};
+
+static status confirm(void *arg)
+{
+    struct proof *p = arg;
+
+    if (p->locks == NULL)
+        return local_locks_hold(p->kv, &p->visitor->owner) ? STATUS_OK : locks_have_moved();
+    p->unproved = !locks_prove(p->kv, p->visitor->gateway.node_id, p->txn_id, p->locks);
+    return p->unproved ? locks_have_moved() : STATUS_OK;
+}
+
+static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+{
+    const struct proof *p = arg;
+
+    return prove_reads(p->kv, p->txn_id, p->reads, p->count, from, to, changed);
+}
+
+static Kv__Committed *put_committed(struct served *s, const struct eval_commit *c, bool committed)
+{
+    Kv__Committed *out = ARENA_NEW(s->arena, Kv__Committed);
+
+    kv__committed__init(out);
+    out->committed = committed;
+    out->ts = c->ts;
+    out->pushed = c->pushed;
+    out->refreshed = c->refreshed;
+    s->answer->of_case = KV__ANSWER__OF_COMMITTED;
+    s->answer->committed = out;
+    return out;
+}
+
+ProtobufCBinaryData *put_keys(struct arena *a, const slice *keys, size_t count)
+{
+    ProtobufCBinaryData *out = ARENA_ARRAY(a, ProtobufCBinaryData, count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        out[i] = pb_bytes(keys[i]);
+    return out;
+}
+
+slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count)
+{
+    slice *out = ARENA_ARRAY(a, slice, count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        out[i] = pb_slice(keys[i]);
+    return out;
+}
+
+static void put_pieces(struct served *s, const struct stage_share *share)
+{
+    struct eval_commit c = {
+        .ts = share->ts, .pushed = share->pushed, .refreshed = share->refreshed};
+    Kv__Committed *out = put_committed(s, &c, share->result == STAGE_COMMITTED);
+    Kv__Piece     *each = ARENA_ARRAY(s->arena, Kv__Piece, share->piece_count);
+
+    out->busy = share->result == STAGE_BUSY;
+    out->pieces = ARENA_ARRAY(s->arena, Kv__Piece *, share->piece_count);
+    for (size_t i = 0; i < share->piece_count && !out->busy; i++) {
+        kv__piece__init(&each[i]);
+        each[i].size = share->pieces[i].batch.size;
+        each[i].is_staged = share->pieces[i].is_staged;
+        out->pieces[out->n_pieces++] = &each[i];
+    }
+}
+
+static status stage(struct served *s, const Kv__Commit *m, slice batch, struct proof *proof)
+{
+    const Kv__Staging *staging = m->staging;
+    struct stage_share share = {.txn_id = s->q->txn_id,
+                                .batch = batch,
+                                .fresh = m->fresh,
+                                .fresh_count = m->n_fresh,
+                                .others = take_keys(s->arena, staging->others, staging->n_others),
+                                .other_count = staging->n_others,
+                                .begun = staging->begun,
+                                .ts = m->ts,
+                                .read_ts = m->read_ts,
+                                .proved_ts = staging->proved_ts,
+                                .prove = m->n_reads > 0 ? prove : NULL,
+                                .confirm = confirm,
+                                .prove_arg = proof,
+                                .load = s->kv->load,
+                                .arena = s->arena};
+
+    TRY_RETURN(stage_share(s->kv->evaluator, &share));
+    s->answer->moved = share.result == STAGE_MOVED;
+    if (!s->answer->moved)
+        put_pieces(s, &share);
+    return STATUS_OK;
+}
+
+/* In one range; *in_pieces: the writes are not. */
+static status commit_at_once(struct served *s, const Kv__Commit *m, slice batch,
+                             struct proof *proof, bool *in_pieces)
+{
+    struct kv           *kv = s->kv;
+    struct writes        writes = {kv->env, batch};
+    struct engine_batch  scratch;
+    struct local_commit  c = {.commit = {.txn_id = s->q->txn_id,
+                                         .ts = m->ts,
+                                         .read_ts = m->read_ts,
+                                         .prove = m->n_reads > 0 ? prove : NULL,
+                                         .prove_arg = proof,
+                                         .confirm = confirm,
+                                         .encode = encode_writes,
+                                         .encode_arg = &writes,
+                                         .batch = &scratch}};
+    struct eval_decision decision = {.part_count = m->n_parts, .begun = m->begun};
+    bool                 moved;
+    status               st;
+
+    TRY_RETURN(batch_latch(kv->env, batch, s->arena, &c.commit.latch));
+    for (size_t i = 0; i < m->n_fresh; i++) {
+        if (m->fresh[i] < c.commit.latch.point_count)
+            c.commit.latch.points[m->fresh[i]].leaves_no_garbage = true;
+    }
+    if (m->n_parts > 0) {
+        decision.anchor = latch_first_key(&c.commit.latch);
+        decision.parts = take_keys(s->arena, m->parts, m->n_parts);
+        c.commit.decision = &decision;
+    }
+    engine_batch_init(&scratch, env_heap(kv->env));
+    st = local_commit(kv, &c, &moved);
+    engine_batch_deinit(&scratch);
+    TRY_RETURN(st);
+    s->answer->moved = moved;
+    *in_pieces = !moved && c.in_pieces;
+    if (moved)
+        return STATUS_OK;
+    put_committed(s, &c.commit, !c.in_pieces)->in_pieces = c.in_pieces;
+    if (!c.in_pieces)
+        kv_tell_system_writes(kv, batch);
+    return STATUS_OK;
+}
+
+static status commit(struct served *s, struct visitor *v, const Kv__Commit *m)
+{
+    struct proof proof = {.kv = s->kv,
+                          .txn_id = s->q->txn_id,
+                          .reads = take_spans(s->arena, m->reads, m->n_reads),
+                          .count = m->n_reads,
+                          .visitor = v,
+                          .locks = m->locks};
+    bool         in_pieces = m->staging != NULL && m->staging->n_others > 0;
+    slice        batch;
+    status       st = STATUS_OK;
+
+    TRY_RETURN(take_writes(s, v, m->batch, m->sent, &batch));
+    if (!in_pieces)
+        st = commit_at_once(s, m, batch, &proof, &in_pieces);
+    if (st_ok(st) && in_pieces && m->staging != NULL) {
+        s->answer->of_case = KV__ANSWER__OF__NOT_SET;
+        s->answer->committed = NULL;
+        st = stage(s, m, batch, &proof);
+    }
+    if (!proof.unproved)
+        return st;
+    st_clear(st); /* the gateway may get newer stamps */
+    s->answer->moved = false;
+    put_committed(s, &(struct eval_commit){0}, false)->unproved = true;
+    return STATUS_OK;
+}
+
+static status serve_commit(struct served *s, Kv__Commit *m)
+{
+    struct visitor *v;
+    bool            is_over;
+    status          st;
+
+    if (s->q->visit == 0)
+        return malformed("no locks that it rests on");
+    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    st = commit(s, v, m);
+    buf_deinit(&v->writes);
+    /* Keep the locks if the gateway may send the commit again. */
+    is_over = status_code(st) == ST_SERIALIZATION ||
+              (s->answer->committed != NULL && s->answer->committed->committed);
+    visitor_leave(s->kv, v, is_over && !m->keep_locks);
+    return st;
+}
+
+static status prepare(struct served *s, struct visitor *v, const Kv__Prepare *m,
+                      struct local_prepare *p, bool *moved)
+{
+    struct latch *latch = ARENA_NEW(s->arena, struct latch);
+
+    TRY_RETURN(take_writes(s, v, m->batch, m->sent, &p->batch));
+    TRY_RETURN(batch_latch(s->kv->env, p->batch, s->arena, latch));
+    p->latch = latch;
+    return local_prepare(s->kv, p, moved); /* the locks are confirmed with the decision */
+}
+
+static status serve_prepare(struct served *s, const Kv__Prepare *m)
+{
+    struct local_prepare p = {.txn_id = s->q->txn_id, .anchor = pb_slice(m->anchor), .ts = m->ts};
+    struct visitor      *v;
+    bool                 moved = false;
+    status               st;
+
+    if (s->q->visit == 0 || m->anchor.len == 0)
+        return malformed("no locks that it rests on, or no anchor");
+    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    st = prepare(s, v, m, &p, &moved);
+    buf_deinit(&v->writes);
+    visitor_leave(s->kv, v, false);
+    TRY_RETURN(st);
+    s->answer->moved = moved;
+    if (!moved) {
+        struct eval_commit c = {.ts = p.ts};
+
+        put_committed(s, &c, false)->in_pieces = p.in_pieces;
+    }
+    return STATUS_OK;
+}
+
+static status serve_resolve(struct served *s, const Kv__Resolve *m)
+{
+    bool moved;
+
+    if (m->key.len == 0)
+        return malformed("no key");
+    TRY_RETURN(local_resolve(s->kv, pb_slice(m->key), s->q->txn_id, m->ts, &moved));
+    s->answer->moved = moved;
+    return STATUS_OK;
+}
+
+static status serve_decide(struct served *s, const Kv__Decide *m)
+{
+    struct eval_commit c = {0};
+    bool               moved, committed = false;
+
+    if (m->anchor.len == 0)
+        return malformed("no anchor");
+    if (m->forget)
+        local_forget_decision(s->kv, pb_slice(m->anchor), s->q->txn_id, &moved);
+    else
+        TRY_RETURN(
+            local_decide(s->kv, pb_slice(m->anchor), s->q->txn_id, &committed, &c.ts, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_committed(s, &c, committed);
+    return STATUS_OK;
+}
+
+static status serve_waits(struct served *s)
+{
+    Kv__Edges              *out = ARENA_NEW(s->arena, Kv__Edges);
+    size_t                  count;
+    const struct lock_edge *edges =
+        lock_table_cycle_edges(eval_locks(s->kv->evaluator), 0, s->arena, &count);
+
+    kv__edges__init(out);
+    out->waiters = ARENA_ARRAY(s->arena, uint64_t, count + 1);
+    out->waits = ARENA_ARRAY(s->arena, uint64_t, count + 1);
+    out->blockers = ARENA_ARRAY(s->arena, uint64_t, count + 1);
+    out->waiter_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
+    out->blocker_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
+    out->are_advisory = ARENA_ARRAY(s->arena, protobuf_c_boolean, count + 1);
+    out->n_waiters = out->n_waits = out->n_blockers = count;
+    out->n_waiter_processes = out->n_blocker_processes = out->n_are_advisory = count;
+    for (size_t i = 0; i < count; i++) {
+        out->waiters[i] = edges[i].waiter;
+        out->waits[i] = edges[i].wait;
+        out->blockers[i] = edges[i].blocker;
+        out->waiter_processes[i] = edges[i].waiter_process;
+        out->blocker_processes[i] = edges[i].blocker_process;
+        out->are_advisory[i] = edges[i].is_advisory;
+    }
+    s->answer->of_case = KV__ANSWER__OF_EDGES;
+    s->answer->edges = out;
+    return STATUS_OK;
+}
+
+static status serve_outcome(struct served *s, const Kv__Outcome *m)
+{
+    struct eval_commit    none = {0};
+    struct commit_outcome o = {0};
+    bool                  moved;
+
+    if (m->key.len == 0)
+        return malformed("no key");
+    /* A commit under way comes to its end first; one that is yet to come finds no locks. */
+    TRY_RETURN(visitor_expel(s->kv, s->q->txn_id));
+    TRY_RETURN(local_outcome(s->kv, pb_slice(m->key), s->q->txn_id, &o, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_committed(s, &none, o.committed)->memory_us = o.memory_us;
+    return STATUS_OK;
+}
+
+/* ---- the handlers ---- */
+
+static status serve(struct served *s)
+{
+    switch (s->q->of_case) {
+    case KV__REQUEST__OF_GET:
+        return serve_get(s, s->q->get);
+    case KV__REQUEST__OF_SCAN:
+        return serve_scan(s, s->q->scan);
+    case KV__REQUEST__OF_REFRESH:
+        return serve_refresh(s, s->q->refresh);
+    case KV__REQUEST__OF_LOCK:
+        return serve_lock(s, s->q->lock);
+    case KV__REQUEST__OF_BATCH:
+        return serve_batch(s, s->q->batch);
+    case KV__REQUEST__OF_WRITES:
+        return serve_writes(s, s->q->writes);
+    case KV__REQUEST__OF_COMMIT:
+        return serve_commit(s, s->q->commit);
+    case KV__REQUEST__OF_OUTCOME:
+        return serve_outcome(s, s->q->outcome);
+    case KV__REQUEST__OF_CHECK:
+        return serve_check(s);
+    case KV__REQUEST__OF_COUNTER:
+        return serve_counter(s, s->q->counter);
+    case KV__REQUEST__OF_SIZE:
+        return serve_size(s, s->q->size);
+    case KV__REQUEST__OF_PREPARE:
+        return serve_prepare(s, s->q->prepare);
+    case KV__REQUEST__OF_RESOLVE:
+        return serve_resolve(s, s->q->resolve);
+    case KV__REQUEST__OF_DECIDE:
+        return serve_decide(s, s->q->decide);
+    case KV__REQUEST__OF_PROBE:
+        return serve_probe(s->kv, s->q->txn_id, s->q->probe, s->arena, s->answer);
+    case KV__REQUEST__OF_FINISH:
+        return serve_finish(s->kv, s->q->finish, s->arena, s->answer);
+    case KV__REQUEST__OF_ANNOUNCE:
+        return announcement_take(s->kv, s->from->node_id, s->q->announce);
+    case KV__REQUEST__OF_RECLAIM:
+        return serve_reclaim(s, s->q->reclaim);
+    case KV__REQUEST__OF_CONFIRM:
+        return serve_confirm(s, s->q->confirm);
+    case KV__REQUEST__OF_WAITS:
+        return serve_waits(s);
+    default:
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "this node does not know the request");
+    }
+}
+
+/* The key by which the gateway has come here. */
+static slice asked_key(const struct served *s)
+{
+    const Kv__Request *q = s->q;
+
+    switch (q->of_case) {
+    case KV__REQUEST__OF_GET:
+        return pb_slice(q->get->key);
+    case KV__REQUEST__OF_SCAN:
+        return q->scan->reverse ? key_below(s->arena, pb_slice(q->scan->span->end))
+                                : pb_slice(q->scan->span->start);
+    case KV__REQUEST__OF_REFRESH:
+        return pb_slice(q->refresh->spans[0]->start);
+    case KV__REQUEST__OF_LOCK:
+        return pb_slice(q->lock->key);
+    case KV__REQUEST__OF_COUNTER:
+        return pb_slice(q->counter->key);
+    case KV__REQUEST__OF_SIZE:
+        return pb_slice(q->size->span->start);
+    case KV__REQUEST__OF_OUTCOME:
+        return pb_slice(q->outcome->key);
+    case KV__REQUEST__OF_RESOLVE:
+        return pb_slice(q->resolve->key);
+    case KV__REQUEST__OF_DECIDE:
+        return pb_slice(q->decide->anchor);
+    case KV__REQUEST__OF_PROBE:
+        return pb_slice(q->probe->key);
+    default:
+        return s->key;
+    }
+}
+
+static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                         struct arena *arena, ProtobufCMessage **answer)
+{
+    struct served s = {.kv = ctx,
+                       .from = from,
+                       .q = (const Kv__Request *)request,
+                       .arena = arena,
+                       .answer = ARENA_NEW(arena, Kv__Answer)};
+
+    kv__answer__init(s.answer);
+    load_set_client(s.kv->env, s.q->client != 0 ? s.q->client : from->node_id);
+    TRY_RETURN(serve(&s));
+    if (s.answer->visit != 0)
+        s.answer->clock_us = MAX(env_mono_us(s.kv->env), (uint64_t)1);
+    if (s.answer->moved) {
+        struct range_lease lease;
+
+        (void)replicator_find(s.kv->replicator, asked_key(&s), &lease, &s.answer->leader);
+    }
+    *answer = &s.answer->base;
+    return STATUS_OK;
+}
+
+static status on_lookup(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                        struct arena *arena, ProtobufCMessage **answer)
+{
+    struct kv         *kv = ctx;
+    slice              key = pb_slice(((const Kv__Lookup *)request)->key);
+    Kv__Place         *out = ARENA_NEW(arena, Kv__Place);
+    struct range_lease lease;
+
+    (void)from;
+    kv__place__init(out);
+    if (replicator_find(kv->replicator, key, &lease, &out->node) == RANGE_HERE) {
+        out->node = kv->options.node_id;
+        out->has_range = true;
+        out->range = ARENA_NEW(arena, Kv__Span);
+        kv__span__init(out->range);
+        out->range->start = pb_bytes(arena_copy(arena, lease.start));
+        out->range->end = pb_bytes(arena_copy(arena, lease.end));
+    }
+    *answer = &out->base;
+    return STATUS_OK;
+}
+
+static void on_urgent(void *kv)
+{
+    recover_leftovers(kv);
+}
+
+void serve_start(struct kv *kv)
+{
+    stage_on_urgent(kv->evaluator, on_urgent, kv);
+    rpc_on_call(kv->options.rpc, RPC_KV, &kv__request__descriptor, on_request, kv);
+    rpc_on_call(kv->options.rpc, RPC_RANGE_LOOKUP, &kv__lookup__descriptor, on_lookup, kv);
+    holders_serve(kv);
+    clocks_serve(kv);
+}
+
+void serve_stop(struct kv *kv)
+{
+    rpc_off(kv->options.rpc, RPC_KV);
+    rpc_off(kv->options.rpc, RPC_RANGE_LOOKUP);
+    rpc_off(kv->options.rpc, RPC_LOCK_HOLDERS);
+    rpc_off(kv->options.rpc, RPC_CLOCK);
+}

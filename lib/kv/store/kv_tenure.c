@@ -1,0 +1,221 @@
+/* A tenure is the time in which this store's lock table has the locks of a key: from the beginning
+ * of a lease to its end, through all splits. The tenures are a sorted array that covers the key
+ * space; each reaches up to the start of the next one. */
+#include "base/assert.h"
+#include "base/sort.h"
+#include "kv/hash.h"
+#include "kv/gateway/span_claims.h"
+
+struct tenure {
+    slice           start; /* behind it, in the same allocation */
+    uint64_t        era;   /* that began with it; 0: this store has never led these keys */
+    uint64_t        begun_us;
+    struct lease_id lease;
+    struct lease_id previous, parent; /* the lease before it, which has two names after a split */
+    bool            is_held;          /* it has not ended */
+    bool            is_collecting;    /* it has granted no lock yet */
+};
+
+uint64_t next_era(struct kv *kv)
+{
+    /* The clock makes it greater than the eras of this store's former lives. */
+    kv->era = MAX(kv->era + 1, hlc_last(kv->options.clock));
+    return kv->era;
+}
+
+/* ---- the array ---- */
+
+static int compare_start(const void *item, const void *key, void *ctx)
+{
+    const struct tenure *const *x = item;
+
+    (void)ctx;
+    return slice_cmp((*x)->start, *(const slice *)key) <= 0 ? -1 : 1;
+}
+
+/* The number of tenures that start at or below `key`. */
+static size_t count_upto(const struct kv *kv, slice key)
+{
+    return sort_lower_bound(kv->tenures, kv->tenure_count, sizeof(struct tenure *), &key,
+                            compare_start, NULL);
+}
+
+static const struct tenure *tenure_at(const struct kv *kv, slice key)
+{
+    static const struct tenure none = {0};
+    size_t                     count = count_upto(kv, key);
+
+    return count > 0 ? kv->tenures[count - 1] : &none;
+}
+
+/* Make a tenure start at `key`, and return its position. */
+static size_t cut_at(struct kv *kv, slice key)
+{
+    size_t         at = count_upto(kv, key);
+    struct tenure *t;
+
+    if (at > 0 && slice_eq(kv->tenures[at - 1]->start, key))
+        return at - 1;
+    t = heap_must_alloc(env_heap(kv->env), 1, sizeof *t + key.size);
+    *t = *tenure_at(kv, key);
+    if (key.size > 0)
+        memcpy(t + 1, key.data, key.size);
+    t->start = slice_make((const char *)(t + 1), key.size);
+    HEAP_GROW(env_heap(kv->env), kv->tenures, kv->tenure_count, kv->tenure_capacity);
+    memmove(&kv->tenures[at + 1], &kv->tenures[at],
+            (kv->tenure_count++ - at) * sizeof(struct tenure *));
+    kv->tenures[at] = t;
+    return at;
+}
+
+/* The positions of the tenures that make up a span. */
+struct positions {
+    size_t at, end;
+};
+
+static struct positions cut_out(struct kv *kv, slice start, slice end)
+{
+    size_t first = cut_at(kv, start);
+
+    return (struct positions){first, end.size > 0 ? cut_at(kv, end) : kv->tenure_count};
+}
+
+void tenures_free(struct kv *kv)
+{
+    while (kv->tenure_count > 0)
+        heap_free(kv->tenures[--kv->tenure_count]);
+    heap_free(kv->tenures);
+}
+
+/* ---- events ---- */
+
+uint64_t tenure_begin(struct kv *kv, const struct lease_event *e)
+{
+    struct tenure begun = {.era = next_era(kv),
+                           .begun_us = env_mono_us(kv->env),
+                           .lease = {e->range_id, e->term, VERSION_UNKNOWN},
+                           .previous = {e->range_id, e->previous_term, VERSION_UNKNOWN},
+                           .parent = {e->parent_range_id, e->parent_term, VERSION_UNKNOWN},
+                           .is_held = true,
+                           .is_collecting = true};
+
+    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++) {
+        begun.start = kv->tenures[p.at]->start;
+        *kv->tenures[p.at] = begun;
+    }
+    kv->collecting++;
+    return begun.era;
+}
+
+void tenure_open(struct kv *kv, slice start, slice end, uint64_t era)
+{
+    ASSERT(kv->collecting > 0);
+    for (struct positions p = cut_out(kv, start, end); p.at < p.end; p.at++) {
+        if (kv->tenures[p.at]->era == era)
+            kv->tenures[p.at]->is_collecting = false;
+    }
+    kv->collecting--;
+    env_broadcast(kv->env, &kv->tenures_changed);
+}
+
+void tenure_rename(struct kv *kv, const struct lease_event *e)
+{
+    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++)
+        kv->tenures[p.at]->lease = (struct lease_id){e->range_id, e->term, VERSION_UNKNOWN};
+}
+
+void tenure_end(struct kv *kv, const struct lease_event *e)
+{
+    tenure_rename(kv, e); /* it may have been split off, and have had no term of its own yet */
+    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++)
+        kv->tenures[p.at]->is_held = false;
+    env_broadcast(kv->env, &kv->tenures_changed);
+}
+
+bool tenure_is_held(const struct kv *kv, slice key)
+{
+    return tenure_at(kv, key)->is_held;
+}
+
+bool tenure_is_collecting(const struct kv *kv, slice key)
+{
+    return tenure_at(kv, key)->is_collecting;
+}
+
+/* ---- claims ---- */
+
+/* Whether the lock was granted in this tenure, and the store has not released it. */
+static bool has_kept(const struct kv *kv, const struct tenure *t, const struct stamp *s,
+                     uint64_t kept_from)
+{
+    return s->node == kv->options.node_id && t->era != 0 && s->era >= MAX(t->era, kept_from);
+}
+
+/* Take the lock over from the previous lease. A tenure that has ended without granting a lock
+ * accepts too: the next lease takes only claims that have its stamp. */
+static bool take_over(struct kv *kv, const struct tenure *t, struct lock_owner *owner,
+                      const Kv__Claim *m, const Kv__Verdict *v)
+{
+    slice           key = pb_slice(m->key);
+    struct lease_id from = stamp_take(m->stamp).lease;
+
+    if (!t->is_collecting || !(is_same_term(from, t->previous) || is_same_term(from, t->parent)) ||
+        m->overdue_us > v->age_us)
+        return false;
+    if (t->is_held && m->end.len > 0) {
+        struct span_lock span = {key, pb_slice(v->end), (enum lock_strength)m->strength, m->stage};
+
+        lock_span_restore(eval_locks(kv->evaluator), owner, &span);
+        return true;
+    }
+    return !t->is_held || lock_restore(eval_locks(kv->evaluator), owner, key, key_hash(key),
+                                       (enum lock_strength)m->strength, m->stage);
+}
+
+/* A claim on a span is judged as far as the tenure of its first key goes, and the lease. */
+static slice judged_end(const struct kv *kv, const Kv__Claim *m, slice lease_end)
+{
+    size_t next = count_upto(kv, pb_slice(m->key));
+    slice  end = pb_slice(m->end);
+
+    if (next < kv->tenure_count && slice_cmp(kv->tenures[next]->start, end) < 0)
+        end = kv->tenures[next]->start;
+    return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
+}
+
+static Kv__Verdict *judge(struct kv *kv, struct lock_owner *owner, uint64_t kept_from,
+                          const Kv__Claim *m, struct arena *a)
+{
+    const struct tenure *t = tenure_at(kv, pb_slice(m->key));
+    struct stamp         old = stamp_take(m->stamp);
+    struct stamp         next = {kv->options.node_id, kv->era, t->lease};
+    Kv__Verdict         *out = ARENA_NEW(a, Kv__Verdict);
+    struct range_lease   lease;
+    uint64_t             leader;
+
+    kv__verdict__init(out);
+    out->serves = replicator_find(kv->replicator, pb_slice(m->key), &lease, &leader) == RANGE_HERE;
+    out->kept = has_kept(kv, t, &old, kept_from);
+    out->age_us = on_any_clock(env_mono_us(kv->env) - t->begun_us);
+    if (out->serves)
+        next.lease = lease_id_of(&lease);
+    if (m->end.len > 0)
+        out->end =
+            pb_bytes(arena_copy(a, judged_end(kv, m, out->serves ? lease.end : SLICE_EMPTY)));
+    if (out->kept || take_over(kv, t, owner, m, out))
+        out->stamp = stamp_put(a, &next);
+    return out;
+}
+
+Kv__Verdicts *tenure_judge(struct kv *kv, struct lock_owner *owner, uint64_t kept_from,
+                           const Kv__Reclaim *m, struct arena *a)
+{
+    Kv__Verdicts *out = ARENA_NEW(a, Kv__Verdicts);
+
+    kv__verdicts__init(out);
+    out->n_each = m->n_claims;
+    out->each = ARENA_ARRAY(a, Kv__Verdict *, m->n_claims + 1);
+    for (size_t i = 0; i < m->n_claims; i++)
+        out->each[i] = judge(kv, owner, kept_from, m->claims[i], a);
+    return out;
+}

@@ -1,0 +1,29 @@
+/* lib/kv/store/unwritten.h: the committed versions in a scan's span that are not in the engine yet, but
+ * with open latches. A scan merges them with its iterator; each hides the engine's version of its
+ * key. */
+#ifndef LINERA_KV_STORE_UNWRITTEN_H
+#define LINERA_KV_STORE_UNWRITTEN_H
+
+#include "kv/store/eval.h"
+
+struct unwritten_version {
+    struct kv_row row;
+    bool          is_tombstone;
+};
+
+struct unwritten {
+    const struct unwritten_version *versions; /* one for each key, in the order of the scan */
+    size_t                          count;
+    bool                            reverse;
+};
+
+/* The newest ones at or below `ts`, as copies in the scan's arena. */
+struct unwritten unwritten_collect(const struct latches *l, const struct kv_scan *scan, hlc_ts ts);
+
+/* Below, equal to or above 0 as the scan comes to the first version before, at or after `key`. */
+static inline int unwritten_order(const struct unwritten *u, slice key)
+{
+    return u->reverse ? slice_cmp(key, u->versions->row.key) : slice_cmp(u->versions->row.key, key);
+}
+
+#endif
