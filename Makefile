@@ -40,7 +40,7 @@ PROFILE_training := -fprofile-generate
 # gcc then copies code for likely values, and warns of sizes in copies that cannot be reached.
 PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-coverage-mismatch \
                     -Wno-stringop-overread -Wno-stringop-overflow
-LDOPT   := -O2 -flto=auto -fno-plt -ffunction-sections $(PROFILE_$(BUILD))
+LDOPT   := -O2 -flto=auto -fno-plt $(PROFILE_$(BUILD))
 OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
@@ -131,15 +131,9 @@ define PROGRAM_RULE
 $(OUT)/bin/$(1): $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/$(1)/*.c))) $(LIB)
 	@mkdir -p $$(@D)
 	@echo "  LD  $$@"
-	@$(CC) $(LDFLAGS_ALL) -o $$@ $$(patsubst %.ld,-T %.ld,$$^) $(PKG_LIBS)
+	@$(CC) $(LDFLAGS_ALL) -o $$@ $$^ $(PKG_LIBS)
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$(p))))
-
-# What each statement runs lies on few pages, whatever else the program holds.
-build/release/bin/linera-node: build/release/hot-functions.ld
-build/release/hot-functions.ld: src/linera-node/hot-functions.txt
-	@mkdir -p $(@D)
-	@{ echo 'SECTIONS { .text.hot : {'; xargs -n 1 <$< | sed 's/.*/*(.text.& .text.&.*)/'; echo '} } INSERT BEFORE .text;'; } >$@
 
 # The profile is taken once, and stays until build/training is removed. gcc identifies a static function
 # by the name of its output too, so -dumpbase gives each object the name that it had in training.

@@ -308,7 +308,6 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
     struct arena *a = e->context->arena;
     uint32_t     *types = ARENA_ARRAY(a, uint32_t, count);
 
-    FOOTPRINT_NOTE(e->context->footprint, args, count);
     for (size_t i = 0; i < count; i++)
         types[i] = args[i]->type;
     e->call = (struct fn_call){.context = e->context->c,
@@ -602,7 +601,6 @@ status eval_compile(struct eval_context *ec, const struct expr *x, struct eval *
 
     TRY_RETURN(sql_check_stack(ec->c));
     TRY_RETURN(sql_turn(ec->c));
-    FOOTPRINT_NOTE(ec->footprint, x, 1);
     e->expr = x;
     e->context = ec;
     e->type = type_by_oid(x->type);

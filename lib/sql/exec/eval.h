@@ -10,7 +10,6 @@
 #ifndef LINERA_SQL_EXEC_EVAL_H
 #define LINERA_SQL_EXEC_EVAL_H
 
-#include "base/footprint.h"
 #include "sql/bind/expr.h"
 
 struct eval;
@@ -28,7 +27,6 @@ struct eval_context {
     datum              *outer; /* values handed in from outer rows, by EXPR_OUTER position */
     bool               *outer_nulls;
     struct execution   *execution;      /* runs subqueries; NULL where there can be none */
-    struct footprint   *footprint;      /* notes what is read of the plan; usually NULL */
     size_t              batch_rows;     /* capacity of batches */
     size_t              computed;       /* in long lists, since others had their turn */
     size_t              batches;        /* that have got a number */

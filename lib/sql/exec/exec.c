@@ -17,16 +17,7 @@ static struct heap *heap_of(struct sql_context *c)
 /* A statement that runs after others is started by execution_with_companions(). */
 static status open_ops(struct execution *x)
 {
-    struct footprint *f = x->plan->footprint->is_complete ? NULL : x->plan->footprint;
-
-    x->eval.footprint = f;
-    FOOTPRINT_NOTE(f, x->plan, 1);
-    FOOTPRINT_NOTE(f, x->plan->query, 1);
-    FOOTPRINT_NOTE(f, x->plan->query->access, 1);
-    FOOTPRINT_NOTE(f, x->plan->columns, x->plan->column_count);
     TRY_RETURN(op_new(x, x->plan->root, &x->root));
-    x->eval.footprint = NULL;
-    x->plan->footprint->is_complete = true;
     return x->plan->query->companions_before > 0 ? STATUS_OK : op_rewind(x->root);
 }
 

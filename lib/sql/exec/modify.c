@@ -117,10 +117,6 @@ static status modify_open(struct op *op)
     size_t                    width, effects = x->eval.effects;
 
     o->plan = m;
-    FOOTPRINT_NOTE(x->eval.footprint, m, 1);
-    FOOTPRINT_NOTE(x->eval.footprint, m->write, 1);
-    FOOTPRINT_NOTE(x->eval.footprint, m->assignments, m->assignment_count);
-    table_note_layout(x->eval.footprint, m->layout);
     if (!m->layout->desc->is_temporary)
         TRY_RETURN(refuse_in_read_only(x, command_name(o)));
     txn_note_target(x->c->txn, m->layout->desc->oid);

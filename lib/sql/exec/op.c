@@ -98,8 +98,6 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
 {
     const struct op_class *class = class_of(n->kind);
     struct op *op = arena_zalloc(x->arena, 1, class->size);
-    FOOTPRINT_NOTE(x->eval.footprint, n, 1);
-    FOOTPRINT_NOTE(x->eval.footprint, n->outputs, n->output_count);
     op->class = class;
     op->node = n;
     op->x = x;

@@ -70,10 +70,6 @@ static status scan_open(struct op *op)
     const struct plan_scan *s = &op->node->scan;
     struct execution       *x = op->x;
 
-    FOOTPRINT_NOTE(x->eval.footprint, s->bounds, s->bound_count);
-    FOOTPRINT_NOTE(x->eval.footprint, s->columns, s->column_count);
-    FOOTPRINT_NOTE(x->eval.footprint, op->node->raw_types, s->column_count);
-    table_note_layout(x->eval.footprint, s->layout);
     TRY_RETURN(table_open(x->c, x->arena, s->layout, &o->table));
     table_row_init(s->layout, x->arena, &o->row);
     batch_init(x, &o->raw, op->node->raw_types, s->column_count);
@@ -91,7 +87,6 @@ static status scan_open(struct op *op)
         TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
     o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count);
     for (size_t i = 0; i < s->bound_count; i++) {
-        FOOTPRINT_NOTE(x->eval.footprint, s->bounds[i].values, s->bounds[i].value_count);
         o->values[i] = ARENA_ARRAY(x->arena, struct eval *, s->bounds[i].value_count);
         for (size_t k = 0; k < s->bounds[i].value_count; k++) {
             if (s->bounds[i].values[k] != NULL)

@@ -8,7 +8,6 @@
 #ifndef LINERA_SQL_PLAN_NODE_H
 #define LINERA_SQL_PLAN_NODE_H
 
-#include "base/footprint.h"
 #include "sql/bind/query.h"
 #include "sql/exec/exec.h"
 #include "sql/table/table.h"
@@ -335,7 +334,6 @@ struct plan_guess {
 };
 
 struct plan {
-    struct footprint     *footprint; /* of an execution's start; the first one fills it in */
     size_t                guess_count;
     struct plan_guess    *guesses;
     struct plan_node     *root;

@@ -51,7 +51,4 @@ struct execution;
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,
                     const struct explain_options *options, struct buf *out) MUST_CHECK;
 
-/* A hint: the plan is about to run. Other sessions have pushed it out of the CPU's cache. */
-void plan_prefetch(const struct plan *p);
-
 #endif

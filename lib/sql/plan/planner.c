@@ -407,7 +407,6 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     p->a = a;
     p->values = v;
     p->plan = ARENA_NEW(a, struct plan);
-    p->plan->footprint = ARENA_NEW(a, struct footprint);
     p->plan->query = q;
     set_columns(p, q);
     lv = level_new(p, NULL, q);
@@ -455,9 +454,4 @@ const struct result_column *plan_result_columns(const struct plan *p, size_t *co
 {
     *count = p->returns_rows ? p->column_count : 0;
     return p->columns;
-}
-
-void plan_prefetch(const struct plan *p)
-{
-    footprint_prefetch(p->footprint);
 }

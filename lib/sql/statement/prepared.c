@@ -272,10 +272,8 @@ static void take_plan_of_role(const struct sql_context *c, struct prepared *p)
 status prepared_hold(struct sql_context *c, struct prepared *p, bool *current)
 {
     TRY_RETURN(txn_begin_queries(c->txn));
-    if (p->planned != NULL) {
+    if (p->planned != NULL)
         take_plan_of_role(c, p);
-        plan_prefetch(p->planned->plan);
-    }
     if (p->planned != NULL && p->planned->uses_catalog)
         TRY_RETURN(catalog_view_prove(c->catalog));
     /* Each hold may wait for a change, which makes the plan stale. */

@@ -35,7 +35,6 @@
 #ifndef LINERA_SQL_TABLE_TABLE_H
 #define LINERA_SQL_TABLE_TABLE_H
 
-#include "base/footprint.h"
 #include "base/buf.h"
 #include "sql/bind/expr.h"
 #include "sql/catalog/descriptor.h"
@@ -108,8 +107,6 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
                   struct table **out) MUST_CHECK;
 /* Release what does not live in the arena (key buffers). Accepts NULL. */
 void   table_close(struct table *t);
-/* Note what each statement reads of the layout, unless `f` is NULL. */
-void   table_note_layout(struct footprint *f, const struct table_layout *l);
 
 /* Whether the column is part of a unique index, so that a foreign key may point at it. */
 bool table_is_key_column(const struct table_layout *l, int16_t column);

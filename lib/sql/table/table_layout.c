@@ -227,15 +227,6 @@ static status open_evals(struct table *t)
     return STATUS_OK;
 }
 
-void table_note_layout(struct footprint *f, const struct table_layout *l)
-{
-    FOOTPRINT_NOTE(f, l, 1);
-    FOOTPRINT_NOTE(f, l->types, l->column_count);
-    FOOTPRINT_NOTE(f, l->indexes, 1);
-    FOOTPRINT_NOTE(f, l->indexes[0].parts, l->indexes[0].part_count);
-    FOOTPRINT_NOTE(f, l->indexes[0].prefix.data, l->indexes[0].prefix.size);
-}
-
 status table_open(struct sql_context *c, struct arena *a, const struct table_layout *l,
                   struct table **out)
 {
