@@ -1,7 +1,8 @@
 # LineraDB. `make help` lists what there is to say; README.md and docs/development.md explain it.
 #
 # One tree of objects per configuration, build/<config>/: "release" (-O2, LTO) makes the programs in bin/,
-# "test" (no LTO, DASSERT on) makes what `make check` runs, "san-..." are the sanitizer builds (SAN=...),
+# "test" (no LTO, DASSERT on, warnings are errors) makes what `make check` runs, "san-..." are the sanitizer
+# builds (SAN=...), of which "san-quick" compiles soonest,
 # "quick" (no optimisation) is for `make quickstart`, "trained" is "release" guided by a profile of "training".
 
 .DELETE_ON_ERROR:
@@ -33,7 +34,7 @@ HARDEN := -fstack-protector-strong -fstack-clash-protection
 INC    := -I. -Ilib -I$(OUT)/gen/lib $(PKG_CFLAGS)
 
 ifneq ($(SAN),)
-OPT     := -O1 -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP_ON_MALLOC
+OPT     := $(if $(filter san-quick,$(BUILD)),-Og -g1,-O1) -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP_ON_MALLOC
 LDOPT   := -fsanitize=$(SAN)
 else ifneq ($(filter release training trained,$(BUILD)),)
 PROFILE_training := -fprofile-generate
@@ -58,6 +59,7 @@ else
 OPT     := -O1 -DLINERA_DEBUG
 LDOPT   :=
 PKG_LIBS += -lmimalloc
+WERROR  ?= 1
 endif
 ifneq ($(WERROR),)
 WARN    += -Werror
@@ -102,6 +104,12 @@ $(PROGRAMS:%=bin/%): bin/%: $(OUT)/bin/%
 	@cp -f $< $@
 
 tests: $(TEST_BIN) $(REPLAY_BIN) $(PROG_BIN)
+
+# For their warnings: the C files under tests/ that `make tests` does not compile. Two need libraries that may be missing.
+OTHER_SRC := $(filter-out %/target_lmdb.c %/target_rocksdb.c,$(wildcard tests/bench/*.c tests/programs/*.c tests/programs/*/*.c)) \
+             tests/unit/sql/bind/record_cases.c
+other-objects: $(OTHER_SRC:%.c=$(OUT)/%.o)
+.PHONY: other-objects
 
 $(LIB): $(LIB_OBJ)
 	@mkdir -p $(@D)

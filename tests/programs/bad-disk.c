@@ -5,7 +5,9 @@
  * made or opened for writing BAD_DISK_SYNC=FILE            once FILE exists, the next sync, or
  * write that syncs, of a log removes it and fails: no space left
  */
+#ifndef _GNU_SOURCE
 #define _GNU_SOURCE
+#endif
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -65,21 +67,21 @@ static int sync_fails(int fd)
 
 int fdatasync(int fd)
 {
-    int (*real)(int) = dlsym(RTLD_NEXT, "fdatasync");
+    __extension__ int (*real)(int) = dlsym(RTLD_NEXT, "fdatasync");
 
     return sync_fails(fd) ? -1 : real(fd);
 }
 
 int posix_fallocate(int fd, off_t offset, off_t size)
 {
-    int (*real)(int, off_t, off_t) = dlsym(RTLD_NEXT, "posix_fallocate");
+    __extension__ int (*real)(int, off_t, off_t) = dlsym(RTLD_NEXT, "posix_fallocate");
 
     return has_room(fd, (long long)offset + size) ? real(fd, offset, size) : ENOSPC;
 }
 
 ssize_t pwrite(int fd, const void *bytes, size_t size, off_t offset)
 {
-    ssize_t (*real)(int, const void *, size_t, off_t) = dlsym(RTLD_NEXT, "pwrite");
+    __extension__ ssize_t (*real)(int, const void *, size_t, off_t) = dlsym(RTLD_NEXT, "pwrite");
 
     if ((fcntl(fd, F_GETFL) & O_DSYNC) != 0 && sync_fails(fd)) {
         (void)!real(fd, bytes, size, offset);
@@ -94,7 +96,8 @@ ssize_t pwrite(int fd, const void *bytes, size_t size, off_t offset)
 
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
 {
-    ssize_t (*real)(int, const struct iovec *, int, off_t) = dlsym(RTLD_NEXT, "pwritev");
+    __extension__ ssize_t (*real)(int, const struct iovec *, int, off_t) =
+        dlsym(RTLD_NEXT, "pwritev");
     long long end = offset;
 
     for (int i = 0; i < count; i++)
@@ -107,7 +110,7 @@ ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
 
 int statvfs(const char *path, struct statvfs *out)
 {
-    int (*real)(const char *, struct statvfs *) = dlsym(RTLD_NEXT, "statvfs");
+    __extension__ int (*real)(const char *, struct statvfs *) = dlsym(RTLD_NEXT, "statvfs");
     const char *left = getenv("BAD_DISK_LEFT");
     int         result = real(path, out);
 
@@ -118,7 +121,7 @@ int statvfs(const char *path, struct statvfs *out)
 
 int open(const char *path, int flags, ...)
 {
-    int (*real)(const char *, int, ...) = dlsym(RTLD_NEXT, "open");
+    __extension__ int (*real)(const char *, int, ...) = dlsym(RTLD_NEXT, "open");
     mode_t  mode = 0;
     va_list args;
 
@@ -135,7 +138,7 @@ int open(const char *path, int flags, ...)
 
 int mkdir(const char *path, mode_t mode)
 {
-    int (*real)(const char *, mode_t) = dlsym(RTLD_NEXT, "mkdir");
+    __extension__ int (*real)(const char *, mode_t) = dlsym(RTLD_NEXT, "mkdir");
 
     if (!is_read_only(path))
         return real(path, mode);

@@ -100,5 +100,5 @@ set standard_conforming_strings = off; set escape_string_warning = off;
 select 'a\'; :n';
 reset standard_conforming_strings; select 'b\'; select :n;
 END
-    [ "$(linera-sql -v n=1 -f escapes.sql | grep -v '^SET\|^RESET' | tr -d '\\' | paste -sd'|')" = "a'; :n|b|1" ]
+    [ "$(linera-sql -v n=1 -f escapes.sql | grep -v '^SET\|^RESET' | tr -d "\\\\" | paste -sd'|')" = "a'; :n|b|1" ]
 }
