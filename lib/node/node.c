@@ -33,7 +33,7 @@
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/session/session.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"

@@ -1,7 +1,7 @@
 /* What a session and its twin hand each other: records, each a byte for its kind and a body with
  * its size. Numbers are varints, and texts have their size in front. */
 #include "base/assert.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/session/session_internal.h"
 
 enum record {

@@ -1,7 +1,7 @@
 /* A session while its twin is in charge, and the twin itself. */
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/session/session_internal.h"
 
 struct kv *sql_server_kv(const struct sql_server *s)

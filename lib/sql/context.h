@@ -88,7 +88,7 @@ struct sql_context {
     status (*check_interrupts)(struct sql_context *c);
     /* Send a notice to the client; `st` is taken over. severity: "NOTICE", "WARNING", "INFO" ... */
     void (*notice)(struct sql_context *c, const char *severity, status st);
-    /* What this session has taken from sequences: sql/catalog/sequence.h, whose functions stand
+    /* What this session has taken from sequences: sql/sequence/sequence.h, whose functions stand
      * behind the four pointers that follow. NULL in unit tests. */
     struct sequence_session *sequences;
     status (*sequence_next)(struct sql_context *c, uint32_t sequence_oid, int64_t *out);

@@ -109,7 +109,7 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
         stop_node
     done
     [ "$(find "$STORE/crashes" -name 'crash-*.txt' | wc -l)" = 4 ]
-    grep -q "assertion: how.size == 0 at lib/sql/func/crash.c" "$STORE"/crashes/*.txt
+    grep -q "assertion: how.size == 0 at lib/sql/func/debug/crash.c" "$STORE"/crashes/*.txt
 }
 
 @test "prepared statements, and those of a message with several, are known by their own text" {

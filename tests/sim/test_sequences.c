@@ -6,7 +6,7 @@
 
 #include "kv/kv.h"
 #include "sql/catalog/internal.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/catalog/sequence.pb-c.h"
 
 enum { NODES = 4, CLIENTS = 3, FAULTS = 12, THINK_US = 40 * 1000, SET_STEP = 1000000, CROWD = 50 };

@@ -1,5 +1,5 @@
 #include "sql/bind/bind_internal.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 
 /* Which collation a comparison uses: PostgreSQL 15 section 24.2.1. This file finds the conflicts,
  * which are errors; collation/apply.h does the rest. They are looked for where a query names a

@@ -1,7 +1,7 @@
 #include "sql/bind/current_of.h"
 
 #include "sql/bind/bind_internal.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/plan/node.h"
 
 /* ---- keys ---- */

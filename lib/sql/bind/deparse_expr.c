@@ -2,8 +2,8 @@
 #include "sql/bind/deparse.h"
 #include "sql/bind/stored_form.h"
 #include "sql/catalog/types.h"
-#include "sql/collation/collation.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/collation.h"
+#include "sql/catalog/regtypes.h"
 
 /* Expressions as PostgreSQL's ruleutils.c prints them: parentheses around every operator, casts as
  * (x)::type, implicit ones left out where the type is certain without them. The pretty form drops

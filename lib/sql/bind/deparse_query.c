@@ -2,7 +2,7 @@
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/stored_form.h"
 #include "sql/catalog/first_release.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/types/record.h"
 
 /* Queries as pg_get_viewdef() lays them out: a clause per line, keywords flush right of column 8.

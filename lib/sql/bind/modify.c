@@ -1,6 +1,6 @@
 #include "sql/bind/default.h"
 #include "sql/bind/parts.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 
 /* UPDATE, DELETE, RETURNING, and what INSERT shares with them. */
 

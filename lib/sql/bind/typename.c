@@ -1,6 +1,6 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/catalog/types.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 
 /* Names as the grammar hands them over: it has turned "integer" into pg_catalog.int4 already. */
 

@@ -8,7 +8,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/versions.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/catalog/temporary.h"
 #include "txn/exempt.h"
 

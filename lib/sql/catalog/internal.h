@@ -14,7 +14,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/mentions.h"
 #include "sql/catalog/sequence_internal.h"
-#include "sql/catalog/virtual.h"
+#include "sql/catalog/builtin/virtual.h"
 #include "txn/txn.h"
 
 /* See lease.c. */

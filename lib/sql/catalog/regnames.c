@@ -1,9 +1,9 @@
 /* What the types regtype, regclass, regnamespace and regrole ask of the catalog. Names are only looked up,
  * not held: the values outlive the statement anyway. */
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 
 #include "sql/catalog/types.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
                         uint32_t *oid)

@@ -1,8 +1,8 @@
 #include "sql/catalog/types.h"
 
 #include "sql/catalog/internal.h"
-#include "sql/collation/collated.h"
-#include "sql/types/regtypes.h"
+#include "sql/func/text/collated.h"
+#include "sql/catalog/regtypes.h"
 #include "sql/types/string.h"
 
 /* The element of an array that is named after it, else the type itself. */

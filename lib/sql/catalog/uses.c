@@ -4,7 +4,7 @@
 
 #include "cluster/version.h"
 #include "sql/catalog/first_release.h"
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/search.h"

@@ -1,7 +1,7 @@
 /* The WHERE of COPY FROM, computed on the values of a row before they are inserted. */
 #include "sql/bind/default.h"
-#include "sql/collation/apply.h"
-#include "sql/exec/eval.h"
+#include "sql/bind/collate.h"
+#include "sql/eval/eval.h"
 #include "sql/copy/copy_internal.h"
 
 struct copy_filter {

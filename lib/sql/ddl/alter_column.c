@@ -4,7 +4,7 @@
 #include "sql/bind/default.h"
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/view.h"
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/types/user.h"
 
 status alter_find_column(const struct table_desc *t, const char *name, int16_t *number)

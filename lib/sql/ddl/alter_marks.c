@@ -1,7 +1,7 @@
 /* ALTER TABLE and CLUSTER: commands that only mark a table, an index or a foreign key. */
 #include "sql/ddl/index.h"
 
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/ddl/rule.h"
 
 #define AT(name) PG_QUERY__ALTER_TABLE_TYPE__AT_##name

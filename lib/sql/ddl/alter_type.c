@@ -3,7 +3,7 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/policy.h"
-#include "sql/catalog/statistics_object.h"
+#include "sql/system/statistics_object.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/index.h"

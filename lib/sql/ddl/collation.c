@@ -1,9 +1,9 @@
 /* CREATE COLLATION and ALTER COLLATION ... REFRESH VERSION. */
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 
 #include <strings.h>
 
-#include "sql/collation/collated.h"
+#include "sql/func/text/collated.h"
 #include "sql/ddl/extension.h"
 
 enum { FROM, LOCALE, COLLATE, CTYPE, PROVIDER, DETERMINISTIC, VERSION, OPTIONS_END };

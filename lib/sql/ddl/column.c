@@ -1,7 +1,7 @@
 /* Column definitions: types, defaults, serial, identity, generated columns. */
 #include "sql/ddl/internal.h"
 #include "sql/access/securable.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/ddl/named.h"
 
 /* ---- types ---- */

@@ -2,11 +2,11 @@
 #include "sql/ddl/alter.h"
 
 #include "sql/catalog/first_release.h"
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/shards.h"
 #include "sql/table/index_versions.h"
-#include "sql/exec/key_match.h"
+#include "sql/write/key_match.h"
 
 /* ---- keys ---- */
 

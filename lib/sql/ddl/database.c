@@ -2,7 +2,7 @@
 #include "sql/ddl/privileges.h"
 
 #include "env/env.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/statistics.h"
 #include "sql/table/table.h"

@@ -1,7 +1,7 @@
 /* CREATE DOMAIN and ALTER DOMAIN. exec/domain.c enforces the constraints. */
 #include "base/sort.h"
 #include "sql/ddl/named.h"
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/table/table.h"
 
 #define CONSTRAINT(kind) PG_QUERY__CONSTR_TYPE__CONSTR_##kind

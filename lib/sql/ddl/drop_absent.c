@@ -3,7 +3,7 @@
 #include "sql/ddl/drop_absent.h"
 
 #include "sql/access/securable.h"
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/types.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"

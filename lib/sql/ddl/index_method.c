@@ -2,8 +2,8 @@
 #include "sql/ddl/index.h"
 
 #include "cluster/version.h"
-#include "sql/catalog/index_class.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/regtypes.h"
 
 status index_require_gate(const struct ddl *d)
 {

@@ -6,7 +6,7 @@
 
 #include "cluster/version.h"
 #include "sql/bind/authorize.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/catalog/statistics.h"
 #include "sql/table/table_ahead.h"
 #include "sql/exec/exec.h"

@@ -4,12 +4,12 @@
  * what they give is stored in the row and all its index entries by the one insert. */
 #include "sql/ddl/internal.h"
 
-#include "sql/catalog/sequence.h"
-#include "sql/collation/apply.h"
+#include "sql/sequence/sequence.h"
+#include "sql/bind/collate.h"
 #include "sql/exec/ahead.h"
-#include "sql/exec/disclose.h"
-#include "sql/exec/eval.h"
-#include "sql/exec/key_match.h"
+#include "sql/table/disclose.h"
+#include "sql/eval/eval.h"
+#include "sql/write/key_match.h"
 #include "sql/table/table_ahead.h"
 
 status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)

@@ -1,7 +1,7 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET. The session knows what settings there are. */
 #include <strings.h>
 
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/ddl/privileges.h"
 
 /* `value` NULL: remove the setting. */

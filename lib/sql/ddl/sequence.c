@@ -1,5 +1,5 @@
 /* CREATE SEQUENCE, ALTER SEQUENCE and the sequences of serial and identity columns. */
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 
 #include "sql/ddl/internal.h"
 

@@ -2,8 +2,8 @@
 #include "sql/ddl/statistics_object.h"
 
 #include "cluster/version.h"
-#include "sql/catalog/encode_query.h"
-#include "sql/catalog/statistics_object.h"
+#include "sql/catalog/stored/encode_query.h"
+#include "sql/system/statistics_object.h"
 #include "sql/ddl/view.h"
 #include "sql/parse/dialect.h"
 

@@ -2,8 +2,8 @@
 #include "sql/ddl/internal.h"
 #include "sql/ddl/shards.h"
 
-#include "sql/system/facts.h"
-#include "sql/exec/eval.h"
+#include "sql/facts.h"
+#include "sql/eval/eval.h"
 #include "sql/table/table.h"
 #include "sql/statement/runner.h"
 

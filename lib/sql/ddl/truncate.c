@@ -1,7 +1,7 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/ddl/privileges.h"
 
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/table/table.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"

@@ -1,9 +1,9 @@
 /* What many statements need: names, options, roles, notices. */
 #include "sql/ddl/privileges.h"
 
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/ddl/temporary.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 
 #include <stdio.h>
 #include <stdlib.h>

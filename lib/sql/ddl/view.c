@@ -5,7 +5,7 @@
 
 #include "cluster/version.h"
 #include "sql/bind/view_write.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/ddl/privileges.h"
 #include "sql/types/user.h"
 

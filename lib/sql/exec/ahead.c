@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 
 enum { GATHERED_ROWS = EXPECTED_ROWS_MAX / 4, GATHERED_SIZE = 1 << 20 }; /* enough of either */
 

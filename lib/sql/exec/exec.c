@@ -5,9 +5,9 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/bind/authorize.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 
 static struct heap *heap_of(struct sql_context *c)
 {

@@ -10,8 +10,8 @@
 #include "sql/catalog/hot_keys.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/ahead.h"
-#include "sql/exec/disclose.h"
-#include "sql/exec/write.h"
+#include "sql/table/disclose.h"
+#include "sql/write/write.h"
 #include "txn/adaptive.h"
 
 struct modify_op {

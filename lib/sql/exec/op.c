@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
-#include "sql/exec/eval_internal.h"
+#include "sql/eval/eval_internal.h"
 #include "sql/exec/scan_cache.h"
 #include "txn/usage.h"
 

@@ -6,7 +6,7 @@
 #ifndef LINERA_SQL_EXEC_OP_H
 #define LINERA_SQL_EXEC_OP_H
 
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/exec/exec.h"
 #include "sql/plan/node.h"
 

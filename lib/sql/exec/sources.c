@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/catalog/virtual.h"
+#include "sql/catalog/builtin/virtual.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/spill.h"
 #include "sql/types/record.h"

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/ahead.h"
-#include "sql/exec/eval_internal.h"
+#include "sql/eval/eval_internal.h"
 #include "sql/exec/spill.h"
 #include "sql/types/array.h"
 

@@ -1,7 +1,7 @@
 #include "sql/plan/check.h"
 
 #include "base/sort.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/plan/planner_internal.h"
 
 #ifdef LINERA_DEBUG

@@ -5,7 +5,7 @@
  * one for another value is noted in the plan; before it runs for new values, the estimates are made
  * again, and a plan is kept when they say about the same. */
 #include "base/assert.h"
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/plan/searches.h"
 #include "sql/types/array.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/bind/xmax.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/plan/planner_internal.h"
 
 /* SET (a, b) = (SELECT ...): the subqueries that run, one for each list. */

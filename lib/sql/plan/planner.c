@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
-#include "sql/collation/apply.h"
+#include "sql/bind/collate.h"
 #include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
 

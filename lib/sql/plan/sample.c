@@ -1,5 +1,5 @@
 /* TABLESAMPLE is a condition on the key of each row (func/sample.h), so every path can serve it. */
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/plan/planner_internal.h"
 
 /* Constant arguments are checked here, since an empty table never asks the condition. */

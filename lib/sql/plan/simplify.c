@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/types/type.h"
 

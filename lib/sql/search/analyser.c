@@ -3,7 +3,7 @@
 #include <libstemmer.h>
 
 #include "base/ascii.h"
-#include "sql/extension/unaccent.h"
+#include "sql/search/unaccent.h"
 #include "sql/search/common.h"
 #include "sql/search/options.h"
 #include "sql/search/stop_words.h"

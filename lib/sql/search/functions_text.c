@@ -2,7 +2,7 @@
 #include "sql/func/implement.h"
 #include "sql/search/analyser.h"
 #include "sql/types/array.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 
 static status make_vector(struct fn_call *call, struct ts_analyser *z, slice text, slice *out)
 {

@@ -3,7 +3,7 @@
 #include "sql/func/implement.h"
 #include "sql/search/ops.h"
 #include "sql/search/stop_words.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 
 const struct ts_template *ts_template_at(size_t position)
 {

@@ -2,7 +2,7 @@
 #ifndef LINERA_SQL_SESSION_ACTIVITY_H
 #define LINERA_SQL_SESSION_ACTIVITY_H
 
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/session/sessions.pb-c.h"
 
 struct sql_server;

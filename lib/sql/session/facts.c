@@ -1,4 +1,4 @@
-/* What system views show of the session and its server: see sql/system/facts.h. */
+/* What system views show of the session and its server: see sql/facts.h. */
 #include <stdio.h>
 #include <strings.h>
 

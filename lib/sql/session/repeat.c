@@ -4,7 +4,7 @@
  * has read at another node have changed too. Clients of READ COMMITTED do not expect 40001, and replay.c
  * cannot help them: their earlier statements would read other rows. So the statement has a savepoint of
  * its own, and runs again with a snapshot that has heard all clocks. */
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
 #include "txn/exempt.h"

@@ -2,7 +2,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/auto_analyze.h"
 #include "sql/session/session_internal.h"

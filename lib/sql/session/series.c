@@ -2,8 +2,8 @@
  * leases are elsewhere, its first run does the work of the others
  * (docs/design/07-gateways.md). Each still passes through the session as a statement of its own. */
 #include "base/assert.h"
-#include "sql/catalog/sequence.h"
-#include "sql/exec/write.h"
+#include "sql/sequence/sequence.h"
+#include "sql/write/write.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"

@@ -5,7 +5,7 @@
 #define LINERA_SQL_SESSION_SESSION_H
 
 #include "base/buf.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/context.h"
 #include "sql/exec/exec.h"
 #include "sql/statement/statement_stats.h"

@@ -2,7 +2,7 @@
 
 #include "sql/catalog/change.h"
 #include "sql/catalog/search.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/session/session_internal.h"
 
 struct named {

@@ -2,7 +2,7 @@
  * lib/txn. */
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/session/session_internal.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/retry.h"
 #include "sql/types/string.h"

@@ -4,7 +4,7 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/catalog/types.h"
 #include "sql/exec/exec.h"
 #include "sql/statement/statement_stats.h"

@@ -1,7 +1,7 @@
 /* The functions of text search that run a query of their own: ts_stat() and ts_rewrite(). The query
  * is a SELECT, with the caller's rights and within the caller's statement. */
 #include "base/hmap.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/func/implement.h"
 #include "sql/search/common.h"
 #include "sql/search/functions_query.h"

@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "sql/access/access.h"
-#include "sql/catalog/index_class.h"
-#include "sql/catalog/rows.h"
+#include "sql/catalog/builtin/index_class.h"
+#include "sql/system/rows.h"
 #include "sql/func/implement.h"
 
 bool catalog_peek_index(struct catalog_view *v, uint32_t oid, const struct table_desc **t,

@@ -1,17 +1,17 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
 #include "sql/catalog/temporary.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/search.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/system/type_rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 #include "sql/catalog/rule.h"
 
 static void out_text(struct fn_call *call, datum *out, bool *null, const char *text)

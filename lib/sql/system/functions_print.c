@@ -3,15 +3,15 @@
  * the blank. */
 #include "sql/bind/bind.h"
 #include "sql/catalog/change.h"
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 #include "sql/system/type_rows.h"
 #include "sql/func/implement.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 #include "sql/bind/policy.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/catalog/rule.h"
 
 /* ---- texts ---- */

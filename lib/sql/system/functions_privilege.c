@@ -2,10 +2,10 @@
  * unknown OID gives null, and a role's unknown OID has what PUBLIC has. */
 #include <ctype.h>
 
-#include "sql/catalog/aclitem.h"
+#include "sql/system/aclitem.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/implement.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 
 /* ([role,] object [, column], privileges) */
 struct question {

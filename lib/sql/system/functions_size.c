@@ -3,7 +3,7 @@
  * they look at what is committed. */
 #include "range/keys.h"
 #include "sql/access/access.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/func/implement.h"
 
 static status span_size(struct catalog_view *v, struct buf *prefix, int64_t *total)

@@ -3,9 +3,9 @@
 #include "sql/access/access.h"
 #include "sql/bind/view_write.h"
 #include "sql/catalog/policy.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/search.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "sql/catalog/temporary.h"
 #include "sql/system/type_rows.h"
 

@@ -1,7 +1,7 @@
 /* information_schema's views of roles and privileges. A user sees the grants that it has made or
  * received; the views named ..._privileges show those to PUBLIC too. */
 #include "sql/access/securable.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/func/function.h"
 
 enum { NAMES_MAX = 6 };

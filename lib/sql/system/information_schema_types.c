@@ -1,7 +1,7 @@
 /* information_schema: how it describes a data type, and its views of domains and composite types. */
 #include "sql/access/access.h"
 #include "sql/system/type_rows.h"
-#include "sql/collation/collation.h"
+#include "sql/catalog/collation.h"
 #include "sql/types/bits.h"
 #include "sql/types/calendar.h"
 

@@ -4,10 +4,10 @@
 
 #include "kv/advisory.h"
 #include "range/keys.h"
-#include "sql/system/facts.h"
+#include "sql/facts.h"
 #include "sql/catalog/search.h"
 #include "sql/types/network.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
 

@@ -1,7 +1,7 @@
 /* The rows of pg_extension and its kin. */
 #include "sql/system/pg_extensions.h"
 
-#include "sql/catalog/index_class.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/extension/members.h"
 #include "sql/func/implement.h"
 #include "sql/search/objects.h"

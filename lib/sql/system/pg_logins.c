@@ -5,8 +5,8 @@
 #include "auth/name_map.h"
 #include "auth/rules.h"
 #include "cluster/setting_read.h"
-#include "sql/system/facts.h"
-#include "sql/catalog/rows.h"
+#include "sql/facts.h"
+#include "sql/system/rows.h"
 #include "sql/types/array.h"
 
 static status row_words(struct rows *r, size_t at, const struct word_list *list)

@@ -1,6 +1,6 @@
 /* Databases, schemas, and what there is one of: pg_namespace, pg_database, pg_shdescription,
  * pg_tablespace, pg_language, and views over the list of tables. */
-#include "sql/catalog/aclitem.h"
+#include "sql/system/aclitem.h"
 
 enum { ENCODING_UTF8 = 6 };
 

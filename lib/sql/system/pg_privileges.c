@@ -1,6 +1,6 @@
 /* pg_default_acl, pg_parameter_acl, pg_init_privs, pg_shdepend. */
 #include "sql/access/dependency.h"
-#include "sql/catalog/aclitem.h"
+#include "sql/system/aclitem.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/function.h"

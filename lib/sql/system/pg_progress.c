@@ -1,6 +1,6 @@
 /* pg_stat_progress_create_index: the jobs of all nodes that build an index. */
 #include "jobs/job.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 
 #define AT(column) COLUMN_AT(pg_stat_progress_create_index, column)
 

@@ -1,8 +1,8 @@
 /* pg_class, pg_attribute, pg_attrdef, pg_index, pg_constraint, pg_sequence, pg_depend, pg_rewrite,
  * pg_description: what is in table descriptors. */
 #include "sql/catalog/policy.h"
-#include "sql/catalog/aclitem.h"
-#include "sql/catalog/index_class.h"
+#include "sql/system/aclitem.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/statistics.h"
 #include "sql/system/type_rows.h"

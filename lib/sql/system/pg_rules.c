@@ -1,6 +1,6 @@
 /* Rules in pg_rewrite and pg_rules, and their text. */
 #include "sql/bind/rule.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 
 status rule_rows(struct rows *r, const struct table_desc *t)

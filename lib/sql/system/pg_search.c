@@ -1,5 +1,5 @@
 /* The rows of pg_ts_config and its kin. */
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/search/objects.h"
 
 status scan_pg_ts_parser(struct rows *r)

@@ -1,7 +1,7 @@
 /* pg_statistic and pg_stats: what ANALYZE has stored. */
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/statistics.h"
 #include "sql/func/function.h"
 #include "sql/types/array.h"

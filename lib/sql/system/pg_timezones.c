@@ -1,5 +1,5 @@
 /* pg_timezone_names, pg_timezone_abbrevs: what time zones may be called, and their offsets now. */
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/types/calendar.h"
 #include "sql/types/timezone.h"
 

@@ -1,7 +1,7 @@
 /* pg_type, pg_enum, pg_range, and the SQL functions that name types. */
-#include "sql/catalog/aclitem.h"
-#include "sql/catalog/index_class.h"
-#include "sql/catalog/type_io.h"
+#include "sql/system/aclitem.h"
+#include "sql/catalog/builtin/index_class.h"
+#include "sql/system/type_io.h"
 #include "sql/system/type_rows.h"
 #include "sql/func/implement.h"
 

@@ -1,7 +1,7 @@
 /* pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of
  * functions; pg_am, pg_opclass, pg_opfamily, pg_amop, pg_collation from rows.def. */
-#include "sql/catalog/aclitem.h"
-#include "sql/catalog/index_class.h"
+#include "sql/system/aclitem.h"
+#include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
 #include "sql/func/function.h"
 
@@ -244,7 +244,7 @@ status scan_pg_am(struct rows *r)
 #define OPFAMILY(oid, am, name)
 #define OPCLASS(oid, am, name, family, type, is_default)
 #define AMOP(oid, family, left, right, strategy, op, am)
-#include "sql/catalog/rows.def"
+#include "sql/catalog/builtin/rows.def"
 #undef AM
 #undef OPFAMILY
 #undef OPCLASS
@@ -260,7 +260,7 @@ static const struct {
 #define OPFAMILY(oid_, am_, name_) {.oid = (oid_), .am = (am_), .name = #name_},
 #define OPCLASS(oid, am, name, family, type, is_default)
 #define AMOP(oid, family, left, right, strategy, op, am)
-#include "sql/catalog/rows.def"
+#include "sql/catalog/builtin/rows.def"
 #undef OPFAMILY
 #undef OPCLASS
 };
@@ -274,7 +274,7 @@ static const struct opclass opclasses[] = {
      .family = (family_),                                                                          \
      .type = (type_),                                                                              \
      .is_default = (default_)},
-#include "sql/catalog/rows.def"
+#include "sql/catalog/builtin/rows.def"
 #undef OPCLASS
 #undef AMOP
 };
@@ -289,7 +289,7 @@ static const struct amop amops[] = {
      .strategy = (strategy_),                                                                      \
      .op = (op_),                                                                                  \
      .am = (am_)},
-#include "sql/catalog/rows.def"
+#include "sql/catalog/builtin/rows.def"
 #undef AMOP
 };
 

@@ -3,7 +3,7 @@
 #ifndef LINERA_SQL_SYSTEM_TYPE_ROWS_H
 #define LINERA_SQL_SYSTEM_TYPE_ROWS_H
 
-#include "sql/catalog/rows.h"
+#include "sql/system/rows.h"
 #include "sql/catalog/types.h"
 
 /* pg_class.reltype. The row types of system tables are not listed. */

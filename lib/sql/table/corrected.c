@@ -1,7 +1,7 @@
 #include "sql/table/corrected.h"
 
 #include "base/ascii.h"
-#include "sql/collation/collated.h"
+#include "sql/func/text/collated.h"
 
 enum {
     FN_INT2_TO_INT4 = 313, /* and to the kinds of OID */

@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #include "sql/catalog/second_release.h"
-#include "sql/collation/collated.h"
+#include "sql/func/text/collated.h"
 #include "sql/table/corrected.h"
 #include "sql/table/table_internal.h"
 #include "sql/search/objects.h"

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "range/keys.h"
-#include "sql/exec/disclose.h"
+#include "sql/table/disclose.h"
 #include "sql/table/table_ahead.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_internal.h"

@@ -3,7 +3,7 @@
 #define LINERA_SQL_TABLE_TABLE_INTERNAL_H
 
 #include "sql/table/entry_batch.h"
-#include "sql/exec/eval.h"
+#include "sql/eval/eval.h"
 #include "sql/table/terms.h"
 #include "txn/batch.h"
 

@@ -7,8 +7,8 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/types.h"
-#include "sql/collation/apply.h"
-#include "sql/collation/collated.h"
+#include "sql/bind/collate.h"
+#include "sql/func/text/collated.h"
 #include "sql/table/index_versions.h"
 #include "sql/table/table_internal.h"
 

@@ -4,7 +4,7 @@
 #include "range/keys.h"
 #include "sql/catalog/temporary.h"
 #include "sql/table/table_ahead.h"
-#include "sql/exec/disclose.h"
+#include "sql/table/disclose.h"
 #include "sql/table/entry_batch.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_internal.h"

@@ -6,7 +6,7 @@
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
-#include "sql/exec/disclose.h"
+#include "sql/table/disclose.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_exclusion.h"
 #include "sql/table/table_internal.h"

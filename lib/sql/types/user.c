@@ -6,7 +6,7 @@
 #include "base/heap_local.h"
 #include "base/hmap.h"
 #include "sql/types/ops.h"
-#include "sql/types/regtypes.h"
+#include "sql/catalog/regtypes.h"
 #include "sql/types/string.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* Descriptors, the cache of the committed ones, views of transactions, holds. */
-#include "sql/catalog/sequence.h"
-#include "sql/catalog/virtual.h"
+#include "sql/sequence/sequence.h"
+#include "sql/catalog/builtin/virtual.h"
 #include "tests/unit/sql/catalog/fixture.h"
 
 static const struct table_desc *find(struct actor *a, const char *name)

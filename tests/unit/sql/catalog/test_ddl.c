@@ -1,10 +1,10 @@
 /* Statements that change the catalog, from text to descriptors, messages and rows. */
 #include "range/keys.h"
 #include "sql/bind/bind.h"
-#include "sql/system/facts.h"
-#include "sql/catalog/sequence.h"
+#include "sql/facts.h"
+#include "sql/sequence/sequence.h"
 #include "sql/catalog/temporary.h"
-#include "sql/catalog/virtual.h"
+#include "sql/catalog/builtin/virtual.h"
 #include "sql/ddl/ddl.h"
 #include "sql/table/table.h"
 #include "sql/parse/parse.h"

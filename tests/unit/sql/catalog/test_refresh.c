@@ -1,6 +1,6 @@
 /* Two catalogs over one store stand for two nodes: what one commits, the other must see. */
 #include "sql/catalog/internal.h"
-#include "sql/catalog/sequence.h"
+#include "sql/sequence/sequence.h"
 #include "tests/unit/sql/catalog/fixture.h"
 
 struct pair {

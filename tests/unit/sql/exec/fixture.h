@@ -8,7 +8,7 @@
 #include "sql/bind/bind.h"
 #include "sql/ddl/ddl.h"
 #include "sql/exec/exec.h"
-#include "sql/exec/write.h"
+#include "sql/write/write.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/node.h"
 #include "sql/types/type.h"

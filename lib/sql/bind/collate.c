@@ -1,0 +1,1058 @@
+#include "sql/bind/collate.h"
+
+#include "sql/bind/bind_internal.h"
+#include "sql/catalog/first_release.h"
+#include "sql/func/text/collated.h"
+#include "sql/catalog/collation.h"
+#include "sql/func/aggregate/aggregate_hypothetical.h"
+#include "sql/types/record.h"
+#include "sql/types/user.h"
+
+enum { FN_COLLATION_FOR = 3162 };
+
+/* A query and those around it. */
+struct nesting {
+    const struct query   *q;
+    const struct nesting *outer;
+};
+
+struct collating {
+    struct sql_context   *c;
+    struct arena         *a;
+    const struct nesting *at; /* NULL: an expression of a table */
+    status                st;
+    struct known_rule *known; /* of composite types: the ways to one can double with each level */
+};
+
+/* The collation of an expression. The binder has refused conflicts. */
+struct choice {
+    uint32_t oid;
+    bool     is_explicit;
+};
+
+/* How strings are compared. */
+struct rule {
+    const char *locale; /* NULL: by bytes */
+    uint32_t    oid;
+    bool        is_deterministic, is_padded, is_array;
+    slice       recipe; /* for rows and arrays of them, whose `locale` is "": collated.h */
+};
+
+static void refuse(struct collating *g, const char *what)
+{
+    if (st_ok(g->st))
+        g->st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "nondeterministic collations are not supported for %s", what);
+}
+
+/* ---- which collation ---- */
+
+static bool choose(struct expr **child, void *ctx)
+{
+    struct choice *around = ctx, own = {0};
+    struct expr   *e = *child;
+
+    if (e->collation == 0)
+        return true;
+    if (e->kind == EXPR_AGGREGATE)
+        for (size_t i = 0; i < e->aggregate.arg_count; i++)
+            choose(&e->aggregate.args[i], &own);
+    else if (e->kind == EXPR_SUBQUERY)
+        own.oid = e->subquery.query->targets[0].expr->collation;
+    else if (e->kind != EXPR_WINDOW && !expr_is_collate(e))
+        expr_walk_children(e, choose, &own);
+    if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT))
+        own = (struct choice){e->collation, expr_is_collate(e)};
+    if (!around->is_explicit &&
+        (own.is_explicit || around->oid == 0 || around->oid == OID_COLLATION_DEFAULT))
+        *around = own;
+    return true;
+}
+
+static bool is_string(uint32_t type)
+{
+    type = type_base_oid(type);
+    return type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME;
+}
+
+static struct rule rule_of(const struct collating *g, uint32_t oid, uint32_t type)
+{
+    struct collation   c;
+    const struct type *t = type_by_oid(type_base_oid(type));
+    bool               is_array = t != NULL && t->category == 'A';
+
+    type = is_array ? t->element_oid : type;
+    if (!collation_may_be_icu(oid) || !is_string(type) ||
+        !collation_by_oid(g->c->catalog, g->a, oid, &c) || c.provider != PROVIDER_ICU)
+        return (struct rule){.is_deterministic = true};
+    return (struct rule){c.locale,           oid,
+                         c.is_deterministic, type_base_oid(type) == OID_BPCHAR,
+                         is_array,           SLICE_EMPTY};
+}
+
+static int flags_of(struct rule r)
+{
+    return (r.is_deterministic ? COLLATED_DETERMINISTIC : 0) | (r.is_padded ? COLLATED_PADDED : 0);
+}
+
+/* ---- the collations of the fields of rows ---- */
+
+static const struct rule by_bytes = {.is_deterministic = true};
+
+/* The type of a row or of an array's rows; 0: `type` is something else. */
+static uint32_t row_type_of(uint32_t type)
+{
+    const struct type *t;
+
+    if (type == OID_RECORD || type == OID_RECORD_ARRAY)
+        return OID_RECORD;
+    if (!type_oid_is_user(type) || (t = type_by_oid(type_base_oid(type))) == NULL)
+        return 0;
+    type = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    return type_is_record(type) ? type : 0;
+}
+
+/* False once something has failed. */
+static bool may_descend(struct collating *g)
+{
+    if (st_ok(g->st))
+        g->st = sql_check_stack(g->c);
+    if (st_ok(g->st))
+        g->st = sql_turn(g->c);
+    return st_ok(g->st);
+}
+
+static struct rule rule_of_fields(struct collating *g, const struct rule *fields, size_t count)
+{
+    struct record_shape shape = {.type = OID_RECORD, .count = count};
+    struct rule         all = by_bytes;
+    datum              *entries;
+    bool               *nulls;
+
+    for (size_t i = 0; i < count; i++) {
+        all.locale = fields[i].locale != NULL ? "" : all.locale;
+        all.is_deterministic &= fields[i].is_deterministic;
+    }
+    if (all.locale == NULL || !st_ok(g->st))
+        return by_bytes;
+    shape.types = ARENA_ARRAY(g->a, uint32_t, count);
+    entries = ARENA_ARRAY(g->a, datum, count);
+    nulls = ARENA_ARRAY(g->a, bool, count);
+    for (size_t i = 0; i < count; i++) {
+        shape.types[i] = fields[i].recipe.size > 0 ? OID_RECORD : OID_TEXT;
+        nulls[i] = fields[i].locale == NULL;
+        entries[i].s = fields[i].recipe;
+        if (!nulls[i] && shape.types[i] == OID_TEXT)
+            entries[i].s =
+                slice_cstr(arena_printf(g->a, "%d%s", flags_of(fields[i]), fields[i].locale));
+    }
+    g->st = record_build_shaped(g->a, &shape, entries, nulls, &all.recipe);
+    return st_ok(g->st) ? all : by_bytes;
+}
+
+/* For a composite type, whose definition has the collations. */
+struct known_rule {
+    struct known_rule *next;
+    uint32_t           type;
+    struct rule        rule;
+};
+
+static struct rule rule_of_type(struct collating *g, uint32_t type)
+{
+    const struct record_shape *shape = NULL;
+    struct rule               *fields;
+    struct known_rule         *k;
+
+    for (k = g->known; k != NULL; k = k->next)
+        if (k->type == type)
+            return k->rule;
+    if (may_descend(g))
+        g->st = record_shape_of(g->c, g->a, type, &shape);
+    if (shape == NULL || !st_ok(g->st))
+        return by_bytes;
+    fields = ARENA_ARRAY(g->a, struct rule, shape->count + 1);
+    for (size_t i = 0; i < shape->count; i++)
+        fields[i] =
+            row_type_of(shape->types[i]) != 0
+                ? rule_of_type(g, row_type_of(shape->types[i]))
+                : rule_of(g, shape->collations != NULL ? shape->collations[i] : 0, shape->types[i]);
+    k = ARENA_NEW(g->a, struct known_rule);
+    *k = (struct known_rule){g->known, type, rule_of_fields(g, fields, shape->count)};
+    g->known = k;
+    return k->rule;
+}
+
+static struct rule rule_at(struct collating *g, const struct nesting *at, struct expr *e);
+
+static const struct nesting *nesting_up(const struct nesting *at, int levels)
+{
+    while (levels-- > 0 && at != NULL)
+        at = at->outer;
+    return at;
+}
+
+/* Column `column` (from 0) of a query that stands in `around`. */
+static struct rule rule_of_output(struct collating *g, const struct nesting *around,
+                                  const struct query *q, size_t column)
+{
+    return rule_at(g, &(struct nesting){q, around},
+                   (query_writes(q) ? q->returning : q->targets)[column].expr);
+}
+
+static struct rule rule_of_column(struct collating *g, const struct nesting *at,
+                                  const struct table_ref *t, size_t column)
+{
+    const struct set_op *op = at->q->set_op;
+    uint32_t             row = row_type_of(t->column_types[column]);
+
+    if (row != OID_RECORD)
+        return row != 0 ? rule_of_type(g, row)
+                        : rule_of(g, t->column_collations[column], t->column_types[column]);
+    if (t->kind == TABLE_REF_CTE) {
+        at = nesting_up(at, t->cte_levels_up);
+        return rule_of_output(g, at, at->q->ctes[t->cte].query, column);
+    }
+    if (t->kind == TABLE_REF_VALUES)
+        return rule_at(g, at, t->values[0][column]);
+    while (op != NULL && op->left_op != NULL)
+        op = op->left_op;
+    if (t->kind != TABLE_REF_SUBQUERY || (t->query == NULL && op == NULL))
+        return by_bytes;
+    return rule_of_output(g, at, op != NULL ? op->left_query : t->query, column);
+}
+
+static struct rule rule_of_whole_row(struct collating *g, const struct nesting *at,
+                                     const struct table_ref *t)
+{
+    struct rule *fields = ARENA_ARRAY(g->a, struct rule, t->column_count + 1);
+    size_t       count = 0;
+
+    for (size_t i = 0; i < t->column_count; i++)
+        if (t->column_names[i] != NULL)
+            fields[count++] = rule_of_column(g, at, t, i);
+    return rule_of_fields(g, fields, count);
+}
+
+static bool find_row(struct expr **child, void *found)
+{
+    *(struct expr **)found = row_type_of((*child)->type) != 0 ? *child : NULL;
+    return *(struct expr **)found == NULL;
+}
+
+/* For a value of type record: the collations are those of the expressions that it was made of. */
+static struct rule rule_of_record(struct collating *g, const struct nesting *at, struct expr *e)
+{
+    struct expr *source = NULL;
+
+    if (e->kind == EXPR_CALL &&
+        (e->call.fn->oid == FN_COLLATED_ROW || e->call.fn->oid == FN_COLLATED_ROWS))
+        return by_bytes;
+    if (e->kind == EXPR_ROW) {
+        struct rule *fields = ARENA_ARRAY(g->a, struct rule, e->list.count + 1);
+
+        for (size_t i = 0; i < e->list.count; i++)
+            fields[i] = rule_at(g, at, e->list.args[i]);
+        return rule_of_fields(g, fields, e->list.count);
+    }
+    if (e->kind == EXPR_SUBQUERY)
+        return rule_of_output(g, at, e->subquery.query, 0);
+    if (e->kind == EXPR_COLUMN && (at = nesting_up(at, e->column.levels_up)) != NULL) {
+        const struct table_ref *t = at->q->tables[e->column.table];
+
+        return e->column.column == 0 ? rule_of_whole_row(g, at, t)
+                                     : rule_of_column(g, at, t, (size_t)e->column.column - 1);
+    }
+    if (e->kind != EXPR_FIELD)
+        (void)expr_walk_children(e, find_row, &source);
+    return source != NULL ? rule_at(g, at, source) : by_bytes;
+}
+
+static struct rule rule_at(struct collating *g, const struct nesting *at, struct expr *e)
+{
+    uint32_t      row = row_type_of(e->type);
+    struct choice own = {0};
+
+    if (row == OID_RECORD)
+        return may_descend(g) ? rule_of_record(g, at, e) : by_bytes;
+    if (row != 0)
+        return rule_of_type(g, row);
+    choose(&e, &own);
+    return rule_of(g, own.oid, e->type);
+}
+
+/* For values of the first one's type. */
+static struct rule rule_for(struct collating *g, struct expr **list, size_t count)
+{
+    struct choice all = {0};
+
+    if (count > 0 && row_type_of(list[0]->type) != 0) {
+        struct rule r = by_bytes;
+
+        for (size_t i = 0; i < count && r.locale == NULL; i++)
+            r = row_type_of(list[i]->type) != 0 ? rule_at(g, g->at, list[i]) : by_bytes;
+        return r;
+    }
+    for (size_t i = 0; i < count; i++)
+        choose(&list[i], &all);
+    return rule_of(g, all.oid, count > 0 ? list[0]->type : 0);
+}
+
+/* ---- to `collated` and back ---- */
+
+static struct expr *new_call(const struct collating *g, uint32_t oid, struct expr *arg)
+{
+    const struct function *fn = function_by_oid(oid);
+    struct expr           *e = expr_new(g->a, EXPR_CALL, fn->result_type, -1, arg->location);
+
+    e->call.fn = fn;
+    e->call.arg_count = fn->arg_count;
+    e->call.args = ARENA_ARRAY(g->a, struct expr *, fn->arg_count);
+    e->call.args[0] = arg;
+    return e;
+}
+
+static struct expr *with_locale(const struct collating *g, uint32_t oid, struct expr *arg,
+                                const char *locale, int64_t flags)
+{
+    struct expr *e;
+
+    /* The same call for a query and for an index, however they came to the type and the collation. */
+    while (arg->kind == EXPR_CAST && arg->cast.method == CAST_RELABEL &&
+           arg->cast.element_cast == NULL)
+        arg = arg->cast.arg;
+    e = new_call(g, oid, arg);
+    e->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(locale)}, -1);
+    e->call.args[2] = expr_const(g->a, OID_INT4, (datum){.i = flags}, -1);
+    return e;
+}
+
+static uint32_t wrapped_type(uint32_t type)
+{
+    if (row_type_of(type) != 0)
+        return type_is_record(type_base_oid(type)) ? OID_RECORD : OID_RECORD_ARRAY;
+    return is_string(type) ? OID_COLLATED : OID_COLLATED_ARRAY;
+}
+
+static struct expr *wrap(const struct collating *g, struct rule r, struct expr *e)
+{
+    struct expr *call;
+
+    if (r.recipe.size == 0)
+        return with_locale(g, is_string(e->type) ? FN_COLLATED : FN_COLLATED_ARRAY, e, r.locale,
+                           flags_of(r));
+    call = new_call(g, wrapped_type(e->type) == OID_RECORD ? FN_COLLATED_ROW : FN_COLLATED_ROWS, e);
+    call->call.args[1] = expr_const(g->a, OID_RECORD, (datum){.s = r.recipe}, -1);
+    return call;
+}
+
+static struct expr *unwrap(const struct collating *g, struct expr *e)
+{
+    if (row_type_of(e->type) != 0)
+        return new_call(g, e->type == OID_RECORD ? FN_COLLATED_FIELDS : FN_COLLATED_FIELDS_OF_EACH,
+                        e);
+    return new_call(g, e->type == OID_COLLATED ? FN_COLLATED_TEXT : FN_COLLATED_TEXTS, e);
+}
+
+/* Put another node in the place of `e`, for all that point to it. It keeps what those rely on. */
+static void replace(struct expr *e, const struct expr *by)
+{
+    struct expr old = *e;
+
+    *e = *by;
+    e->type = old.type;
+    e->typmod = old.typmod;
+    e->collation = old.collation;
+    e->guard = old.guard;
+}
+
+/* `e` returns one of its operands, which have been wrapped. */
+static void unwrap_result(const struct collating *g, struct expr *e)
+{
+    struct expr *inner = ARENA_NEW(g->a, struct expr);
+
+    *inner = *e;
+    inner->type = wrapped_type(e->type);
+    inner->typmod = -1;
+    inner->collation = 0;
+    replace(e, unwrap(g, inner));
+}
+
+/* ---- expressions ---- */
+
+/* Whether the operands of a comparison must be wrapped. If so, its operator is exchanged. */
+static bool compare_by(struct collating *g, struct rule r, const struct operator_def **op)
+{
+    bool                              has_parts = r.is_array || r.recipe.size > 0;
+    const char                       *name = (*op)->name;
+    size_t                            count;
+    const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
+
+    if (r.locale == NULL || (*op)->oid >= OID_FIRST_EXTENSION || (*op)->result_type != OID_BOOL ||
+        name[0] == '*' ||
+        !(is_string((*op)->right_type) || (*op)->right_type == OID_ANYARRAY ||
+          (*op)->right_type == OID_RECORD))
+        return false;
+    if (!has_parts && named[count - 1]->left_type != OID_COLLATED) {
+        if (!r.is_deterministic && strchr(name, '~') != NULL && strpbrk(name, "<>") == NULL)
+            refuse(g, strstr(name, "~~") != NULL ? "LIKE" : "regular expressions");
+        return false;
+    }
+    if (r.is_deterministic && ((*op)->order == 0 || (*op)->order == '=') &&
+        (has_parts || strcmp(name, "=") == 0 || strcmp(name, "<>") == 0))
+        return false;
+    if (!has_parts) /* the operators of arrays and rows take parts of any type */
+        *op = named[count - 1];
+    return true;
+}
+
+static bool compare(struct collating *g, const struct operator_def **op, struct expr **left,
+                    struct expr **right)
+{
+    struct rule r = rule_for(g, (struct expr *[]){*left, *right}, 2);
+
+    if (!compare_by(g, r, op))
+        return false;
+    *left = wrap(g, r, *left);
+    *right = wrap(g, r, *right);
+    return true;
+}
+
+static bool is_one_of(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(*names, name) != 0)
+        names++;
+    return *names != NULL;
+}
+
+/* ILIKE is LIKE on what lower() makes of both sides. */
+static void apply_to_ilike(struct collating *g, struct expr *e)
+{
+    enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
+    struct rule r = rule_for(g, e->call.args, 2);
+
+    if (r.locale == NULL || !r.is_deterministic)
+        return;
+    e->call.op = operator_by_oid(e->call.op->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
+    e->call.fn = e->call.op->fn;
+    for (size_t i = 0; i < 2; i++)
+        e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale, 0);
+}
+
+/* array_position() and its kin: the first `count` arguments are an array and elements. */
+static void apply_to_elements(struct collating *g, struct expr *e, size_t count, bool needs_order)
+{
+    struct rule r = rule_for(g, e->call.args, count);
+
+    if (r.locale == NULL || (r.is_deterministic && !needs_order))
+        return;
+    for (size_t i = 0; i < count; i++)
+        e->call.args[i] = wrap(g, r, e->call.args[i]);
+    if (e->call.fn->result_type == OID_ANYCOMPATIBLEARRAY)
+        unwrap_result(g, e);
+}
+
+static void apply_to_call(struct collating *g, struct expr *e)
+{
+    static const char *const cases[] = {"lower", "upper", "initcap", NULL};
+    static const char *const searches[] = {"strpos",          "position",    "replace",
+                                           "split_part",      "starts_with", "string_to_array",
+                                           "string_to_table", NULL};
+    static const char *const finds[] = {"array_position", "array_positions", "array_remove", NULL};
+    const char              *name = e->call.fn->name;
+    struct rule              r;
+
+    if (e->call.fn->oid == FN_COLLATION_FOR) {
+        struct choice of_argument = {0};
+
+        choose(&e->call.args[0], &of_argument);
+        e->collation = of_argument.oid;
+        return;
+    }
+    if (e->call.op != NULL) {
+        if (strstr(e->call.op->name, "~~*") != NULL)
+            apply_to_ilike(g, e);
+        if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))
+            e->call.fn = e->call.op->fn;
+        return;
+    }
+    if (is_one_of(name, finds))
+        apply_to_elements(g, e, 2, false);
+    else if (strcmp(name, "array_replace") == 0)
+        apply_to_elements(g, e, 3, false);
+    else if (strcmp(name, "width_bucket") == 0)
+        apply_to_elements(g, e, 2, true);
+    if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
+        return;
+    r = rule_for(g, e->call.args, e->call.arg_count);
+    if (r.locale != NULL && is_one_of(name, cases)) {
+        struct expr *by = with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale,
+                                      name[0] == 'u'   ? COLLATED_UPPER
+                                      : name[0] == 'i' ? COLLATED_TITLE
+                                                       : 0);
+
+        replace(e, by);
+    } else if (!r.is_deterministic) {
+        refuse(g, name[1] == 'e' && name[2] == 'g' ? "regular expressions" : "substring searches");
+    }
+}
+
+/* GREATEST, min() and their kin. */
+static void apply_to_extreme(struct collating *g, struct expr *e, struct expr **args, size_t count)
+{
+    struct rule r = rule_for(g, args, count);
+
+    if (r.locale == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        args[i] = wrap(g, r, args[i]);
+    unwrap_result(g, e);
+}
+
+static bool is_extreme(const struct function *fn)
+{
+    return fn != NULL && fn->kind == FUNCTION_AGGREGATE &&
+           (strcmp(fn->name, "min") == 0 || strcmp(fn->name, "max") == 0);
+}
+
+/* rank(x) WITHIN GROUP (ORDER BY y) and its kin compare x with y, and return neither. */
+static void apply_to_hypothetical(struct collating *g, struct expr *e)
+{
+    for (size_t i = 0; i < e->aggregate.order_count; i++) {
+        struct sort_key *key = &e->aggregate.order[i];
+        struct expr    **direct = &e->aggregate.args[i], **sorted = &e->aggregate.args[key->target];
+        struct rule      r = rule_for(g, (struct expr *[]){*sorted, *direct}, 2);
+
+        if (r.locale == NULL)
+            continue;
+        *direct = wrap(g, r, *direct);
+        *sorted = wrap(g, r, *sorted);
+        key->op = operator_for_order((*sorted)->type, key->descending ? '>' : '<');
+    }
+}
+
+static void apply_to_aggregate(struct collating *g, struct expr *e)
+{
+    size_t        total = e->aggregate.arg_count + e->aggregate.sort_arg_count;
+    struct expr **args = ARENA_ARRAY(g->a, struct expr *, total + e->aggregate.order_count + 1);
+    bool          counts = strcmp(e->aggregate.fn->name, "count") == 0;
+
+    if (is_extreme(e->aggregate.fn)) {
+        apply_to_extreme(g, e, e->aggregate.args, 1);
+        return;
+    }
+    if (function_is_hypothetical(e->aggregate.fn)) {
+        apply_to_hypothetical(g, e);
+        return;
+    }
+    for (size_t i = 0; i < total; i++) {
+        struct rule r = rule_for(g, &e->aggregate.args[i], 1);
+
+        args[i] = e->aggregate.args[i];
+        if (e->aggregate.distinct && !r.is_deterministic && counts)
+            args[i] = wrap(g, r, args[i]);
+        else if (e->aggregate.distinct && !r.is_deterministic)
+            refuse(g, "DISTINCT in aggregates other than count");
+    }
+    for (size_t i = 0; i < e->aggregate.order_count; i++) {
+        struct sort_key *key = &e->aggregate.order[i];
+        struct rule      r = rule_for(g, &args[key->target], 1);
+
+        if (r.locale == NULL)
+            continue;
+        if ((size_t)key->target >= e->aggregate.arg_count) { /* it is only sorted by */
+            args[key->target] = wrap(g, r, args[key->target]);
+        } else {
+            if (expr_calls_volatile(args[key->target]) && st_ok(g->st))
+                g->st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                                   "an aggregate cannot be ordered by its volatile argument under "
+                                   "an ICU collation");
+            args[total] = wrap(g, r, expr_copy_deep(g->a, args[key->target]));
+            key->target = (int)total++;
+        }
+        key->op = operator_for_order(args[key->target]->type, key->descending ? '>' : '<');
+    }
+    e->aggregate.args = args;
+    e->aggregate.sort_arg_count = total - e->aggregate.arg_count;
+}
+
+static void apply_to_window(struct collating *g, struct expr *e)
+{
+    for (size_t i = 0; i < e->window.key_count; i++) {
+        struct rule r = rule_for(g, &e->window.keys[i], 1);
+
+        if (r.locale != NULL)
+            e->window.keys[i] = wrap(g, r, e->window.keys[i]);
+    }
+    if (is_extreme(e->window.fn))
+        apply_to_extreme(g, e, e->window.args, 1);
+}
+
+static int add_hidden(const struct collating *g, struct query *q, struct expr *e)
+{
+    struct target *targets = ARENA_ARRAY(g->a, struct target, q->target_count + 1);
+
+    memcpy(targets, q->targets, q->target_count * sizeof *targets);
+    targets[q->target_count] = (struct target){.expr = e, .name = "?column?", .hidden = true};
+    q->targets = targets;
+    q->target_capacity = ++q->target_count;
+    return (int)q->target_count - 1;
+}
+
+static void move_positions(int *positions, size_t count, int from, int to)
+{
+    for (size_t i = 0; i < count; i++)
+        if (positions[i] == from)
+            positions[i] = to;
+}
+
+/* Let ORDER BY and DISTINCT ON use target `to` in place of `from`. */
+static void move_order(struct query *q, int from, int to)
+{
+    move_positions(q->distinct_on, q->distinct_on_count, from, to);
+    for (struct sort_key *key = q->sort; key != NULL && key < q->sort + q->sort_count; key++) {
+        if (key->target == from)
+            key->op = operator_for_order(q->targets[to].expr->type, key->descending ? '>' : '<');
+        move_positions(&key->target, 1, from, to);
+    }
+}
+
+static void apply_to_query(struct collating *g, struct query *q);
+
+static void distinct_on_all(const struct collating *g, struct query *q)
+{
+    q->distinct = false;
+    q->distinct_on = ARENA_ARRAY(g->a, int, q->target_count);
+    for (size_t i = 0; i < q->target_count && !q->targets[i].hidden; i++)
+        q->distinct_on[q->distinct_on_count++] = (int)i;
+}
+
+static enum walk_step move_own_ctes_out(struct query *q, int depth, UNUSED void *ctx)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->kind == TABLE_REF_CTE && q->tables[i]->cte_levels_up == depth)
+            q->tables[i]->cte_levels_up++;
+    return WALK_INTO;
+}
+
+/* A volatile target must not be copied into a key, and above DISTINCT the copy of a subquery is not
+ * recognised. Let a subquery compute the targets; `q` keeps its WITH, DISTINCT, ORDER BY and LIMIT. */
+static void compute_in_subquery(struct collating *g, struct query *q)
+{
+    struct query     *inner = ARENA_NEW(g->a, struct query), outer = *q;
+    struct table_ref *t;
+
+    *inner = *q;
+    inner->cte_count = inner->sort_count = inner->distinct_on_count = inner->companion_count = 0;
+    inner->distinct = inner->limit_with_ties = false;
+    inner->limit = inner->offset = NULL;
+    query_shift_outer(inner, 1);
+    (void)walk_query(inner, 0, &(struct walker){.query = move_own_ctes_out});
+    outer.targets = ARENA_ARRAY(g->a, struct target, q->target_count);
+    outer.target_capacity = q->target_count;
+    for (size_t i = 0; i < q->target_count; i++) {
+        const struct expr *from = q->targets[i].expr;
+        struct expr *e = expr_new(g->a, EXPR_COLUMN, from->type, from->typmod, from->location);
+
+        e->collation = from->collation;
+        e->column.column = (int16_t)(i + 1);
+        outer.targets[i] = q->targets[i];
+        outer.targets[i].expr = e;
+        inner->targets[i].hidden = false;
+    }
+    t = table_ref_of_query(&(struct binder){.c = g->c, .a = g->a}, inner, "subquery");
+    outer.tables = ARENA_NEW(g->a, struct table_ref *);
+    outer.tables[0] = t;
+    outer.table_count = 1;
+    outer.from = ARENA_NEW(g->a, struct from_node);
+    outer.where = outer.having = NULL;
+    outer.has_aggregates = outer.has_set_calls = outer.has_windows = outer.has_group = false;
+    outer.group_count = outer.group_written_count = outer.grouping_set_count = outer.lock_count = 0;
+    outer.grouping = NULL;
+    *q = outer;
+}
+
+/* The query wraps that column, and keeps what it had there for its own clauses. */
+static void return_wrapped(struct collating *g, struct query *q, size_t column, struct rule r)
+{
+    int kept;
+
+    if ((q->distinct || q->group_count + q->distinct_on_count + q->sort_count > 0) &&
+        expr_calls_volatile(q->targets[column].expr))
+        compute_in_subquery(g, q);
+    if (q->distinct)
+        distinct_on_all(g, q);
+    if (q->group_count + q->distinct_on_count + q->sort_count > 0) {
+        kept = add_hidden(g, q, expr_copy_deep(g->a, q->targets[column].expr));
+        move_positions(q->group, q->group_count, (int)column, kept);
+        move_order(q, (int)column, kept);
+    }
+    q->targets[column].expr = wrap(g, r, q->targets[column].expr);
+}
+
+/* x op ANY (SELECT y ...) */
+static void apply_to_subquery(struct collating *g, struct expr *e)
+{
+    struct query *q = e->subquery.query;
+
+    apply_to_query(g, q);
+    for (size_t i = 0; i < e->subquery.left_count; i++) {
+        struct expr *right = q->targets[i].expr;
+        struct rule  r = row_type_of(right->type) != 0
+                             ? rule_of_output(g, g->at, q, i)
+                             : rule_for(g, (struct expr *[]){e->subquery.left[i], right}, 2);
+
+        if (r.locale == NULL && row_type_of(right->type) != 0)
+            r = rule_at(g, g->at, e->subquery.left[i]);
+        if (!compare_by(g, r, &e->subquery.ops[i]))
+            continue;
+        e->subquery.left[i] = wrap(g, r, e->subquery.left[i]);
+        return_wrapped(g, q, i, r);
+    }
+}
+
+/* A node is done before its operands, whose explicit collations it must see. */
+static bool apply(struct expr **child, void *ctx)
+{
+    struct collating *g = ctx;
+    struct expr      *e = *child;
+
+    if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) {
+        apply_to_call(g, e);
+    } else if (e->kind == EXPR_DISTINCT || e->kind == EXPR_ARRAY_OP || e->kind == EXPR_NULLIF) {
+        if (e->binary.op != NULL && compare(g, &e->binary.op, &e->binary.left, &e->binary.right) &&
+            e->kind == EXPR_NULLIF)
+            unwrap_result(g, e);
+    } else if (e->kind == EXPR_ROW_COMPARE) {
+        for (size_t i = 0; i < e->row_compare.count; i++)
+            compare(g, &e->row_compare.ops[i], &e->row_compare.left[i], &e->row_compare.right[i]);
+    } else if (e->kind == EXPR_MINMAX) {
+        apply_to_extreme(g, e, e->list.args, e->list.count);
+    } else if (e->kind == EXPR_AGGREGATE) {
+        apply_to_aggregate(g, e);
+    } else if (e->kind == EXPR_WINDOW) {
+        apply_to_window(g, e);
+    } else if (e->kind == EXPR_SUBQUERY) {
+        apply_to_subquery(g, e);
+    }
+    if (st_ok(g->st))
+        g->st = sql_check_stack(g->c);
+    return st_ok(g->st) && expr_walk_children(e, apply, g);
+}
+
+/* ---- queries ---- */
+
+/* A key of GROUP BY, and what stands for it above the grouping. */
+struct regrouping {
+    struct collating *g;
+    struct expr      *key, *from_group;
+};
+
+static bool is_not_key(struct expr **column, void *ctx)
+{
+    const struct expr *key = ((const struct regrouping *)ctx)->key;
+
+    return key->kind != EXPR_COLUMN || (*column)->column.table != key->column.table ||
+           (*column)->column.column != key->column.column;
+}
+
+static bool regroup(struct expr **child, void *ctx)
+{
+    struct regrouping *r = ctx;
+
+    if (*child == NULL || (*child)->kind == EXPR_AGGREGATE)
+        return true;
+    if (expr_equal(*child, r->key)) {
+        *child = expr_copy_deep(r->g->a, r->from_group);
+        return true;
+    }
+    if ((*child)->kind == EXPR_SUBQUERY) {
+        struct expr *inner = ARENA_NEW(r->g->a, struct expr);
+
+        *inner = **child;
+        inner->subquery.left_count = 0;
+        if (!expr_walk_columns(&inner, is_not_key, r))
+            refuse(r->g, "a key of GROUP BY that a subquery uses");
+    }
+    expr_walk_children(*child, regroup, r);
+    return true;
+}
+
+static void group_by_rule(struct collating *g, struct query *q, size_t position, struct rule rule)
+{
+    struct expr      *key = expr_copy_deep(g->a, q->targets[q->group[position]].expr);
+    struct expr      *wrapped = wrap(g, rule, expr_copy_deep(g->a, key));
+    struct regrouping r = {g, key, expr_copy_deep(g->a, key)};
+
+    if (q->grouping != NULL)
+        refuse(g, "grouping sets");
+    replace(r.from_group, unwrap(g, wrapped));
+    for (size_t i = 0; i < q->target_count; i++) {
+        bool is_other_key = false;
+
+        for (size_t k = 0; k < q->group_count; k++)
+            is_other_key |= k != position && q->group[k] == (int)i;
+        if (!is_other_key)
+            regroup(&q->targets[i].expr, &r);
+    }
+    regroup(&q->having, &r);
+    q->group[position] = add_hidden(g, q, wrapped);
+}
+
+static bool removes_duplicates(const struct set_op *op)
+{
+    return op != NULL && (op->kind != SET_OP_UNION || !op->all || removes_duplicates(op->left_op) ||
+                          removes_duplicates(op->right_op));
+}
+
+static bool is_ordered_by(const struct query *q, int target)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < q->sort_count; i++)
+        found |= q->sort[i].target == target;
+    for (size_t i = 0; i < q->distinct_on_count; i++)
+        found |= q->distinct_on[i] == target;
+    return found;
+}
+
+static void wrap_operands(struct collating *g, struct set_op *op, size_t column, struct rule r,
+                          uint32_t type)
+{
+    struct query *operands[2];
+
+    if (op == NULL)
+        return;
+    op->types[column] = type;
+    operands[0] = op->left_op == NULL ? op->left_query : NULL;
+    operands[1] = op->right_op == NULL ? op->right_query : NULL;
+    for (size_t i = 0; i < ARRAY_LEN(operands); i++)
+        if (operands[i] != NULL)
+            return_wrapped(g, operands[i], column, r);
+    wrap_operands(g, op->left_op, column, r, type);
+    wrap_operands(g, op->right_op, column, r, type);
+}
+
+/* UNION and its kin work on wrapped values, and the query's target takes the text out again. */
+static void combine_by_rule(struct collating *g, struct query *q, size_t column, struct rule r)
+{
+    struct expr *target = q->targets[column].expr, *combined = expr_copy_deep(g->a, target);
+
+    wrap_operands(g, q->set_op, column, r, wrapped_type(target->type));
+    combined->type = q->tables[0]->column_types[column] = q->set_op->types[column];
+    combined->typmod = q->tables[0]->column_typmods[column] = -1;
+    combined->collation = q->tables[0]->column_collations[column] = 0;
+    replace(target, unwrap(g, combined));
+    /* OFFSET 0 keeps conditions on the text from moving into the operands. */
+    if (q->offset == NULL)
+        q->offset = expr_const(g->a, OID_INT8, (datum){.i = 0}, -1);
+}
+
+static bool apply_to_clause(struct expr **e, UNUSED int levels, void *ctx)
+{
+    return apply(e, ctx);
+}
+
+static bool apply_to_inner(struct query *q, UNUSED struct table_ref *t, void *ctx)
+{
+    apply_to_query(ctx, q);
+    return st_ok(((struct collating *)ctx)->st);
+}
+
+/* UNION of a recursive query compares wrapped values, and hands the rows on as they are. */
+static void apply_to_recursion(struct collating *g, struct cte *cte)
+{
+    const struct query *first = cte->query;
+    struct expr       **keys = ARENA_ARRAY(g->a, struct expr *, first->target_count);
+
+    for (size_t i = 0; i < first->target_count && !first->targets[i].hidden; i++) {
+        struct rule r = rule_of_output(g, g->at, first, i);
+
+        keys[i] = expr_new(g->a, EXPR_SLOT, first->targets[i].expr->type, -1, -1);
+        keys[i]->slot.position = (int)i;
+        if (r.is_deterministic)
+            continue;
+        keys[i] = wrap(g, r, keys[i]);
+        cte->distinct_keys = keys;
+    }
+}
+
+static void apply_to_level(struct collating *g, struct query *q)
+{
+    size_t       count = q->target_count;
+    struct rule *rules = ARENA_ARRAY(g->a, struct rule, count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        rules[i] = rule_for(g, &q->targets[i].expr, 1);
+    if (!query_walk_level(q, apply_to_clause, apply_to_inner, g))
+        return;
+    for (size_t i = 0; i < q->group_written_count; i++)
+        if ((size_t)q->group[i] < count && !rules[q->group[i]].is_deterministic)
+            group_by_rule(g, q, i, rules[q->group[i]]);
+    for (size_t i = 0; i < count; i++) {
+        if (!rules[i].is_deterministic && removes_duplicates(q->set_op))
+            combine_by_rule(g, q, i, rules[i]);
+        if (!rules[i].is_deterministic && q->distinct && !q->targets[i].hidden)
+            distinct_on_all(g, q);
+    }
+    for (size_t i = 0; i < count; i++)
+        if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
+            (expr_calls_volatile(q->targets[i].expr) ||
+             (q->distinct && expr_contains(q->targets[i].expr, EXPR_SUBQUERY))))
+            compute_in_subquery(g, q);
+    for (size_t i = 0; i < count; i++)
+        if (rules[i].locale != NULL && is_ordered_by(q, (int)i))
+            move_order(
+                q, (int)i,
+                add_hidden(g, q, wrap(g, rules[i], expr_copy_deep(g->a, q->targets[i].expr))));
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (q->ctes[i].recursive != NULL && !q->ctes[i].recursive_all)
+            apply_to_recursion(g, &q->ctes[i]);
+}
+
+static void apply_to_query(struct collating *g, struct query *q)
+{
+    struct nesting level = {q, g->at};
+
+    g->at = &level;
+    apply_to_level(g, q);
+    g->at = level.outer;
+}
+
+/* ---- the locale C ---- */
+
+/* The built-in functions of case, ILIKE and regular expressions. */
+static bool asks_locale(const struct function *fn)
+{
+    static const char *const names[] = {"lower", "upper", "initcap", NULL};
+
+    if (fn->oid >= OID_FIRST_EXTENSION || fn->arg_count == 0 || !is_string(fn->arg_types[0]))
+        return false;
+    if (strcmp(fn->name, "substring") == 0)
+        return fn->arg_types[1] == OID_TEXT;
+    return is_one_of(fn->name, names) || strstr(fn->name, "regex") != NULL ||
+           strstr(fn->name, "iclike") != NULL || strstr(fn->name, "icnlike") != NULL;
+}
+
+static bool has_locale_c(const struct collating *g, struct expr *call)
+{
+    struct choice    of_operands = {0};
+    struct collation c;
+
+    expr_walk_children(call, choose, &of_operands);
+    return of_operands.oid > OID_COLLATION_DEFAULT &&
+           collation_by_oid(g->c->catalog, g->a, of_operands.oid, &c) &&
+           c.provider == PROVIDER_LIBC &&
+           (strcmp(c.ctype, "C") == 0 || strcmp(c.ctype, "POSIX") == 0);
+}
+
+static enum walk_step mark_ascii(struct expr **child, UNUSED int depth, void *ctx)
+{
+    struct expr           *e = *child;
+    const struct function *fn = e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL ? e->call.fn
+                                : e->kind == EXPR_ARRAY_OP                       ? e->binary.op->fn
+                                                                                 : NULL;
+
+    e->is_ascii = fn != NULL && asks_locale(fn) && has_locale_c(ctx, e);
+    return WALK_INTO;
+}
+
+/* ---- entry points ---- */
+
+/* Which kinds of collations appear. */
+struct survey {
+    bool has_other, has_icu; /* other than the default */
+};
+
+static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
+{
+    struct survey *s = ctx;
+
+    s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT;
+    s->has_icu |= collation_may_be_icu((*e)->collation) || row_type_of((*e)->type) != 0 ||
+                  ((*e)->kind == EXPR_CALL && (*e)->call.fn->oid == FN_COLLATION_FOR);
+    return WALK_INTO;
+}
+
+/* The first release changes the case of all letters in every locale. All nodes must agree. */
+static bool heeds_locale_c(const struct sql_context *c)
+{
+    return !first_release_may_run(c->catalog);
+}
+
+status collate_query(struct sql_context *c, struct arena *a, struct query *q)
+{
+    struct collating g = {.c = c, .a = a};
+    struct survey    s = {0};
+
+    (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
+    if (s.has_other && heeds_locale_c(c))
+        (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
+    if (s.has_icu)
+        apply_to_query(&g, q);
+    return g.st;
+}
+
+static status collate(struct sql_context *c, struct arena *a, struct expr *e, bool heeds_c)
+{
+    struct collating g = {.c = c, .a = a};
+    struct survey    s = {0};
+
+    (void)walk_expr(&e, 0, &(struct walker){.expr = survey, .ctx = &s});
+    if (s.has_other && heeds_c)
+        (void)walk_expr(&e, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
+    if (s.has_icu)
+        apply(&e, &g);
+    return g.st;
+}
+
+status collate_expression(struct sql_context *c, struct arena *a, struct expr *e)
+{
+    return collate(c, a, e, heeds_locale_c(c));
+}
+
+status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
+                        struct expr *e)
+{
+    return collate(c, a, e, x->heeds_locale_c);
+}
+
+status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          const struct index_desc *x, const struct index_part *part,
+                          struct expr **e)
+{
+    struct collating g = {.c = c, .a = a};
+    struct expr     *key = *e;
+    struct rule      r;
+    struct collation stored;
+    const char      *version;
+    uint32_t         named = part->collation != 0 || key != NULL ? part->collation
+                                                                 : t->columns[part->column - 1].collation;
+
+    /* Keys of bytes in an index of sort keys would be lost rows. */
+    if (named >= OID_FIRST_USER && !collation_by_oid(c->catalog, a, named, &stored))
+        return status_new(ST_INTERNAL, "the collation of index \"%s\" is not in this catalog",
+                          x->name);
+    if (key != NULL) {
+        r = part->collation != 0 ? rule_of(&g, part->collation, key->type) : rule_for(&g, &key, 1);
+        TRY_RETURN(collate_in_index(c, a, x, key));
+    } else {
+        r = rule_of(&g, named, t->columns[part->column - 1].type);
+    }
+    if (r.oid < OID_FIRST_USER || r.is_array || x == t->indexes || part->terms != TERMS_ORDERED ||
+        part->exclusion_operator != 0 ||
+        (r.is_deterministic && (x->unique || part->collation == 0 || part->operator_class != NULL)))
+        return STATUS_OK;
+    if (key == NULL) {
+        const struct column_desc *column = &t->columns[part->column - 1];
+
+        key = expr_new(a, EXPR_COLUMN, column->type, column->typmod, -1);
+        key->collation = column->collation;
+        key->column.column = part->column;
+    }
+    *e = wrap(&g, r, key);
+    collation_by_oid(c->catalog, a, r.oid, &stored);
+    TRY_RETURN(collator_version(a, r.locale, &version));
+    if (strcmp(version, stored.version) != 0)
+        (*e)->call.args[2]->constant.value.i |= COLLATED_STALE;
+    return STATUS_OK;
+}

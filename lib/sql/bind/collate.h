@@ -1,0 +1,27 @@
+/* lib/sql/bind/collate.h: makes ICU collations take effect in a bound query or expression: what is
+ * compared, sorted or grouped becomes a value of the type `collated`. Works in place. The result is
+ * for planning and evaluation, and must not be printed for storage.
+ *
+ * Calls that know the case or the class of characters get `is_ascii` if their locale is C.
+ *
+ * FEATURE_NOT_SUPPORTED: a nondeterministic collation stands where it cannot work. */
+#ifndef LINERA_SQL_BIND_COLLATE_H
+#define LINERA_SQL_BIND_COLLATE_H
+
+#include "sql/bind/query.h"
+
+status collate_query(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
+status collate_expression(struct sql_context *c, struct arena *a, struct expr *e) MUST_CHECK;
+
+/* For an expression or the predicate of an index, whose entries may be older than `is_ascii`. */
+status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
+                        struct expr *e) MUST_CHECK;
+
+/* *e is the bound expression of an index part, or NULL for a column. It becomes the expression whose
+ * values the index keeps, and stays NULL if these are the column's. An index keeps sort keys for a
+ * stored collation that is nondeterministic, or that the part of a non-unique index names. */
+status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          const struct index_desc *x, const struct index_part *part,
+                          struct expr **e) MUST_CHECK;
+
+#endif

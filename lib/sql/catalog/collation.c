@@ -1,0 +1,351 @@
+#include "sql/catalog/collation.h"
+
+#include "sql/system/rows.h"
+#include "sql/func/text/collated.h"
+#include "sql/func/implement.h"
+#include "sql/catalog/regtypes.h"
+
+#define ICU_SUFFIX "-x-icu"
+
+enum { OID_FIRST_ICU = 12342 };
+
+static const struct {
+    uint32_t    oid;
+    const char *name, *locale;
+} by_bytes[] = {{OID_COLLATION_DEFAULT, "default", ""},
+                {OID_COLLATION_C, "C", "C"},
+                {OID_COLLATION_POSIX, "POSIX", "POSIX"},
+                {12340, "ucs_basic", "C"},
+                {12341, "C.utf8", "C.utf8"}};
+
+static const char locales[][20] = {
+#include "sql/catalog/builtin/locales.def"
+};
+
+/* ---- look-ups ---- */
+
+/* Take a text that a zero byte ends; a damaged one is empty. */
+static const char *take_text(struct arena *a, slice *data)
+{
+    size_t size = data->size > 0 ? strnlen(data->data, data->size) : 0;
+    slice  text = slice_make(data->data, size);
+
+    *data = slice_from(*data, size + 1);
+    return arena_cstr(a, text);
+}
+
+static bool read_stored(struct arena *a, const struct named_desc *n, struct collation *out)
+{
+    slice data;
+
+    if (n == NULL || n->kind != OBJECT_COLLATION || n->data.size < 2)
+        return false;
+    out->schema_oid = n->schema_oid;
+    out->owner_oid = n->owner_oid;
+    out->name = arena_strdup(a, n->name);
+    out->provider = (enum collation_provider)n->data.data[0];
+    out->is_deterministic = n->data.data[1] != 0;
+    data = slice_from(n->data, 2);
+    out->locale = take_text(a, &data);
+    out->ctype = take_text(a, &data);
+    out->version = take_text(a, &data);
+    return true;
+}
+
+slice collation_data(struct arena *a, const struct collation *c)
+{
+    const char     *texts[] = {c->locale, c->ctype, c->version};
+    struct buf data SCOPED(buf);
+
+    buf_init(&data, arena_heap(a));
+    buf_put_u8(&data, (uint8_t)c->provider);
+    buf_put_u8(&data, c->is_deterministic);
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        buf_append(&data, texts[i], strlen(texts[i]) + 1);
+    return arena_copy(a, buf_slice(&data));
+}
+
+bool collation_by_oid(const struct catalog_view *v, struct arena *a, uint32_t oid,
+                      struct collation *out)
+{
+    *out = (struct collation){
+        oid, OID_SCHEMA_PG_CATALOG, OID_ROLE_BOOTSTRAP, "?", PROVIDER_LIBC, true, "", "", ""};
+    for (size_t i = 0; i < ARRAY_LEN(by_bytes); i++) {
+        if (by_bytes[i].oid == oid) {
+            out->name = by_bytes[i].name;
+            out->locale = out->ctype = by_bytes[i].locale;
+            out->provider = oid == OID_COLLATION_DEFAULT ? PROVIDER_DEFAULT : PROVIDER_LIBC;
+            return true;
+        }
+    }
+    if (oid - OID_FIRST_ICU >= ARRAY_LEN(locales))
+        return v != NULL && read_stored(a, catalog_peek_named(v, oid), out);
+    out->provider = PROVIDER_ICU;
+    out->locale = locales[oid - OID_FIRST_ICU];
+    out->name = arena_printf(a, "%s" ICU_SUFFIX, out->locale);
+    return true;
+}
+
+/* 0: there is none. */
+static uint32_t builtin_by_name(const char *name)
+{
+    size_t size = strlen(name) - strlen(ICU_SUFFIX);
+
+    for (size_t i = 0; i < ARRAY_LEN(by_bytes); i++)
+        if (strcmp(by_bytes[i].name, name) == 0)
+            return by_bytes[i].oid;
+    if (size >= sizeof *locales || strcmp(name + size, ICU_SUFFIX) != 0)
+        return 0;
+    for (uint32_t i = 0; i < ARRAY_LEN(locales); i++)
+        if (slice_eq_cstr(slice_make(name, size), locales[i]))
+            return OID_FIRST_ICU + i;
+    return 0;
+}
+
+status collation_find(struct catalog_view *v, const char *schema, const char *name, uint32_t *oid)
+{
+    const struct named_desc *n = NULL;
+
+    *oid = schema == NULL || strcmp(schema, "pg_catalog") == 0 ? builtin_by_name(name) : 0;
+    if (*oid == 0 && v != NULL)
+        TRY_RETURN(catalog_find_named(v, OBJECT_COLLATION, schema, name, &n));
+    if (n != NULL)
+        *oid = n->oid;
+    if (*oid != 0)
+        return STATUS_OK;
+    return status_new(ST_UNDEFINED_OBJECT,
+                      "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
+                      schema != NULL ? schema : "", schema != NULL ? "." : "", name);
+}
+
+/* ---- names ---- */
+
+const char *collation_label(const struct catalog_view *v, struct arena *a, uint32_t oid)
+{
+    struct collation c;
+
+    collation_by_oid(v, a, oid, &c);
+    return c.name;
+}
+
+static bool is_visible(struct catalog_view *v, const struct collation *c)
+{
+    const struct named_desc *n = c->oid >= OID_FIRST_USER ? catalog_pin_named(v, c->oid) : NULL;
+
+    return n == NULL || (builtin_by_name(c->name) == 0 && catalog_named_is_visible(v, n));
+}
+
+void collation_put_name(struct catalog_view *v, struct arena *a, uint32_t oid, bool is_for_storage,
+                        struct buf *out)
+{
+    struct collation c;
+
+    collation_by_oid(v, a, oid, &c);
+    if (is_for_storage && oid >= OID_FIRST_USER) {
+        c.name = stored_object_name(a, oid);
+    } else if (!is_visible(v, &c) && catalog_peek_schema(v, c.schema_oid) != NULL) {
+        reg_quote_identifier(slice_cstr(catalog_peek_schema(v, c.schema_oid)->name), out);
+        buf_put_u8(out, '.');
+    }
+    reg_quote_identifier(slice_cstr(c.name), out);
+}
+
+bool collation_put_known_name(struct catalog_view *v, uint32_t oid, struct buf *out)
+{
+    struct arena *a  SCOPED(arena) = arena_new(out->heap, NULL);
+    struct collation c;
+
+    if (!collation_by_oid(v, a, oid, &c))
+        return false;
+    collation_put_name(v, a, oid, false, out);
+    return true;
+}
+
+/* ---- keys ---- */
+
+static bool is_nondeterministic(const struct catalog_view *v, uint32_t oid)
+{
+    const struct named_desc *n = oid >= OID_FIRST_USER ? catalog_peek_named(v, oid) : NULL;
+
+    return n != NULL && n->data.size >= 2 && n->data.data[1] == 0;
+}
+
+/* Only plain strings in plain indexes are kept as sort keys. */
+static bool needs_bytes(const struct table_desc *t, const struct index_desc *x,
+                        const struct index_part *p)
+{
+    const struct type *type =
+        type_by_oid(p->column != 0 ? t->columns[p->column - 1].type : p->type);
+
+    return x == t->indexes || p->exclusion_operator != 0 ||
+           (x->unique && type != NULL && type->category == 'A');
+}
+
+static bool has_nondeterministic_part(const struct catalog_view *v, const struct table_desc *t,
+                                      const struct index_desc *x)
+{
+    for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
+        if (needs_bytes(t, x, p) &&
+            is_nondeterministic(v, p->collation != 0 || p->column == 0
+                                       ? p->collation
+                                       : t->columns[p->column - 1].collation))
+            return true;
+    return false;
+}
+
+static bool has_nondeterministic_column(const struct catalog_view *v, const struct table_desc *t,
+                                        const int16_t *columns, size_t count)
+{
+    for (size_t i = 0; t != NULL && i < count; i++)
+        if ((size_t)columns[i] <= t->column_count &&
+            is_nondeterministic(v, t->columns[columns[i] - 1].collation))
+            return true;
+    return false;
+}
+
+/* Of the foreign keys of `from`, those that concern `t`, which is newer than the view's version. */
+static bool has_nondeterministic_reference(const struct catalog_view *v,
+                                           const struct table_desc   *from,
+                                           const struct table_desc   *t)
+{
+    for (size_t i = 0; from != NULL && i < from->constraint_count; i++) {
+        const struct constraint_desc *k = &from->constraints[i];
+
+        if (k->kind == CONSTRAINT_FOREIGN &&
+            (has_nondeterministic_column(v, from, k->columns, k->column_count) ||
+             has_nondeterministic_column(
+                 v, k->ref_table_oid == t->oid ? t : catalog_peek_table(v, k->ref_table_oid),
+                 k->ref_columns, k->column_count)))
+            return true;
+    }
+    return false;
+}
+
+status collation_check_keys(const struct catalog_view *v, const struct table_desc *t)
+{
+    bool found = has_nondeterministic_reference(v, t, t);
+
+    for (size_t i = 0; i < t->index_count; i++)
+        found |= has_nondeterministic_part(v, t, &t->indexes[i]);
+    for (size_t i = 0; i < t->inbound_count; i++)
+        if (t->inbound[i].table_oid != t->oid)
+            found |= has_nondeterministic_reference(
+                v, catalog_peek_table(v, t->inbound[i].table_oid), t);
+    if (!found)
+        return STATUS_OK;
+    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                  "nondeterministic collations are not supported in primary keys, "
+                                  "foreign keys, exclusion constraints and unique arrays"),
+                       "Use a unique constraint, or the type citext.");
+}
+
+/* ---- what SQL shows ---- */
+
+static status collation_row(struct rows *r, uint32_t oid)
+{
+    struct collation c;
+
+    if (!rows_want_int(r, COLUMN_AT(pg_collation, oid), oid) ||
+        !collation_by_oid(r->v, r->a, oid, &c))
+        return STATUS_OK;
+    row_begin(r);
+    row_int(r, COLUMN_AT(pg_collation, oid), oid);
+    row_text(r, COLUMN_AT(pg_collation, collname), c.name);
+    row_int(r, COLUMN_AT(pg_collation, collnamespace), c.schema_oid);
+    row_int(r, COLUMN_AT(pg_collation, collowner), c.owner_oid);
+    row_char(r, COLUMN_AT(pg_collation, collprovider), (char)c.provider);
+    row_bool(r, COLUMN_AT(pg_collation, collisdeterministic), c.is_deterministic);
+    row_int(r, COLUMN_AT(pg_collation, collencoding), -1);
+    row_text(r, COLUMN_AT(pg_collation, collcollate),
+             c.provider == PROVIDER_LIBC ? c.locale : NULL);
+    row_text(r, COLUMN_AT(pg_collation, collctype), c.provider == PROVIDER_LIBC ? c.ctype : NULL);
+    row_text(r, COLUMN_AT(pg_collation, colliculocale),
+             c.provider == PROVIDER_ICU ? c.locale : NULL);
+    row_text(r, COLUMN_AT(pg_collation, collversion), c.version[0] != '\0' ? c.version : NULL);
+    return row_end(r);
+}
+
+static status each_collation(struct rows *r, status (*row)(struct rows *r, uint32_t oid))
+{
+    const struct named_desc **stored;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_COLLATION, &stored, &count));
+    for (size_t i = 0; i < ARRAY_LEN(by_bytes); i++)
+        TRY_RETURN(row(r, by_bytes[i].oid));
+    for (uint32_t i = 0; i < ARRAY_LEN(locales); i++)
+        TRY_RETURN(row(r, OID_FIRST_ICU + i));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(row(r, stored[i]->oid));
+    return STATUS_OK;
+}
+
+status scan_pg_collation(struct rows *r)
+{
+    return each_collation(r, collation_row);
+}
+
+void row_collation_name(struct rows *r, size_t at, uint32_t oid)
+{
+    struct collation c;
+
+    if (!collation_by_oid(r->v, r->a, oid, &c))
+        return;
+    row_text(r, at, r->c->database);
+    row_text(r, at + 1, row_schema_name(r, c.schema_oid));
+    row_text(r, at + 2, c.name);
+}
+
+static status standard_row(struct rows *r, uint32_t oid)
+{
+    row_begin(r);
+    row_collation_name(r, COLUMN_AT(collations, collation_catalog), oid);
+    row_text(r, COLUMN_AT(collations, pad_attribute), "NO PAD");
+    return row_end(r);
+}
+
+status scan_collations(struct rows *r)
+{
+    return each_collation(r, standard_row);
+}
+
+FN(pg_collation_is_visible)
+{
+    struct catalog_view *v = call->context->catalog;
+    struct collation     c;
+
+    TRY_RETURN(catalog_view_prove(v));
+    *null = !collation_by_oid(v, call->arena, (uint32_t)args[0].i, &c);
+    out->b = !*null && is_visible(v, &c);
+    return STATUS_OK;
+}
+
+/* collate_query() has given the call the collation of its argument. */
+FN(pg_collation_for)
+{
+    const struct type *t = type_by_oid(call->arg_types[0]);
+    struct buf name    SCOPED(buf);
+
+    buf_init_in(&name, call->arena);
+    if (!t->collatable && t->oid != OID_UNKNOWN)
+        return status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                          t->sql_name);
+    *null = !t->collatable || call->collation == 0;
+    if (!*null)
+        collation_put_name(call->context->catalog, call->arena, call->collation, false, &name);
+    return fn_return_text(call, buf_slice(&name), out);
+}
+
+FN(pg_collation_actual_version)
+{
+    struct collation c;
+
+    TRY_RETURN(catalog_view_prove(call->context->catalog));
+    if (!collation_by_oid(call->context->catalog, call->arena, (uint32_t)args[0].i, &c))
+        return status_new(ST_UNDEFINED_OBJECT, "collation with OID %u does not exist", c.oid);
+    *null = c.provider != PROVIDER_ICU;
+    if (!*null)
+        TRY_RETURN(collator_version(call->arena, c.locale, &c.version));
+    out->s = slice_cstr(c.version);
+    return STATUS_OK;
+}

@@ -1,0 +1,111 @@
+/* The constraints of domains. They are looked up when a value is checked, not when a statement is
+ * bound: input functions have no statement, and a writer that has waited for ALTER DOMAIN must obey
+ * it. A transaction compiles them once for each version of the catalog. */
+#include "env/env.h"
+#include "sql/bind/bind.h"
+#include "sql/catalog/types.h"
+#include "sql/bind/collate.h"
+#include "sql/eval/eval.h"
+
+struct rule {
+    const char  *name;
+    struct eval *condition;
+};
+
+/* Of a domain and all below it, the lowest first. */
+struct rules {
+    uint64_t            version;
+    struct eval_context context;
+    bool                not_null;
+    size_t              count, capacity;
+    struct rule        *items;
+};
+
+static bool value_to_slot(struct expr **e, void *ctx)
+{
+    if ((*e)->kind != EXPR_COLUMN)
+        return expr_walk_children(*e, value_to_slot, ctx);
+    (*e)->kind = EXPR_SLOT;
+    (*e)->slot.position = (*e)->slot.side = 0;
+    return true;
+}
+
+static status add_rules(struct rules *r, uint32_t type)
+{
+    struct sql_context      *c = r->context.c;
+    struct arena            *a = r->context.arena;
+    const struct named_desc *domain;
+
+    if (type_base_oid(type) == type)
+        return STATUS_OK;
+    TRY_RETURN(sql_check_stack(c));
+    TRY_RETURN(catalog_type_desc(c, type, &domain));
+    TRY_RETURN(add_rules(r, domain->type.over));
+    r->not_null |= domain->type.not_null;
+    for (size_t i = 0; i < domain->type.check_count; i++) {
+        struct rule  rule = {.name = domain->type.checks[i].name};
+        struct expr *e;
+
+        TRY_RETURN(bind_expression_text(c, a, domain->type.checks[i].text,
+                                        domain_as_table(a, domain), OID_BOOL, -1, &e));
+        TRY_RETURN(collate_expression(c, a, e));
+        (void)value_to_slot(&e, NULL);
+        TRY_RETURN(eval_compile(&r->context, e, &rule.condition));
+        ARENA_GROW(a, r->items, r->count, r->capacity);
+        r->items[r->count++] = rule;
+    }
+    return STATUS_OK;
+}
+
+static status find_rules(struct sql_context *c, uint32_t type, const struct rules **out)
+{
+    struct arena *a;
+    void        **memo;
+    struct rules *r;
+
+    if (c->catalog == NULL)
+        return status_new(ST_WRONG_STATE, "a domain cannot be checked outside of a transaction");
+    TRY_RETURN(catalog_view_prove(c->catalog));
+    memo = catalog_domain_memo(c->catalog, type, &a);
+    r = *memo;
+    if (r == NULL || r->version != catalog_version(c->catalog) || r->context.c != c) {
+        r = ARENA_NEW(a, struct rules);
+        r->version = catalog_version(c->catalog);
+        /* They serve several statements, so the result of a stable function is not kept. */
+        r->context =
+            (struct eval_context){.c = c, .arena = a, .batch_rows = 1, .changes_settings = true};
+        TRY_RETURN(add_rules(r, type));
+        *memo = r;
+    }
+    *out = r;
+    return STATUS_OK;
+}
+
+status domain_check(struct sql_context *c, const struct type *t, datum v, bool null)
+{
+    SCOPED(arena) struct arena *a = NULL;
+    const struct eval_row       row = {.values = &v, .nulls = &null};
+    const struct rules         *r = NULL;
+
+    if (t->kind != TYPE_DOMAIN)
+        return STATUS_OK;
+    TRY_RETURN(sql_check_stack(c)); /* a check may cast to its own domain */
+    TRY_RETURN(sql_turn(c));        /* or twice to the domain below, which doubles the work */
+    TRY_RETURN(find_rules(c, t->oid, &r));
+    if (r->count > 0 || (null && r->not_null))
+        a = arena_new(env_heap(c->env), c->account);
+    if (null && r->not_null)
+        return status_new(ST_NOT_NULL_VIOLATION, "domain %s does not allow null values",
+                          catalog_type_format(c->catalog, a, t->oid, -1));
+    for (size_t i = 0; i < r->count; i++) {
+        datum holds;
+        bool  is_unknown;
+
+        TRY_RETURN(eval_one(r->items[i].condition, &row, a, &holds, &is_unknown));
+        if (!is_unknown && !holds.b)
+            return status_new(ST_CHECK_VIOLATION,
+                              "value for domain %s violates check constraint \"%s\"",
+                              catalog_type_format(c->catalog, a, t->oid, -1), r->items[i].name);
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,619 @@
+/* EXPLAIN in PostgreSQL's words and layout. */
+#include <string.h>
+
+#include "base/assert.h"
+#include "sql/bind/authorize.h"
+#include "sql/bind/deparse.h"
+#include "sql/explain/explain_internal.h"
+#include "sql/plan/planner_internal.h"
+
+/* ---- expressions ---- */
+
+struct name_outer {
+    struct explain     *e;
+    const struct query *query;
+};
+
+static bool name_outer_visit(struct expr **place, void *ctx)
+{
+    struct name_outer *w = ctx;
+    struct expr       *e = *place;
+
+    if (e->kind != EXPR_OUTER)
+        return expr_walk_children(e, name_outer_visit, ctx);
+    size_t at = (size_t)e->outer.position;
+
+    if (w->e->plan->outer_queries[at] == w->query) {
+        *place = w->e->plan->outer_exprs[at];
+    } else { /* of an outer query: $n, as PostgreSQL shows what it does not look up */
+        *place = expr_new(w->e->a, EXPR_PARAM, e->type, e->typmod, -1);
+        (*place)->param.number = e->outer.position;
+    }
+    return true;
+}
+
+void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e)
+{
+    struct deparse_level level = {.q = n->query};
+    struct deparse       d = {.c = x->c,
+                              .a = x->a,
+                              .out = x->out,
+                              .level = &level,
+                              .planned = true,
+                              .outer_exprs = x->plan->outer_exprs,
+                              .outer_queries = x->plan->outer_queries};
+    struct name_outer    w = {.e = x, .query = n->query};
+    struct expr         *copy = expr_copy(x->a, e);
+
+    name_outer_visit(&copy, &w);
+    /* Columns of the only table stand by themselves, if no subquery has others. */
+    if (n->query->table_count == 1 && n->query->tables[0]->kind == TABLE_REF_RELATION &&
+        !expr_has_kind(copy, EXPR_SUBQUERY)) {
+        d.level = NULL;
+        d.table = n->query->tables[0]->table;
+    }
+    deparse_name_tables(&d, &level);
+    deparse_put(&d, copy);
+    st_clear(d.st);
+}
+
+static void put_indent(struct explain *x, int indent)
+{
+    for (int i = 0; i < indent; i++)
+        buf_put_u8(x->out, ' ');
+}
+
+static void put_property(struct explain *x, const struct plan_node *n, int indent, const char *name,
+                         const struct expr *e)
+{
+    if (e == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "%s: ", name);
+    explain_expr(x, n, e);
+    buf_put_u8(x->out, '\n');
+}
+
+void explain_key(struct explain *x, const struct plan_node *n, const struct plan_key *k)
+{
+    bool computed = k->expr->kind != EXPR_COLUMN; /* below: PostgreSQL puts parentheses around */
+
+    if (computed)
+        buf_put_u8(x->out, '(');
+    explain_expr(x, n, k->expr);
+    if (computed)
+        buf_put_u8(x->out, ')');
+    if (k->descending)
+        buf_append_cstr(x->out, k->nulls_first ? " DESC" : " DESC NULLS LAST");
+    else if (k->nulls_first)
+        buf_append_cstr(x->out, " NULLS FIRST");
+}
+
+static void put_keys(struct explain *x, const struct plan_node *n, int indent, const char *name,
+                     const struct plan_key *keys, size_t count)
+{
+    put_indent(x, indent);
+    buf_printf(x->out, "%s: ", name);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0)
+            buf_append_cstr(x->out, ", ");
+        explain_key(x, n, &keys[i]);
+    }
+    buf_put_u8(x->out, '\n');
+}
+
+/* ---- names ---- */
+
+static const char *join_word(const struct plan_node *n)
+{
+    switch (n->join.kind) {
+    case JOIN_LEFT:
+        return " Left";
+    case JOIN_FULL:
+        return " Full";
+    case JOIN_SEMI:
+        return " Semi";
+    case JOIN_ANTI:
+        return " Anti";
+    default:
+        return "";
+    }
+}
+
+static void put_relation(struct explain *x, const char *name, const char *alias)
+{
+    buf_printf(x->out, " on %s", name);
+    if (alias != NULL && strcmp(alias, name) != 0)
+        buf_printf(x->out, " %s", alias);
+}
+
+const char *explain_scan_name(const struct plan_node *n)
+{
+    bool primary = n->scan.index == &n->scan.layout->indexes[0];
+
+    if (n->child_count > 0)
+        return n->scan.intersects ? "Key Intersection Scan" : "Key Union Scan";
+    if (index_is_inverted(n->scan.index->desc))
+        return "Inverted Index Scan";
+    if (primary && n->scan.bound_count == 0 && !n->scan.reverse && !n->scan.merges_shards)
+        return explain_sample(n) != NULL ? "Sample Scan" : "Seq Scan";
+    return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";
+}
+
+const char *explain_shards(const struct plan_node *n)
+{
+    if (n->scan.index->desc->shard_count == 0)
+        return NULL;
+    if (n->child_count > 0 || scan_names_shards(&n->scan))
+        return "one for each key";
+    return n->scan.merges_shards ? "all, merged" : "all";
+}
+
+static void put_scan(struct explain *x, const struct plan_node *n)
+{
+    const struct plan_scan *s = &n->scan;
+    const char             *name = explain_scan_name(n);
+
+    buf_append_cstr(x->out, name);
+    if (strcmp(name, "Seq Scan") != 0 && strcmp(name, "Sample Scan") != 0) {
+        if (s->reverse)
+            buf_append_cstr(x->out, " Backward");
+        if (s->index->desc->name != NULL && s->index->desc->name[0] != '\0')
+            buf_printf(x->out, " using %s", s->index->desc->name);
+    }
+    put_relation(x, s->layout->desc->name, s->alias);
+}
+
+static void put_set_op(struct explain *x, const struct plan_node *n)
+{
+    buf_printf(x->out, "HashSetOp %s%s",
+               n->set_op.kind == SET_OP_INTERSECT ? "Intersect" : "Except",
+               n->set_op.all ? " All" : "");
+}
+
+static const char *simple_name(const struct plan_node *n)
+{
+    switch (n->kind) {
+    case PLAN_RESULT:
+        return "Result";
+    case PLAN_AGGREGATE:
+        return n->aggregate.strategy == AGG_HASHED   ? "HashAggregate"
+               : n->aggregate.strategy == AGG_SORTED ? "GroupAggregate"
+                                                     : "Aggregate";
+    case PLAN_SORT:
+        return "Sort";
+    case PLAN_UNIQUE:
+        return "Unique";
+    case PLAN_WINDOW:
+        return "WindowAgg";
+    case PLAN_PROJECT_SET:
+        return "ProjectSet";
+    case PLAN_APPEND:
+        return "Append";
+    case PLAN_RECURSIVE_UNION:
+        return "Recursive Union";
+    case PLAN_LIMIT:
+        return "Limit";
+    case PLAN_LOCK_ROWS:
+        return "LockRows";
+    case PLAN_MATERIALIZE:
+        return "Materialize";
+    default:
+        UNREACHABLE();
+    }
+}
+
+static void put_modify(struct explain *x, const struct plan_modify *m)
+{
+    buf_append_cstr(x->out, m->kind == QUERY_INSERT   ? "Insert"
+                            : m->kind == QUERY_UPDATE ? "Update"
+                            : m->kind == QUERY_MERGE  ? "Merge"
+                                                      : "Delete");
+    put_relation(x, m->layout->desc->name, m->alias);
+}
+
+static void put_name(struct explain *x, const struct plan_node *n)
+{
+    switch (n->kind) {
+    case PLAN_SCAN:
+        put_scan(x, n);
+        break;
+    case PLAN_VIRTUAL_SCAN:
+        buf_append_cstr(x->out, "Seq Scan");
+        put_relation(x, n->virtual_scan.desc->name, n->virtual_scan.alias);
+        break;
+    case PLAN_FUNCTION_SCAN:
+        buf_append_cstr(x->out, "Function Scan");
+        put_relation(x,
+                     n->function.call->kind == EXPR_SET_CALL ? n->function.call->call.fn->name
+                                                             : n->function.alias,
+                     n->function.alias);
+        break;
+    case PLAN_VALUES_SCAN:
+        buf_append_cstr(x->out, "Values Scan");
+        put_relation(x, "\"*VALUES*\"", NULL);
+        break;
+    case PLAN_CTE_SCAN:
+        buf_append_cstr(x->out, n->cte.working ? "WorkTable Scan" : "CTE Scan");
+        put_relation(x, n->cte.name, n->cte.alias);
+        break;
+    case PLAN_SUBQUERY_SCAN:
+        buf_append_cstr(x->out, "Subquery Scan");
+        put_relation(x, n->subquery.alias, NULL);
+        break;
+    case PLAN_NESTED_LOOP:
+        buf_printf(x->out, "Nested Loop%s%s", join_word(n), *join_word(n) ? " Join" : "");
+        break;
+    case PLAN_HASH_JOIN:
+        buf_printf(x->out, "Hash%s Join", join_word(n));
+        break;
+    case PLAN_MERGE_JOIN:
+        buf_printf(x->out, "Merge%s Join", join_word(n));
+        break;
+    case PLAN_SET_OP:
+        put_set_op(x, n);
+        break;
+    case PLAN_MODIFY:
+        put_modify(x, n->modify);
+        break;
+    default:
+        buf_append_cstr(x->out, simple_name(n));
+        break;
+    }
+}
+
+/* ---- numbers ---- */
+
+const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n)
+{
+    return x->x != NULL && x->x->stats != NULL && !n->is_secret ? x->x->stats[n->id] : NULL;
+}
+
+static void put_actual(struct explain *x, const struct plan_node *n)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || n->is_secret)
+        return;
+    if (s == NULL || s->loops == 0) {
+        buf_append_cstr(x->out, " (never executed)");
+        return;
+    }
+    double loops = (double)s->loops;
+
+    buf_append_cstr(x->out, " (actual ");
+    if (x->o->timing)
+        buf_printf(x->out, "time=%.3f..%.3f ", (double)s->first_us / 1000 / loops,
+                   (double)s->total_us / 1000 / loops);
+    buf_printf(x->out, "rows=%.0f loops=%.0f)", (double)s->rows / loops, loops);
+}
+
+static void put_numbers(struct explain *x, const struct plan_node *n)
+{
+    if (x->o->costs)
+        buf_printf(x->out, "  (cost=%.2f..%.2f rows=%.0f width=%d)", n->startup, n->total, n->rows,
+                   n->width);
+    put_actual(x, n);
+    buf_put_u8(x->out, '\n');
+}
+
+static void put_removed(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || s == NULL || s->filtered == 0 || n->filter == NULL || n->hides_rows)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Rows Removed by Filter: %llu\n", (unsigned long long)s->filtered);
+}
+
+unsigned long long explain_blocks(const struct op_stats *s, enum usage_kind kind)
+{
+    return (s->usage[kind] + 8191) / 8192;
+}
+
+/* " shared hit=1 dirtied=2", without the counts that are 0. */
+static void put_blocks(struct explain *x, const char *place, const char *const names[2],
+                       unsigned long long first, unsigned long long second)
+{
+    buf_printf(x->out, " %s", place);
+    if (first > 0)
+        buf_printf(x->out, " %s=%llu", names[0], first);
+    if (second > 0)
+        buf_printf(x->out, " %s=%llu", names[1], second);
+}
+
+static void put_usage(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = x->o->analyze && !x->has_secrets ? explain_stats(x, n) : NULL;
+
+    if (s == NULL)
+        return;
+    bool shared = s->usage[USAGE_READ] + s->usage[USAGE_WRITTEN] > 0;
+    bool temp = s->usage[USAGE_TEMP_READ] + s->usage[USAGE_TEMP_WRITTEN] > 0;
+
+    if (x->o->buffers && (shared || temp)) {
+        put_indent(x, indent);
+        buf_append_cstr(x->out, "Buffers:");
+        if (shared)
+            put_blocks(x, "shared", (const char *const[]){"hit", "dirtied"},
+                       explain_blocks(s, USAGE_READ), explain_blocks(s, USAGE_WRITTEN));
+        buf_append_cstr(x->out, shared && temp ? "," : "");
+        if (temp)
+            put_blocks(x, "temp", (const char *const[]){"read", "written"},
+                       explain_blocks(s, USAGE_TEMP_READ), explain_blocks(s, USAGE_TEMP_WRITTEN));
+        buf_put_u8(x->out, '\n');
+    }
+    if (x->o->wal && s->usage[USAGE_WRITES] > 0) {
+        put_indent(x, indent);
+        buf_printf(x->out, "WAL: records=%llu bytes=%llu\n",
+                   (unsigned long long)s->usage[USAGE_WRITES],
+                   (unsigned long long)s->usage[USAGE_WRITTEN]);
+    }
+}
+
+/* ---- nodes ---- */
+
+size_t explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys)
+{
+    size_t width = n->aggregate.group_count, count = 0;
+
+    for (size_t i = 0; i < width; i++)
+        if (n->aggregate.set_count == 0 || n->aggregate.sets[set * width + i])
+            keys[count++] = n->aggregate.shown_groups[i];
+    return count;
+}
+
+const struct expr *explain_sample(const struct plan_node *n)
+{
+    return n->query->tables[n->scan.table]->function;
+}
+
+static void put_group_keys(struct explain *x, const struct plan_node *n, int indent)
+{
+    struct expr **keys = ARENA_ARRAY(x->a, struct expr *, n->aggregate.group_count + 1);
+    size_t        lines =
+        n->aggregate.set_count > 0 ? n->aggregate.set_count : n->aggregate.group_count > 0;
+
+    for (size_t set = 0; set < lines; set++) {
+        size_t count = explain_set_keys(n, set, keys);
+
+        put_indent(x, indent);
+        buf_append_cstr(x->out, count == 0                   ? "Group Key: ()"
+                                : n->aggregate.set_count > 0 ? "Hash Key: "
+                                                             : "Group Key: ");
+        for (size_t i = 0; i < count; i++) {
+            buf_append_cstr(x->out, i > 0 ? ", " : "");
+            explain_expr(x, n, keys[i]);
+        }
+        buf_put_u8(x->out, '\n');
+    }
+}
+
+static void put_sampling(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct expr *call = explain_sample(n);
+
+    if (call == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Sampling: %s", call->call.fn->name);
+    for (size_t i = 0; i < call->call.arg_count; i++) {
+        buf_append_cstr(x->out, i > 0 ? " REPEATABLE (" : " (");
+        explain_expr(x, n, call->call.args[i]);
+        buf_put_u8(x->out, ')');
+    }
+    buf_put_u8(x->out, '\n');
+}
+
+static unsigned long long kilobytes(uint64_t bytes)
+{
+    return (unsigned long long)(bytes + 1023) / 1024;
+}
+
+const char *explain_sort_method(const struct op_stats *s)
+{
+    return s->disk_bytes > 0 ? "external merge" : s->top ? "top-N heapsort" : "quicksort";
+}
+
+static void put_sort_method(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || s == NULL || s->loops == 0)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Sort Method: %s  %s: %llukB\n", explain_sort_method(s),
+               s->disk_bytes > 0 ? "Disk" : "Memory",
+               kilobytes(s->disk_bytes > 0 ? s->disk_bytes : s->memory_bytes));
+}
+
+static void put_grouping_memory(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || s == NULL || s->loops == 0 || n->aggregate.strategy != AGG_HASHED)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Batches: %llu  Memory Usage: %llukB", (unsigned long long)s->batches,
+               kilobytes(s->memory_bytes));
+    if (s->disk_bytes > 0)
+        buf_printf(x->out, "  Disk Usage: %llukB", kilobytes(s->disk_bytes));
+    buf_put_u8(x->out, '\n');
+}
+
+static void put_window_storage(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_stats(x, n);
+
+    if (!x->o->analyze || s == NULL || s->disk_bytes == 0)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Memory Usage: %llukB  Disk Usage: %llukB\n", kilobytes(s->memory_bytes),
+               kilobytes(s->disk_bytes));
+}
+
+static void put_shards(struct explain *x, const struct plan_node *n, int indent)
+{
+    if (explain_shards(n) == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Shards: %u  Read: %s\n", n->scan.index->desc->shard_count,
+               explain_shards(n));
+}
+
+static void put_details(struct explain *x, const struct plan_node *n, int indent)
+{
+    switch (n->kind) {
+    case PLAN_SCAN:
+        put_sampling(x, n, indent);
+        put_property(x, n, indent, "Index Cond", n->scan.condition);
+        put_shards(x, n, indent);
+        break;
+    case PLAN_HASH_JOIN:
+    case PLAN_MERGE_JOIN:
+        put_property(x, n, indent, n->kind == PLAN_HASH_JOIN ? "Hash Cond" : "Merge Cond",
+                     n->join.key_condition);
+        put_property(x, n, indent, "Join Filter", n->shown_condition);
+        break;
+    case PLAN_NESTED_LOOP:
+        put_property(x, n, indent, "Join Filter", n->shown_condition);
+        break;
+    case PLAN_AGGREGATE:
+        put_group_keys(x, n, indent);
+        put_grouping_memory(x, n, indent);
+        break;
+    case PLAN_SORT:
+        put_keys(x, n, indent, "Sort Key", n->sort.keys, n->sort.key_count);
+        if (n->sort.presorted > 0)
+            put_keys(x, n, indent, "Presorted Key", n->sort.keys, n->sort.presorted);
+        put_sort_method(x, n, indent);
+        break;
+    case PLAN_WINDOW:
+        put_window_storage(x, n, indent);
+        break;
+    case PLAN_RESULT:
+        put_property(x, n, indent, "One-Time Filter", n->shown_condition);
+        break;
+    default:
+        break;
+    }
+    put_property(x, n, indent, "Filter", n->shown_filter);
+    put_removed(x, n, indent);
+    put_usage(x, n, indent);
+}
+
+static void put_node(struct explain *x, const struct plan_node *n, int indent);
+
+static void put_child(struct explain *x, const struct plan_node *n, int indent)
+{
+    put_indent(x, indent);
+    buf_append_cstr(x->out, "->  ");
+    put_node(x, n, indent + 4);
+}
+
+/* The build side of a hash join stands below a node of its own. */
+static void put_hash(struct explain *x, const struct plan_node *join, int indent)
+{
+    const struct plan_node *n = join->right;
+    const struct op_stats  *s = explain_stats(x, join);
+
+    put_indent(x, indent);
+    buf_append_cstr(x->out, "->  Hash");
+    if (x->o->costs)
+        buf_printf(x->out, "  (cost=%.2f..%.2f rows=%.0f width=%d)", n->total, n->total, n->rows,
+                   n->width);
+    put_actual(x, n);
+    buf_put_u8(x->out, '\n');
+    if (x->o->analyze && s != NULL && s->loops > 0) {
+        put_indent(x, indent + 6);
+        buf_printf(x->out, "Buckets: %llu  Batches: %llu  Memory Usage: %llukB\n",
+                   (unsigned long long)s->buckets, (unsigned long long)s->batches,
+                   kilobytes(s->memory_bytes));
+    }
+    put_child(x, n, indent + 6);
+}
+
+static void put_node(struct explain *x, const struct plan_node *n, int indent)
+{
+    put_name(x, n);
+    put_numbers(x, n);
+    put_details(x, n, indent + 2);
+    if (n == x->plan->root) {
+        for (size_t i = 0; i < x->plan->subplan_count; i++) {
+            put_indent(x, indent + 2);
+            buf_printf(x->out, "%s\n", x->plan->subplans[i]->name);
+            put_child(x, x->plan->subplans[i]->node, indent + 4);
+        }
+    }
+    if (n->left != NULL)
+        put_child(x, n->left, indent + 2);
+    if (n->right != NULL && n->kind == PLAN_HASH_JOIN)
+        put_hash(x, n, indent + 2);
+    else if (n->right != NULL)
+        put_child(x, n->right, indent + 2);
+    for (size_t i = 0; i < n->child_count; i++)
+        put_child(x, n->children[i], indent + 2);
+}
+
+/* With those that rules have added, in the order in which they run. These are not measured. */
+static void put_statements(struct explain *x)
+{
+    const struct query    *q = x->plan->query;
+    struct explain_options unmeasured = *x->o;
+
+    unmeasured.analyze = false;
+    for (size_t i = 0; i <= q->companion_count; i++) {
+        struct explain one = *x;
+
+        if (i != q->companions_before) {
+            one.plan = x->plan->companions[i - (i > q->companions_before)];
+            one.x = NULL;
+            one.o = &unmeasured;
+        }
+        buf_append_cstr(x->out, i > 0 ? "\n" : "");
+        put_node(&one, one.plan->root, 0);
+    }
+}
+
+static void put_settings(struct explain *x)
+{
+    for (size_t i = 0; i < x->o->changed_count; i++)
+        buf_printf(x->out, "%s%s = '%s'", i > 0 ? ", " : "Settings: ", x->o->changed[i].name,
+                   x->o->changed[i].value);
+    buf_append_cstr(x->out, x->o->changed_count > 0 ? "\n" : "");
+}
+
+static bool has_secrets(const struct plan_node *n)
+{
+    if (n == NULL)
+        return false;
+    for (size_t i = 0; i < n->child_count; i++)
+        if (has_secrets(n->children[i]))
+            return true;
+    return n->is_secret || n->hides_rows || has_secrets(n->left) || has_secrets(n->right);
+}
+
+status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *execution,
+                    const struct explain_options *options, struct buf *out)
+{
+    struct explain x = {.c = c, .plan = p, .x = execution, .o = options, .out = out};
+
+    TRY_RETURN(query_refusal(p->query));
+    x.a = arena_new(heap_current(), NULL);
+    x.has_secrets = has_secrets(p->root);
+    for (size_t i = 0; i < p->subplan_count; i++)
+        x.has_secrets |= has_secrets(p->subplans[i]->node);
+    if (options->format != EXPLAIN_TEXT) {
+        explain_fields(&x);
+    } else {
+        put_statements(&x);
+        put_settings(&x);
+        if (options->summary)
+            buf_printf(out, "Planning Time: %.3f ms\n", (double)options->planning_us / 1000);
+        if (options->summary && options->analyze)
+            buf_printf(out, "Execution Time: %.3f ms\n", (double)options->execution_us / 1000);
+    }
+    arena_free(x.a);
+    return STATUS_OK;
+}

@@ -1,0 +1,41 @@
+/* lib/sql/explain/explain_internal.h: what the text and the other formats of EXPLAIN share. */
+#ifndef LINERA_SQL_EXPLAIN_EXPLAIN_INTERNAL_H
+#define LINERA_SQL_EXPLAIN_EXPLAIN_INTERNAL_H
+
+#include "sql/exec/op.h"
+
+struct explain {
+    struct sql_context           *c;
+    const struct plan            *plan;
+    const struct execution       *x;
+    const struct explain_options *o;
+    struct buf                   *out;
+    struct arena                 *a;
+    bool has_secrets; /* the sums of what was read would tell of hidden rows */
+};
+
+/* An expression of the node, appended to x->out. */
+void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e);
+/* One key of a sort, with its direction. */
+void explain_key(struct explain *x, const struct plan_node *n, const struct plan_key *k);
+/* What was measured for the node; NULL: nothing, or it is secret. */
+const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n);
+/* Bytes of op_stats.usage in blocks of 8 kB, rounded up. */
+unsigned long long     explain_blocks(const struct op_stats *s, enum usage_kind kind);
+/* "Seq Scan", "Index Scan", "Index Only Scan". */
+const char            *explain_scan_name(const struct plan_node *n);
+/* Which shards a scan reads; NULL: its index has none. */
+const char            *explain_shards(const struct plan_node *n);
+
+/* "quicksort", "top-N heapsort", "external merge". */
+const char *explain_sort_method(const struct op_stats *s);
+
+/* The whole document, without a newline at its end. */
+void explain_fields(struct explain *x);
+
+/* The keys of a grouping set, or all keys where there are no sets. `keys` has room for all. */
+size_t             explain_set_keys(const struct plan_node *n, size_t set, struct expr **keys);
+/* The TABLESAMPLE of a scan (func/sample.h); NULL: none. */
+const struct expr *explain_sample(const struct plan_node *n);
+
+#endif

@@ -1,0 +1,136 @@
+/* lib/sql/facts.h: what the session and the server know beside the catalog, for the system
+ * views that show it: pg_settings, pg_stat_activity, pg_locks, pg_prepared_statements, pg_cursors.
+ *
+ * Arrays and strings live in the arena given, or as long as the session does not change. Order is
+ * by name, of sessions by process id. */
+#ifndef LINERA_SQL_FACTS_H
+#define LINERA_SQL_FACTS_H
+
+#include "base/arena.h"
+#include "kv/lock/lock.h"
+#include "sql/context.h"
+#include "sql/datum.h"
+
+struct PgQuery__VariableSetStmt;
+
+struct setting_info {
+    const char *name, *value, *reset, *boot; /* numbers in `unit` */
+    const char *unit;                        /* NULL: none */
+    const char *category, *text, *context, *type, *source;
+    const char *min, *max;   /* NULL: not a number */
+    const char *enum_values; /* "a|b|c"; NULL: no enum */
+};
+
+struct session_tls {
+    const char *version, *cipher; /* NULL: the connection is plain, and nothing else is set */
+    int32_t     bits;
+    const char *subject, *issuer, *serial; /* of the client's certificate; empty without one */
+};
+
+/* What a session does now. Times are us since 2000-01-01 UTC, 0: none. */
+struct session_info {
+    uint32_t    process_id, database_oid, user_oid;
+    const char *user, *database, *application_name, *client_address, *state, *query, *wait_event;
+    int64_t     backend_start_us, transaction_start_us, query_start_us, state_change_us;
+
+    struct session_tls tls;
+    /* The current user may not watch it: only the ids, user, database and application are set. */
+    bool               is_hidden;
+};
+
+/* A lock that a transaction holds or waits for. The entries of one key are adjacent. */
+struct lock_fact {
+    slice              key_prefix; /* enough to tell the table or descriptor */
+    uint64_t           txn_id;
+    uint32_t           process_id; /* 0: the transaction has no session */
+    enum lock_strength strength;
+    bool               granted;
+    bool               same_key; /* as the entry before */
+};
+
+/* One transaction waits for another, which holds the lock or is ahead in its queue. */
+struct wait_fact {
+    uint64_t waiter, blocker;
+};
+
+struct activity_query {
+    bool     sessions;
+    uint32_t database_oid;    /* of those sessions; 0: any */
+    uint32_t user_oid;        /* likewise, the role that logged in; older nodes ignore it */
+    bool     without_text;    /* their statements are not needed */
+    bool     contended_locks; /* all entries of the keys that have a waiter */
+    bool     all_locks;
+    bool     waits;
+};
+
+struct activity {
+    struct session_info *sessions;
+    struct lock_fact    *locks;
+    struct wait_fact    *waits;
+    size_t               session_count, lock_count, wait_count;
+};
+
+struct prepared_info {
+    const char     *name, *statement;
+    int64_t         prepared_us;
+    size_t          param_count;
+    const uint32_t *param_types;
+    bool            from_sql;
+};
+
+struct cursor_info {
+    const char *name, *statement;
+    int64_t     created_us;
+    bool        binary, is_holdable, is_scrollable;
+};
+
+/* ALTER ROLE ... SET or RESET name, and the same of ALTER DATABASE. */
+struct setting_change {
+    uint32_t    role_oid, database_oid; /* 0: all */
+    const char *name;                   /* as it is to be stored */
+    const char *value;                  /* NULL: remove it */
+};
+
+enum session_signal { SIGNAL_CANCEL, SIGNAL_TERMINATE };
+
+struct planned;
+struct prepared;
+
+struct sql_facts {
+    /* See prepared_admit(). May be NULL. */
+    status (*admit)(struct sql_context *c, const struct prepared *p, const struct planned *planned);
+    struct setting_info *(*settings)(struct sql_context *c, struct arena *a, size_t *count);
+    /* Of all nodes. A node that does not answer is left out, with a warning to the client.
+     * CANCELLED, OUT_OF_MEMORY. MAY_YIELD. */
+    status (*activity)(struct sql_context *c, struct arena *a, const struct activity_query *q,
+                       struct activity *out);
+    struct prepared_info *(*prepared)(struct sql_context *c, struct arena *a, size_t *count);
+    struct cursor_info *(*cursors)(struct sql_context *c, struct arena *a, size_t *count);
+    /* The key of the table's row that the cursor stands on (bind/current_of.h), until it moves. */
+    status (*cursor_key)(struct sql_context *c, slice cursor, uint32_t table_oid,
+                         const datum **key);
+    /* Whether a cursor of this session is open that reads the relation. */
+    bool (*reads)(struct sql_context *c, uint32_t table_oid);
+    /* Check name, value and the current user's right to store a setting for x->role_oid and
+     * x->database_oid; fills in the rest of *x, in `a`. Not for RESET ALL. MAY_YIELD. */
+    status (*check_stored_setting)(struct sql_context *c, struct arena *a,
+                                   const struct PgQuery__VariableSetStmt *stmt,
+                                   struct setting_change                 *x);
+    /* Whether RESET ALL removes a stored setting of the role (0: none): the others stay. */
+    bool (*may_store_setting)(struct sql_context *c, uint32_t role_oid, const char *name);
+    /* Tell a session of any node to end its statement, or to end with 57P01. !*found: there is no
+     * such session, or its node did not answer. INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
+    status (*signal)(struct sql_context *c, enum session_signal signal, uint32_t process_id,
+                     bool *found);
+    /* Tell the audit log of a relation that the statement uses without a plan of the session. May be
+     * NULL: call facts_note_relation(). */
+    void (*note_relation)(struct sql_context *c, uint32_t oid, bool is_write);
+};
+
+static inline void facts_note_relation(struct sql_context *c, uint32_t oid, bool is_write)
+{
+    if (c->facts != NULL && c->facts->note_relation != NULL)
+        c->facts->note_relation(c, oid, is_write);
+}
+
+#endif

@@ -1,0 +1,423 @@
+#include "sql/func/text/collated.h"
+
+#include <unicode/ucasemap.h>
+#include <unicode/ucol.h>
+#include <unicode/ustring.h>
+
+#include "base/keyenc.h"
+#include "env/env.h"
+#include "sql/func/compare.h"
+#include "sql/func/text/text.h"
+#include "sql/func/text/text_unicode.h"
+#include "sql/types/array.h"
+#include "sql/types/record.h"
+#include "sql/types/string.h"
+
+/* ICU works on a text in one go, which cannot be cancelled. */
+enum {
+    COLLATED_SIZE_MAX = 16 << 20,
+    INLINE_LENGTH_MAX = 8 << 10, /* the key of a longer text is work for a thread */
+};
+
+/* ---- the type ---- */
+
+static datum compared(datum v)
+{
+    slice rest = slice_from(v.s, 4);
+
+    return (datum){
+        .s = slice_make(rest.data, v.s.size < 4 ? 0 : MIN(get_u32le(v.s.data), rest.size))};
+}
+
+static slice text_of(datum v)
+{
+    slice rest = slice_from(v.s, 4);
+
+    return rest.size > 0 ? slice_from(rest, strnlen(rest.data, rest.size) + 1) : rest;
+}
+
+status collated_output(UNUSED struct sql_context *c, UNUSED const struct type *t, datum v,
+                       struct buf *out)
+{
+    buf_append_slice(out, text_of(v));
+    return STATUS_OK;
+}
+
+int collated_compare(datum a, datum b)
+{
+    return text_compare(compared(a), compared(b));
+}
+
+uint64_t collated_hash(datum v)
+{
+    return text_hash(compared(v));
+}
+
+void collated_key_encode(datum v, struct buf *out, bool *exact)
+{
+    keyenc_put_bytes(out, compared(v).s, KEY_ASC);
+    *exact = false;
+}
+
+status collated_key_decode(struct arena *a, slice *key, datum *out)
+{
+    struct buf value SCOPED(buf);
+
+    buf_init_in(&value, a);
+    buf_put_u32le(&value, UINT32_MAX);
+    if (!keyenc_take_bytes(key, &value))
+        return key_corrupt("collated text");
+    return arena_try_copy(a, buf_slice(&value), &out->s);
+}
+
+FN_ORDER(collated)
+
+FN(collated_text)
+{
+    out->s = text_of(args[0]);
+    return STATUS_OK;
+}
+
+FN(collated_texts)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            values[i].s = text_of(values[i]);
+    return array_build_shaped(call->arena,
+                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+}
+
+/* ---- collators ---- */
+
+struct collator {
+    UCollator *icu;
+    int64_t    flags;
+};
+
+static void collator_scoped_end(struct collator *c)
+{
+    ucol_close(c->icu);
+}
+
+/* ICU keeps the rules of a locale once it has read them, so this is cheap enough for each batch. */
+static status collator_open(const char *locale, int64_t flags, struct collator *out)
+{
+    UErrorCode error = U_ZERO_ERROR;
+
+    if (flags & COLLATED_STALE)
+        return status_hint(
+            status_new(ST_WRONG_STATE,
+                       "an index was built with another version of the collator for locale \"%s\"",
+                       locale),
+            "Run ALTER COLLATION ... REFRESH VERSION and REINDEX in one transaction.");
+    *out = (struct collator){ucol_open(locale, &error), flags};
+    if (U_SUCCESS(error))
+        return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE, "could not open collator for locale \"%s\": %s",
+                      locale, u_errorName(error));
+}
+
+status collator_version(struct arena *a, const char *locale, const char **out)
+{
+    struct collator c SCOPED(collator) = {0};
+    UVersionInfo      version;
+    char              text[U_MAX_VERSION_STRING_LENGTH];
+
+    TRY_RETURN(collator_open(locale, 0, &c));
+    ucol_getVersion(c.icu, version);
+    u_versionToString(version, text);
+    *out = arena_strdup(a, text);
+    return STATUS_OK;
+}
+
+static status check_size(slice text)
+{
+    return text.size > COLLATED_SIZE_MAX
+               ? status_too_large("a text with an ICU collation", text.size, COLLATED_SIZE_MAX)
+               : STATUS_OK;
+}
+
+struct key_job {
+    const UCollator *icu;
+    const UChar     *text;
+    uint8_t         *key;
+    int32_t          length, room, size;
+};
+
+static void make_key(void *arg)
+{
+    struct key_job *j = arg;
+
+    j->size = ucol_getSortKey(j->icu, j->text, j->length, j->key, j->room);
+}
+
+/* The size of the whole key with its zero byte, even if that exceeds the room. */
+static size_t sort_key(struct fn_call *call, struct key_job j)
+{
+    if (j.length > INLINE_LENGTH_MAX && call->context->env != NULL)
+        env_offload(call->context->env, ENV_LANE_CPU, make_key, &j);
+    else
+        make_key(&j);
+    return (size_t)j.size;
+}
+
+static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
+{
+    slice      counted = c->flags & COLLATED_PADDED ? bpchar_trim(text) : text;
+    UErrorCode error = U_ZERO_ERROR;
+    UChar      near[256];
+    void      *wide = near;
+    uint8_t    key[512];
+    int32_t    length = 0;
+    size_t     size;
+    char      *value;
+
+    TRY_RETURN(check_size(text));
+    TRY_RETURN(text_check_marks(call, text));
+    if (text.size >= ARRAY_LEN(near))
+        TRY_RETURN(arena_try_alloc(call->arena, (text.size + 1) * sizeof(UChar), &wide));
+    u_strFromUTF8WithSub(wide, (int32_t)text.size + 1, &length, counted.data, (int32_t)counted.size,
+                         0xfffd, NULL, &error);
+    size = sort_key(
+        call, (struct key_job){
+                  .icu = c->icu, .text = wide, .length = length, .key = key, .room = sizeof key});
+    if (U_FAILURE(error) || size == 0)
+        return STATUS_OOM;
+    TRY_RETURN(text_alloc(call, 4 + size + text.size, &value));
+    put_u32le(value, (uint32_t)(size + (c->flags & COLLATED_DETERMINISTIC ? counted.size : 0)));
+    if (size <= sizeof key)
+        memcpy(value + 4, key, size);
+    else
+        sort_key(call, (struct key_job){.icu = c->icu,
+                                        .text = wide,
+                                        .length = length,
+                                        .key = (uint8_t *)value + 4,
+                                        .room = (int32_t)size});
+    if (text.size > 0)
+        memcpy(value + 4 + size, text.data, text.size);
+    out->s = slice_make(value, 4 + size + text.size);
+    return fn_work(call, 16 + text.size);
+}
+
+FN(collated)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    TRY_RETURN(collator_open(arena_cstr(call->arena, args[1].s), args[2].i, &c));
+    return collate(call, &c, args[0].s, out);
+}
+
+FN_BATCH(collated)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    for (size_t k = 0; k < count; k++) {
+        size_t row = selected != NULL ? selected[k] : k;
+
+        if (out->nulls[row])
+            continue;
+        if (c.icu == NULL)
+            TRY_RETURN(collator_open(arena_cstr(call->arena, args[1]->values[row].s),
+                                     args[2]->values[row].i, &c));
+        TRY_RETURN(collate(call, &c, args[0]->values[row].s, &out->values[row]));
+    }
+    return STATUS_OK;
+}
+
+FN(collated_array)
+{
+    struct collator c SCOPED(collator) = {0};
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(collator_open(arena_cstr(call->arena, args[1].s), args[2].i, &c));
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate(call, &c, values[i].s, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(OID_COLLATED), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &out->s);
+}
+
+/* ---- rows ---- */
+
+static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row,
+                          datum *out);
+
+/* A text or a row, by its entry in a recipe. */
+static status collate_single(struct fn_call *call, const struct type *how, slice entry, datum *v)
+{
+    struct collator c SCOPED(collator) = {0};
+
+    if (how->oid == OID_RECORD)
+        return collate_row(call, v->s, entry, false, v);
+    TRY_RETURN(collator_open(arena_cstr(call->arena, slice_from(entry, 1)),
+                             *(const char *)entry.data - '0', &c));
+    return collate(call, &c, v->s, v);
+}
+
+/* *type becomes that of the result. A field of a record may not be what the recipe expects. */
+static status collate_field(struct fn_call *call, const struct type *how, slice entry,
+                            uint32_t *type, datum *v, bool null)
+{
+    const struct type *t = type_base(type_by_oid(*type));
+    uint32_t           single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    bool               is_row = how->oid == OID_RECORD;
+    struct array_view  view;
+    datum             *values;
+    bool              *are_null;
+
+    if (is_row ? !type_is_record(single) : type_by_oid(single)->category != 'S')
+        return STATUS_OK;
+    *type = t->category == 'A' ? (is_row ? OID_RECORD_ARRAY : OID_COLLATED_ARRAY)
+                               : (is_row ? OID_RECORD : OID_COLLATED);
+    if (null || t->category != 'A')
+        return null ? STATUS_OK : collate_single(call, how, entry, v);
+    TRY_RETURN(array_unpack(call->arena, v->s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate_single(call, how, entry, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(is_row ? OID_RECORD : OID_COLLATED),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &v->s);
+}
+
+static status keep_row(struct fn_call *call, slice row, datum *out)
+{
+    char *value;
+
+    TRY_RETURN(text_alloc(call, 5 + row.size, &value));
+    memset(value, 0, 5);
+    memcpy(value + 5, row.data, row.size);
+    out->s = slice_make(value, 5 + row.size);
+    return STATUS_OK;
+}
+
+static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row, datum *out)
+{
+    struct record_shape shape = {.type = OID_RECORD};
+    struct record_view  fields, entries;
+    const struct type  *type, *how;
+    datum              *values, entry;
+    bool               *nulls, is_plain;
+
+    TRY_RETURN(record_open(row, &fields));
+    TRY_RETURN(record_open(recipe, &entries));
+    shape.types = ARENA_ARRAY(call->arena, uint32_t, fields.count + 1);
+    values = ARENA_ARRAY(call->arena, datum, fields.count + 1);
+    nulls = ARENA_ARRAY(call->arena, bool, fields.count + 1);
+    for (size_t i = 0; record_next(&fields, &type, &values[i], &nulls[i]); shape.count = ++i) {
+        shape.types[i] = type->oid;
+        if (record_next(&entries, &how, &entry, &is_plain) && !is_plain)
+            TRY_RETURN(collate_field(call, how, entry.s, &shape.types[i], &values[i], nulls[i]));
+    }
+    if (keeps_row) {
+        shape.types[shape.count] = OID_COLLATED;
+        nulls[shape.count] = false;
+        TRY_RETURN(keep_row(call, row, &values[shape.count++]));
+    }
+    return record_build_shaped(call->arena, &shape, values, nulls, &out->s);
+}
+
+FN(collated_row)
+{
+    return collate_row(call, args[0].s, args[1].s, true, out);
+}
+
+FN(collated_rows)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(collate_row(call, values[i].s, args[1].s, true, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(OID_RECORD), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &out->s);
+}
+
+static status kept_row_of(slice collated, datum *out)
+{
+    struct record_view fields;
+    const struct type *type;
+    bool               null;
+
+    TRY_RETURN(record_open(collated, &fields));
+    while (record_next(&fields, &type, out, &null))
+        continue;
+    out->s = text_of(*out);
+    return STATUS_OK;
+}
+
+FN(collated_fields)
+{
+    return kept_row_of(args[0].s, out);
+}
+
+FN(collated_fields_of_each)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(kept_row_of(values[i].s, &values[i]));
+    return array_build_shaped(call->arena,
+                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
+                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+}
+
+/* ---- case ---- */
+
+/* lower(), upper() and initcap() by the rules of a language. */
+struct case_job {
+    const char *locale;
+    int64_t     flags;
+    slice       text;
+    char       *result;
+    int32_t     room, size;
+    UErrorCode  error;
+};
+
+static void change_case(void *arg)
+{
+    struct case_job *j = arg;
+    UCaseMap        *map = ucasemap_open(j->locale, 0, &j->error);
+    int32_t          size = (int32_t)j->text.size;
+
+    if (j->flags & COLLATED_TITLE)
+        j->size = ucasemap_utf8ToTitle(map, j->result, j->room, j->text.data, size, &j->error);
+    else
+        j->size = (j->flags & COLLATED_UPPER ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
+            map, j->result, j->room, j->text.data, size, &j->error);
+    ucasemap_close(map);
+}
+
+FN(collated_case)
+{
+    slice           text = args[0].s;
+    struct case_job j = {
+        .locale = arena_cstr(call->arena, args[1].s), .flags = args[2].i, .text = text};
+
+    TRY_RETURN(check_size(text));
+    j.room = (int32_t)(3 * text.size + 1); /* no character grows by more */
+    TRY_RETURN(text_alloc(call, (size_t)j.room, &j.result));
+    if (text.size > INLINE_LENGTH_MAX && call->context->env != NULL)
+        env_offload(call->context->env, ENV_LANE_CPU, change_case, &j);
+    else
+        change_case(&j);
+    if (U_FAILURE(j.error))
+        return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(j.error));
+    out->s = slice_make(j.result, (size_t)j.size);
+    return fn_work(call, 64 + text.size);
+}

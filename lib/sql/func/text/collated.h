@@ -1,0 +1,52 @@
+/* lib/sql/func/text/collated.h: the internal type `collated`: a text with the sort key of an ICU
+ * collation. Its order, hash and key are the collation's, so sorts, joins, grouping and indexes need
+ * not know of collations. SQL has no name for the type or its functions.
+ *
+ *     how many of the following bytes compare u32le | sort key | 0 | text
+ *
+ * The text takes part in the comparison if the collation is deterministic.
+ *
+ * A row becomes a record with such values in the place of its texts, and with one more of which no byte
+ * compares: it holds the row as it was. A recipe is a record that says of each field what to do with
+ * it, or with its elements: null is nothing, a text is a digit of flags and a locale, and a record is
+ * the recipe for a row within the row. */
+#ifndef LINERA_SQL_FUNC_TEXT_COLLATED_H
+#define LINERA_SQL_FUNC_TEXT_COLLATED_H
+
+#include "sql/types/ops.h"
+
+/* In the range of an extension that does not exist. */
+enum {
+    OID_COLLATED = 2000999000,
+    OID_COLLATED_ARRAY,
+    FN_COLLATED = OID_COLLATED + 100,     /* (text, locale, flags) */
+    FN_COLLATED_ARRAY,                    /* the same for each element */
+    FN_COLLATED_TEXT,                     /* back */
+    FN_COLLATED_TEXTS,                    /* back, for each element */
+    FN_COLLATED_CASE,                     /* (text, locale, flags) */
+    FN_COLLATED_ROW = OID_COLLATED + 112, /* (row, recipe) */
+    FN_COLLATED_ROWS,                     /* the same for each element */
+    FN_COLLATED_FIELDS,                   /* back */
+    FN_COLLATED_FIELDS_OF_EACH,           /* back, for each element */
+};
+
+/* Flags. */
+enum {
+    COLLATED_DETERMINISTIC = 1,
+    COLLATED_PADDED = 2, /* trailing blanks do not count */
+    COLLATED_STALE = 4,  /* for an index of another version of the collator: the call fails */
+    COLLATED_UPPER = 8,
+    COLLATED_TITLE = 16,
+};
+
+/* INVALID_PARAMETER_VALUE: ICU has no collator for the locale. */
+status collator_version(struct arena *a, const char *locale, const char **out) MUST_CHECK;
+
+status collated_output(struct sql_context *c, const struct type *t, datum v, struct buf *out);
+TYPE_ORDER_DECLARE(collated);
+
+#define OPS_collated                                                                               \
+    .input = pseudo_input, .output = collated_output, .receive = pseudo_receive,                   \
+    .send = collated_output, TYPE_ORDER(collated)
+
+#endif

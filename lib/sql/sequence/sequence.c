@@ -1,0 +1,419 @@
+#include "sql/sequence/sequence.h"
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "sql/access/access.h"
+#include "sql/facts.h"
+#include "sql/system/rows.h"
+#include "sql/func/function.h"
+
+status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
+                     bool *is_called)
+{
+    struct sequence_position p;
+
+    TRY_RETURN(catalog_table_by_oid(v, t->oid, &t));
+    if (t == NULL)
+        return status_new(ST_UNDEFINED_TABLE, "the sequence has been dropped");
+    TRY_RETURN(sequence_ask_position(v->catalog, t, &p));
+    *last = p.last;
+    *is_called = p.is_called;
+    return STATUS_OK;
+}
+
+status sequence_give_out_first(struct catalog_view *v, const struct table_desc *t)
+{
+    return sequence_ask_set(v->catalog, t, (struct sequence_position){t->sequence.first, true});
+}
+
+/* ---- sessions ---- */
+
+struct taken {
+    uint64_t             storage_id;
+    int64_t              current;          /* what currval() says */
+    int64_t              last;             /* cached up to here */
+    struct sequence_desc definition;       /* of the cached values; ALTER SEQUENCE discards them */
+    bool                 is_for_statement; /* they are cached by sequence_expect() alone */
+};
+
+/* Values that the store has given since sequence_remember(). */
+struct drawn {
+    uint64_t            storage_id;
+    struct sequence_run run;
+};
+
+struct sequence_session {
+    struct heap  *heap;
+    struct umap   taken; /* OID -> struct taken * */
+    uint32_t      last_oid;
+    uint64_t      version;
+    size_t        expected; /* sequence_expect() */
+    bool          took_ahead;
+    bool          remembers;
+    struct buf    before; /* the session, as sequence_remember() has saved it */
+    struct drawn *drawn;
+    size_t        drawn_count, drawn_capacity;
+};
+
+struct sequence_session *sequence_session_new(struct heap *heap)
+{
+    struct sequence_session *s = heap_must_alloc(heap, 1, sizeof *s);
+
+    s->heap = heap;
+    umap_init(&s->taken, heap);
+    buf_init(&s->before, heap);
+    return s;
+}
+
+void sequence_session_reset(struct sequence_session *s)
+{
+    size_t   pos = 0;
+    uint64_t key;
+    void    *t;
+
+    while (umap_next(&s->taken, &pos, &key, &t))
+        heap_free(t);
+    umap_reset(&s->taken);
+    s->last_oid = 0;
+    s->version++;
+}
+
+void sequence_session_free(struct sequence_session *s)
+{
+    if (s == NULL)
+        return;
+    sequence_session_reset(s);
+    umap_deinit(&s->taken);
+    buf_deinit(&s->before);
+    heap_free(s->drawn);
+    heap_free(s);
+}
+
+/* What each function needs: one of these privileges, or none. */
+enum {
+    FOR_IDENTITY = 0,
+    TO_READ = ACL_USAGE | ACL_SELECT,
+    TO_ADVANCE = ACL_USAGE | ACL_UPDATE,
+    TO_SET = ACL_UPDATE
+};
+
+static status find_sequence(struct sql_context *c, uint32_t oid, uint32_t any,
+                            const struct table_desc **out)
+{
+    TRY_RETURN(catalog_table_by_oid(c->catalog, oid, out));
+    if (*out == NULL)
+        return status_new(ST_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
+    if ((*out)->kind != RELATION_SEQUENCE)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", (*out)->name);
+    if (any == FOR_IDENTITY || access_has_relation(c->catalog, c->user_oid, *out, any))
+        return STATUS_OK;
+    return access_denied(*out);
+}
+
+static status refuse_read_only(struct sql_context *c, const struct table_desc *d,
+                               const char *function)
+{
+    if (c->txn != NULL && txn_is_read_only(c->txn) && !d->is_temporary)
+        return status_new(ST_READ_ONLY_TRANSACTION,
+                          "cannot execute %s() in a read-only transaction", function);
+    return STATUS_OK;
+}
+
+/* For a change. */
+static struct taken *taken_of(struct sequence_session *s, uint32_t oid)
+{
+    struct taken *t = umap_get(&s->taken, oid);
+
+    s->version++;
+    if (t == NULL) {
+        t = heap_must_alloc(s->heap, 1, sizeof *t);
+        umap_put(&s->taken, oid, t);
+    }
+    return t;
+}
+
+uint64_t sequence_session_version(const struct sequence_session *s)
+{
+    return s->version;
+}
+
+enum { SAVED_FIELDS = 9 };
+
+void sequence_session_save(const struct sequence_session *s, struct buf *out)
+{
+    uint64_t oid;
+    void    *value;
+
+    buf_put_varint(out, s->last_oid);
+    for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
+        const struct taken         *t = value;
+        const struct sequence_desc *d = &t->definition;
+        const int64_t               fields[SAVED_FIELDS] = {(int64_t)oid, (int64_t)t->storage_id,
+                                                            t->current,   t->last,
+                                                            d->increment, d->min,
+                                                            d->max,       d->cache,
+                                                            d->cycle};
+
+        for (size_t i = 0; i < SAVED_FIELDS; i++)
+            buf_put_varint(out, zigzag(fields[i]));
+    }
+}
+
+bool sequence_session_load(struct sequence_session *s, slice saved)
+{
+    uint64_t number;
+
+    sequence_session_reset(s);
+    if (!take_varint(&saved, &number))
+        return false;
+    s->last_oid = (uint32_t)number;
+    while (saved.size > 0) {
+        int64_t f[SAVED_FIELDS];
+
+        for (size_t i = 0; i < SAVED_FIELDS; i++) {
+            if (!take_varint(&saved, &number))
+                return false;
+            f[i] = unzigzag(number);
+        }
+        *taken_of(s, (uint32_t)f[0]) = (struct taken){
+            .storage_id = (uint64_t)f[1],
+            .current = f[2],
+            .last = f[3],
+            .definition = {
+                .increment = f[4], .min = f[5], .max = f[6], .cache = f[7], .cycle = f[8] != 0}};
+    }
+    return true;
+}
+
+void sequence_expect(struct sequence_session *s, size_t count)
+{
+    s->expected = count;
+    s->took_ahead = false;
+}
+
+bool sequence_expect_no_more(struct sequence_session *s)
+{
+    s->expected = 0;
+    return s->took_ahead;
+}
+
+void sequence_drop_unused(struct sequence_session *s)
+{
+    uint64_t oid;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
+        struct taken *t = value;
+
+        if (t->is_for_statement)
+            t->last = t->current;
+    }
+}
+
+void sequence_remember(struct sequence_session *s)
+{
+    ASSERT(s->drawn_count == 0);
+    buf_reset(&s->before);
+    sequence_session_save(s, &s->before);
+    s->remembers = true;
+}
+
+void sequence_go_back(struct sequence_session *s)
+{
+    bool is_loaded = sequence_session_load(s, buf_slice(&s->before));
+
+    ASSERT(s->remembers && is_loaded);
+    s->remembers = false;
+}
+
+void sequence_forget(struct sequence_session *s)
+{
+    s->remembers = false;
+    s->drawn_count = 0;
+}
+
+/* As sequence_ask_next(), from the values that undone work had taken. False: it has left none. */
+static bool draw_again(struct sequence_session *s, const struct table_desc *d, uint32_t takes,
+                       struct sequence_run *out)
+{
+    uint64_t cache = (uint64_t)d->sequence.cache, step = (uint64_t)d->sequence.increment;
+
+    for (size_t i = 0; i < s->drawn_count; i++) {
+        struct sequence_run *left = &s->drawn[i].run;
+
+        if (s->drawn[i].storage_id != d->storage_id || left->count == 0)
+            continue;
+        *out = *left;
+        out->count = left->count / takes < cache ? left->count : takes * cache;
+        out->last = (int64_t)((uint64_t)out->first + (out->count - 1) * step);
+        left->first = (int64_t)((uint64_t)out->last + step);
+        left->count -= out->count;
+        return true;
+    }
+    return false;
+}
+
+static status draw(struct sql_context *c, const struct table_desc *d, uint32_t takes,
+                   struct sequence_run *out)
+{
+    struct sequence_session *s = c->sequences;
+
+    if (!s->remembers && draw_again(s, d, takes, out))
+        return STATUS_OK;
+    TRY_RETURN(sequence_ask_next(catalog_view_catalog(c->catalog), d, takes, out));
+    if (s->remembers) {
+        HEAP_GROW(s->heap, s->drawn, s->drawn_count, s->drawn_capacity);
+        s->drawn[s->drawn_count++] = (struct drawn){d->storage_id, *out};
+    }
+    return STATUS_OK;
+}
+
+/* How many runs of `cache` values to ask for. Those of a cycle would not follow each other. */
+static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
+{
+    struct sequence_session *s = c->sequences;
+
+    if (s->expected == 0 || d->sequence.cycle ||
+        (s->expected < SEQUENCE_MANY && !sequence_is_far(catalog_view_catalog(c->catalog), d)))
+        return 1;
+    s->took_ahead = true;
+    return (uint32_t)MIN((s->expected - 1) / (uint64_t)d->sequence.cache + 1,
+                         (uint64_t)SEQUENCE_TAKES_MAX);
+}
+
+static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
+{
+    const struct table_desc *d;
+    struct taken            *t;
+    struct sequence_run      run;
+
+    TRY_RETURN(find_sequence(c, oid, any, &d));
+    TRY_RETURN(refuse_read_only(c, d, "nextval"));
+    t = umap_get(&c->sequences->taken, oid);
+    if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
+        sequence_steps_alike(&t->definition, &d->sequence)) {
+        t->current += d->sequence.increment;
+        c->sequences->expected -= c->sequences->expected > 0;
+        c->sequences->version++;
+        c->sequences->last_oid = oid;
+        *out = t->current;
+        return STATUS_OK;
+    }
+    TRY_RETURN(draw(c, d, takes_of(c, d), &run));
+    c->sequences->expected -= c->sequences->expected > 0;
+    *taken_of(c->sequences, oid) = (struct taken){.storage_id = d->storage_id,
+                                                  .current = run.first,
+                                                  .last = run.last,
+                                                  .definition = d->sequence,
+                                                  .is_for_statement = d->sequence.cache == 1};
+    c->sequences->last_oid = oid;
+    *out = run.first;
+    return STATUS_OK;
+}
+
+status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
+{
+    facts_note_relation(c, oid, true);
+    return advance(c, oid, TO_ADVANCE, out);
+}
+
+static status next_identity(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
+                            bool *null)
+{
+    (void)nulls, (void)null;
+    if (call->context->sequences == NULL)
+        return status_new(ST_WRONG_STATE, "sequences cannot be used here");
+    return advance(call->context, (uint32_t)args[0].i, FOR_IDENTITY, &out->i);
+}
+
+const struct function *sequence_identity_function(struct arena *a, const struct function *nextval)
+{
+    struct function *f = ARENA_NEW(a, struct function);
+
+    *f = *nextval;
+    f->scalar = next_identity;
+    return f;
+}
+
+status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
+{
+    const struct table_desc *d;
+    const struct taken      *t;
+
+    TRY_RETURN(find_sequence(c, oid, TO_READ, &d));
+    t = umap_get(&c->sequences->taken, oid);
+    if (t == NULL)
+        return status_new(ST_WRONG_STATE,
+                          "currval of sequence \"%s\" is not yet defined in this session", d->name);
+    *out = t->current;
+    return STATUS_OK;
+}
+
+status sequence_last(struct sql_context *c, int64_t *out)
+{
+    uint32_t                 oid = c->sequences->last_oid;
+    const struct table_desc *d = NULL;
+
+    if (oid != 0)
+        TRY_RETURN(catalog_table_by_oid(c->catalog, oid, &d));
+    if (d == NULL)
+        return status_new(ST_WRONG_STATE, "lastval is not yet defined in this session");
+    return sequence_current(c, oid, out);
+}
+
+status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_called)
+{
+    struct catalog          *catalog = catalog_view_catalog(c->catalog);
+    const struct table_desc *d;
+
+    facts_note_relation(c, oid, true);
+    TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
+    TRY_RETURN(refuse_read_only(c, d, "setval"));
+    if (value < d->sequence.min || value > d->sequence.max)
+        return status_new(ST_NUMERIC_OUT_OF_RANGE,
+                          "setval: value %lld is out of bounds for sequence \"%s\" (%lld..%lld)",
+                          (long long)value, d->name, (long long)d->sequence.min,
+                          (long long)d->sequence.max);
+    c->touched_outside = true;
+    c->sequences->version++;
+    TRY_RETURN(sequence_ask_set(catalog, d, (struct sequence_position){value, is_called}));
+    if (is_called || umap_has(&c->sequences->taken, oid)) {
+        struct taken *t = taken_of(c->sequences, oid);
+
+        t->storage_id = d->storage_id;
+        if (is_called)
+            t->current = value;
+        t->last = t->current;
+    }
+    return STATUS_OK;
+}
+
+/* ---- SELECT ... FROM a sequence ---- */
+
+static const struct virtual_column sequence_columns[] = {
+    {.name = "last_value", .type = OID_INT8, .not_null = true},
+    {.name = "log_cnt", .type = OID_INT8, .not_null = true},
+    {.name = "is_called", .type = OID_BOOL, .not_null = true},
+};
+
+static status scan_sequence(struct sql_context *c, struct arena *a, const struct table_desc *table,
+                            int key_column, const datum *key, struct row_sink *sink)
+{
+    datum values[3];
+    bool  nulls[3] = {false};
+
+    (void)a;
+    (void)key_column;
+    (void)key;
+    TRY_RETURN(sequence_read(c->catalog, table, &values[0].i, &values[2].b));
+    values[1].i = 0;
+    return sink->row(sink, values, nulls);
+}
+
+const struct virtual_table virtual_table_sequence = {
+    .schema = "",
+    .name = "sequence",
+    .columns = sequence_columns,
+    .column_count = ARRAY_LEN(sequence_columns),
+    .scan = scan_sequence,
+};

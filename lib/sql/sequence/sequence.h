@@ -1,0 +1,64 @@
+/* lib/sql/sequence/sequence.h: the values of sequences: nextval() and its kin.
+ *
+ * Values are outside transactions: what was taken is never given back. They come in order through
+ * all nodes; a fault may skip some (docs/design/11-catalog.md). A sequence's position lives under
+ * its storage_id. ALTER SEQUENCE takes a new storage_id, which makes it transactional. */
+#ifndef LINERA_SQL_SEQUENCE_SEQUENCE_H
+#define LINERA_SQL_SEQUENCE_SEQUENCE_H
+
+#include "sql/catalog/catalog.h"
+
+/* What one session has taken: for currval(), lastval() and the CACHE of each sequence. */
+struct sequence_session;
+struct sequence_session *sequence_session_new(struct heap *heap);
+void                     sequence_session_free(struct sequence_session *s);  /* Accepts NULL. */
+void                     sequence_session_reset(struct sequence_session *s); /* DISCARD SEQUENCES */
+
+struct buf;
+/* For a session that continues on another node. The version grows with each change. */
+uint64_t sequence_session_version(const struct sequence_session *s);
+void     sequence_session_save(const struct sequence_session *s, struct buf *out);
+/* Replace all by what was saved. False: the bytes are malformed. */
+bool     sequence_session_load(struct sequence_session *s, slice saved) MUST_CHECK;
+
+enum { SEQUENCE_MANY = 64 }; /* values: one by one they would need several synced writes */
+
+/* The next nextval() will be called `count` times by the running statement. If these are many, or
+ * another node gives the values, it takes them in one request. sequence_expect_no_more() ends this,
+ * and says whether it has done so. */
+void sequence_expect(struct sequence_session *s, size_t count);
+bool sequence_expect_no_more(struct sequence_session *s);
+/* At the end of that statement: values that it has not used are skipped. */
+void sequence_drop_unused(struct sequence_session *s);
+
+/* For work that may be undone and done again, and must then get the same values. Remember those that
+ * are taken from now on; give them out once more; skip those that are left. */
+void sequence_remember(struct sequence_session *s);
+void sequence_go_back(struct sequence_session *s);
+void sequence_forget(struct sequence_session *s);
+
+struct function;
+/* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL
+ * cannot name it. */
+const struct function *sequence_identity_function(struct arena *a, const struct function *nextval);
+
+/* What struct sql_context points at. UNDEFINED_TABLE and WRONG_OBJECT_TYPE: the OID is no
+ * sequence's. SEQUENCE_LIMIT: no more values. WRONG_STATE: currval() or lastval() before nextval().
+ * INSUFFICIENT_PRIVILEGE. MAY_YIELD. */
+status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out) MUST_CHECK;
+status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out) MUST_CHECK;
+status sequence_last(struct sql_context *c, int64_t *out) MUST_CHECK;
+status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_called) MUST_CHECK;
+
+/* The sequence's columns last_value and is_called. MAY_YIELD. */
+status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
+                     bool *is_called) MUST_CHECK;
+
+/* Count `first` as given out, in the new storage of `t`. */
+status MAY_YIELD sequence_give_out_first(struct catalog_view *v, const struct table_desc *t)
+    MUST_CHECK;
+
+/* For store_on_hand_over(): lets the next leaseholder continue without a gap. */
+void MAY_YIELD sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins);
+
+#endif

@@ -1,0 +1,75 @@
+/* lib/sql/system/rows.h: how the scans of virtual tables make their rows. For lib/sql/catalog
+ * only.
+ *
+ * Columns are named by position, which columns.def gives: COLUMN_AT(pg_class, relname). A row
+ * starts with every column null. */
+#ifndef LINERA_SQL_SYSTEM_ROWS_H
+#define LINERA_SQL_SYSTEM_ROWS_H
+
+#include "sql/catalog/internal.h"
+#include "sql/types/type.h"
+
+/* Positions of all columns in one line, AT_<relation> being the first of a relation: the enumerator
+ * behind it takes the same number. */
+enum virtual_column_position {
+#define TABLE(schema, relation, oid, is_table)   AT_##relation, BEFORE_##relation = AT_##relation - 1,
+#define COLUMN(relation, column, type, not_null) AT_##relation##__##column,
+#include "sql/catalog/builtin/columns.def"
+#undef TABLE
+#undef COLUMN
+    AT_COLUMNS_END
+};
+
+#define COLUMN_AT(relation, column) ((size_t)(AT_##relation##__##column - AT_##relation))
+
+/* In the OIDs of what PostgreSQL has rows for and this server does not, such as the rules of views:
+ * outside what is ever given out. */
+#define OID_MADE_UP 0x80000000u
+
+struct rows {
+    struct sql_context      *c;
+    struct arena            *a;
+    struct catalog_view     *v;
+    const struct table_desc *table; /* what is scanned */
+    int                      key_column;
+    const datum             *key;
+    struct row_sink         *sink;
+    datum                   *values;
+    bool                    *nulls;
+};
+
+typedef status scan_fn(struct rows *r);
+
+void   row_begin(struct rows *r);
+status row_end(struct rows *r) MUST_CHECK;
+
+void   row_int(struct rows *r, size_t at, int64_t v); /* int2, int4, int8, oid, reg* */
+void   row_bool(struct rows *r, size_t at, bool v);
+void   row_char(struct rows *r, size_t at, char v); /* "char"; 0 is the empty one */
+void   row_float(struct rows *r, size_t at, double v);
+void   row_text(struct rows *r, size_t at, const char *text); /* name, text, varchar; NULL: null */
+/* A value in its type's text form, for what is rare: arrays and vectors. */
+status row_input(struct rows *r, size_t at, const char *text) MUST_CHECK;
+status row_numbers(struct rows *r, size_t at, const int64_t *numbers, size_t count, bool vector)
+    MUST_CHECK;
+
+/* The name of the schema or role; NULL: there is none. */
+const char *row_schema_name(const struct rows *r, uint32_t oid);
+const char *row_role_name(const struct rows *r, uint32_t oid);
+
+/* Whether rows with `v` in the column are wanted; true when the scan has another key or none. */
+bool rows_want_int(const struct rows *r, size_t at, int64_t v);
+
+/* A row of pg_depend, in the order of its columns. */
+struct depend {
+    int64_t class, object, part, ref_class, ref_object, ref_part;
+    char type;
+};
+
+status depend_row(struct rows *r, struct depend d) MUST_CHECK;
+
+#define SCAN(relation) scan_fn scan_##relation;
+#include "sql/system/scans.def"
+#undef SCAN
+
+#endif

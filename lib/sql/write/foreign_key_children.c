@@ -1,0 +1,455 @@
+/* Finding the rows that may point at a parent. With an index on the foreign key, each event looks
+ * into it. Without one, a single scan of the table serves all events of a round.
+ *
+ * Both see the table as it was when the round began. So the rows that actions have revised since are
+ * kept by a hash of their foreign keys, and added. The caller reads each row again under its lock. */
+#include "base/hmap.h"
+#include "sql/catalog/catalog.h"
+#include "sql/exec/ahead.h"
+#include "sql/write/foreign_key_internal.h"
+#include "sql/table/table_shards.h"
+
+/* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
+static const struct index_layout *child_index(const struct table_layout    *l,
+                                              const struct constraint_desc *k, const datum *values,
+                                              datum *parts)
+{
+    for (size_t i = 0; i < l->index_count; i++) {
+        const struct index_layout *ix = &l->indexes[i];
+        size_t                     n = 0;
+
+        if (ix->desc->state != INDEX_PUBLIC || ix->predicate != NULL || ix->is_outdated ||
+            index_is_inverted(ix->desc) || ix->part_count < k->column_count)
+            continue;
+        for (; n < k->column_count; n++) {
+            size_t at = 0;
+
+            while (at < k->column_count && k->columns[at] != ix->parts[n].column)
+                at++;
+            if (at == k->column_count)
+                break;
+            parts[n] = values[at];
+        }
+        if (n == k->column_count)
+            return ix;
+    }
+    return NULL;
+}
+
+status fk_row_points(const struct key_match *m, const struct constraint_desc *k,
+                     const struct table_row *row, const datum *values, struct arena *scratch,
+                     bool *points)
+{
+    *points = true;
+    for (size_t i = 0; *points && i < k->column_count; i++) {
+        size_t at = (size_t)k->columns[i] - 1;
+
+        if (row->nulls[at])
+            *points = false;
+        else
+            TRY_RETURN(key_match_equal(&m[i], scratch, row->values[at], values[i], points));
+    }
+    return STATUS_OK;
+}
+
+/* What is looked for: the child's rows that point at values of the parent. */
+struct search {
+    const struct constraint_desc *constraint;
+    const struct key_match       *match;
+    const datum                  *values;  /* the parent's */
+    const struct index_layout    *index;   /* of the child */
+    struct umap                  *seekers; /* by hash, in place of `values`; else NULL */
+};
+
+/* What a scan of the whole table has found for one event. */
+struct scanned_rows {
+    struct found_rows rows;
+    bool              are_all; /* else only the first */
+    uint64_t          view;    /* the session's at that time */
+};
+
+/* An event among those whose values hash alike. */
+struct seeker {
+    struct seeker   *next;
+    struct fk_event *event;
+};
+
+static void add_key(struct write_session *s, struct found_rows *rows, slice key)
+{
+    ARENA_GROW(s->a, rows->keys, rows->count, rows->capacity);
+    rows->keys[rows->count++] = key;
+}
+
+static status note_if_points(struct write_session *s, const struct search *q, const datum *values,
+                             const struct table_row *row, struct arena *scratch,
+                             struct found_rows *out)
+{
+    bool points;
+
+    TRY_RETURN(fk_row_points(q->match, q->constraint, row, values, scratch, &points));
+    if (points)
+        add_key(s, out, arena_copy(s->a, row->key));
+    return STATUS_OK;
+}
+
+/* NO_DATA: the row points nowhere. */
+static status hash_child(const struct key_match *m, const struct constraint_desc *k,
+                         const struct table_row *row, struct arena *a, uint64_t *hash)
+{
+    *hash = k->oid;
+    for (size_t i = 0; i < k->column_count; i++) {
+        size_t at = (size_t)k->columns[i] - 1;
+
+        if (row->nulls[at])
+            return STATUS_NO_DATA;
+        TRY_RETURN(key_match_hash_child(&m[i], a, row->values[at], hash));
+    }
+    return STATUS_OK;
+}
+
+static status hash_parent(const struct key_match *m, const struct fk_event *e, struct arena *a,
+                          uint64_t *hash)
+{
+    *hash = e->constraint->oid;
+    for (size_t i = 0; i < e->constraint->column_count; i++)
+        TRY_RETURN(key_match_hash_parent(&m[i], a, e->old_values[i], hash));
+    return STATUS_OK;
+}
+
+static status tell_seekers(struct write_session *s, const struct search *q,
+                           const struct table_row *row, struct arena *scratch)
+{
+    uint64_t hash;
+    status   st = hash_child(q->match, q->constraint, row, scratch, &hash);
+
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    for (const struct seeker *k = umap_get(q->seekers, hash); k != NULL; k = k->next) {
+        struct scanned_rows *found = k->event->children;
+
+        if (found->rows.count == 0 || found->are_all)
+            TRY_RETURN(note_if_points(s, q, k->event->old_values, row, scratch, &found->rows));
+    }
+    return STATUS_OK;
+}
+
+static status note_found(struct write_session *s, const struct write_target *child,
+                         const struct search *q, slice key, slice value, struct found_rows *out)
+{
+    const struct table_layout *l = child->plan->layout;
+    struct arena              *scratch = child->scratch;
+    struct table_row           row;
+    bool                       exists = true;
+
+    table_row_init(l, scratch, &row);
+    TRY_RETURN(table_decode_entry(l, q->index, scratch, key, value, NULL, &row));
+    if (q->index->may_be_stale)
+        TRY_RETURN(table_get(child->table, row.key, scratch, NULL, &row, &exists));
+    if (!exists)
+        return STATUS_OK;
+    return q->seekers != NULL ? tell_seekers(s, q, &row, scratch)
+                              : note_if_points(s, q, q->values, &row, scratch, out);
+}
+
+/* The child's index to look into, and the values to look for in the order of its parts. NULL: the
+ * whole table is to be read, or *none: no row can point there. */
+static status search_index(struct write_session *s, const struct table_layout *l,
+                           const struct search *q, datum *parts, const struct index_layout **out,
+                           bool *none)
+{
+    datum values[INDEX_KEY_PARTS_MAX];
+    bool  one_to_many = false;
+
+    *none = false;
+    *out = NULL;
+    for (size_t i = 0; i < q->constraint->column_count; i++)
+        one_to_many |= q->match[i].one_to_many;
+    if (one_to_many)
+        return STATUS_OK;
+    for (size_t i = 0; !*none && i < q->constraint->column_count; i++) {
+        bool exists;
+
+        TRY_RETURN(key_match_find_child(&q->match[i], s->a, q->values[i], &values[i], &exists));
+        *none = !exists;
+    }
+    if (!*none)
+        *out = child_index(l, q->constraint, values, parts);
+    return STATUS_OK;
+}
+
+/* Look at the entries of a cursor, and close it. */
+static status search_entries(struct write_session *s, struct write_target *child,
+                             const struct search *q, struct txn_cursor *cursor, bool first_only,
+                             struct found_rows *out)
+{
+    slice  key, value;
+    status st = STATUS_OK;
+
+    while (st_ok(st) && !(first_only && out->count > 0)) {
+        st = txn_cursor_next(cursor, &key, &value);
+        arena_reset(child->scratch);
+        if (st_ok(st))
+            st = note_found(s, child, q, key, value, out);
+        if (st_ok(st))
+            st = sql_check_interrupts(s->c);
+    }
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Where the rows are that point at the event's old values. */
+struct children {
+    struct search     search;
+    struct table_scan scan;
+    struct buf        start, end; /* of the scan */
+    bool              are_none, has_index, is_in_all_shards;
+};
+
+static void children_deinit(struct children *c)
+{
+    buf_deinit(&c->start);
+    buf_deinit(&c->end);
+}
+
+static status locate_children(struct write_session *s, const struct write_target *child,
+                              const struct fk_event *e, struct children *c)
+{
+    const struct table_layout *l = child->plan->layout;
+    datum                      parts[INDEX_KEY_PARTS_MAX];
+    bool                       nulls[INDEX_KEY_PARTS_MAX] = {false};
+    const struct index_layout *ix;
+
+    c->search = (struct search){.constraint = e->constraint, .values = e->old_values};
+    TRY_RETURN(
+        fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &c->search.match));
+    TRY_RETURN(search_index(s, l, &c->search, parts, &ix, &c->are_none));
+    c->has_index = ix != NULL;
+    c->scan.is_current = txn_isolation(s->c->txn) != TXN_READ_COMMITTED;
+    c->scan.moment = &s->moment;
+    c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
+    if (ix == NULL)
+        return STATUS_OK;
+    table_encode_parts(ix, parts, nulls, e->constraint->column_count, &c->start, NULL);
+    buf_append_slice(&c->end, buf_slice(&c->start));
+    if (!table_key_successor(&c->end))
+        buf_reset(&c->end);
+    c->scan.start = buf_slice(&c->start);
+    c->scan.end = buf_slice(&c->end);
+    c->is_in_all_shards = ix->desc->shard_count > 0 && ix->part_count > e->constraint->column_count;
+    return STATUS_OK;
+}
+
+static status search_spans(struct write_session *s, struct write_target *child,
+                           const struct children *c, bool first_only, struct found_rows *out)
+{
+    struct txn_cursor *cursor = NULL;
+
+    if (!c->is_in_all_shards) {
+        TRY_RETURN(table_scan_open(child->table, &c->scan, &cursor));
+        return search_entries(s, child, &c->search, cursor, first_only, out);
+    }
+    for (unsigned shard = 0; shard < c->scan.index->desc->shard_count; shard++) {
+        TRY_RETURN(shard_scan_open(child->table, &c->scan, shard, &cursor));
+        TRY_RETURN(search_entries(s, child, &c->search, cursor, first_only, out));
+    }
+    return STATUS_OK;
+}
+
+/* A snapshot misses children that were added since, and nothing at the commit would notice. So the
+ * search looks at what is committed at a moment after the parent was locked. At SNAPSHOT such a child is a
+ * conflict. One moment serves the whole search, or a child could escape it by a new primary key. */
+static status search_children(struct write_session *s, struct write_target *child,
+                              struct children *c, bool first_only, struct found_rows *out)
+{
+    struct txn_moment moment = s->moment;
+    status            st = STATUS_OK;
+
+    c->scan.moment = &moment;
+    do {
+        moment.has_moved = false;
+        st = search_spans(s, child, c, first_only, out);
+    } while (st_ok(st) && moment.has_moved);
+    c->scan.moment = NULL;
+    return st;
+}
+
+/* ---- without an index ---- */
+
+/* The first event from `e` on that looks for children of this foreign key; NULL: none. */
+static struct fk_event *next_alike(struct fk_event *e, const struct constraint_desc *k)
+{
+    while (e != NULL && (e->kind != FK_PARENT || e->constraint != k))
+        e = e->next;
+    return e;
+}
+
+static status add_seekers(struct write_session *s, const struct search *q, struct fk_event *first,
+                          bool all, struct arena *a)
+{
+    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, q->constraint)) {
+        struct seeker *seeker = ARENA_NEW(a, struct seeker);
+        uint64_t       hash;
+
+        TRY_RETURN(hash_parent(q->match, e, a, &hash));
+        e->children = ARENA_NEW(s->a, struct scanned_rows);
+        e->children->are_all = all || fk_changes_children(e);
+        e->children->view = s->view;
+        seeker->event = e;
+        seeker->next = umap_put(q->seekers, hash, seeker);
+    }
+    return STATUS_OK;
+}
+
+static status search_table(struct write_session *s, struct write_target *child, struct children *c,
+                           struct fk_event *first, bool all)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
+    struct umap                 seekers;
+    status                      st;
+
+    umap_init(&seekers, arena_heap(s->a));
+    c->search.seekers = &seekers;
+    st = add_seekers(s, &c->search, first, all, a);
+    if (st_ok(st))
+        st = search_children(s, child, c, false, NULL);
+    if (!st_ok(st))
+        s->view++; /* what was found is incomplete */
+    c->search.seekers = NULL;
+    umap_deinit(&seekers);
+    return st;
+}
+
+static bool was_scanned(const struct write_session *s, const struct fk_event *e, bool all)
+{
+    return e->children != NULL && e->children->view == s->view && (e->children->are_all || !all);
+}
+
+static bool shares_scan(const struct children *c, const struct fk_event *e)
+{
+    return !c->are_none && !c->has_index && next_alike(e->next, e->constraint) != NULL;
+}
+
+/* ---- rows that actions have revised ---- */
+
+struct revised_row {
+    struct revised_row *next; /* with the same hash */
+    uint32_t            constraint_oid;
+    slice               key;
+};
+
+status fk_note_revised(struct write_target *child, const struct constraint_desc *k,
+                       const struct table_row *row, struct arena *scratch)
+{
+    struct write_session    *s = child->session;
+    const struct table_desc *parent;
+    const struct key_match  *m;
+    struct revised_row      *r;
+    uint64_t                 hash;
+    status                   st;
+
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, k->ref_table_oid, &parent));
+    if (parent == NULL)
+        return STATUS_OK;
+    TRY_RETURN(fk_matches(s, child->plan->layout->desc, parent, k, &m));
+    st = hash_child(m, k, row, scratch, &hash);
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    r = ARENA_NEW(s->a, struct revised_row);
+    r->constraint_oid = k->oid;
+    r->key = arena_copy(s->a, row->key);
+    r->next = umap_put(&s->revised, hash, r);
+    return STATUS_OK;
+}
+
+static status add_revised(struct write_session *s, const struct fk_event *e, struct found_rows *out)
+{
+    const struct key_match *m;
+    uint64_t                hash;
+
+    if (umap_count(&s->revised) == 0)
+        return STATUS_OK;
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
+    TRY_RETURN(hash_parent(m, e, s->a, &hash));
+    for (const struct revised_row *r = umap_get(&s->revised, hash); r != NULL; r = r->next) {
+        if (r->constraint_oid == e->constraint->oid)
+            add_key(s, out, r->key);
+    }
+    return STATUS_OK;
+}
+
+/* ---- all together ---- */
+
+status fk_find_children(struct write_session *s, struct write_target *child, struct fk_event *e,
+                        bool all, struct found_rows *out)
+{
+    struct children c = {0};
+    status          st = STATUS_OK;
+
+    if (!was_scanned(s, e, all)) {
+        st = locate_children(s, child, e, &c);
+        if (st_ok(st) && shares_scan(&c, e))
+            st = search_table(s, child, &c, e, all && !fk_changes_children(e));
+        else if (st_ok(st) && !c.are_none)
+            st = search_children(s, child, &c, !all, out);
+        children_deinit(&c);
+    }
+    if (st_ok(st) && was_scanned(s, e, all))
+        *out = e->children->rows;
+    return st_ok(st) ? add_revised(s, e, out) : st;
+}
+
+/* ---- rows at other nodes ---- */
+
+static status expect_span(const struct fk_event *e, struct write_target *child,
+                          const struct table_scan *scan, enum fk_pass pass)
+{
+    struct txn_expected_lock how = table_row_lock(child->table, fk_child_strength(child, e));
+
+    if (pass == FK_PASS_ROWS)
+        return table_expect_rows_at(child->table, scan->index, scan->start, &how);
+    table_expect_scan(child->table, scan);
+    return STATUS_OK;
+}
+
+static status expect_shards(const struct fk_event *e, struct write_target *child,
+                            const struct table_scan *scan, enum fk_pass pass)
+{
+    for (unsigned i = 0; i < scan->index->desc->shard_count; i++) {
+        SCOPED(buf) struct buf start = {0}, end = {0};
+        struct table_scan      part = shard_scan(scan, i, &start, &end);
+
+        TRY_RETURN(expect_span(e, child, &part, pass));
+    }
+    return STATUS_OK;
+}
+
+void fk_expect_rows(struct write_target *child, const struct fk_event *e, const slice *keys,
+                    size_t count)
+{
+    struct txn_expected_lock how = table_row_lock(child->table, fk_child_strength(child, e));
+
+    for (size_t i = 0; i < count; i++)
+        table_expect_lock(child->table, &child->plan->layout->indexes[0], keys[i], &how);
+}
+
+status fk_expect_children(struct write_session *s, struct write_target *child, struct fk_event *e,
+                          enum fk_pass pass)
+{
+    struct children c = {0};
+    status          st = STATUS_OK;
+
+    if (!was_scanned(s, e, false)) {
+        st = locate_children(s, child, e, &c);
+        if (st_ok(st) && shares_scan(&c, e))
+            st = pass == FK_PASS_ROWS ? search_table(s, child, &c, e, false) : STATUS_OK;
+        else if (st_ok(st) && c.has_index)
+            st = c.is_in_all_shards ? expect_shards(e, child, &c.scan, pass)
+                                    : expect_span(e, child, &c.scan, pass);
+        children_deinit(&c);
+    }
+    /* As many as an index would show. The event lists further ones when it runs. */
+    if (st_ok(st) && pass == FK_PASS_ROWS && was_scanned(s, e, true))
+        fk_expect_rows(child, e, e->children->rows.keys,
+                       MIN(e->children->rows.count, (size_t)TXN_PREVIEW_ROWS_MAX));
+    return st;
+}

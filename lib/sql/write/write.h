@@ -1,0 +1,82 @@
+/* lib/sql/write/write.h: writing rows as SQL wants it: generated columns, NOT NULL, CHECK, unique
+ * keys, foreign keys and what they set off. INSERT, UPDATE, DELETE, COPY and foreign-key actions
+ * all write through here. */
+#ifndef LINERA_SQL_WRITE_WRITE_H
+#define LINERA_SQL_WRITE_WRITE_H
+
+#include "sql/eval/eval.h"
+#include "sql/table/table.h"
+
+/* What holds for each row of a table, bound once: part of a plan. Expressions are over the row's
+ * columns as slots, attnum - 1. */
+struct write_plan {
+    const struct table_layout *layout;
+    size_t                     check_count;
+    struct write_check {
+        const struct constraint_desc *constraint;
+        struct expr                  *condition;
+    } * checks;
+    size_t generated_count;
+    struct write_generated {
+        int16_t      column;
+        struct expr *value;
+    } * generated;
+};
+
+/* MAY_YIELD. */
+status write_plan_new(struct sql_context *c, struct arena *a, const struct table_layout *l,
+                      const struct write_plan **out) MUST_CHECK;
+
+/* A statement's writes: the tables it touches and the foreign keys to check when it ends. */
+struct write_session;
+
+/* `a` must outlive it. */
+struct write_session *write_session_new(struct sql_context *c, struct arena *a);
+/* Accepts NULL. */
+void                  write_session_close(struct write_session *s);
+
+/* A table being written. */
+struct write_target;
+status        write_target_open(struct write_session *s, const struct write_plan *p,
+                                struct write_target **out) MUST_CHECK;
+struct table *write_target_table(struct write_target *t);
+
+/* Compute generated columns. `scratch` holds them, so it must live as long as the row is used. */
+status write_generate(struct write_target *t, struct arena *scratch, struct table_row *row)
+    MUST_CHECK;
+/* Then check NOT NULL and CHECK, in PostgreSQL's words. `given`: see with_failing_row(). */
+status write_check_row(struct write_target *t, struct arena *scratch, const struct table_row *row,
+                       const uint8_t *given) MUST_CHECK;
+
+/* Write a row that was checked. Foreign keys are remembered for write_session_finish(). */
+status write_insert(struct write_target *t, struct table_row *row) MUST_CHECK;
+status write_insert_or_find(struct write_target *t, struct table_row *row,
+                            const struct table_arbiters *arbiters, struct arena *a,
+                            struct table_conflict *out) MUST_CHECK;
+status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
+    MUST_CHECK;
+status write_delete(struct write_target *t, const struct table_row *old) MUST_CHECK;
+/* Whether write_delete() reads more of the row than its key and what its indexes are made of. */
+bool   write_delete_needs_columns(const struct write_target *t);
+
+/* The end of the statement: foreign keys are checked, their actions done. Deferred ones are put off
+ * to the end of the transaction. */
+status write_session_finish(struct write_session *s) MUST_CHECK;
+
+/* Before a commit: check what was deferred (c->deferred). */
+struct deferred_checks;
+struct deferred_checks *deferred_checks_new(struct heap *heap);
+void                    deferred_checks_free(struct deferred_checks *d); /* accepts NULL */
+/* Check all and forget them; on an error the transaction must be rolled back. */
+status deferred_checks_run(struct sql_context *c, struct deferred_checks *d) MUST_CHECK;
+/* SET CONSTRAINTS, for the constraints with these OIDs, or for all if `oids` is NULL. Checks that
+ * wait for a constraint which becomes immediate are run. */
+status deferred_checks_set(struct sql_context *c, const uint32_t *oids, size_t count, bool deferred)
+    MUST_CHECK;
+/* Whether checks wait for rows of the table that were changed. */
+bool   deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid);
+/* A rollback, also to a savepoint: undo what happened since the count was `count`. */
+size_t deferred_checks_count(const struct deferred_checks *d);
+void   deferred_checks_cut(struct deferred_checks *d, size_t count);
+
+#endif

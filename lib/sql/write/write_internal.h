@@ -1,0 +1,107 @@
+/* lib/sql/write/write_internal.h: shared by write.c, foreign_key.c, rivals.c and deferred.c. */
+#ifndef LINERA_SQL_WRITE_WRITE_INTERNAL_H
+#define LINERA_SQL_WRITE_WRITE_INTERNAL_H
+
+#include "base/hmap.h"
+#include "sql/catalog/catalog.h"
+#include "sql/write/write.h"
+
+enum { CASCADE_DEPTH_MAX = 256 };
+
+/* What a constraint wants to be looked at when the statement ends. */
+enum fk_event_kind {
+    FK_CHILD,  /* a row points somewhere: does its parent exist? */
+    FK_PARENT, /* a row that others may point at is gone, or has another key */
+    FK_RIVAL,  /* a row may conflict with another under a deferrable key or exclusion constraint */
+};
+
+struct fk_event {
+    struct fk_event              *next;
+    enum fk_event_kind            kind;
+    const struct table_desc      *child;
+    const struct constraint_desc *constraint;
+    struct write_target          *target;     /* the table that changed */
+    datum                        *old_values; /* of the constraint's columns; PARENT */
+    bool                          deletes;
+    bool                          is_due; /* it was deferred, and waits no longer */
+    bool                 is_cleared;      /* RIVAL: a check of many rows has found no conflict */
+    datum               *new_values;      /* NULL when the row is deleted */
+    bool                *new_nulls;
+    slice                row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int                  depth;
+    struct scanned_rows *children; /* PARENT: found by a scan for several events; else NULL */
+};
+
+struct write_target {
+    struct write_session    *session;
+    const struct write_plan *plan;
+    struct table            *table;
+    struct eval_context      eval;
+    struct eval            **checks, **generated;
+    bool                     has_fks, has_exclusions;
+    struct write_target     *next;
+    struct arena            *scratch;
+    /* rivals.c: changes that wait for their check. */
+    struct exclusion_case   *cases;
+    size_t                   case_count, case_capacity, change_count;
+    struct arena            *case_arena; /* NULL before the first */
+};
+
+struct write_session {
+    struct sql_context  *c;
+    struct arena        *a;
+    struct write_target *targets; /* all, also those that cascades opened */
+    struct fk_event     *events, **events_tail;
+    size_t               event_count; /* ever noted */
+    /* CHILD events of a large statement, whose parents at other nodes are looked for in one go. */
+    struct fk_event     *unchecked, **unchecked_tail;
+    size_t               unchecked_count;
+    struct arena        *unchecked_arena; /* NULL before the first */
+    struct key_matches  *matches;         /* of the foreign keys looked at */
+    int                  depth;           /* of the cascade being done */
+
+    /* How the tables differ from what the events of a round see (foreign_key.c). */
+    uint64_t    view;          /* grows whenever what searches have found becomes void */
+    struct umap revised;       /* rows that actions have changed, by a hash of a foreign key */
+    bool        has_acted;     /* an action has written what reads do not see yet */
+    bool        has_vanished;  /* the running event has missed a row that the view shows */
+    bool        moves_own_row; /* the running action changes a row of this transaction */
+
+    struct txn_moment
+        moment; /* SNAPSHOT: of the searches for children that were expected, or zero */
+};
+
+/* The target for a table that a cascade reaches. */
+status write_target_for(struct write_session *s, const struct table_desc *t,
+                        struct write_target **out) MUST_CHECK;
+
+/* Note what foreign keys want to know of a change; old or new is NULL for inserts and deletes. */
+status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
+    MUST_CHECK;
+status           fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
+/* Expect the requests of the first events of the list (txn/batch.h), and return the event behind
+ * them in *rest. */
+status MAY_YIELD fk_expect(struct write_session *s, struct fk_event *events, struct fk_event **rest)
+    MUST_CHECK;
+/* Queue an event for the end of the statement. */
+struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
+/* Whether the event waits for the end of the transaction. */
+bool             fk_may_wait(const struct fk_event *e);
+/* Whether the constraint is checked at the commit, as things stand. */
+bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
+/* Take an event over to the end of the transaction. */
+status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
+
+/* ---- rivals.c ---- */
+
+/* After each change of a row, as fk_note(). */
+status MAY_YIELD rivals_note(struct write_target *t, const struct table_row *old,
+                             const struct table_row *row) MUST_CHECK;
+/* Check the changes that wait. */
+status MAY_YIELD rivals_sift(struct write_target *t) MUST_CHECK;
+/* Check the target's events from `first` to before `end` together, so that few remain to decide. */
+status MAY_YIELD rivals_sift_events(struct write_target *t, struct fk_event *first,
+                                    const struct fk_event *end) MUST_CHECK;
+status MAY_YIELD rivals_decide(const struct fk_event *e) MUST_CHECK;
+
+#endif
