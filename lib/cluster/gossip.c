@@ -2,6 +2,7 @@
  * that it has of all others: to a few at a time, and what is news to everybody it knows. */
 #include <stdio.h>
 
+#include "base/version.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/settings.h"
 
@@ -218,7 +219,8 @@ static bool describe_change(struct cluster *c, const Cluster__Node *old, const C
     else if (strcmp(old->host, now->host) != 0 || old->port != now->port)
         events_add(e, EVENT_NODE_MOVED, now->id, 0, "to %s:%u", now->host, now->port);
     else if (old->incarnation != now->incarnation)
-        events_add(e, EVENT_NODE_STARTED, now->id, 0, "again, version %s", now->version);
+        events_add(e, EVENT_NODE_STARTED, now->id, 0, "again, version %s",
+                   release_number(now->version, now->program_version));
     else if (old->draining != now->draining)
         events_add(e, EVENT_NODE_STATE, now->id, 0, "%s", now->draining ? "draining" : "active");
     else if (old->active_version != now->active_version)
@@ -674,7 +676,7 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
                                  .sql_address = r->sql_address,
                                  .http_address = r->http_address,
                                  .locality = r->locality,
-                                 .version = r->version,
+                                 .version = release_number(r->version, r->program_version),
                                  .port = (uint16_t)r->port,
                                  .state = state_of(c, m),
                                  .started_us = r->started_us,

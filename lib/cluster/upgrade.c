@@ -18,7 +18,7 @@ typedef Cluster__UpgradeRequest__Step upgrade_step;
 
 enum { STEP_US = 10 * 1000 * 1000 };
 
-/* The first release has no field for a version. */
+/* Release 0.1.0 has no field for a version. */
 static uint32_t version_of(uint32_t field)
 {
     return MAX(field, (uint32_t)CLUSTER_VERSION_OLDEST);

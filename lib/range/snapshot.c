@@ -29,7 +29,7 @@ enum {
     PLACE_US = 1000 * 1000,        /* that it waits for a neighbour to leave its place */
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent for so long is given up */
     DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
-    /* The first release keeps versions for 4 s at least; a second is left for the clocks. */
+    /* Release 0.1.0 keeps versions for 4 s at least; a second is left for the clocks. */
     OLD_RETENTION_US = 3 * 1000 * 1000,
 };
 

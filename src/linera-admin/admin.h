@@ -104,6 +104,8 @@ void     confirm(int *exit);
 const char *text_of(const cJSON *o, const char *name);
 double      number_of(const cJSON *o, const char *name);
 bool        flag_of(const cJSON *o, const char *name);
+/* Give a member another text, which is copied. */
+void        replace_text(cJSON *o, const char *name, const char *text);
 
 /* ---- print.c ---- */
 

@@ -96,6 +96,11 @@ const char *text_of(const cJSON *o, const char *name)
     return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(o, name));
 }
 
+void replace_text(cJSON *o, const char *name, const char *text)
+{
+    cJSON_ReplaceItemInObject(o, name, cJSON_CreateString(text));
+}
+
 double number_of(const cJSON *o, const char *name)
 {
     const cJSON *n = cJSON_GetObjectItemCaseSensitive(o, name);

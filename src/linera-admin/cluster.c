@@ -61,7 +61,65 @@ status verb_status(struct admin *a, int *exit)
     return show_cluster(a, cluster);
 }
 
+/* ---- upgrade status ---- */
+
+/* The node that is asked may be of 0.2.0, and then calls that release 0.1.0. */
+static status ask_releases(struct admin *a, cJSON **upgrade)
+{
+    cJSON *node;
+
+    TRY_RETURN(ask(a, upgrade, "/api/v1/upgrade"));
+    cJSON_ArrayForEach(node, cJSON_GetObjectItem(*upgrade, "nodes"))
+    {
+        if (text_of(node, "release") != NULL)
+            replace_text(node, "release",
+                         release_number(text_of(node, "release"),
+                                        (uint32_t)number_of(node, "program_version")));
+    }
+    return STATUS_OK;
+}
+
+/* NULL: not known. `upgrade` may be NULL. */
+static const char *release_of(const cJSON *upgrade, double id)
+{
+    const cJSON *node;
+
+    cJSON_ArrayForEach(node, cJSON_GetObjectItem(upgrade, "nodes"))
+    {
+        if (number_of(node, "node") == id)
+            return text_of(node, "release");
+    }
+    return NULL;
+}
+
+status verb_upgrade_status(struct admin *a, int *exit)
+{
+    cJSON *upgrade;
+
+    TRY_RETURN(ask_releases(a, &upgrade));
+    print_answer(a, upgrade, exit);
+    cJSON_Delete(upgrade);
+    return STATUS_OK;
+}
+
 /* ---- doctor ---- */
+
+static status name_releases(struct admin *a, cJSON *mismatch)
+{
+    cJSON *cluster, *upgrade;
+    double node = number_of(mismatch, "node"), asked;
+
+    TRY_RETURN(ask(a, &cluster, "/api/v1/cluster"));
+    asked = number_of(cluster, "node");
+    cJSON_Delete(cluster);
+    TRY_RETURN(ask_releases(a, &upgrade));
+    if (release_of(upgrade, node) != NULL && release_of(upgrade, asked) != NULL)
+        replace_text(mismatch, "what",
+                     arena_printf(a->arena, "node %.0f runs %s, node %.0f runs %s", node,
+                                  release_of(upgrade, node), asked, release_of(upgrade, asked)));
+    cJSON_Delete(upgrade);
+    return STATUS_OK;
+}
 
 /* For eyes a finding is a line, and what to do about it one below: both are too long for a table.
  */
@@ -77,12 +135,17 @@ static void print_findings(const cJSON *list)
 
 status verb_doctor(struct admin *a, int *exit)
 {
-    cJSON       *findings;
+    cJSON       *findings, *f;
     const cJSON *list;
 
     TRY_RETURN(send_request(a, &findings));
     list = cJSON_GetObjectItem(findings, "findings");
     st_clear(correct_findings(a, list)); /* after an error the node's own view is shown */
+    cJSON_ArrayForEach(f, list)
+    {
+        if (strcmp(text_of(f, "rule"), "version-mismatch") == 0)
+            st_clear(name_releases(a, f));
+    }
     if (a->options.format == TABLE_FORMAT_TABLE)
         print_findings(list);
     else
@@ -146,19 +209,26 @@ status verb_version(struct admin *a, int *exit)
         COLUMN("Version", "version", TEXT),
         {0},
     };
-    cJSON       *nodes, *versions, *list;
+    cJSON       *nodes, *upgrade = NULL, *versions, *list;
     const cJSON *node;
 
     (void)exit;
     TRY_RETURN(ask(a, &nodes, "/api/v1/nodes"));
+    st_clear(ask_releases(a, &upgrade)); /* 0.1.0 has no such route */
     versions = cJSON_CreateObject();
     cJSON_AddNumberToObject(versions, "version", 1);
     list = cJSON_AddArrayToObject(versions, "versions");
     add_version(list, PROGRAM, NULL, LINERA_VERSION);
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(nodes, "nodes"))
-        add_version(list, "linera-node", cJSON_GetObjectItem(node, "id"), text_of(node, "version"));
+    {
+        const char *release = release_of(upgrade, number_of(node, "id"));
+
+        add_version(list, "linera-node", cJSON_GetObjectItem(node, "id"),
+                    release != NULL ? release : text_of(node, "version"));
+    }
     print_list(a, versions, "versions", columns);
     cJSON_Delete(versions);
+    cJSON_Delete(upgrade);
     cJSON_Delete(nodes);
     return STATUS_OK;
 }

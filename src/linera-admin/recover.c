@@ -147,11 +147,6 @@ static status refuse_node(const cJSON *node)
         "mend the connection between the nodes; what it has acknowledged would be lost");
 }
 
-static void replace_text(cJSON *o, const char *name, const char *text)
-{
-    cJSON_ReplaceItemInObject(o, name, cJSON_CreateString(text));
-}
-
 static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *node)
 {
     cJSON *f;

@@ -298,7 +298,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     run ! grep crashed "$LINERA_CLUSTER/n1.log"
 }
 
-@test "doctor names the roles of the first release that are superusers still, once they can be limited" {
+@test "doctor names the roles of release 0.1.0 that are superusers still, once they can be limited" {
     mkdir "$BATS_TEST_TMPDIR/old"
     zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR/old" -xf -
     start_node "$BATS_TEST_TMPDIR/old/store"

@@ -42,9 +42,16 @@ version() { linera-node --version | cut -d' ' -f2; }
     "$ROOT/scripts/make-dist" "$(version)" "$PWD"
     tar xf "$name.tar.gz"
     [[ ! -e $name/.git && ! -e $name/build && $(ls "$name/bin") == linera-cluster ]]
-    [[ $(head -1 "$name/debian/changelog") == "linera ($(version)) "* ]]
+    [[ $(head -1 "$name/debian/changelog") == "linera ($(version | tr - '~')) "* ]]
     in_tree "$name" dist
     cmp "$name.tar.gz" "$name/$name.tar.gz"
+}
+
+@test "the package of a development version sorts between its releases" {
+    local package
+    package=$("$ROOT/scripts/debian-changelog" 0.3.0-dev | sed -n '1s/.*(\(.*\)).*/\1/p')
+    dpkg --compare-versions 0.2.0 lt "$package"
+    dpkg --compare-versions "$package" lt 0.3.0
 }
 
 @test "the package's build needs what packages.txt lists" {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Roles and privileges: PostgreSQL 15's answers, stores of the first release, and changes that reach every node.
+# Roles and privileges: PostgreSQL 15's answers, stores of release 0.1.0, and changes that reach every node.
 # bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common

@@ -8,7 +8,7 @@
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
-#include "cluster/upgrade.h"
+#include "cluster/version.h"
 #include "control/call.h"
 #include "control/job_watch.h"
 #include "control/libraries.h"
@@ -250,21 +250,11 @@ static bool is_of_another_version(const struct scene *s, const struct cluster_no
 {
     const struct cluster_node *asked = asked_node(s);
     const char                *own = asked != NULL ? asked->version : NULL;
-    uint32_t                   own_program = cluster_node_versions(s->cluster, s->self).program;
-    uint32_t                   program = cluster_node_versions(s->cluster, n->id).program;
 
-    if (!n->live || own == NULL || n->version[0] == '\0')
+    if (!n->live || own == NULL || n->version[0] == '\0' || strcmp(own, n->version) == 0)
         return false;
-    if (strcmp(own, n->version) != 0)
-        out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
-                                 n->version, s->self, own);
-    else if (program != own_program) /* several releases have the same name */
-        out->what = arena_printf(s->a,
-                                 "node %" PRIu64 " runs a program of version %u, node %" PRIu64
-                                 " one of version %u",
-                                 n->id, (unsigned)program, s->self, (unsigned)own_program);
-    else
-        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
+                             n->version, s->self, own);
     out->advice = "finish the upgrade: restart the older ones with the new program, one by one";
     return true;
 }

@@ -168,7 +168,7 @@ static inline void node_main(struct env *env, void *arg)
                                 .host = sim_node_name(n->machine),
                                 .sql_address = "sql",
                                 .locality = "region=x",
-                                .version = "1",
+                                .version = "0.1.0",
                                 .program_version = n->program_version,
                                 .load = load,
                                 .expelled = on_expelled,

@@ -115,6 +115,23 @@ static void no_way_back(void **state)
     world_free(&w);
 }
 
+static void release_numbers(void **state)
+{
+    struct world        w;
+    struct cluster_node n;
+
+    (void)state;
+    world_init(&w, 5, NULL);
+    add(&w, NULL, 0)->program_version = OLD;
+    add(&w, "n1", 0)->program_version = OLD + 1;
+    await_one_cluster(&w, SETTLE_US);
+    assert_true(cluster_node(w.nodes[1].cluster, w.nodes[0].id, &n));
+    assert_string_equal(n.version, "0.1.0");
+    assert_true(cluster_node(w.nodes[0].cluster, w.nodes[1].id, &n));
+    assert_string_equal(n.version, "0.2.0");
+    world_free(&w);
+}
+
 static void from_the_second_release(void **state)
 {
     enum { SECOND = OLD + 1 };
@@ -253,6 +270,8 @@ int main(void)
         T("a new node has the gates of the older cluster that it joins, and can go back to its "
           "release",
           from_the_second_release),
+        T("of two nodes that report 0.1.0, the one with the second protocol runs 0.2.0",
+          release_numbers),
         T("no gate opens beside an old program, and none closes, under any faults", under_faults),
     };
 
