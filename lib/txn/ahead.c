@@ -19,7 +19,6 @@ _Static_assert((int)TXN_PREVIEW_ROWS_MAX == (int)KV_BATCH_SCAN_ROWS, "a preview 
 
 struct wish_list {
     struct arena *arena; /* of its generation */
-    struct wish  *first;
     uint32_t      step;
     size_t        window; /* wishes in the next batch; few after a conflict */
     bool          was_sent;
@@ -184,8 +183,6 @@ static struct wish *expect(struct txn *t, enum kv_item_kind kind, slice key, uin
     w->list = b->list;
     if (b->last != NULL)
         b->last->next = w;
-    else
-        b->list->first = w;
     return b->last = w;
 }
 
@@ -352,14 +349,6 @@ static status fetch(struct txn *t, struct wish *first)
         only_read(first);
     TRY_RETURN(st);
     return txn_charge(t);
-}
-
-status txn_fetch_list(struct txn *t)
-{
-    struct wish *first = t->batches->list->first;
-
-    TRY_RETURN(txn_enter(t));
-    return first != NULL ? fetch(t, first) : STATUS_OK;
 }
 
 /* *is_known: the wish has an answer that holds. */

@@ -44,10 +44,6 @@ struct txn_expected_lock {
 /* The key will be locked and read unless the statement fails: others may have to wait for it. */
 void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *how);
 
-/* Send the list that has just been made, for later statements: a lock that keeps writers out answers
- * them too. It waits for no lock. */
-status MAY_YIELD txn_fetch_list(struct txn *t) MUST_CHECK;
-
 /* For a caller that derives further keys: what is stored under an expected key, or the first rows of
  * an expected scan. Fetches the list if nobody has. The result does not count as read, ignores own
  * writes, and lives until the next call that may yield. NO_DATA: there is no answer yet. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# One statement, sent many times without a wait, through a gateway without leases. tests/diff/series compares the answers.
+# One INSERT, sent many times without a wait, through a gateway without leases. tests/diff/series compares the answers.
 bats_require_minimum_version 1.5.0
 load common
 load cluster
@@ -29,15 +29,17 @@ are_few_since() { [ "$(calls)" -lt $(($1 + 200)) ]; } # with the node's own work
 is_waiting() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = 1 ]; }
 free() { on 1 'select count(*) from (select from s for update skip locked) s'; }
 
-@test "a thousand writes of one row cost few calls, in a query and in a pipeline" {
+@test "a thousand inserts of one row cost few calls, in a query and in a pipeline" {
     mapfile -t keys < <(seq 1000)
     on 1 'create table d (k int primary key); insert into d select generate_series(1, 1000)'
-    for text in 'insert into s (k, v) values (#, 1 + # % 100)' 'insert into s values (#) on conflict (k) do update set v = null' \
+    say b 'begin; select count(*) from t' 100
+    before=$(calls)
+    say b "$(series 'insert into s (k, v) values (#, 1 + # % 100)' "${keys[@]}") commit"
+    are_few_since "$before"
+    for text in 'insert into s values (#) on conflict (k) do update set v = null' \
         'update s set v = null where k = #' 'update s set v = null where k = # and v is null' 'delete from d where k = #'; do
         say b 'begin; select count(*) from t' 100
-        before=$(calls)
         say b "$(series "$text" "${keys[@]}") commit"
-        are_few_since "$before"
     done
     [ "$(on 1 'select count(*), count(v), max(n), (select count(*) from d) from s')" = '1000|0|1000|0' ]
     before=$(calls)
@@ -48,6 +50,14 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     [ "$(on 1 'select count(*), max(n) - min(n) from s where k >= 100000')" = '1000|999' ]
 }
 
+@test "with linera.pipelined_inserts = off each insert costs a call" {
+    mapfile -t keys < <(seq 300)
+    say b 'set linera.pipelined_inserts = off; begin; select count(*) from t' 100
+    before=$(calls)
+    say b "$(series 'insert into s (k, n) values (#, #)' "${keys[@]}") commit; select count(*) from s" 300
+    [ "$(calls)" -ge $((before + 300)) ]
+}
+
 @test "runs of one query have one time, and skip no values if they name different sequences" {
     on 1 'create table log (k int, at timestamptz default statement_timestamp())'
     say b "begin; insert into t values (-1); $(series 'insert into log values (#)' 1 2 3 4) commit; select count(distinct at) from log" 1
@@ -56,7 +66,7 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     [ "$(on 1 "select nextval('q1'), nextval('q2')")" = '5|4' ]
 }
 
-@test "a series keeps no lock behind one that it waits for, and none on a row that it does not change" {
+@test "repeated updates keep no lock behind one that they wait for, and none on a row that they do not change" {
     on 1 'insert into s (k, v) select k, k from t'
     say a 'begin; select k from s where k = 5 for update' 5
     send b "begin; select count(*) from t; $(series 'update s set v = v where k = #' 1 2 3 4 5 6 7 8) select 0"

@@ -44,20 +44,11 @@ status MAY_YIELD scan_expect(struct op *op, bool rows) MUST_CHECK;
  * reads. */
 void             scan_expect_locks(struct op *op, const struct txn_expected_lock *how);
 
-/* Whether it is such a scan, and gives each row that it finds. */
-bool   scan_names_rows(const struct op *op);
-/* For such a scan: expect the lock of its row for the parameters as they are now. NO_DATA: it names
- * several. */
-status scan_expect_row(struct op *op, const struct txn_expected_lock *how) MUST_CHECK;
-
 /* ---- modify.c ---- */
 
-bool                     modify_is_far(struct op *op);
+bool modify_is_far(struct op *op);
 /* In its own expressions, not in those of its input. */
-bool                     modify_has_effects(const struct op *op);
-/* What UPDATE or DELETE asks for each row. */
-struct txn_expected_lock modify_row_lock(const struct op *op);
-void modify_expect_lock(struct op *op, slice key, const struct txn_expected_lock *how);
+bool modify_has_effects(const struct op *op);
 
 /* ---- lock_rows.c ---- */
 

@@ -71,7 +71,7 @@ status execution_open_fed(struct sql_context *c, const struct plan *p, const dat
                           const bool *param_nulls, size_t param_count, struct mem_account *account,
                           struct row_feed *feed, struct execution **out)
 {
-    ASSERT(feed != NULL && p->root->kind == PLAN_MODIFY);
+    ASSERT(feed != NULL && p->root->kind == PLAN_MODIFY && p->root->left->kind == PLAN_RESULT);
     return open_execution(c, p, params, param_nulls, param_count, account, false, feed, out);
 }
 

@@ -25,25 +25,17 @@ struct row_feed {
     bool     must_count;
     size_t   rows_to_come;
     /* Not NULL: each row is a statement of its own. `recall` puts the values of an earlier row back,
-     * counted from 0. `row_counts` gets what each has inserted or updated. */
+     * counted from 0. */
     void (*recall)(struct row_feed *f, size_t row);
-    uint64_t *row_counts;
 };
-/* As execution_open(), for such an INSERT, or for execution_lock_series(). MAY_YIELD in `next`. */
+/* As execution_open(), for such an INSERT. MAY_YIELD in `next`. */
 status execution_open_fed(struct sql_context *c, const struct plan *p, const datum *params,
                           const bool *param_nulls, size_t param_count, struct mem_account *account,
                           struct row_feed *feed, struct execution **out) MUST_CHECK;
 
-/* What an open statement can share with its next runs, if other nodes lead its table. */
-enum series_kind {
-    SERIES_NONE,
-    SERIES_INSERTS, /* an INSERT of one row: fed with all, it gives the same unless it fails */
-    SERIES_CHANGES, /* an UPDATE or DELETE by a unique key */
-};
-enum series_kind execution_series_kind(struct execution *x);
-/* SERIES_CHANGES, in place of a run: lock the rows that `count` runs would change, up to the first that
- * is not free. Their parameters come from row_feed.recall. */
-status MAY_YIELD execution_lock_series(struct execution *x, size_t count) MUST_CHECK;
+/* Whether it is a plain INSERT of one row into a table that other nodes lead. Fed with the parameters
+ * of several runs, it gives the same as these unless it fails. */
+bool execution_suits_series(struct execution *x);
 
 /* The next rows (visible target columns only, or RETURNING's); STATUS_NO_DATA behind the last. At
  * most `rows_max` rows (0: a batch as it comes), so that a portal can stop in between. The batch is

@@ -316,18 +316,8 @@ static bool is_series(const struct modify_op *o)
     return o->op.x->feed != NULL && o->op.x->feed->recall != NULL;
 }
 
-/* DO UPDATE has met a row that this execution has written. *again: the row belongs to an earlier
- * statement of a series, which has now ended. */
-static status meet_own_row(struct modify_op *o, bool *again)
+static status cannot_affect_twice(void)
 {
-    struct execution *x = o->op.x;
-
-    *again = is_series(o);
-    if (*again) {
-        TRY_RETURN(write_session_finish(x->writes));
-        txn_step_within_statement(x->c->txn);
-        return STATUS_OK;
-    }
     return status_hint(status_new(ST_CARDINALITY_VIOLATION,
                                   "ON CONFLICT DO UPDATE command cannot affect row a second time"),
                        "Ensure that no rows proposed for insertion within the same command have "
@@ -356,7 +346,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
     if (!lock.found)
         return STATUS_OK;
     if (lock.own_command)
-        return meet_own_row(o, again);
+        return cannot_affect_twice();
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     wide_target(o, &o->old);
@@ -398,8 +388,9 @@ static status insert_or_resolve(struct modify_op *o)
             txn_unlock_since(o->op.x->c->txn, mark); /* the row that was there stays free */
             return STATUS_OK;
         }
-        TRY_RETURN(conflict.own_command ? meet_own_row(o, &again)
-                                        : conflict_update(o, conflict.row_key, &again));
+        if (conflict.own_command)
+            return cannot_affect_twice();
+        TRY_RETURN(conflict_update(o, conflict.row_key, &again));
     } while (again);
     return STATUS_OK;
 }
@@ -595,31 +586,24 @@ bool modify_has_effects(const struct op *op)
     return ((const struct modify_op *)op)->effects > 0;
 }
 
-struct txn_expected_lock modify_row_lock(const struct op *op)
+/* What UPDATE or DELETE asks for each row. */
+static struct txn_expected_lock row_lock(const struct modify_op *o)
 {
-    const struct modify_op *o = (const struct modify_op *)op;
-
     return table_row_lock(write_target_table(o->target), change_strength(o));
-}
-
-void modify_expect_lock(struct op *op, slice key, const struct txn_expected_lock *how)
-{
-    struct modify_op *o = (struct modify_op *)op;
-
-    table_expect_lock(write_target_table(o->target), primary_of(o), key, how);
 }
 
 static void expect_changes(struct modify_op *o, const struct batch *b)
 {
     const struct column     *keys = &b->columns[o->plan->key_position];
-    struct txn_expected_lock how = modify_row_lock(&o->op);
+    struct txn_expected_lock how = row_lock(o);
 
     how.was_seen = o->has_seen_rows && !o->needs_columns;
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t at = batch_live_row(b, i);
 
         if (!keys->nulls[at])
-            modify_expect_lock(&o->op, keys->values[at].s, &how);
+            table_expect_lock(write_target_table(o->target), primary_of(o), keys->values[at].s,
+                              &how);
     }
 }
 
@@ -746,18 +730,6 @@ static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     return st;
 }
 
-/* The input may have run ahead, but ON CONFLICT and RETURNING need this row's parameters. */
-static status modify_series_row(struct modify_op *o, const struct batch *b, size_t at)
-{
-    struct row_feed *feed = o->op.x->feed;
-    uint64_t         before = o->row_count;
-
-    feed->recall(feed, o->series_row);
-    TRY_RETURN(modify_row(o, b, at));
-    feed->row_counts[o->series_row++] = o->row_count - before;
-    return STATUS_OK;
-}
-
 /* Roughly: what ON CONFLICT and MERGE do is not told apart. */
 static int64_t growth_of(const struct modify_op *o)
 {
@@ -796,8 +768,9 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
         assigned += is_assigned(o, b, batch_live_row(b, i));
     for (size_t i = 0; i < batch_live_count(b); i++) {
         o->rows_to_assign = counts && is_assigned(o, b, batch_live_row(b, i)) ? assigned-- : 0;
-        TRY_RETURN(UNLIKELY(is_series(o)) ? modify_series_row(o, b, batch_live_row(b, i))
-                                          : modify_row(o, b, batch_live_row(b, i)));
+        if (UNLIKELY(is_series(o))) /* RETURNING needs this row's parameters */
+            x->feed->recall(x->feed, o->series_row++);
+        TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
         TRY_RETURN(sql_turn(x->c));
     }
     TRY_RETURN(mem_account_check(&x->account));
@@ -825,7 +798,7 @@ static status adapt_to_size(struct modify_op *o)
 
     if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large)
         return STATUS_OK;
-    if (!o->has_rivals && !is_series(o))
+    if (!o->has_rivals)
         table_gather_removals(write_target_table(o->target));
     o->is_large = o->row_count >= BULK_FROM;
     return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;
@@ -864,7 +837,7 @@ static status modify_all(struct modify_op *o)
     if (o->op.left->node->kind == PLAN_SCAN &&
         (!o->plan->locks_key || o->strength == LOCK_UPDATE) &&
         (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_DELETE)) {
-        struct txn_expected_lock how = modify_row_lock(&o->op);
+        struct txn_expected_lock how = row_lock(o);
 
         scan_expect_locks(o->op.left, &how);
     }

@@ -509,25 +509,21 @@ bool scan_can_expect(struct op *op)
     return true;
 }
 
-static status compute_spans_anew(struct scan_op *o)
-{
-    close_readers(&o->op);
-    arena_reset(o->op.arena);
-    TRY_RETURN(scan_rewind(&o->op));
-    return compute_spans(o);
-}
-
 status scan_expect(struct op *op, bool rows)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    TRY_RETURN(compute_spans_anew(o));
+    close_readers(op);
+    arena_reset(op->arena);
+    TRY_RETURN(scan_rewind(op));
+    TRY_RETURN(compute_spans(o));
     if (reads_nothing(o) || (rows && !fetches_rows(o)))
         return STATUS_NO_DATA;
     return expect_reads(o, 0, MIN(read_count(o), (size_t)FIRST_BATCH_ROWS), rows);
 }
 
-bool scan_names_rows(const struct op *op)
+/* Whether it is a scan by primary key that gives each row that it finds. */
+static bool names_rows(const struct op *op)
 {
     const struct plan_scan *s = &op->node->scan;
 
@@ -535,25 +531,11 @@ bool scan_names_rows(const struct op *op)
            ((const struct scan_op *)op)->finders == NULL;
 }
 
-status scan_expect_row(struct op *op, const struct txn_expected_lock *how)
-{
-    struct scan_op          *o = (struct scan_op *)op;
-    struct txn_expected_lock lock = *how;
-
-    lock.keep = reads_nothing(o) ? how->keep : LOCK_KEEP_IF_FOUND;
-    TRY_RETURN(compute_spans_anew(o));
-    if (o->walk != NULL)
-        return STATUS_NO_DATA;
-    if (o->span_count == 1)
-        table_expect_lock(o->table, o->index, o->spans[0].start, &lock);
-    return o->span_count <= 1 ? STATUS_OK : STATUS_NO_DATA;
-}
-
 void scan_expect_locks(struct op *op, const struct txn_expected_lock *how)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    if (!scan_names_rows(op))
+    if (!names_rows(op))
         return;
     o->lock = (struct txn_expected_lock){.strength = how->strength,
                                          .keep = LOCK_KEEP_IF_FOUND,

@@ -1,4 +1,4 @@
-/* A series: one statement that writes, sent several times without a wait for the answers. Where the
+/* A series: one INSERT of one row, sent several times without a wait for the answers. Where the
  * leases are elsewhere, its first run does the work of the others
  * (docs/design/07-gateways.md). Each still passes through the session as a statement of its own. */
 #include "base/assert.h"
@@ -14,7 +14,6 @@ enum { RUNS_MAX = 256, BYTES_MAX = 1 << 20 };
 struct series {
     size_t            count, at; /* its runs, and those that have had their turn */
     bool              is_done;   /* their work; else each does its own */
-    uint64_t          row_counts[RUNS_MAX];
     struct held_rows *returned;
 };
 
@@ -132,40 +131,19 @@ static status hold_rows(void *held, const struct batch *b)
     return held_rows_add(held, b);
 }
 
-static status MAY_YIELD run_plan(struct runner *r, struct series *z, uint64_t *row_count)
-{
-    status st = runner_run(r, hold_rows, z->returned, row_count);
-
-    runner_stop(r);
-    return st;
-}
-
 static status MAY_YIELD insert_all(struct runs *r, struct series *z)
 {
-    uint64_t sum;
+    uint64_t row_count;
+    status   st = runner_run(&r->runner, hold_rows, z->returned, &row_count);
 
-    r->feed.row_counts = z->row_counts;
-    return run_plan(&r->runner, z, &sum);
-}
-
-static status MAY_YIELD change_all(struct sql_session *s, struct runs *r, struct series *z)
-{
-    status st = runner_open(&r->runner);
-
-    if (st_ok(st))
-        st = execution_lock_series(r->runner.execution, r->count);
     runner_stop(&r->runner);
-    for (size_t i = 0; st_ok(st) && i < r->count; i++) {
-        txn_step(
-            s->txn); /* at READ COMMITTED it must see what preceded the locks of earlier runs */
-        st = run_plan(&r->portals[i]->run, z, &z->row_counts[i]);
-    }
+    ASSERT(!st_ok(st) || row_count == r->count);
     return st;
 }
 
 /* Locks are not taken in the order of the runs, so nothing may wait for one: that could deadlock. After
  * a busy lock, an error or a notice all is undone, and each run does its own work. */
-static status MAY_YIELD try_all(struct sql_session *s, struct runs *r, enum series_kind kind)
+static status MAY_YIELD try_all(struct sql_session *s, struct runs *r)
 {
     struct series   *z = s->series;
     size_t           deferred_count = deferred_checks_count(s->context.deferred);
@@ -177,7 +155,7 @@ static status MAY_YIELD try_all(struct sql_session *s, struct runs *r, enum seri
     TRY_RETURN(txn_unseen_savepoint(s->txn, &savepoint));
     sequence_remember(s->context.sequences);
     txn_set_lock_timeout(s->txn, TXN_NO_WAIT_US);
-    st = kind == SERIES_INSERTS ? insert_all(r, z) : change_all(s, r, z);
+    st = insert_all(r, z);
     txn_set_lock_timeout(s->txn, timeout_us);
     if (statement_error_is_final(st) && status_code(st) != ST_LOCK_NOT_AVAILABLE &&
         status_code(st) != ST_OUT_OF_MEMORY)
@@ -195,7 +173,7 @@ static status MAY_YIELD try_all(struct sql_session *s, struct runs *r, enum seri
     return txn_release(s->txn, savepoint);
 }
 
-static status MAY_YIELD work(struct sql_session *s, struct runs *r, enum series_kind kind)
+static status MAY_YIELD work(struct sql_session *s, struct runs *r)
 {
     status st = s->several ? find_in_query(s, r) : find_in_pipeline(s, r);
 
@@ -207,7 +185,7 @@ static status MAY_YIELD work(struct sql_session *s, struct runs *r, enum series_
     s->series->count = r->count;
     s->series->returned = held_rows_new(s->heap, &s->account);
     runner_stop(&r->portals[0]->run);
-    st = try_all(s, r, kind);
+    st = try_all(s, r);
     if (st_ok(st) && !s->series->is_done)
         st = runner_open(&r->portals[0]->run);
     if (!st_ok(st))
@@ -215,7 +193,7 @@ static status MAY_YIELD work(struct sql_session *s, struct runs *r, enum series_
     return st;
 }
 
-static status MAY_YIELD begin(struct sql_session *s, struct portal *x, enum series_kind kind)
+static status MAY_YIELD begin(struct sql_session *s, struct portal *x)
 {
     struct runs *r = heap_must_alloc(s->heap, 1, sizeof *r);
     status       st;
@@ -225,7 +203,7 @@ static status MAY_YIELD begin(struct sql_session *s, struct portal *x, enum seri
     runner_init(&r->runner, &s->context, x->run.statement, &s->account);
     runner_alloc_params(&r->runner, x->run.param_count);
     r->runner.feed = &r->feed;
-    st = work(s, r, kind);
+    st = work(s, r);
     runner_deinit(&r->runner);
     while (r->count > 1)
         portal_free(s, r->portals[--r->count]);
@@ -247,33 +225,29 @@ static bool may_have_followers(struct sql_session *s, const struct portal *x, ui
     return !p->is_shape && s->sink->peek_run != NULL && !s->sink->sync_follows(s->sink);
 }
 
-static status MAY_YIELD consider(struct sql_session *s, struct portal *x, uint32_t rows_max)
+static bool may_begin(struct sql_session *s, const struct portal *x, uint32_t rows_max)
 {
-    enum series_kind kind;
-
-    if (LIKELY(!may_have_followers(s, x, rows_max)))
-        return STATUS_OK;
-    kind = execution_series_kind(x->run.execution);
-    return kind != SERIES_NONE ? begin(s, x, kind) : STATUS_OK;
+    return UNLIKELY(may_have_followers(s, x, rows_max)) &&
+           settings_get_int(s->settings, SETTING_PIPELINED_INSERTS) != 0 &&
+           execution_suits_series(x->run.execution);
 }
 
 static status answer(struct sql_session *s, struct portal *x, const struct series *z)
 {
     struct batch b;
 
-    x->row_count = x->run.drained = z->row_counts[z->at];
-    for (uint64_t left = x->run.statement->has_rows ? x->row_count : 0; left > 0; left -= b.rows) {
-        if (!held_rows_take(z->returned, left, &b))
-            UNREACHABLE();
-        TRY_RETURN(session_send_rows(s, &b, x->formats));
-    }
-    return STATUS_OK;
+    x->row_count = x->run.drained = 1;
+    if (!x->run.statement->has_rows)
+        return STATUS_OK;
+    if (!held_rows_take(z->returned, 1, &b))
+        UNREACHABLE();
+    return session_send_rows(s, &b, x->formats);
 }
 
 status series_run(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *is_done)
 {
-    if (s->series == NULL)
-        TRY_RETURN(consider(s, x, rows_max));
+    if (s->series == NULL && may_begin(s, x, rows_max))
+        TRY_RETURN(begin(s, x));
     *is_done = s->series != NULL && s->series->is_done;
     return *is_done ? answer(s, x, s->series) : STATUS_OK;
 }
