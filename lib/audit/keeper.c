@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "audit/audit_internal.h"
+#include "env/request.h"
 
 enum {
     SYNC_PAUSE_US = 200 * 1000,
@@ -135,9 +136,9 @@ void keeper_wake(struct audit *a)
     if (a->is_stopping)
         return;
     if (UNLIKELY(a->syncer == NULL))
-        st_clear(env_spawn(a->env, "audit sync", sync_main, a, &a->syncer));
+        st_clear(env_spawn_service(a->env, "audit sync", sync_main, a, &a->syncer));
     if (UNLIKELY(a->anchorer == NULL))
-        st_clear(env_spawn(a->env, "audit anchor", anchor_main, a, &a->anchorer));
+        st_clear(env_spawn_service(a->env, "audit anchor", anchor_main, a, &a->anchorer));
     if (a->head.seq <= a->synced.seq + 2) /* else the syncer knows; one entry may tell of a loss */
         env_broadcast(a->env, &a->changed);
 }

@@ -5,6 +5,7 @@
  * of this one, or this one still running, is enough to refuse the store; that is written down, and
  * holds for all its starts to come. */
 #include "cluster/cluster_internal.h"
+#include "env/request.h"
 
 enum { ADMISSION_US = 1000 * 1000, ASKED_MAX = 300 };
 
@@ -238,7 +239,7 @@ void life_refused(void *ctx, status reason)
     events_add(c->events, EVENT_PROBLEM, c->node_id, 0, "%s", status_message(reason));
     c->refused = heap_strdup(env_heap(c->env), status_message(reason));
     c->is_given_up = rpc_was_given_up(reason);
-    st = env_spawn(c->env, "refused", refuse_main, c, &c->refuser);
+    st = env_spawn_service(c->env, "refused", refuse_main, c, &c->refuser);
     /* A node that was given up stops in order, and so waits for that fiber. */
     if ((!st_ok(st) || c->is_given_up) && c->options.expelled != NULL)
         c->options.expelled(c->options.ctx, reason);

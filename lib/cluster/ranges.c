@@ -7,6 +7,7 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
+#include "env/request.h"
 #include "range/keys.h"
 
 enum {
@@ -835,7 +836,7 @@ status ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *change
         for (size_t i = 0; i < count; i++)
             settle_replicas(&states[i].desc);
         *changes = scatter_make_plans(states, count, nodes, staying_nodes(r, nodes), s->plans);
-        st = env_spawn(r->env, "scatter", scatter_main, s, &r->scatterer);
+        st = env_spawn_service(r->env, "scatter", scatter_main, s, &r->scatterer);
     }
     if (st_ok(st))
         return st;

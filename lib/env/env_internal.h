@@ -14,6 +14,7 @@
 #include "env/env.h"
 #include "env/file.h"
 #include "env/net.h"
+#include "env/request.h"
 #include "env/slices.h"
 #include "env/stack.h"
 
@@ -32,7 +33,6 @@ struct fiber {
     const char        *name;
     env_fn            *fn;
     void              *arg;
-    void              *local;
     slice              task;    /* see env_set_task() */
     struct crash_shape shape;   /* of the task */
     void              *context; /* where to jump to; valid unless running */
@@ -49,6 +49,8 @@ struct fiber {
     struct env_cond    joined;
     env_describe_fn   *describe; /* NULL: nothing but the name */
     void              *described;
+
+    struct request_context request;
 #ifdef LINERA_ASAN
     void *fake_stack;
 #endif
@@ -57,6 +59,9 @@ struct fiber {
 #endif
 };
 
+/* env_spawn() with a given context. */
+status    fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
+                      struct request_context request, struct fiber **out) MUST_CHECK;
 /* Run the fiber until it waits, yields or ends. From the scheduler's context. False: it has ended,
  * and may be gone. */
 bool      fiber_resume(struct fiber *f);
@@ -113,7 +118,8 @@ struct env {
     unsigned       io_streak; /* IO fibers run in a row while an SQL fiber was ready */
     size_t         fiber_count;
     uint64_t       fiber_id_last, wait_serial;
-    struct fiber **timers; /* binary heap by (deadline, serial) */
+    uint64_t       trace_last; /* counts from a random number */
+    struct fiber **timers;     /* binary heap by (deadline, serial) */
     size_t         timer_count, timer_capacity;
 
     struct fiber    *running;

@@ -188,7 +188,8 @@ static struct fiber *fiber_place(struct stack stack)
     return memset(at, 0, sizeof(struct fiber));
 }
 
-status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struct fiber **out)
+status fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
+                   struct request_context request, struct fiber **out)
 {
     struct stack  stack;
     struct fiber *f;
@@ -200,6 +201,7 @@ status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struc
     f->name = name;
     f->fn = fn;
     f->arg = arg;
+    f->request = request;
     f->stack = stack;
     f->id = ++env->fiber_id_last;
     f->priority = env->running != NULL ? env->running->priority : ENV_PRIORITY_IO;
@@ -217,6 +219,11 @@ status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struc
     if (out != NULL)
         *out = f;
     return STATUS_OK;
+}
+
+status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struct fiber **out)
+{
+    return fiber_spawn(env, name, fn, arg, env_request(env), out);
 }
 
 void fiber_join(struct fiber *f)
@@ -282,16 +289,6 @@ struct fiber *fiber_self(const struct env *env)
 const char *fiber_name(const struct fiber *f)
 {
     return f->name;
-}
-
-void *fiber_local(const struct fiber *f)
-{
-    return f->local;
-}
-
-void fiber_set_local(struct fiber *f, void *local)
-{
-    f->local = local;
 }
 
 void fiber_set_describe(struct fiber *f, env_describe_fn *describe, void *ctx)

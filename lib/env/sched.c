@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "base/hmap.h"
 #include "env/env_internal.h"
 #include "env/yields.h"
 
@@ -16,6 +17,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct heap *heap, con
     env->thread = pthread_self();
     env->yields_always = yields_always();
     prng_init(&env->rng, seed);
+    env->trace_last = hash_u64(seed);
     list_init(&env->fibers);
     for (int p = 0; p < ENV_PRIORITY_COUNT; p++)
         list_init(&env->ready[p]);

@@ -278,7 +278,7 @@ static status sim_post(struct env *env, enum post_queue queue, env_fn *fn, void 
     m = heap_must_alloc(env->heap, 1, sizeof *m);
     *m = (struct message){queue, fn, arg};
     e->posted[queue]++;
-    return env_spawn(env, "message", run_message, m, NULL);
+    return env_spawn_service(env, "message", run_message, m, NULL);
 }
 
 static int sim_on_signal(struct env *env, int signum, env_fn *fn, void *arg)
@@ -599,9 +599,12 @@ static void report_node(const struct sim_node *n, struct buf *out)
     LIST_FOR_EACH (it, &n->env->base.fibers) {
         const struct fiber *f = CONTAINER_OF(it, struct fiber, all_link);
 
-        buf_printf(out, "%s: fiber %llu \"%s\" %s%s\n", n->name, (unsigned long long)f->id, f->name,
+        buf_printf(out, "%s: fiber %llu \"%s\" %s%s", n->name, (unsigned long long)f->id, f->name,
                    state_name(f->state),
                    f->timer_position != TIMER_NONE ? ", with a deadline" : "");
+        buf_printf(out, "%s", f->request.trace != 0 ? ", " : "");
+        request_describe(&f->request, out);
+        buf_put_u8(out, '\n');
     }
 }
 

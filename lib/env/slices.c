@@ -45,6 +45,8 @@ static void note_long(struct env *env, const struct env_slice *ran, const struct
     metric_add(&env->metrics.overlong_slices, 1);
     if (f != NULL && f->describe != NULL)
         f->describe(f->described, &what);
+    else if (f != NULL)
+        request_describe(&f->request, &what);
     env->slices.limit.interval_us = WARN_INTERVAL_US;
     if (ran->us == env_longest_slice(env).us) /* the longest is never held back */
         env->slices.limit.next_us = 0;

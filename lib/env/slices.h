@@ -3,7 +3,7 @@
  * While a fiber runs without a yield nobody else on the worker does: no heartbeat leaves, and after
  * some hundred milliseconds the node's leases are gone. Code that may run for long asks
  * env_yield_due(). A slice of more than 20 ms is a fault: it goes to the log as a warning, with
- * what the fiber was at (fiber_set_describe()). */
+ * what the fiber was at (fiber_set_describe()), or else for whom it worked (request.h). */
 #ifndef LINERA_ENV_SLICES_H
 #define LINERA_ENV_SLICES_H
 

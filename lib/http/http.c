@@ -4,6 +4,7 @@
 
 #include "auth/lobby.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "env/tls.h"
 #include "http/reply.h"
 #include "http/wire.h"
@@ -103,6 +104,7 @@ static status exchange(struct http_connection *c, struct http_request *r, struct
         conn_drain(c->wire.conn, env_deadline(s->env, LAST_WORDS_US));
     }
     TRY_RETURN(st);
+    env_begin_request(s->env, 0, REQUEST_NORMAL);
     s->options.serve(s->options.ctx, r, reply);
     c->wire.is_last |= env_cancelled(s->env);
     return http_wire_write(&c->wire, reply, env_deadline(s->env, PATIENCE_US));

@@ -2,6 +2,7 @@
 
 #include "base/hmap.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "kv/kv.h"
 
 enum {
@@ -129,6 +130,7 @@ static void job_main(struct env *env, void *arg)
 
     k->fiber = fiber_self(env);
     fiber_set_priority(k->fiber, ENV_PRIORITY_SQL);
+    env_begin_request(env, 0, REQUEST_LOW);
     while (!env_cancelled(env) && !k->runner->is_stopping) {
         uint64_t        began_us = env_mono_us(env), commits_before = commits(k->runner);
         struct job_step s = {.runner = k->runner,
@@ -186,7 +188,7 @@ static status run_if_own(struct job_runner *r, const job_record *j)
 
     if (k == NULL || k->is_running)
         return STATUS_OK;
-    TRY_RETURN(env_spawn(r->env, "job", job_main, k, NULL));
+    TRY_RETURN(env_spawn_service(r->env, "job", job_main, k, NULL));
     k->is_running = true;
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 #include "base/hmap.h"
 #include "base/keyenc.h"
 #include "base/sort.h"
+#include "env/request.h"
 #include "kv/store/eval.h"
 #include "range/keys.h"
 
@@ -121,18 +122,6 @@ static uint64_t draw_below(struct load *l, uint64_t bound)
 
 /* ---- requests ---- */
 
-void load_set_client(struct env *env, uint64_t node_id)
-{
-    fiber_set_local(fiber_self(env), (void *)(uintptr_t)node_id);
-}
-
-uint64_t load_client(const struct env *env)
-{
-    const struct fiber *self = fiber_self(env);
-
-    return self != NULL ? (uintptr_t)fiber_local(self) : 0;
-}
-
 static size_t watch_of(uint64_t txn_id)
 {
     return (size_t)(txn_id * UINT64_C(0x9e3779b97f4a7c15) >> 32) % WATCHES;
@@ -241,7 +230,7 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
 {
     struct entry       *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
     struct load_sample *s = &e->sample;
-    uint64_t            client = load_client(l->env);
+    uint64_t            client = env_request(l->env).client;
 
     load_key_set(&s->key, key);
     s->low = s->high = s->key;
@@ -255,6 +244,11 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
     entries_add(l, &l->fresh, e);
     if (l->fresh.count % BURST == 0)
         l->period_us *= 2;
+}
+
+void load_set_client(struct env *env, uint64_t node_id)
+{
+    env_set_request_client(env, node_id);
 }
 
 void load_note_read(struct load *l, uint64_t txn_id, slice key)

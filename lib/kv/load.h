@@ -61,12 +61,10 @@ void         load_free(struct load *l);
 /* Count what this store serves in `l`, which is borrowed; NULL ends that. */
 void         kv_set_load(struct kv *kv, struct load *l);
 
-/* ---- requests; these accept NULL ---- */
+/* ---- requests, for the client of env_request(); these accept NULL ---- */
 
-/* The running fiber works for a client of that node from now on; 0: of this node. */
-void     load_set_client(struct env *env, uint64_t node_id);
-/* What was set; 0 outside fibers. */
-uint64_t load_client(const struct env *env);
+/* The running fiber works for a client of that node from now on. */
+void load_set_client(struct env *env, uint64_t node_id);
 
 void load_note_read(struct load *l, uint64_t txn_id, slice key);
 void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan);

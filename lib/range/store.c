@@ -1,4 +1,5 @@
 /* The store: its replicas by id and by key, opening and closing. */
+#include "env/request.h"
 #include "range/store_internal.h"
 
 #include "range/keys.h"
@@ -107,7 +108,7 @@ status store_spawn(struct store *s, const char *name, env_fn *fn, void *arg)
 
     if (s->is_closing)
         return status_new(ST_ADMIN_SHUTDOWN, "the store is closing");
-    st = env_spawn(s->env, name, fn, arg, NULL);
+    st = env_spawn_service(s->env, name, fn, arg, NULL);
     if (st_ok(st))
         s->background++;
     return st;

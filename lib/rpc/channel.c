@@ -28,6 +28,11 @@ static bool is_loop(const struct channel *ch)
     return ch->stream.conn == NULL;
 }
 
+static bool is_between_nodes(const struct channel *ch)
+{
+    return ch->peer.node_id != 0 && ch->rpc->self.node_id != 0;
+}
+
 static bool may_fail(const struct channel *ch)
 {
     return UNLIKELY(ch->rpc->faults != NULL) && !is_loop(ch);
@@ -122,6 +127,19 @@ uint64_t channel_put(struct channel *ch, enum frame_kind kind, uint16_t method, 
     size_t       before = ch->out.size;
 
     frame_put(&ch->out, &f, message);
+    metric_add(&ch->metrics->messages_sent, 1);
+    return queued_more(ch, before);
+}
+
+/* As channel_put(), with the context of the running fiber. Nodes tell it only to each other. */
+static uint64_t put_request(struct channel *ch, uint64_t call, const struct request *q, size_t size)
+{
+    struct frame           f = frame_of(ch, FRAME_REQUEST, (uint16_t)q->method, call);
+    struct request_context context = env_request(ch->rpc->env);
+    size_t                 before = ch->out.size;
+    bool                   fits = size <= RPC_MESSAGE_MAX - FRAME_CONTEXT_SIZE_MAX;
+
+    frame_put_request(&ch->out, &f, fits && is_between_nodes(ch) ? &context : NULL, q->message);
     metric_add(&ch->metrics->messages_sent, 1);
     return queued_more(ch, before);
 }
@@ -414,7 +432,7 @@ static status await_answer(struct channel *ch, struct call *c)
     return STATUS_OK;
 }
 
-static status call_send(struct channel *ch, struct request *q)
+static status call_send(struct channel *ch, struct request *q, size_t size)
 {
     struct call c = {.request = q};
     uint64_t    id = ++ch->call_last;
@@ -422,7 +440,7 @@ static status call_send(struct channel *ch, struct request *q)
 
     env_cond_init(&c.answered);
     umap_put(&ch->calls, id, &c);
-    c.place = channel_put(ch, FRAME_REQUEST, (uint16_t)q->method, id, q->message);
+    c.place = put_request(ch, id, q, size);
     st = await_answer(ch, &c);
     env_cond_deinit(&c.answered);
     if (c.done) {
@@ -448,7 +466,7 @@ status channel_call(struct channel *ch, struct request *q)
     ch->users++;
     st = await_room(ch, size, q->deadline_us);
     if (st_ok(st))
-        st = call_send(ch, q);
+        st = call_send(ch, q, size);
     channel_leave(ch);
     return st;
 }
@@ -463,6 +481,8 @@ struct served {
     struct arena     *arena;
     ProtobufCMessage *request;
     bool              cancelled; /* nobody waits for the answer */
+
+    struct request_context context;
 };
 
 static void handler_enter(struct handler *h)
@@ -521,6 +541,7 @@ static void served_main(struct env *env, void *arg)
     ProtobufCMessage *answer = NULL;
 
     s->fiber = fiber_self(env);
+    env_set_request(env, s->context);
     if (!s->cancelled) {
         status st =
             s->handler->on_call(s->handler->ctx, &s->channel->peer, s->request, s->arena, &answer);
@@ -539,7 +560,7 @@ static status check_method(const struct channel *ch, const struct frame *f)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "method %u is not known here", f->method);
     if (m->class != ch->class || m->is_call != (f->kind == FRAME_REQUEST))
         return status_new(ST_PROTOCOL_VIOLATION, "%s is not sent like this", m->name);
-    if (!m->for_strangers && (ch->peer.node_id == 0 || ch->rpc->self.node_id == 0))
+    if (!m->for_strangers && !is_between_nodes(ch))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s is for nodes of one cluster", m->name);
     return STATUS_OK;
 }
@@ -582,6 +603,16 @@ static status serve_message(struct channel *ch, const struct frame *f, slice pay
     return STATUS_OK;
 }
 
+static status take_context(const struct channel *ch, slice *payload, struct request_context *out)
+{
+    TRY_RETURN(frame_take_context(payload, out));
+    if (!is_between_nodes(ch))
+        *out = (struct request_context){0};
+    else if (out->client == 0)
+        out->client = ch->peer.node_id;
+    return STATUS_OK;
+}
+
 static status served_start(struct channel *ch, const struct frame *f, struct handler *h,
                            slice payload)
 {
@@ -595,6 +626,7 @@ static status served_start(struct channel *ch, const struct frame *f, struct han
                          .handler = h,
                          .id = f->call,
                          .arena = arena_new(env_heap(ch->rpc->env), NULL)};
+    TRY(st, take_context(ch, &payload, &s->context), fail);
     TRY(st, message_unpack(&ch->rpc->types, h->type, payload, s->arena, &s->request), fail);
     TRY(st, env_spawn(ch->rpc->env, "rpc call", served_main, s, NULL), fail);
     umap_put(&ch->served, s->id, s);

@@ -6,6 +6,8 @@
 enum {
     READER_SIZE = 64 << 10,    /* one read of this size empties most sockets */
     READER_KEEP_MAX = 1 << 20, /* a larger buffer is given back when it is empty */
+    CONTEXT_TAG = 0x7ffa,      /* as u16 */
+    CONTEXT_HEAD_SIZE = 3,
 };
 
 /* ---- out ---- */
@@ -22,21 +24,63 @@ static void header_put(char *p, const struct frame *f, uint32_t payload_sum)
     put_u32le(p, crc32c(0, p + 4, FRAME_HEADER_SIZE - 4));
 }
 
-void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message)
+/* Returns its size. */
+static size_t context_put(char *p, const struct request_context *c)
+{
+    size_t size = CONTEXT_HEAD_SIZE + sizeof c->trace;
+
+    if (c == NULL || (c->trace == 0 && c->client == 0))
+        return 0;
+    put_u16le(p, CONTEXT_TAG);
+    put_u64le(p + CONTEXT_HEAD_SIZE, c->trace);
+    size += put_varint(p + size, c->client);
+    size += put_varint(p + size, c->role);
+    size += put_varint(p + size, c->priority);
+    p[CONTEXT_HEAD_SIZE - 1] = (char)(size - CONTEXT_HEAD_SIZE);
+    ASSERT(size <= FRAME_CONTEXT_SIZE_MAX);
+    return size;
+}
+
+void frame_put_request(struct buf *out, const struct frame *f,
+                       const struct request_context *context, const ProtobufCMessage *message)
 {
     struct frame whole = *f;
-    size_t       size = message != NULL ? protobuf_c_message_get_packed_size(message) : 0;
-    char        *p = buf_reserve(out, FRAME_HEADER_SIZE + size);
+    size_t       packed = message != NULL ? protobuf_c_message_get_packed_size(message) : 0;
+    char        *p = buf_reserve(out, FRAME_HEADER_SIZE + FRAME_CONTEXT_SIZE_MAX + packed);
+    size_t       size = context_put(p + FRAME_HEADER_SIZE, context);
 
+    if (packed > 0)
+        size += protobuf_c_message_pack(message, (uint8_t *)p + FRAME_HEADER_SIZE + size);
     ASSERT(size <= UINT32_MAX);
     whole.size = (uint32_t)size;
-    if (size > 0)
-        protobuf_c_message_pack(message, (uint8_t *)p + FRAME_HEADER_SIZE);
     header_put(p, &whole, crc32c(0, p + FRAME_HEADER_SIZE, size));
     buf_advance(out, FRAME_HEADER_SIZE + size);
 }
 
+void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message)
+{
+    frame_put_request(out, f, NULL, message);
+}
+
 /* ---- in ---- */
+
+status frame_take_context(slice *payload, struct request_context *out)
+{
+    slice    tag, fields, trace;
+    uint64_t role, priority;
+
+    *out = (struct request_context){0};
+    if (payload->size < sizeof(uint16_t) || get_u16le(payload->data) != CONTEXT_TAG)
+        return STATUS_OK;
+    if (!take_bytes(payload, sizeof(uint16_t), &tag) || !take_sized(payload, &fields) ||
+        !take_bytes(&fields, sizeof out->trace, &trace) || !take_varint(&fields, &out->client) ||
+        !take_varint(&fields, &role) || role > UINT32_MAX || !take_varint(&fields, &priority))
+        return status_new(ST_PROTOCOL_VIOLATION, "the context of a request cannot be read");
+    out->trace = get_u64le(trace.data);
+    out->role = (uint32_t)role;
+    out->priority = priority == REQUEST_NORMAL ? REQUEST_NORMAL : REQUEST_LOW;
+    return STATUS_OK;
+}
 
 bool frame_has_magic(const char header[FRAME_HEADER_SIZE])
 {

@@ -8,7 +8,7 @@
  *     14  method    u16; 0 where the kind needs none
  *     16  call      u64
  *     24  clock     u64, the newest timestamp that the sender knows of
- *     32  payload   a protobuf message
+ *     32  payload   a protobuf message; that of a request may begin with the context (below)
  *
  * Integers are little-endian, checksums CRC-32C. The header has one of its own, so that a size is
  * believed only when it is what was sent. */
@@ -19,9 +19,10 @@
 
 #include "base/buf.h"
 #include "base/status.h"
+#include "env/request.h"
 #include "hlc/hlc.h"
 
-enum { FRAME_HEADER_SIZE = 32 };
+enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 32 };
 
 /* The call id of a hello: "LINRPC\r\n". Whatever else comes first is no node. */
 #define FRAME_MAGIC UINT64_C(0x0a0d4350524e494c)
@@ -54,6 +55,20 @@ struct frame {
 
 /* Append the frame with `message`, or with an empty payload when it is NULL. */
 void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message);
+
+/* The same for a request, whose payload begins with its context unless that is all zeroes. The
+ * context has the form of field 2047 of the message, so a node that knows none skips it.
+ *
+ *     fa 7f     the field's tag
+ *     size      u8, below 128, of the rest; a reader skips what stands behind `priority`
+ *     trace     u64
+ *     client    varint; 0: the sender
+ *     role      varint
+ *     priority  varint; one that is not known counts as low */
+void   frame_put_request(struct buf *out, const struct frame *f,
+                         const struct request_context *context, const ProtobufCMessage *message);
+/* Take the context off the payload of a request; zeroes if it has none. PROTOCOL_VIOLATION. */
+status frame_take_context(slice *payload, struct request_context *out) MUST_CHECK;
 
 /* Whether these bytes are the header of a hello, by its call id alone. */
 bool frame_has_magic(const char header[FRAME_HEADER_SIZE]);

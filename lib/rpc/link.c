@@ -234,7 +234,7 @@ void link_want(struct link *l)
     l->state = LINK_DIALLING;
     l->node->refs++;
     rpc_enter(r);
-    st = env_spawn(r->env, "rpc link", link_main, l, NULL);
+    st = env_spawn_service(r->env, "rpc link", link_main, l, NULL);
     if (st_ok(st))
         return;
     l->node->refs--;

@@ -292,7 +292,7 @@ static struct channel *loop_get(struct rpc *r, enum rpc_class class)
     ch->peer = r->self;
     ch->reader.payload_max = RPC_MESSAGE_MAX;
     rpc_enter(r);
-    st = env_spawn(r->env, "rpc loop", loop_main, ch, NULL);
+    st = env_spawn_service(r->env, "rpc loop", loop_main, ch, NULL);
     if (st_ok(st)) {
         r->loops[class] = ch;
         return ch;

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hmap.h"
-#include "kv/load.h"
+#include "env/request.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
 #include "ship/ship.pb-c.h"
@@ -359,7 +359,7 @@ static void twin_main(struct env *env, void *arg)
 
     c->fiber = fiber_self(env);
     fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
-    load_set_client(env, t->node_id);
+    env_set_request_client(env, t->node_id);
     st = session_open_twin(all->sql, buf_slice(&t->tentative), &c->sink.base, &t->host, &c->session,
                            &t->home);
     if (st_ok(st)) {
@@ -395,7 +395,7 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
     if (all->is_stopping || all->count >= all->count_max)
         return NULL;
     t = heap_must_alloc(heap, 1, sizeof *t);
-    st = env_spawn(all->env, "twin", twin_main, t, NULL);
+    st = env_spawn_service(all->env, "twin", twin_main, t, NULL);
     if (!st_ok(st)) {
         st_clear(st);
         heap_free(t);

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/durable_internal.h"
 #include "storage/log_end.h"
 #include "storage/store_files.h"
@@ -269,7 +270,7 @@ static void start_relief(struct durable *d)
     if (d->is_relieving || d->is_closing || env_mono_us(d->env) < d->relief_at_us)
         return;
     d->is_relieving = true;
-    status st = env_spawn(d->env, "log relief", relief_fiber, d, NULL);
+    status st = env_spawn_service(d->env, "log relief", relief_fiber, d, NULL);
     if (!st_ok(st)) {
         d->is_relieving = false;
         st_clear(st);
@@ -291,7 +292,7 @@ static void start_background(struct durable *d)
     if (!is_checkpoint_due(d))
         return;
     d->is_checkpointing = true;
-    status st = env_spawn(d->env, "checkpoint", checkpoint_fiber, d, NULL);
+    status st = env_spawn_service(d->env, "checkpoint", checkpoint_fiber, d, NULL);
     if (!st_ok(st)) {
         d->is_checkpointing = false;
         st_clear(st);

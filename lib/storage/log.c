@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 
+#include "env/request.h"
 #include "storage/durable_internal.h"
 #include "storage/store_files.h"
 
@@ -275,7 +276,7 @@ void log_prepare_next(struct durable *d)
         d->offset < d->current.size / 2 || env_mono_us(d->env) < d->prepare_at_us)
         return;
     d->is_preparing = true;
-    status st = env_spawn(d->env, "log prepare", prepare_fiber, d, NULL);
+    status st = env_spawn_service(d->env, "log prepare", prepare_fiber, d, NULL);
     if (!st_ok(st)) {
         d->is_preparing = false;
         st_clear(st);
@@ -303,7 +304,7 @@ void log_write_back(struct durable *d)
         d->offset < d->written_back + WRITE_BACK_SIZE)
         return;
     d->is_writing_back = true;
-    st = env_spawn(d->env, "log write-back", write_back_fiber, d, NULL);
+    st = env_spawn_service(d->env, "log write-back", write_back_fiber, d, NULL);
     if (!st_ok(st)) {
         d->is_writing_back = false;
         st_clear(st);

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 
+#include "env/request.h"
 #include "storage/durable_internal.h"
 
 enum {
@@ -300,7 +301,7 @@ static void start_tidying(struct raft_log *l)
     if (l->is_tidying || l->d->is_closing || l->d->e->state == ENGINE_STOPPED)
         return;
     l->is_tidying = true;
-    st = env_spawn(l->d->env, "log tidy", tidy_fiber, l, NULL);
+    st = env_spawn_service(l->d->env, "log tidy", tidy_fiber, l, NULL);
     if (!st_ok(st)) {
         l->is_tidying = false;
         st_clear(st);

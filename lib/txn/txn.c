@@ -2,10 +2,10 @@
 #include "txn/txn.h"
 
 #include "base/assert.h"
+#include "env/request.h"
 #include "kv/batch.h"
 #include "kv/bulk.h"
 #include "kv/clocks.h"
-#include "kv/load.h"
 #include "txn/batch.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
@@ -222,7 +222,7 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
     t->account = options->account;
     t->kv.owner.id = t->id;
     t->kv.owner.process_id = options->process_id;
-    t->kv.client = load_client(s->env);
+    t->kv.client = env_request(s->env).client;
     t->seq = 1;
     t->can_batch = kv_can_batch(s->kv);
     list_push_back(&s->active, &t->link);

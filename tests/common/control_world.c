@@ -165,3 +165,19 @@ const char *control_node_ask(struct control_node *n, slice request, const char *
     buf_deinit(&q.reply.body);
     return buf_cstr(&n->answer);
 }
+
+void control_node_insist(struct control_node *n, const char *request)
+{
+    for (int i = 0; strncmp(control_node_ask(n, slice_cstr(request), NULL), "200", 3) != 0; i++) {
+        ASSERT(i < 300);
+        sim_run_us(n->sim, 100 * 1000);
+    }
+}
+
+void control_node_move_lease(struct control_node *n, int range, int to)
+{
+    char request[80];
+
+    snprintf(request, sizeof request, "POST /api/v1/ranges/%d/lease\n{\"to\":%d}", range, to);
+    control_node_insist(n, request);
+}

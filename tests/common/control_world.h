@@ -36,5 +36,9 @@ void                  control_node_restart(struct control_node *n);
 /* Run the world until the node has answered: "200 {...}", valid until its next answer. `request` is
  * "METHOD /path?query", and a body after a line end. `key` is its Idempotency-Key, or NULL. */
 const char *control_node_ask(struct control_node *n, slice request, const char *key);
+/* Repeat the request until it succeeds; that it does is asserted. */
+void        control_node_insist(struct control_node *n, const char *request);
+/* Give the lease of a range to a node in that way. */
+void        control_node_move_lease(struct control_node *n, int range, int to);
 
 #endif

@@ -165,23 +165,14 @@ static void hang_up(struct scene *s)
 
 /* ---- the cluster ---- */
 
-/* Repeat the request until it succeeds. */
 static void insist(struct scene *s, const char *request)
 {
-    for (int i = 0;
-         strncmp(control_node_ask(&s->w->nodes[GATEWAY], slice_cstr(request), NULL), "200", 3) != 0;
-         i++) {
-        ASSERT(i < 300);
-        sim_run_us(s->sim, 100 * MS);
-    }
+    control_node_insist(&s->w->nodes[GATEWAY], request);
 }
 
 static void move_lease(struct scene *s, int range, int node)
 {
-    char request[80];
-
-    snprintf(request, sizeof request, "POST /api/v1/ranges/%d/lease\n{\"to\":%d}", range, node);
-    insist(s, request);
+    control_node_move_lease(&s->w->nodes[GATEWAY], range, node);
 }
 
 static void stop_main(struct env *env, void *arg)

@@ -2,6 +2,7 @@
  *
  * One fiber looks at the head for all sessions, so a cancelled statement leaves the others alone.
  * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
+#include "env/request.h"
 #include "kv/call_all.h"
 #include "kv/kv.h"
 #include "sql/catalog/head.h"
@@ -118,7 +119,7 @@ static void start_enrolling(struct catalog *c)
     if (l->enroller != NULL)
         fiber_join(l->enroller);
     l->enroller = NULL;
-    st_clear(env_spawn(c->env, "catalog-enrol", enrol_main, c, &l->enroller));
+    st_clear(env_spawn_service(c->env, "catalog-enrol", enrol_main, c, &l->enroller));
     if (l->enroller != NULL)
         l->enrol_from_us = UINT64_MAX;
 }
@@ -175,7 +176,7 @@ static status want_look(struct catalog *c, uint64_t number)
     struct catalog_lease *l = &c->lease;
 
     if (l->keeper == NULL) {
-        TRY_RETURN(env_spawn(c->env, "catalog-lease", keeper_main, c, &l->keeper));
+        TRY_RETURN(env_spawn_service(c->env, "catalog-lease", keeper_main, c, &l->keeper));
         fiber_set_priority(l->keeper, ENV_PRIORITY_IO);
     }
     l->wanted = MAX(l->wanted, number);

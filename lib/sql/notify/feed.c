@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/codec.h"
+#include "env/request.h"
 #include "kv/kv.h"
 #include "sql/notify/lanes.h"
 #include "sql/session/sessions.pb-c.h"
@@ -273,7 +274,7 @@ static status start(struct feed *f)
 {
     if (f->fiber != NULL)
         return STATUS_OK;
-    return env_spawn(f->env, "notifications", feed_main, f, &f->fiber);
+    return env_spawn_service(f->env, "notifications", feed_main, f, &f->fiber);
 }
 
 static void note_news(struct feed *f)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/env.h"
+#include "env/request.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/session_internal.h"
@@ -101,6 +102,7 @@ static void analyze_main(struct env *env, void *arg)
             st_clear(env_wait(env, &server->analyze_due, 0));
             continue;
         }
+        env_begin_request(env, 0, REQUEST_LOW);
         st = analyze(server, oid, false);
         if (!st_ok(st) && !server->analyze_stopping)
             log_warn(env_log(env), "statistics could not be taken", kv_u64("table", oid),

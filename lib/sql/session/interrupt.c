@@ -6,6 +6,7 @@
  * that waits for a lock, or for COPY's next line, cannot look at the clock itself. */
 #include "base/assert.h"
 #include "env/env.h"
+#include "env/request.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
 
@@ -95,6 +96,7 @@ void interruptible_begin(struct sql_session *s)
     mem_member_begin(&s->account);
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
+    env_begin_request(server->env, s->context.user_oid, REQUEST_NORMAL);
     s->deadline_us = 0;
     s->deadline_kind = INTERRUPT_TIMEOUT;
     if (limit_ms > 0 && (timeout_ms == 0 || limit_ms < timeout_ms)) {

@@ -3,6 +3,7 @@
 #include "base/hmap.h"
 #include "base/log.h"
 #include "env/env.h"
+#include "env/request.h"
 #include "kv/kv.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/change.h"
@@ -116,6 +117,7 @@ static void sweeper_main(struct env *env, void *arg)
     while (!w->is_stopping) {
         uint64_t end_us = env_deadline(env, ROUND_US);
 
+        env_begin_request(env, 0, REQUEST_LOW);
         w->round++;
         w->is_due = true;
         while (!w->is_stopping && env_mono_us(env) < end_us) {

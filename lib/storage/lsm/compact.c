@@ -1,6 +1,7 @@
 /* Compaction: fibers that feed a merge (merge.h) and write what it makes. */
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/merge.h"
 
@@ -489,7 +490,7 @@ static status start(struct lsm *l, struct pick *p)
 
     *task = (struct task){.lsm = l, .pick = p, .drops = l->drops};
     add_pick(l, p);
-    st = env_spawn(l->base.env, "compaction", compaction_fiber, task, NULL);
+    st = env_spawn_service(l->base.env, "compaction", compaction_fiber, task, NULL);
     if (!st_ok(st)) {
         remove_pick(l, p);
         heap_free(task);
@@ -540,7 +541,7 @@ static void start_rest(struct lsm *l)
     if (l->is_resting || l->is_closing || level0_tables(l) < REST_TABLES)
         return;
     l->is_resting = true;
-    st = env_spawn(l->base.env, "level 0 at rest", rest_fiber, l, NULL);
+    st = env_spawn_service(l->base.env, "level 0 at rest", rest_fiber, l, NULL);
     if (!st_ok(st)) {
         l->is_resting = false;
         st_clear(st);

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/table_writer.h"
 
@@ -304,7 +305,7 @@ void lsm_start_flush(struct lsm *l)
     if (l->is_flushing || list_empty(&l->waiting))
         return;
     l->is_flushing = true;
-    st = env_spawn(l->base.env, "flush", flush_fiber, l, NULL);
+    st = env_spawn_service(l->base.env, "flush", flush_fiber, l, NULL);
     if (!st_ok(st)) {
         l->is_flushing = false;
         st_clear(st); /* the next rotation tries again */

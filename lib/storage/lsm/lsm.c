@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/lsm/bloom.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/store_files.h"
@@ -143,7 +144,7 @@ static void start_deletion(struct lsm *l)
     if (l->is_deleting)
         return;
     l->is_deleting = true;
-    st = env_spawn(l->base.env, "table deletion", deletion_fiber, l, NULL);
+    st = env_spawn_service(l->base.env, "table deletion", deletion_fiber, l, NULL);
     if (!st_ok(st)) {
         l->is_deleting = false;
         st_clear(st); /* the next one, or the next opening, tries again */

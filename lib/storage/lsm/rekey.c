@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/store_files.h"
 
@@ -112,7 +113,7 @@ static status start_fiber(struct lsm *l)
 {
     if (l->is_rekeying || !has_work(l))
         return STATUS_OK;
-    TRY_RETURN(env_spawn(l->base.env, "rekey", rekey_fiber, l, NULL));
+    TRY_RETURN(env_spawn_service(l->base.env, "rekey", rekey_fiber, l, NULL));
     l->is_rekeying = true;
     return STATUS_OK;
 }

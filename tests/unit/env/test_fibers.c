@@ -522,34 +522,6 @@ static void big_stack_is_big(void **state)
     run_on_worker(NULL, big_stack_body, NULL);
 }
 
-/* ---- locals ---- */
-
-static void keep_local(struct env *env, void *arg)
-{
-    assert_null(fiber_local(fiber_self(env)));
-    fiber_set_local(fiber_self(env), arg);
-    env_yield(env);
-    assert_ptr_equal(fiber_local(fiber_self(env)), arg);
-}
-
-static void local_body(struct env *env, void *arg)
-{
-    struct fiber *f[2];
-    int           a, b;
-
-    (void)arg;
-    assert_st_ok(env_spawn(env, "a", keep_local, &a, &f[0]));
-    assert_st_ok(env_spawn(env, "b", keep_local, &b, &f[1]));
-    fiber_join(f[0]);
-    fiber_join(f[1]);
-}
-
-static void locals_are_per_fiber(void **state)
-{
-    (void)state;
-    run_on_worker(NULL, local_body, NULL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -568,7 +540,6 @@ int main(void)
         T("recursion sees the end of its stack coming", recursion_sees_its_limit),
         T("a stack overflow ends in the guard page", overflow_hits_the_guard),
         T("the big stack is big, and usable again after each call", big_stack_is_big),
-        T("each fiber has a local of its own", locals_are_per_fiber),
     };
 
     return cmocka_run_group_tests_name("env fibers", tests, NULL, NULL);
