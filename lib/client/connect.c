@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "sql/catalog/descriptor.h"
 
 #define HOST_DEFAULT     "127.0.0.1"
 #define DATABASE_DEFAULT "defaultdb"
@@ -127,15 +128,20 @@ static bool lacks_database(const PGconn *conn)
     return strstr(PQerrorMessage(conn), buf_cstr(&message)) != NULL;
 }
 
-/* A new store has such a database, with the OID 7, for psql. Scripts of the founder that name no
+/* A new store has such a database for psql. Scripts of the founder that name no
  * database rely on defaultdb. */
 static bool is_in_founders_database(PGconn *conn)
 {
     if (PQstatus(conn) != CONNECTION_OK || strcmp(PQdb(conn), "postgres") == 0)
         return false;
 
-    PGresult *r = PQexec(conn, "SELECT FROM pg_catalog.pg_database WHERE oid = 7 AND datname = "
-                               "pg_catalog.current_database()");
+    SCOPED(buf) struct buf query = {0};
+
+    buf_printf(&query,
+               "SELECT FROM pg_catalog.pg_database WHERE oid = %d AND datname = "
+               "pg_catalog.current_database()",
+               OID_DATABASE_FOUNDER);
+    PGresult *r = PQexec(conn, buf_cstr(&query));
     bool      found = PQntuples(r) == 1;
 
     PQclear(r);

@@ -6,7 +6,7 @@
 #include "sql/session/libraries.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 static struct sql_context context_of(const struct control_plane *p)
 {

@@ -8,6 +8,7 @@
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/context.h"
+#include "sql/eval/services.h"
 #include "sql/table/table.h"
 
 struct tables {
@@ -265,7 +266,7 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
                        size_t *key_count)
 {
     SCOPED(buf) struct buf   parts = {0}, key = {0};
-    struct sql_context       c = {.env = env, .catalog = t->view};
+    struct sql_context       c = {.env = env, .catalog = t->view, .services = &sql_services};
     const struct index_desc *x;
     struct place             at;
 

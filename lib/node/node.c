@@ -33,7 +33,6 @@
 #include "pgwire/server.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
-#include "sql/sequence/sequence.h"
 #include "sql/session/session.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"

@@ -10,13 +10,15 @@
 #include "base/arena.h"
 #include "base/slice.h"
 #include "base/status.h"
+#include "sql/datum.h"
 
 struct catalog;
 struct catalog_view;
-struct deferred_checks; /* exec/write.h */
+struct deferred_checks; /* write/write.h */
 struct env;
 struct sequence_session;
-struct sql_facts; /* catalog/facts.h */
+struct sql_context;
+struct sql_facts; /* sql/facts.h */
 struct sql_session;
 struct txn;
 
@@ -51,15 +53,27 @@ struct sql_settings {
     uint64_t generation;         /* grows when a plan made before may mean something else */
 };
 
+struct record_shape; /* types/record.h */
+struct type;
+
+/* What types and functions need of the rooms above them. They ask through record_shape_of() and
+ * domain_check(), which have the contracts. The one table is in eval/services.h. */
+struct sql_services {
+    status (*composite_shape)(struct sql_context *c, struct arena *a, uint32_t type,
+                              const struct record_shape **out);
+    status (*check_domain)(struct sql_context *c, const struct type *t, datum v, bool null);
+};
+
 struct sql_context {
     struct env         *env;
     struct mem_account *account; /* the session's; NULL in unit tests */
     struct sql_session *session; /* NULL: there is no client */
     struct catalog_view
         *catalog; /* names and descriptors as the transaction sees them; may be NULL in tests */
-    struct txn             *txn; /* the running transaction; NULL outside of one */
-    /* The node\'s zones (types/timezone.h); NULL: only UTC and offsets are known. */
-    struct time_zones      *time_zones;
+    const struct sql_services *services; /* needed wherever there is a catalog */
+    struct txn                *txn;      /* the running transaction; NULL outside of one */
+    /* The node's zones (types/timezone.h); NULL: only UTC and offsets are known. */
+    struct time_zones         *time_zones;
     struct deferred_checks *deferred; /* foreign keys to check at commit; the session's. NULL: all
                                          are checked when their statement ends */
     uint32_t busy_table; /* set with a 40001: another attempt must wait for this table's job */

@@ -9,7 +9,7 @@
 #include "sql/func/text/text.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 #include "sql/types/string.h"
 
 enum { LOCK_TIMEOUT_US = 30 * 1000 * 1000 };

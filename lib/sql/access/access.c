@@ -181,3 +181,37 @@ status access_check_function(struct catalog_view *v, uint32_t role, uint32_t oid
     TRY_RETURN(catalog_view_prove(v));
     return access_check(v, role, ACL_ON_FUNCTION, oid, ACL_EXECUTE);
 }
+
+bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
+{
+    return t->row_security && !access_bypasses_rls(v, role) &&
+           (t->forces_row_security || !access_has_role(v, role, t->owner_oid));
+}
+
+/* ---- look-ups by name ---- */
+
+static bool may_use_schema(const struct catalog_view *v, uint32_t role, uint32_t oid)
+{
+    return access_has(v, role, ACL_ON_SCHEMA, oid, ACL_USAGE);
+}
+
+static status check_schema(const struct catalog_view *v, uint32_t role, uint32_t oid)
+{
+    return access_check(v, role, ACL_ON_SCHEMA, oid, ACL_USAGE);
+}
+
+static status check_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                          const char *index)
+{
+    if (index == NULL || access_has_role(v, role, t->owner_oid))
+        return access_check_owner(v, role, t);
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of index %s", index);
+}
+
+void access_look_up_as(struct catalog_view *v, const uint32_t *role)
+{
+    static const struct name_guards guards = {
+        .may_use_schema = may_use_schema, .check_schema = check_schema, .check_owner = check_owner};
+
+    catalog_view_set_role(v, role, &guards);
+}

@@ -10,6 +10,10 @@
 #include "sql/access/acl.h"
 #include "sql/catalog/catalog.h"
 
+/* Let the view look names up as *role, which is borrowed and may change. A schema without USAGE is
+ * left out of the search path, and refuses names qualified with it. */
+void access_look_up_as(struct catalog_view *v, const uint32_t *role);
+
 /* ---- roles ---- */
 
 bool access_is_superuser(const struct catalog_view *v, uint32_t role);
@@ -42,6 +46,8 @@ status access_check_relation(const struct catalog_view *v, uint32_t role,
 /* "must be owner of table t" */
 status access_check_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
     MUST_CHECK;
+/* Whether the table's policies limit what `role` reads and writes. */
+bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 
 /* ---- anything else with an OID ---- */
 

@@ -7,25 +7,6 @@
 #include "base/slice.h"
 #include "sql/catalog/descriptor.h"
 
-/* Stored. A set of privileges is a uint32_t with their grant options in the upper half. */
-enum privilege {
-    ACL_INSERT = 1 << 0,
-    ACL_SELECT = 1 << 1,
-    ACL_UPDATE = 1 << 2,
-    ACL_DELETE = 1 << 3,
-    ACL_TRUNCATE = 1 << 4,
-    ACL_REFERENCES = 1 << 5,
-    ACL_TRIGGER = 1 << 6,
-    ACL_EXECUTE = 1 << 7,
-    ACL_USAGE = 1 << 8,
-    ACL_CREATE = 1 << 9,
-    ACL_TEMPORARY = 1 << 10,
-    ACL_CONNECT = 1 << 11,
-    ACL_SET = 1 << 12,
-    ACL_ALTER_SYSTEM = 1 << 13,
-    ACL_ALL = (1 << 14) - 1,
-};
-
 #define ACL_LETTERS "arwdDxtXUCTcsA" /* in the order of the bits */
 
 static inline uint32_t acl_options_for(uint32_t privileges)

@@ -2,7 +2,7 @@
 #include "sql/catalog/collation.h"
 
 /* Which collation a comparison uses: PostgreSQL 15 section 24.2.1. This file finds the conflicts,
- * which are errors; collation/apply.h does the rest. They are looked for where a query names a
+ * which are errors; bind/collate.h does the rest. They are looked for where a query names a
  * collation, or reads a column that has one other than the usual. */
 
 enum strength { COLLATION_NONE, COLLATION_IMPLICIT, COLLATION_CONFLICT, COLLATION_EXPLICIT };

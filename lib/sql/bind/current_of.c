@@ -2,7 +2,6 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/facts.h"
-#include "sql/plan/node.h"
 
 /* ---- keys ---- */
 

@@ -3,7 +3,7 @@
 #include "sql/bind/stored_form.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/collation.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 /* Expressions as PostgreSQL's ruleutils.c prints them: parentheses around every operator, casts as
  * (x)::type, implicit ones left out where the type is certain without them. The pretty form drops

@@ -75,7 +75,7 @@ struct expr {
     /* Planner: a condition that hides rows; 1: of a policy, more: of views from the inside out. It
      * runs before any condition beside it that can fail, unless that has a lower number. 0: none. */
     uint8_t        guard;
-    bool           is_ascii; /* for fn_call.is_ascii: collation/apply.h sets it */
+    bool           is_ascii; /* for fn_call.is_ascii: bind/collate.h sets it */
     union {
         struct {
             datum value;

@@ -313,4 +313,10 @@ status conflict_lacks_arbiter(void) MUST_CHECK;
 bool expr_calls_volatile(struct expr *e);
 bool query_calls_volatile(struct query *q);
 
+/* A column of a table reference that is none: the row's identity (struct table_row's key). */
+enum {
+    ROW_KEY_COLUMN = -1,
+    ROW_PRESENT_COLUMN = -2 /* of any table: true; null where an outer join found no row */
+};
+
 #endif

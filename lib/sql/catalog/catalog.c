@@ -1,7 +1,6 @@
 #include "sql/catalog/internal.h"
 
 #include "range/keys.h"
-#include "sql/access/acl.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named.h"
 #include "sql/types/user.h"
@@ -133,9 +132,7 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
          .comment = "default template for new databases",
          .acl = &template_acl,
          .is_template = true},
-        {.oid = 7,
-         .name = superuser,
-         .owner_oid = OID_ROLE_BOOTSTRAP}, /* psql's default; see client/connect.c */
+        {.oid = OID_DATABASE_FOUNDER, .name = superuser, .owner_oid = OID_ROLE_BOOTSTRAP},
     };
     struct role_desc role = {.oid = OID_ROLE_BOOTSTRAP,
                              .name = superuser,

@@ -38,6 +38,9 @@ void catalog_see_write(struct catalog *c, slice key);
 /* A node of an older version may have changed descriptors. Never yields. */
 void catalog_note_change(struct catalog *c);
 
+/* For store_on_hand_over(): lets the next leaseholder continue sequences without a gap. */
+void MAY_YIELD sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins);
+
 /* What one transaction sees. `database` is the session's. Cheap: nothing is read before it is asked
  * for. The view hooks into the transaction's commit and rollback; it is valid until the transaction
  * has ended. MAY_YIELD. */
@@ -59,10 +62,7 @@ bool             catalog_view_is_proved(const struct catalog_view *v);
  * changes. Borrowed until it is set anew or the view is closed. */
 void catalog_view_set_search_path(struct catalog_view *v, const char *const *schemas, size_t count);
 
-/* Look names up as *role, which is borrowed and may change; before this call, as the bootstrap role.
- * A schema without USAGE is left out of the search path, and refuses names qualified with it. */
-void             catalog_view_set_role(struct catalog_view *v, const uint32_t *role);
-/* INSUFFICIENT_PRIVILEGE if that role lacks USAGE. Passes NULL, and a schema that does not exist. */
+/* INSUFFICIENT_PRIVILEGE if the view's role lacks USAGE. Passes NULL, and a schema that does not exist. */
 status MAY_YIELD catalog_check_usage(struct catalog_view *v, const char *schema) MUST_CHECK;
 
 /* Number that grows whenever anything a cached plan relies on may have changed: part of the plan
@@ -88,10 +88,21 @@ status catalog_hold_by_oid(struct catalog_view *v, uint32_t oid, enum table_hold
 
 /* Says whether `role` may take a hold on `t`. `index` is the name that was asked for if that is an
  * index's, else NULL. Asked before the wait for the lock and after it; must not yield. */
-typedef status   hold_guard(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
-                            const char *index);
+typedef status hold_guard(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
+                          const char *index);
 /* The guard of catalog_hold_by_name(). */
-hold_guard       catalog_guard_owner;
+hold_guard     catalog_guard_owner;
+
+/* What a look-up by name asks about the role. sql/access has the answers. */
+struct name_guards {
+    bool (*may_use_schema)(const struct catalog_view *v, uint32_t role, uint32_t schema_oid);
+    status (*check_schema)(const struct catalog_view *v, uint32_t role, uint32_t schema_oid);
+    hold_guard *check_owner;
+};
+/* For access_look_up_as(). Before this call the view has the bootstrap role, which may do anything. */
+void catalog_view_set_role(struct catalog_view *v, const uint32_t *role,
+                           const struct name_guards *guards);
+
 /* By name, with another guard (NULL: none). For the name of an index, *out is its table and *index
  * its position there; else *index is SIZE_MAX. */
 status MAY_YIELD catalog_hold_guarded(struct catalog_view *v, const char *schema, const char *name,

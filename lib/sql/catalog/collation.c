@@ -1,9 +1,7 @@
 #include "sql/catalog/collation.h"
 
-#include "sql/system/rows.h"
-#include "sql/func/text/collated.h"
-#include "sql/func/implement.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
+#include "sql/types/type.h"
 
 #define ICU_SUFFIX "-x-icu"
 
@@ -86,6 +84,14 @@ bool collation_by_oid(const struct catalog_view *v, struct arena *a, uint32_t oi
     return true;
 }
 
+uint32_t collation_builtin_at(size_t position)
+{
+    if (position < ARRAY_LEN(by_bytes))
+        return by_bytes[position].oid;
+    position -= ARRAY_LEN(by_bytes);
+    return position < ARRAY_LEN(locales) ? OID_FIRST_ICU + (uint32_t)position : 0;
+}
+
 /* 0: there is none. */
 static uint32_t builtin_by_name(const char *name)
 {
@@ -128,7 +134,7 @@ const char *collation_label(const struct catalog_view *v, struct arena *a, uint3
     return c.name;
 }
 
-static bool is_visible(struct catalog_view *v, const struct collation *c)
+bool collation_is_visible(struct catalog_view *v, const struct collation *c)
 {
     const struct named_desc *n = c->oid >= OID_FIRST_USER ? catalog_pin_named(v, c->oid) : NULL;
 
@@ -143,7 +149,7 @@ void collation_put_name(struct catalog_view *v, struct arena *a, uint32_t oid, b
     collation_by_oid(v, a, oid, &c);
     if (is_for_storage && oid >= OID_FIRST_USER) {
         c.name = stored_object_name(a, oid);
-    } else if (!is_visible(v, &c) && catalog_peek_schema(v, c.schema_oid) != NULL) {
+    } else if (!collation_is_visible(v, &c) && catalog_peek_schema(v, c.schema_oid) != NULL) {
         reg_quote_identifier(slice_cstr(catalog_peek_schema(v, c.schema_oid)->name), out);
         buf_put_u8(out, '.');
     }
@@ -237,115 +243,4 @@ status collation_check_keys(const struct catalog_view *v, const struct table_des
                                   "nondeterministic collations are not supported in primary keys, "
                                   "foreign keys, exclusion constraints and unique arrays"),
                        "Use a unique constraint, or the type citext.");
-}
-
-/* ---- what SQL shows ---- */
-
-static status collation_row(struct rows *r, uint32_t oid)
-{
-    struct collation c;
-
-    if (!rows_want_int(r, COLUMN_AT(pg_collation, oid), oid) ||
-        !collation_by_oid(r->v, r->a, oid, &c))
-        return STATUS_OK;
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_collation, oid), oid);
-    row_text(r, COLUMN_AT(pg_collation, collname), c.name);
-    row_int(r, COLUMN_AT(pg_collation, collnamespace), c.schema_oid);
-    row_int(r, COLUMN_AT(pg_collation, collowner), c.owner_oid);
-    row_char(r, COLUMN_AT(pg_collation, collprovider), (char)c.provider);
-    row_bool(r, COLUMN_AT(pg_collation, collisdeterministic), c.is_deterministic);
-    row_int(r, COLUMN_AT(pg_collation, collencoding), -1);
-    row_text(r, COLUMN_AT(pg_collation, collcollate),
-             c.provider == PROVIDER_LIBC ? c.locale : NULL);
-    row_text(r, COLUMN_AT(pg_collation, collctype), c.provider == PROVIDER_LIBC ? c.ctype : NULL);
-    row_text(r, COLUMN_AT(pg_collation, colliculocale),
-             c.provider == PROVIDER_ICU ? c.locale : NULL);
-    row_text(r, COLUMN_AT(pg_collation, collversion), c.version[0] != '\0' ? c.version : NULL);
-    return row_end(r);
-}
-
-static status each_collation(struct rows *r, status (*row)(struct rows *r, uint32_t oid))
-{
-    const struct named_desc **stored;
-    size_t                    count;
-
-    TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_COLLATION, &stored, &count));
-    for (size_t i = 0; i < ARRAY_LEN(by_bytes); i++)
-        TRY_RETURN(row(r, by_bytes[i].oid));
-    for (uint32_t i = 0; i < ARRAY_LEN(locales); i++)
-        TRY_RETURN(row(r, OID_FIRST_ICU + i));
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(row(r, stored[i]->oid));
-    return STATUS_OK;
-}
-
-status scan_pg_collation(struct rows *r)
-{
-    return each_collation(r, collation_row);
-}
-
-void row_collation_name(struct rows *r, size_t at, uint32_t oid)
-{
-    struct collation c;
-
-    if (!collation_by_oid(r->v, r->a, oid, &c))
-        return;
-    row_text(r, at, r->c->database);
-    row_text(r, at + 1, row_schema_name(r, c.schema_oid));
-    row_text(r, at + 2, c.name);
-}
-
-static status standard_row(struct rows *r, uint32_t oid)
-{
-    row_begin(r);
-    row_collation_name(r, COLUMN_AT(collations, collation_catalog), oid);
-    row_text(r, COLUMN_AT(collations, pad_attribute), "NO PAD");
-    return row_end(r);
-}
-
-status scan_collations(struct rows *r)
-{
-    return each_collation(r, standard_row);
-}
-
-FN(pg_collation_is_visible)
-{
-    struct catalog_view *v = call->context->catalog;
-    struct collation     c;
-
-    TRY_RETURN(catalog_view_prove(v));
-    *null = !collation_by_oid(v, call->arena, (uint32_t)args[0].i, &c);
-    out->b = !*null && is_visible(v, &c);
-    return STATUS_OK;
-}
-
-/* collate_query() has given the call the collation of its argument. */
-FN(pg_collation_for)
-{
-    const struct type *t = type_by_oid(call->arg_types[0]);
-    struct buf name    SCOPED(buf);
-
-    buf_init_in(&name, call->arena);
-    if (!t->collatable && t->oid != OID_UNKNOWN)
-        return status_new(ST_DATATYPE_MISMATCH, "collations are not supported by type %s",
-                          t->sql_name);
-    *null = !t->collatable || call->collation == 0;
-    if (!*null)
-        collation_put_name(call->context->catalog, call->arena, call->collation, false, &name);
-    return fn_return_text(call, buf_slice(&name), out);
-}
-
-FN(pg_collation_actual_version)
-{
-    struct collation c;
-
-    TRY_RETURN(catalog_view_prove(call->context->catalog));
-    if (!collation_by_oid(call->context->catalog, call->arena, (uint32_t)args[0].i, &c))
-        return status_new(ST_UNDEFINED_OBJECT, "collation with OID %u does not exist", c.oid);
-    *null = c.provider != PROVIDER_ICU;
-    if (!*null)
-        TRY_RETURN(collator_version(call->arena, c.locale, &c.version));
-    out->s = slice_cstr(c.version);
-    return STATUS_OK;
 }

@@ -1,5 +1,5 @@
 /* lib/sql/catalog/collation.h: collations, built in or of the database. Those of the provider libc
- * order by bytes; those of ICU by its sort keys (collated.h).
+ * order by bytes; those of ICU by its sort keys (func/text/collated.h).
  *
  * The `data` of a stored one: provider u8 | is deterministic u8 | locale, ctype and version, each
  * ended by a zero byte. The view may be NULL everywhere: then only the built-in ones exist. */
@@ -32,6 +32,10 @@ bool             collation_by_oid(const struct catalog_view *v, struct arena *a,
 /* `schema` NULL: along the search path. UNDEFINED_OBJECT. */
 status MAY_YIELD collation_find(struct catalog_view *v, const char *schema, const char *name,
                                 uint32_t *oid) MUST_CHECK;
+/* The OIDs of the built-in ones; 0 behind the last. */
+uint32_t         collation_builtin_at(size_t position);
+/* Whether its bare name finds it. */
+bool MAY_YIELD   collation_is_visible(struct catalog_view *v, const struct collation *c);
 /* The bare name, for messages. */
 const char      *collation_label(const struct catalog_view *v, struct arena *a, uint32_t oid);
 /* Append the name as SQL writes it, with a schema where it needs one; or as a stored text has it. */
@@ -44,9 +48,5 @@ slice            collation_data(struct arena *a, const struct collation *c);
 /* FEATURE_NOT_SUPPORTED if a primary key, a foreign key or an exclusion constraint of the table has a
  * nondeterministic collation. These compare the bytes of columns. */
 status collation_check_keys(const struct catalog_view *v, const struct table_desc *t) MUST_CHECK;
-
-/* Fill in catalog, schema and name of a row of information_schema, from position `at` on. */
-struct rows;
-void row_collation_name(struct rows *r, size_t at, uint32_t oid);
 
 #endif

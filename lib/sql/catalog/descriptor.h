@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct unknown_fields; /* catalog/encode.c: what a newer version stored and this one only carries on
+struct
+    unknown_fields; /* catalog/stored/encode.c: what a newer version stored and this one only carries on
                         */
 
 /* Where an expression is stored (default, check, index expression, predicate, view), it is stored
@@ -24,6 +25,25 @@ enum relation_kind {
 };
 
 /* ---- privileges: see access/acl.h ---- */
+
+/* Stored. A set of privileges is a uint32_t with their grant options in the upper half. */
+enum privilege {
+    ACL_INSERT = 1 << 0,
+    ACL_SELECT = 1 << 1,
+    ACL_UPDATE = 1 << 2,
+    ACL_DELETE = 1 << 3,
+    ACL_TRUNCATE = 1 << 4,
+    ACL_REFERENCES = 1 << 5,
+    ACL_TRIGGER = 1 << 6,
+    ACL_EXECUTE = 1 << 7,
+    ACL_USAGE = 1 << 8,
+    ACL_CREATE = 1 << 9,
+    ACL_TEMPORARY = 1 << 10,
+    ACL_CONNECT = 1 << 11,
+    ACL_SET = 1 << 12,
+    ACL_ALTER_SYSTEM = 1 << 13,
+    ACL_ALL = (1 << 14) - 1,
+};
 
 struct acl_item {
     uint32_t grantee, grantor;
@@ -123,7 +143,7 @@ enum index_method {
     METHOD_COUNT
 };
 
-/* Which terms an inverted index takes from the values of a part (exec/terms.h). Stored. */
+/* Which terms an inverted index takes from the values of a part (table/terms.h). Stored. */
 enum term_kind {
     TERMS_ORDERED, /* the index is not inverted */
     TERMS_NONE,
@@ -182,7 +202,7 @@ struct index_desc {
     /* Its expressions know only ASCII in the locale C. False for entries of the first release: these
      * keep their meaning, and serve no query that has another, until REINDEX. */
     bool                         heeds_locale_c;
-    /* Of the libraries that it was built with (exec/index_versions.h); NULL: none are known. */
+    /* Of the libraries that it was built with (table/index_versions.h); NULL: none are known. */
     const char                  *versions;
     uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
     const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
@@ -279,7 +299,7 @@ enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
 
 struct policy_desc;   /* catalog/policy.h */
 struct rule_desc;     /* catalog/rule.h */
-struct virtual_table; /* catalog/virtual.h: rows made up on demand */
+struct virtual_table; /* catalog/builtin/virtual.h: rows made up on demand */
 
 struct table_desc {
     uint32_t                oid;
@@ -447,6 +467,7 @@ static inline bool role_is_superuser(const struct role_desc *r)
 /* OIDs that are the same everywhere. */
 enum {
     OID_DATABASE_TEMPLATE1 = 1,
+    OID_DATABASE_FOUNDER = 7, /* a new store names it after the bootstrap role: psql's default */
     OID_SCHEMA_PG_CATALOG = 11,
     OID_SCHEMA_PUBLIC = 2200,
     OID_SCHEMA_INFORMATION = 13000,

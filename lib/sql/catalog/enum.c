@@ -9,6 +9,8 @@
 /* For storage a label is its OID, in more digits than a label can have. */
 enum { STORED_DIGITS = NAME_BYTES_MAX + 1 };
 
+TYPE_IO_DECLARE(enum);
+
 static const struct enum_label *label_of_key(const struct named_desc *n, slice key)
 {
     size_t low = 0, high = n != NULL ? n->type.label_count : 0;
@@ -116,6 +118,16 @@ status enum_send(struct sql_context *c, const struct type *t, datum v, struct bu
 }
 
 /* ---- functions ---- */
+
+/* PostgreSQL's sizes. The datum of an enum is the key of its label (named.h). */
+const struct type enum_model = {.size = 4,
+                                .by_value = true,
+                                .align = 'i',
+                                .storage = 'p',
+                                .category = 'E',
+                                .datum_kind = DATUM_SLICE,
+                                TYPE_IO(enum),
+                                TYPE_ORDER(text)};
 
 FN_COMPARISONS_OF(enum_, slice_cmp(args[0].s, args[1].s), 0)
 

@@ -7,7 +7,7 @@
 #include "sql/catalog/head.pb-c.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/search.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 enum {
     SHARDS_ADVISED = 8,

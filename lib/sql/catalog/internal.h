@@ -1,4 +1,5 @@
-/* lib/sql/catalog/internal.h: the cache and the views, for lib/sql/catalog only.
+/* lib/sql/catalog/internal.h: the cache and the views, for sql/catalog, and for sql/sequence and
+ * sql/system, which read them.
  *
  * The cache holds the committed version of every descriptor. Commits of this node enter it by their
  * hooks, before their locks are released; those of other nodes by catalog_prove() (head.h).
@@ -76,37 +77,38 @@ struct change {
 };
 
 struct catalog_view {
-    struct list        link; /* in views_free */
-    struct catalog    *catalog;
-    struct txn        *txn;
-    uint32_t           database_oid;
-    const uint32_t    *role; /* that looks names up */
-    struct temp_space *temp; /* temporary.h; NULL: there is no session */
-    struct arena      *arena;
-    const char *const *path; /* the session's */
-    size_t             path_count;
-    bool               path_names_pg_catalog;
-    struct umap        held;     /* object_key() of a relation -> struct held *, see hold.c */
-    struct umap        pinned;   /* object_key() of anything else -> its pinned struct object * */
-    struct umap        overlay;  /* object_key() -> struct change *, the newest */
-    struct mentions    mentions; /* of those */
-    struct change    **changes;  /* all that are not undone, in order */
-    size_t             change_count, change_capacity;
+    struct list               link; /* in views_free */
+    struct catalog           *catalog;
+    struct txn               *txn;
+    uint32_t                  database_oid;
+    const uint32_t           *role;   /* that looks names up */
+    const struct name_guards *guards; /* NULL: it is the bootstrap role */
+    struct temp_space        *temp;   /* temporary.h; NULL: there is no session */
+    struct arena             *arena;
+    const char *const        *path; /* the session's */
+    size_t                    path_count;
+    bool                      path_names_pg_catalog;
+    struct umap               held; /* object_key() of a relation -> struct held *, see hold.c */
+    struct umap     pinned;   /* object_key() of anything else -> its pinned struct object * */
+    struct umap     overlay;  /* object_key() -> struct change *, the newest */
+    struct mentions mentions; /* of those */
+    struct change **changes;  /* all that are not undone, in order */
+    size_t          change_count, change_capacity;
     /* catalog_forget_versions(): */
-    struct change     *undone;        /* linked by `before` */
-    size_t             replaced_size; /* of the versions that have been replaced or undone since */
-    size_t             freed_size;    /* that the transaction is still charged for */
-    struct object    **pins;          /* references to give back when the view closes */
-    size_t             pin_count, pin_capacity;
-    bool               hooked;
-    bool               proved;   /* the cache was current at some moment of this statement */
-    bool               is_first; /* it makes the descriptors of a new store */
-    uint64_t           job;      /* catalog_view_act_for() */
-    bool               lets_writers_in;
-    uint64_t           head_version; /* what its commit makes of the catalog's */
-    bool               head_is_complete;
-    uint64_t           version;        /* 0: it sees what the catalog has */
-    uint64_t           version_proved; /* the catalog's, at the statement's first look-up */
+    struct change  *undone;        /* linked by `before` */
+    size_t          replaced_size; /* of the versions that have been replaced or undone since */
+    size_t          freed_size;    /* that the transaction is still charged for */
+    struct object **pins;          /* references to give back when the view closes */
+    size_t          pin_count, pin_capacity;
+    bool            hooked;
+    bool            proved;   /* the cache was current at some moment of this statement */
+    bool            is_first; /* it makes the descriptors of a new store */
+    uint64_t        job;      /* catalog_view_act_for() */
+    bool            lets_writers_in;
+    uint64_t        head_version; /* what its commit makes of the catalog's */
+    bool            head_is_complete;
+    uint64_t        version;        /* 0: it sees what the catalog has */
+    uint64_t        version_proved; /* the catalog's, at the statement's first look-up */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last looked at the holds */
     uint64_t version_confirmed; /* the same for view_confirm_holds() */
     struct own_changes *own_changes; /* statistics.c */

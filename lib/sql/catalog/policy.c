@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "sql/access/access.h"
-
 const char *policy_command_name(enum policy_command command)
 {
     switch (command) {
@@ -79,10 +77,4 @@ const struct stored_query *policy_clause_of_tree(struct arena *a, const struct t
         }
     }
     return NULL;
-}
-
-bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
-{
-    return t->row_security && !access_bypasses_rls(v, role) &&
-           (t->forces_row_security || !access_has_role(v, role, t->owner_oid));
 }

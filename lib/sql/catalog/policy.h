@@ -1,4 +1,4 @@
-/* lib/sql/catalog/policy.h: a table's policies, a view's options, and to whom policies apply
+/* lib/sql/catalog/policy.h: a table's policies and a view's options
  * (docs/design/16-security.md). */
 #ifndef LINERA_SQL_CATALOG_POLICY_H
 #define LINERA_SQL_CATALOG_POLICY_H
@@ -52,10 +52,6 @@ const char                *policy_clause_tree(struct arena *a, const struct poli
 /* The clause of `t` behind such a text; NULL: there is none. */
 const struct stored_query *policy_clause_of_tree(struct arena *a, const struct table_desc *t,
                                                  slice tree);
-
-/* Whether the table's policies limit what `role` reads and writes. The view must be proved, as for
- * access/access.h. */
-bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 
 /* The value of an option of a view, in lower case; NULL: it is not set. */
 const char *view_option(const struct table_desc *view, const char *name);

@@ -496,32 +496,3 @@ status reg_send(struct sql_context *c, const struct type *t, datum v, struct buf
 {
     return oid_send(c, t, v, out);
 }
-
-/* ---- quoting ---- */
-
-static bool is_plain_name(slice name)
-{
-    for (size_t i = 0; i < name.size; i++) {
-        char c = name.data[i];
-        bool letter = (c >= 'a' && c <= 'z') || c == '_', digit = ascii_is_digit(c);
-
-        if (!letter && (!digit || i == 0))
-            return false;
-    }
-    return name.size > 0 && !sql_is_keyword(name);
-}
-
-void reg_quote_identifier(slice name, struct buf *out)
-{
-    if (is_plain_name(name)) {
-        buf_append_slice(out, name);
-        return;
-    }
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] == '"')
-            buf_put_u8(out, '"');
-        buf_put_u8(out, (uint8_t)name.data[i]);
-    }
-    buf_put_u8(out, '"');
-}

@@ -1,10 +1,10 @@
 /* lib/sql/catalog/regtypes.h: the types that are OIDs written as names: regclass, regtype, regproc
  * and their kin. Types, functions and operators are in the constant tables; relations, schemas and
- * roles are asked of the catalog, whose part of the work is declared here and lives in
- * sql/catalog/regnames.c. */
+ * roles are looked up in the catalog by regnames.c. */
 #ifndef LINERA_SQL_CATALOG_REGTYPES_H
 #define LINERA_SQL_CATALOG_REGTYPES_H
 
+#include "sql/types/keywords.h"
 #include "sql/types/type.h"
 
 /* A name as SQL writes it, taken apart: unquoted parts folded to lower case. */
@@ -21,15 +21,12 @@ status reg_name_parse(struct arena *a, slice text, struct reg_name *out) MUST_CH
 status reg_type_parse(struct sql_context *c, struct arena *a, slice text, uint32_t *oid,
                       int32_t *typmod) MUST_CHECK;
 
-/* A name with double quotes where SQL needs them. */
-void reg_quote_identifier(slice name, struct buf *out);
-
 /* The name or OID behind one of these types. `type` is one of the OID_REG... constants; "-" is 0.
  */
 status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice text, uint32_t *oid)
     MUST_CHECK;
 
-/* ---- implemented by sql/catalog ---- */
+/* ---- regnames.c ---- */
 
 /* Look up a regtype, regclass, regnamespace or regrole. `schema` is NULL for none. *oid is 0 when there is
  * no such object. MAY_YIELD. */

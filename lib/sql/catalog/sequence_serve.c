@@ -15,7 +15,6 @@
 #include "base/sort.h"
 #include "kv/leaseholder.h"
 #include "sql/catalog/internal.h"
-#include "sql/sequence/sequence.h"
 #include "sql/catalog/sequence.pb-c.h"
 
 enum {

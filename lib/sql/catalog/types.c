@@ -2,7 +2,7 @@
 
 #include "sql/catalog/internal.h"
 #include "sql/func/text/collated.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 #include "sql/types/string.h"
 
 /* The element of an array that is named after it, else the type itself. */
@@ -192,11 +192,6 @@ const char *catalog_type_format_stored(const struct catalog_view *v, struct aren
 
 /* ---- what ALTER can change ---- */
 
-static status type_is_gone(uint32_t oid)
-{
-    return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist", oid);
-}
-
 status catalog_type_desc(struct sql_context *c, uint32_t oid, const struct named_desc **out)
 {
     if (c->catalog == NULL)
@@ -206,20 +201,15 @@ status catalog_type_desc(struct sql_context *c, uint32_t oid, const struct named
     return *out != NULL && (*out)->kind == OBJECT_TYPE ? STATUS_OK : type_is_gone(oid);
 }
 
-status record_shape_of(struct sql_context *c, struct arena *a, uint32_t type,
-                       const struct record_shape **out)
+status catalog_composite_shape(struct sql_context *c, struct arena *a, uint32_t type,
+                               const struct record_shape **out)
 {
     const struct object *o;
     struct record_shape *shape;
     size_t               room;
 
-    *out = NULL;
-    type = type_base_oid(type);
-    if (type == OID_RECORD || !type_is_record(type))
-        return STATUS_OK;
-    if (c->catalog != NULL)
-        TRY_RETURN(catalog_view_prove(c->catalog));
-    o = c->catalog != NULL ? relation_of(c->catalog, type) : NULL;
+    TRY_RETURN(catalog_view_prove(c->catalog));
+    o = relation_of(c->catalog, type);
     if (o == NULL)
         return type_is_gone(type);
     room = o->table->column_count + 1;

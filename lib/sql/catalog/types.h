@@ -65,4 +65,11 @@ struct table_versions *catalog_table_changes(struct catalog_view *v, struct aren
  * last until the view closes. */
 void **catalog_domain_memo(struct catalog_view *v, uint32_t oid, struct arena **arena);
 
+/* For sql_services: see record_shape_of(). */
+status MAY_YIELD catalog_composite_shape(struct sql_context *c, struct arena *a, uint32_t type,
+                                         const struct record_shape **out) MUST_CHECK;
+
+/* What the types of all enums have in common: for type_origin.model. */
+extern const struct type enum_model;
+
 #endif

@@ -1,6 +1,5 @@
 /* What one transaction sees of the catalog: its own changes over the committed descriptors. */
 #include "base/sort.h"
-#include "sql/access/access.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/news.h"
@@ -61,6 +60,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->txn = txn;
     v->database_oid = database_oid;
     v->role = &bootstrap_role;
+    v->guards = NULL;
     v->temp = NULL;
     *out = v;
     return STATUS_OK;
@@ -168,9 +168,12 @@ void catalog_view_set_search_path(struct catalog_view *v, const char *const *sch
     }
 }
 
-void catalog_view_set_role(struct catalog_view *v, const uint32_t *role)
+void catalog_view_set_role(struct catalog_view *v, const uint32_t *role,
+                           const struct name_guards *guards)
 {
+    ASSERT(guards != NULL);
     v->role = role;
+    v->guards = guards;
 }
 
 const char *const *catalog_view_search_path(const struct catalog_view *v, size_t *count)
@@ -328,7 +331,7 @@ status catalog_check_usage(struct catalog_view *v, const char *schema)
     TRY_RETURN(catalog_view_prove(v));
     uint32_t oid = schema != NULL ? schema_oid_by_name(v, schema) : 0;
 
-    return oid == 0 ? STATUS_OK : access_check(v, *v->role, ACL_ON_SCHEMA, oid, ACL_USAGE);
+    return oid == 0 || v->guards == NULL ? STATUS_OK : v->guards->check_schema(v, *v->role, oid);
 }
 
 /* 0: the schema does not exist, or the role may not use it. */
@@ -336,7 +339,7 @@ static uint32_t path_schema(const struct catalog_view *v, size_t position)
 {
     uint32_t oid = schema_oid_by_name(v, v->path[position]);
 
-    return oid != 0 && access_has(v, *v->role, ACL_ON_SCHEMA, oid, ACL_USAGE) ? oid : 0;
+    return oid == 0 || v->guards == NULL || v->guards->may_use_schema(v, *v->role, oid) ? oid : 0;
 }
 
 static bool path_names_temp(const struct catalog_view *v)
@@ -396,9 +399,7 @@ static uint32_t relation_oid(struct catalog_view *v, const char *schema, const c
 status catalog_guard_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
                            const char *index)
 {
-    if (index == NULL || access_has_role(v, role, t->owner_oid))
-        return access_check_owner(v, role, t);
-    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of index %s", index);
+    return v->guards == NULL ? STATUS_OK : v->guards->check_owner(v, role, t, index);
 }
 
 struct wanted_relation {

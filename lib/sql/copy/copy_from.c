@@ -2,6 +2,7 @@
  * constraints and indexes cannot differ; it is opened once and asks for row after row.
  */
 #include "base/assert.h"
+#include "sql/access/access.h"
 #include "sql/bind/authorize.h"
 #include "sql/catalog/policy.h"
 #include "sql/copy/copy_binary.h"

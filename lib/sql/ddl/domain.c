@@ -1,4 +1,4 @@
-/* CREATE DOMAIN and ALTER DOMAIN. exec/domain.c enforces the constraints. */
+/* CREATE DOMAIN and ALTER DOMAIN. eval/domain.c enforces the constraints. */
 #include "base/sort.h"
 #include "sql/ddl/named.h"
 #include "sql/eval/eval.h"

@@ -3,7 +3,7 @@
 #include "cluster/version.h"
 #include "sql/ddl/privileges.h"
 #include "sql/extension/members.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 /* ---- options ---- */
 

@@ -3,7 +3,7 @@
 
 #include "cluster/version.h"
 #include "sql/catalog/builtin/index_class.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 status index_require_gate(const struct ddl *d)
 {

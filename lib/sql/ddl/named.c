@@ -2,7 +2,7 @@
 
 #include "cluster/version.h"
 #include "sql/ddl/privileges.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
 

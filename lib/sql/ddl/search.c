@@ -3,7 +3,7 @@
 #include "sql/func/text/text.h"
 #include "sql/search/analyser.h"
 #include "sql/search/options.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 /* Let `n` depend on a dictionary, or on the extension of a built-in dictionary or template. */
 static void add_need(const struct ddl *d, struct named_desc *n, uint32_t oid)

@@ -6,6 +6,7 @@
 #include "sql/catalog/types.h"
 #include "sql/bind/collate.h"
 #include "sql/eval/eval.h"
+#include "sql/eval/services.h"
 
 struct rule {
     const char  *name;
@@ -63,8 +64,6 @@ static status find_rules(struct sql_context *c, uint32_t type, const struct rule
     void        **memo;
     struct rules *r;
 
-    if (c->catalog == NULL)
-        return status_new(ST_WRONG_STATE, "a domain cannot be checked outside of a transaction");
     TRY_RETURN(catalog_view_prove(c->catalog));
     memo = catalog_domain_memo(c->catalog, type, &a);
     r = *memo;
@@ -81,14 +80,12 @@ static status find_rules(struct sql_context *c, uint32_t type, const struct rule
     return STATUS_OK;
 }
 
-status domain_check(struct sql_context *c, const struct type *t, datum v, bool null)
+static status check_domain(struct sql_context *c, const struct type *t, datum v, bool null)
 {
     SCOPED(arena) struct arena *a = NULL;
     const struct eval_row       row = {.values = &v, .nulls = &null};
     const struct rules         *r = NULL;
 
-    if (t->kind != TYPE_DOMAIN)
-        return STATUS_OK;
     TRY_RETURN(sql_check_stack(c)); /* a check may cast to its own domain */
     TRY_RETURN(sql_turn(c));        /* or twice to the domain below, which doubles the work */
     TRY_RETURN(find_rules(c, t->oid, &r));
@@ -109,3 +106,6 @@ status domain_check(struct sql_context *c, const struct type *t, datum v, bool n
     }
     return STATUS_OK;
 }
+
+const struct sql_services sql_services = {.composite_shape = catalog_composite_shape,
+                                          .check_domain = check_domain};

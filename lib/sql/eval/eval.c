@@ -284,7 +284,7 @@ static status distinct_one(struct eval *e, const struct eval_row *row, struct ar
 static status subquery_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
                            bool *null)
 {
-    return subplan_eval(e->subplan, row, a, out, null);
+    return e->context->subqueries->eval(e->subplan, row, a, out, null);
 }
 
 /* ---- compilation ---- */
@@ -534,8 +534,10 @@ static status compile_kind(struct eval *e)
     case EXPR_ROW_COMPARE:
         return compile_row_compare(e);
     case EXPR_SUBQUERY:
+        if (e->context->subqueries == NULL)
+            return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot use subquery here");
         e->one = subquery_one;
-        return subplan_compile(e->context, x, &e->subplan);
+        return e->context->subqueries->compile(e->context, x, &e->subplan);
     case EXPR_COLUMN:
     case EXPR_SET_CALL:
     case EXPR_WINDOW:
@@ -649,4 +651,9 @@ status eval_constant(struct sql_context *c, struct arena *a, const struct expr *
                      bool *null)
 {
     return eval_for_values(c, a, x, NULL, NULL, 0, out, null);
+}
+
+bool is_data_exception(status st)
+{
+    return !st_ok(st) && strncmp(status_sqlstate(st), "22", 2) == 0;
 }

@@ -14,6 +14,7 @@
 
 struct eval;
 struct execution;
+struct subquery_runner;
 struct type;
 
 /* What is the same for all expressions of an execution. */
@@ -26,13 +27,14 @@ struct eval_context {
     size_t              param_count;
     datum              *outer; /* values handed in from outer rows, by EXPR_OUTER position */
     bool               *outer_nulls;
-    struct execution   *execution;      /* runs subqueries; NULL where there can be none */
-    size_t              batch_rows;     /* capacity of batches */
-    size_t              computed;       /* in long lists, since others had their turn */
-    size_t              batches;        /* that have got a number */
-    size_t              effects;        /* compiled calls whose number and order can be observed */
-    bool                needs_own_turn; /* one is not nextval(), or a call tells statements apart */
-    bool                changes_settings; /* set_config() is among them */
+    struct execution   *execution;            /* NULL where there can be no subqueries */
+    const struct subquery_runner *subqueries; /* of that execution */
+    size_t                        batch_rows; /* capacity of batches */
+    size_t                        computed;   /* in long lists, since others had their turn */
+    size_t                        batches;    /* that have got a number */
+    size_t       effects;          /* compiled calls whose number and order can be observed */
+    bool         needs_own_turn;   /* one is not nextval(), or a call tells statements apart */
+    bool         changes_settings; /* set_config() is among them */
     struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 
@@ -44,6 +46,21 @@ struct eval_row {
     const datum         *values;
     const bool          *nulls;
     size_t               batch; /* a number that only the rows of one batch share; 0: none */
+};
+
+/* How the executor, which stands above, runs the subqueries of expressions. A site keeps the state of
+ * one. All but the first two MAY_YIELD. */
+struct subplan_site;
+struct subquery_runner {
+    /* Whether the subquery reads a row of the queries around it. */
+    bool (*uses_outer)(const struct eval_context *ec, const struct expr *e);
+    status (*compile)(struct eval_context *ec, const struct expr *e, struct subplan_site **out);
+    /* eval() of these rows will follow: the runs may ask other nodes ahead. */
+    status (*expect)(struct subplan_site *site, const struct column *columns,
+                     const uint16_t *selected, size_t count, struct arena *a);
+    /* Its value for the row at hand. */
+    status (*eval)(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                   datum *out, bool *null);
 };
 
 /* Make `e` ready; slots refer to the columns of the batches or rows it will be given. */
@@ -84,14 +101,7 @@ status eval_for_values(struct sql_context *c, struct arena *a, const struct expr
  * them a single batch keeps the worker for seconds. MAY_YIELD. */
 status eval_breathe(struct eval_context *ec, size_t computed) MUST_CHECK;
 
-/* subplan.c: the value of a subquery for the row at hand. `site` is NULL at first and keeps the
- * subquery's state. */
-struct subplan_site;
-status subplan_compile(struct eval_context *ec, const struct expr *e, struct subplan_site **out)
-    MUST_CHECK;
-status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
-                    datum *out, bool *null) MUST_CHECK;
-/* The level of `q` runs for another outer row: so must those of its WITH queries that read that row. */
-void   subplans_renew(struct execution *x, const struct query *q);
+/* Is it an error of SQLSTATE class 22, which a value causes? Accepts OK. */
+bool is_data_exception(status st);
 
 #endif

@@ -250,7 +250,7 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
     case EXPR_NOT:
         return batch_not(e, columns, selected, count, a, out);
     case EXPR_SUBQUERY:
-        TRY_RETURN(subplan_expect(e->subplan, columns, selected, count, a));
+        TRY_RETURN(e->context->subqueries->expect(e->subplan, columns, selected, count, a));
         return batch_by_rows(e, columns, selected, count, a, out);
     case EXPR_BOOL_TEST:
         if (e->expr->unary.test == TEST_TRUE)

@@ -2,7 +2,7 @@
  * asks, so that each row costs one look-up. */
 #include "base/assert.h"
 #include "sql/eval/eval_internal.h"
-#include "sql/exec/op.h"
+#include "sql/eval/row_table.h"
 #include "sql/types/array.h"
 
 /* Fewer are compared one by one, as in PostgreSQL. */
@@ -40,8 +40,7 @@ static bool is_fixed_visit(struct expr **place, void *ctx)
         return e->call.fn->volatility != VOLATILITY_VOLATILE &&
                expr_walk_children(*place, is_fixed_visit, ctx);
     case EXPR_SUBQUERY: /* run once, whatever it calls */
-        return ec->execution != NULL &&
-               !ec->execution->plan->subplans[e->subquery.plan_id]->uses_outer &&
+        return ec->subqueries != NULL && !ec->subqueries->uses_outer(ec, e) &&
                e->subquery.left_count == 0;
     default:
         return expr_walk_children(*place, is_fixed_visit, ctx);

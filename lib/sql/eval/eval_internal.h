@@ -62,8 +62,4 @@ void        eval_hash_or(struct eval *e);
 status eval_call_two(struct eval *e, datum x, datum y, struct arena *a, datum *out, bool *null)
     MUST_CHECK;
 
-/* Before subplan_eval() of these rows: see op_expect_runs(). */
-status MAY_YIELD subplan_expect(struct subplan_site *site, const struct column *columns,
-                                const uint16_t *selected, size_t count, struct arena *a) MUST_CHECK;
-
 #endif

@@ -1,7 +1,7 @@
 /* (a, b) IN ((1, 2), (3, 4), ...) is a long OR whose arms begin with a = 1 AND b = 2. The arms are put
  * into a table by these values when the first row asks, so that a row tries only those that can hold. */
 #include "sql/eval/eval_internal.h"
-#include "sql/exec/op.h"
+#include "sql/eval/row_table.h"
 
 enum { HASHED_ARMS_MIN = 32, KEY_PARTS_MAX = 8 };
 

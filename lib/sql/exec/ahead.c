@@ -6,14 +6,6 @@
 
 enum { GATHERED_ROWS = EXPECTED_ROWS_MAX / 4, GATHERED_SIZE = 1 << 20 }; /* enough of either */
 
-status list_has_ended(status st)
-{
-    if (st != STATUS_NO_DATA && !is_data_exception(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
-}
-
 static bool drains_its_input(const struct op *op)
 {
     switch (op->node->kind) {

@@ -6,10 +6,6 @@
 #include "sql/exec/op.h"
 #include "sql/table/table_ahead.h"
 
-/* Takes over the result of making a list of expected requests. NO_DATA, and a value that cannot be
- * computed, only end the list: the statement fails if it gets to that row. */
-status list_has_ended(status st) MUST_CHECK;
-
 /* Whether all rows of the operator will be taken, unless the statement fails. */
 bool op_is_drained(const struct op *op);
 

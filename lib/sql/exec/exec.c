@@ -43,6 +43,7 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
                                     .param_count = param_count,
                                     .params_vary = feed != NULL,
                                     .execution = x,
+                                    .subqueries = &subplan_runner,
                                     .batch_rows = p->batch_rows};
     x->eval.outer = ARENA_ARRAY(a, datum, p->outer_count);
     x->eval.outer_nulls = ARENA_ARRAY(a, bool, p->outer_count);

@@ -46,16 +46,6 @@ status execution_next(struct execution *x, size_t rows_max, const struct batch *
 uint64_t execution_row_count(const struct execution *x);
 void     execution_close(struct execution *x);
 
-/* Result columns of a plan, for RowDescription. */
-struct result_column {
-    const char *name;
-    uint32_t    type;
-    int32_t     typmod;
-    uint32_t    origin_table;
-    int16_t     origin_column;
-};
-const struct result_column *plan_result_columns(const struct plan *p, size_t *count);
-
 /* Other statements of the transaction may run before this one ends: it keeps seeing the rows of
  * now. MAY_YIELD. */
 status execution_keep_view(struct execution *x) MUST_CHECK;

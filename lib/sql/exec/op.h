@@ -1,4 +1,4 @@
-/* lib/sql/exec/op.h: operators at run time; for the files of this folder only.
+/* lib/sql/exec/op.h: operators at run time; for this folder, and for sql/explain.
  *
  * An operator is made for a node of the plan, rewound before its rows are asked for (again, for
  * each outer row of a nested loop or subquery), and closed once. op_next() does what all have in
@@ -7,6 +7,7 @@
 #define LINERA_SQL_EXEC_OP_H
 
 #include "sql/eval/eval.h"
+#include "sql/eval/row_table.h"
 #include "sql/exec/exec.h"
 #include "sql/plan/node.h"
 
@@ -80,12 +81,6 @@ struct op {
     struct row_shape        gathered;    /* op_gather() */
 };
 
-/* A row kept beyond its batch. */
-struct kept_row {
-    datum *values;
-    bool  *nulls;
-};
-
 struct subplan_state;
 
 struct execution {
@@ -124,8 +119,6 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out) M
 void   scan_expect_limit(struct op *op, uint64_t rows);
 /* READ_ONLY_TRANSACTION (25006) naming the command, before anything is done. */
 status refuse_in_read_only(const struct execution *x, const char *command) MUST_CHECK;
-/* Is it an error of SQLSTATE class 22, which a value causes? Accepts OK. */
-bool   is_data_exception(status st);
 status op_rewind(struct op *op) MUST_CHECK;
 status op_next(struct op *op, const struct batch **out) MUST_CHECK;
 void   op_close(struct op *op);
@@ -159,30 +152,10 @@ int             row_compare(const struct plan_key *keys, size_t count, const str
                             const struct kept_row *y);
 int             key_compare(const struct plan_key *k, datum x, bool x_null, datum y, bool y_null);
 
-/* Rows grouped by equality of their leading columns (nulls equal): joins, grouping, set operations.
- */
-struct row_table;
-struct row_entry {
-    struct row_entry *next; /* of the same bucket */
-    uint64_t          hash;
-    struct kept_row   row;
-    void             *extra;
-    bool              matched;
-};
-struct row_table *row_table_new(struct arena *a, const struct type *const *types, size_t count);
-uint64_t          row_table_hash(const struct row_table *t, const datum *values, const bool *nulls);
-struct row_entry *row_table_find(const struct row_table *t, uint64_t hash, const datum *values,
-                                 const bool *nulls);
-/* The next entry with the same key. */
-struct row_entry *row_table_next_equal(const struct row_table *t, const struct row_entry *e,
-                                       const datum *values, const bool *nulls);
-/* Add behind the others of its key; the row belongs to the table's arena already. */
-struct row_entry *row_table_add(struct row_table *t, uint64_t hash, struct kept_row row);
-size_t            row_table_buckets(const struct row_table *t);
-size_t            row_table_count(const struct row_table *t);
-struct arena     *row_table_arena(const struct row_table *t);
-/* Entries in order of insertion. */
-struct row_entry *row_table_at(const struct row_table *t, size_t position);
+/* subplan.c */
+extern const struct subquery_runner subplan_runner;
+/* The level of `q` runs for another outer row: so must those of its WITH queries that read that row. */
+void                                subplans_renew(struct execution *x, const struct query *q);
 
 /* Only the first `rows` will be asked for; 0: all. */
 void sort_set_top(struct op *op, size_t rows);

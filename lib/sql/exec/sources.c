@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/catalog/builtin/virtual.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/spill.h"
+#include "sql/system/scan.h"
 #include "sql/types/record.h"
 
 /* ---- result ---- */
@@ -546,9 +546,9 @@ static status virtual_fill(struct kept_op *o)
         TRY_RETURN(eval_one(o->key, &none, o->op.arena, &key, &null));
     if (null)
         return STATUS_OK; /* nothing equals null */
-    return desc->virtual_table->scan(o->op.x->c, o->op.rows, desc,
-                                     o->key != NULL ? n->virtual_scan.key_column : -1,
-                                     o->key != NULL ? &key : NULL, &sink.sink);
+    return system_scan(o->op.x->c, o->op.rows, desc,
+                       o->key != NULL ? n->virtual_scan.key_column : -1,
+                       o->key != NULL ? &key : NULL, &sink.sink);
 }
 
 static status virtual_rewind(struct op *op)

@@ -207,12 +207,11 @@ static void prepare_ops(struct subplan_site *site)
     }
 }
 
-status subplan_compile(struct eval_context *ec, const struct expr *e, struct subplan_site **out)
+static status subplan_compile(struct eval_context *ec, const struct expr *e,
+                              struct subplan_site **out)
 {
     struct subplan_site *site = ARENA_NEW(ec->arena, struct subplan_site);
 
-    if (ec->execution == NULL)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot use subquery here");
     /* Its own calls are compiled only when it first runs. */
     ec->effects += ec->execution->plan->subplans[e->subquery.plan_id]->is_volatile;
     site->context = ec;
@@ -580,8 +579,8 @@ static status set_args_at(void *batch, size_t position)
     return set_args(b->site, &row, b->arena);
 }
 
-status subplan_expect(struct subplan_site *site, const struct column *columns,
-                      const uint16_t *selected, size_t count, struct arena *a)
+static status subplan_expect(struct subplan_site *site, const struct column *columns,
+                             const uint16_t *selected, size_t count, struct arena *a)
 {
     const struct expr *e = site->expr;
     struct outer_batch b = {site, columns, selected, a};
@@ -735,8 +734,8 @@ static status run_unless_kept(struct subplan_site *site, const struct eval_row *
     return STATUS_OK;
 }
 
-status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
-                    datum *out, bool *null)
+static status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                           datum *out, bool *null)
 {
     const struct expr          *e = site->expr;
     const struct subplan_state *s;
@@ -752,3 +751,13 @@ status subplan_eval(struct subplan_site *site, const struct eval_row *row, struc
         *out = copy_value(a, e->type, s->rows[0].values[e->subquery.set_column], false);
     return STATUS_OK;
 }
+
+static bool subplan_uses_outer(const struct eval_context *ec, const struct expr *e)
+{
+    return ec->execution->plan->subplans[e->subquery.plan_id]->uses_outer;
+}
+
+const struct subquery_runner subplan_runner = {.uses_outer = subplan_uses_outer,
+                                               .compile = subplan_compile,
+                                               .expect = subplan_expect,
+                                               .eval = subplan_eval};

@@ -4,7 +4,7 @@
 #ifndef LINERA_SQL_EXPLAIN_DOCUMENT_H
 #define LINERA_SQL_EXPLAIN_DOCUMENT_H
 
-#include "sql/plan/plan.h"
+#include "sql/explain/explain.h"
 
 struct document {
     struct buf         *out;

@@ -3,6 +3,7 @@
 #define LINERA_SQL_EXPLAIN_EXPLAIN_INTERNAL_H
 
 #include "sql/exec/op.h"
+#include "sql/explain/explain.h"
 
 struct explain {
     struct sql_context           *c;

@@ -5,21 +5,15 @@
 #define LINERA_SQL_FUNC_TABLES_H
 
 #include "sql/func/function.h"
-#include "sql/types/type.h"
+#include "sql/types/type_table.h"
 
-extern const struct type            type_table[]; /* by OID */
-extern const size_t                 type_table_count;
-extern const uint16_t               type_table_likely[]; /* positions, by OID modulo the count */
-extern const size_t                 type_table_likely_count;
-extern const uint16_t               type_table_by_name[]; /* positions in type_table, by typname */
-extern const size_t                 type_table_by_name_count;
-extern const struct function        function_table[]; /* by OID */
-extern const size_t                 function_table_count;
+extern const struct function            function_table[]; /* by OID */
+extern const size_t                     function_table_count;
 /* By name, then OID. */
-extern const struct function *const function_table_by_name[];
-extern const size_t                 function_table_by_name_count;
-extern const struct operator_def    operator_table[]; /* by OID */
-extern const size_t                 operator_table_count;
+extern const struct function *const     function_table_by_name[];
+extern const size_t                     function_table_by_name_count;
+extern const struct operator_def        operator_table[]; /* by OID */
+extern const size_t                     operator_table_count;
 extern const struct operator_def *const operator_table_by_name[]; /* by name, then OID */
 extern const size_t                     operator_table_by_name_count;
 /* Members of default btree orders, by operand type, then OID. */

@@ -9,7 +9,6 @@
 #define LINERA_SQL_PLAN_NODE_H
 
 #include "sql/bind/query.h"
-#include "sql/exec/exec.h"
 #include "sql/table/table.h"
 #include "sql/plan/plan.h"
 
@@ -36,12 +35,6 @@ enum plan_kind {
     PLAN_LOCK_ROWS,
     PLAN_MATERIALIZE, /* keeps its input's rows for rescans */
     PLAN_MODIFY,
-};
-
-/* A column of a table reference that is none: the row's identity (struct table_row's key). */
-enum {
-    ROW_KEY_COLUMN = -1,
-    ROW_PRESENT_COLUMN = -2 /* of any table: true; null where an outer join found no row */
 };
 
 enum { SORT_TOP_MAX = 10000 }; /* below a smaller LIMIT, a sort keeps only the first rows */
@@ -314,7 +307,7 @@ struct plan_modify {
     size_t              check_count;
     struct row_check   *checks;     /* conditions over the target's columns in the wide row */
     const uint8_t      *given;      /* the target's column_privileges, for errors */
-    const struct write_plan *write; /* exec/write.h: what holds for every row written */
+    const struct write_plan *write; /* write/write.h: what holds for every row written */
 };
 
 /* An estimate that another value of a parameter would change: rows for which `column order value`

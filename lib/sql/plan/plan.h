@@ -2,7 +2,6 @@
 #ifndef LINERA_SQL_PLAN_PLAN_H
 #define LINERA_SQL_PLAN_PLAN_H
 
-#include "base/buf.h"
 #include "sql/bind/query.h"
 
 struct plan; /* what exec/ runs; immutable, may run many times, one after the other or at once */
@@ -31,24 +30,14 @@ bool   plan_suits(struct sql_context *c, const struct plan *p, const struct plan
 /* Whether any other values could make a difference. */
 bool   plan_depends_on_values(const struct plan *p);
 
-enum explain_format { EXPLAIN_TEXT, EXPLAIN_JSON, EXPLAIN_YAML, EXPLAIN_XML };
-
-struct explain_setting {
-    const char *name, *value;
+/* Result columns of a plan, for RowDescription. */
+struct result_column {
+    const char *name;
+    uint32_t    type;
+    int32_t     typmod;
+    uint32_t    origin_table;
+    int16_t     origin_column;
 };
-
-/* The lines of EXPLAIN, in PostgreSQL's layout, appended to `out` one by one, each ended by a
- * newline; in the other formats one document. After an execution with `instrument`, times and row
- * counts appear as EXPLAIN ANALYZE shows them. */
-struct explain_options {
-    bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
-    enum explain_format           format;
-    const struct explain_setting *changed; /* for `settings` */
-    size_t                        changed_count;
-    uint64_t                      planning_us, execution_us; /* for `summary` */
-};
-struct execution;
-status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,
-                    const struct explain_options *options, struct buf *out) MUST_CHECK;
+const struct result_column *plan_result_columns(const struct plan *p, size_t *count);
 
 #endif

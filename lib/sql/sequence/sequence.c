@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "sql/access/access.h"
+#include "sql/catalog/internal.h"
 #include "sql/facts.h"
-#include "sql/system/rows.h"
 #include "sql/func/function.h"
 
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
@@ -387,33 +387,3 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     }
     return STATUS_OK;
 }
-
-/* ---- SELECT ... FROM a sequence ---- */
-
-static const struct virtual_column sequence_columns[] = {
-    {.name = "last_value", .type = OID_INT8, .not_null = true},
-    {.name = "log_cnt", .type = OID_INT8, .not_null = true},
-    {.name = "is_called", .type = OID_BOOL, .not_null = true},
-};
-
-static status scan_sequence(struct sql_context *c, struct arena *a, const struct table_desc *table,
-                            int key_column, const datum *key, struct row_sink *sink)
-{
-    datum values[3];
-    bool  nulls[3] = {false};
-
-    (void)a;
-    (void)key_column;
-    (void)key;
-    TRY_RETURN(sequence_read(c->catalog, table, &values[0].i, &values[2].b));
-    values[1].i = 0;
-    return sink->row(sink, values, nulls);
-}
-
-const struct virtual_table virtual_table_sequence = {
-    .schema = "",
-    .name = "sequence",
-    .columns = sequence_columns,
-    .column_count = ARRAY_LEN(sequence_columns),
-    .scan = scan_sequence,
-};

@@ -58,7 +58,4 @@ status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t
 status MAY_YIELD sequence_give_out_first(struct catalog_view *v, const struct table_desc *t)
     MUST_CHECK;
 
-/* For store_on_hand_over(): lets the next leaseholder continue without a gap. */
-void MAY_YIELD sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins);
-
 #endif

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/exec/exec.h"
+#include "sql/explain/explain.h"
 #include "sql/plan/plan.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"

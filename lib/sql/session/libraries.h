@@ -1,5 +1,5 @@
 /* lib/sql/session/libraries.h: asking another node for the versions of its libraries
- * (exec/index_versions.h). */
+ * (table/index_versions.h). */
 #ifndef LINERA_SQL_SESSION_LIBRARIES_H
 #define LINERA_SQL_SESSION_LIBRARIES_H
 

@@ -14,6 +14,7 @@
 #include "kv/kv.h"
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
+#include "sql/eval/services.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/ddl.h"
 #include "sql/write/write.h"
@@ -877,6 +878,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->context = (struct sql_context){.env = server->env,
                                       .account = &s->account,
                                       .session = s,
+                                      .services = &sql_services,
                                       .time_zones = server->zones,
                                       .database = s->database,
                                       .user = s->identity.user,

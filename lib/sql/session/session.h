@@ -76,7 +76,7 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
  * files. Such work must end before sql_server_free(). */
 const struct background *sql_server_background(const struct sql_server *s);
 
-/* The sessions of this node (catalog/facts.h) by process id. Strings live in `a`. */
+/* The sessions of this node (sql/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);
 
 /* A page of what statements have cost since the node started, and how many kinds of them have made

@@ -1,4 +1,4 @@
-/* lib/sql/session/set_constraints.h: SET CONSTRAINTS. exec/write.h keeps what it has said. */
+/* lib/sql/session/set_constraints.h: SET CONSTRAINTS. write/write.h keeps what it has said. */
 #ifndef LINERA_SQL_SESSION_SET_CONSTRAINTS_H
 #define LINERA_SQL_SESSION_SET_CONSTRAINTS_H
 

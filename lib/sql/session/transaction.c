@@ -1,5 +1,6 @@
 /* The transaction of a session: PostgreSQL's blocks (15, chapter 55.2.3 and the notes of BEGIN) on
  * lib/txn. */
+#include "sql/access/access.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
 #include "sql/write/write.h"
@@ -108,7 +109,7 @@ static status begin(struct sql_session *s)
     txn_set_brief(s->txn, s->block == BLOCK_IMPLICIT);
     s->context.txn = s->txn;
     s->context.catalog = s->view;
-    catalog_view_set_role(s->view, &s->context.user_oid);
+    access_look_up_as(s->view, &s->context.user_oid);
     catalog_view_set_temp(s->view, &s->temp);
     catalog_view_on_news(s->view, follow_names, s);
     identity_follow(s);

@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
+#include "sql/eval/services.h"
 #include "sql/sequence/sequence.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/retry.h"
@@ -57,6 +59,7 @@ static void attempt_init(struct work *w)
     *c = (struct sql_context){
         .env = b->env,
         .account = &w->account,
+        .services = &sql_services,
         .time_zones = b->time_zones,
         .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
         .temp = {.dir = b->temp_dir, .is_encrypted = b->temp_is_encrypted},
@@ -106,7 +109,7 @@ static status become(struct work *w, const char *name)
         return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
     c->user = c->session_user = name;
     c->user_oid = c->session_user_oid = role->oid;
-    catalog_view_set_role(c->catalog, &c->user_oid);
+    access_look_up_as(c->catalog, &c->user_oid);
     return STATUS_OK;
 }
 

@@ -1,4 +1,4 @@
-/* lib/sql/system/aclitem.h: lists of privileges as values of SQL. For lib/sql/catalog only.
+/* lib/sql/system/aclitem.h: lists of privileges as values of SQL. For this folder only.
  *
  *     value:    [ 0x01, u32be grantee, u32be grantor, u32be privileges ] text
  *

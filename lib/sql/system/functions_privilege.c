@@ -2,6 +2,7 @@
  * unknown OID gives null, and a role's unknown OID has what PUBLIC has. */
 #include <ctype.h>
 
+#include "sql/access/access.h"
 #include "sql/system/aclitem.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/implement.h"

@@ -1,26 +1,15 @@
-/* lib/sql/system/rows.h: how the scans of virtual tables make their rows. For lib/sql/catalog
+/* lib/sql/system/rows.h: how the scans of virtual tables make their rows. For this folder
  * only.
  *
- * Columns are named by position, which columns.def gives: COLUMN_AT(pg_class, relname). A row
+ * Columns are named by position, which positions.h gives: COLUMN_AT(pg_class, relname). A row
  * starts with every column null. */
 #ifndef LINERA_SQL_SYSTEM_ROWS_H
 #define LINERA_SQL_SYSTEM_ROWS_H
 
+#include "sql/catalog/builtin/positions.h"
 #include "sql/catalog/internal.h"
+#include "sql/system/scan.h"
 #include "sql/types/type.h"
-
-/* Positions of all columns in one line, AT_<relation> being the first of a relation: the enumerator
- * behind it takes the same number. */
-enum virtual_column_position {
-#define TABLE(schema, relation, oid, is_table)   AT_##relation, BEFORE_##relation = AT_##relation - 1,
-#define COLUMN(relation, column, type, not_null) AT_##relation##__##column,
-#include "sql/catalog/builtin/columns.def"
-#undef TABLE
-#undef COLUMN
-    AT_COLUMNS_END
-};
-
-#define COLUMN_AT(relation, column) ((size_t)(AT_##relation##__##column - AT_##relation))
 
 /* In the OIDs of what PostgreSQL has rows for and this server does not, such as the rules of views:
  * outside what is ever given out. */
@@ -56,6 +45,9 @@ status row_numbers(struct rows *r, size_t at, const int64_t *numbers, size_t cou
 /* The name of the schema or role; NULL: there is none. */
 const char *row_schema_name(const struct rows *r, uint32_t oid);
 const char *row_role_name(const struct rows *r, uint32_t oid);
+
+/* Fill in a collation's catalog, schema and name, from position `at` on. */
+void row_collation_name(struct rows *r, size_t at, uint32_t oid);
 
 /* Whether rows with `v` in the column are wanted; true when the scan has another key or none. */
 bool rows_want_int(const struct rows *r, size_t at, int64_t v);

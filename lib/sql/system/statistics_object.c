@@ -5,7 +5,7 @@
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 #include "sql/func/implement.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 static const struct {
     const char *word;

@@ -1,7 +1,6 @@
 #include "sql/table/disclose.h"
 
 #include "sql/access/access.h"
-#include "sql/catalog/policy.h"
 
 bool may_disclose(const struct sql_context *c, const struct table_desc *t, const int16_t *columns,
                   size_t count)

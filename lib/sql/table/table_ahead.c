@@ -190,3 +190,11 @@ uint64_t table_objected_tag(const struct table *t)
 {
     return t->objected_tag;
 }
+
+status list_has_ended(status st)
+{
+    if (st != STATUS_NO_DATA && !is_data_exception(st))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}

@@ -41,4 +41,8 @@ status MAY_YIELD table_expect_probes(struct table *t, const struct table_row *ro
 void     table_set_tag(struct table *t, uint64_t tag);
 uint64_t table_objected_tag(const struct table *t);
 
+/* Takes over the result of making a list of expected requests. NO_DATA, and a value that cannot be
+ * computed, only end the list: the statement fails if it gets to that row. */
+status list_has_ended(status st) MUST_CHECK;
+
 #endif

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "env/env.h"
+#include "sql/eval/services.h"
 #include "sql/table/table_internal.h"
 #include "sql/types/timezone.h"
 
@@ -339,6 +340,7 @@ status table_check(struct arena *a, struct table_check *c)
         .results = a,
         .arena = arena_new(env_heap(c->env), NULL),
         .context = {.env = c->env,
+                    .services = &sql_services,
                     .time_zones = time_zones_new(env_heap(c->env)),
                     .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
                     .database = "",

@@ -37,7 +37,7 @@ status xid_input(struct sql_context *c, struct arena *a, const struct type *t, s
 TYPE_IO_DECLARE(char); /* "char" */
 TYPE_IO_DECLARE(tid);
 TYPE_IO_DECLARE(text);
-TYPE_IO_DECLARE(aclitem); /* in sql/catalog, which has the roles */
+TYPE_IO_DECLARE(aclitem); /* in sql/system, which has the roles */
 TYPE_IO_DECLARE(name);
 TYPE_IO_DECLARE(varchar);
 TYPE_IO_DECLARE(bpchar);
@@ -49,8 +49,7 @@ TYPE_IO_DECLARE(numeric);
 TYPE_IO_DECLARE(array);
 TYPE_IO_DECLARE(vector); /* int2vector, oidvector */
 TYPE_IO_DECLARE(record);
-TYPE_IO_DECLARE(enum); /* in sql/catalog, which has the labels */
-TYPE_IO_DECLARE(reg);  /* regclass and its kin */
+TYPE_IO_DECLARE(reg); /* regclass and its kin; in sql/catalog */
 TYPE_IO_DECLARE(void);
 TYPE_IO_DECLARE(pseudo); /* types that no value has */
 TYPE_IO_DECLARE(none);   /* types known by name only */

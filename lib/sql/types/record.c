@@ -480,3 +480,16 @@ status record_key_decode(struct arena *a, slice *key, datum *out)
     }
     return STATUS_OK;
 }
+
+status record_shape_of(struct sql_context *c, struct arena *a, uint32_t type,
+                       const struct record_shape **out)
+{
+    *out = NULL;
+    type = type_base_oid(type);
+    if (type == OID_RECORD || !type_is_record(type))
+        return STATUS_OK;
+    if (c->catalog == NULL)
+        return type_is_gone(type);
+    ASSERT(c->services != NULL);
+    return c->services->composite_shape(c, a, type, out);
+}

@@ -31,7 +31,7 @@ struct record_shape {
 };
 
 /* The fields of a composite type, or of a domain over one, as the transaction sees them, in `a`.
- * *out is NULL for any other type. In sql/catalog. MAY_YIELD. */
+ * *out is NULL for any other type. MAY_YIELD. */
 status record_shape_of(struct sql_context *c, struct arena *a, uint32_t type,
                        const struct record_shape **out) MUST_CHECK;
 

@@ -2,12 +2,12 @@
 
 #include "base/ascii.h"
 #include "base/keyenc.h"
-#include "sql/func/tables.h"
 #include "sql/types/bits.h"
 #include "sql/types/calendar.h"
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/type_table.h"
 #include "sql/types/user.h"
 
 const struct type *type_by_oid(uint32_t oid)

@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/heap_local.h"
 #include "base/hmap.h"
+#include "sql/types/keywords.h"
 #include "sql/types/ops.h"
-#include "sql/catalog/regtypes.h"
 #include "sql/types/string.h"
 
 enum {
@@ -34,7 +34,22 @@ struct user_types {
     struct umap entries; /* OID -> struct entry * */
 };
 
+status type_is_gone(uint32_t oid)
+{
+    return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist", oid);
+}
+
 /* ---- domains: the base's forms, and the constraints ---- */
+
+status domain_check(struct sql_context *c, const struct type *t, datum v, bool null)
+{
+    if (t->kind != TYPE_DOMAIN)
+        return STATUS_OK;
+    if (c->catalog == NULL)
+        return status_new(ST_WRONG_STATE, "a domain cannot be checked outside of a transaction");
+    ASSERT(c->services != NULL);
+    return c->services->check_domain(c, t, v, null);
+}
 
 static status domain_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                            int32_t typmod, datum *out)
@@ -102,21 +117,12 @@ static struct type range_over(const struct type *over, const struct type_origin 
 /* False: the descriptor of the type below has not been read. */
 static bool make(struct entry *e)
 {
-    /* PostgreSQL's sizes. The datum of an enum is the key of its label (catalog/named.h). */
-    static const struct type  enumeration = {.size = 4,
-                                             .by_value = true,
-                                             .align = 'i',
-                                             .storage = 'p',
-                                             .category = 'E',
-                                             .datum_kind = DATUM_SLICE,
-                                             TYPE_IO(enum),
-                                             TYPE_ORDER(text)};
     const struct type_origin *o = &e->origin;
     const struct type        *over = type_by_oid(o->over);
     struct type              *t = &e->own.type, *array = &e->array.type;
 
     if (o->kind == TYPE_ENUM) {
-        *t = enumeration;
+        *t = *o->model;
     } else if (o->kind == TYPE_COMPOSITE) {
         *t = *type_by_oid(OID_RECORD);
         t->category = 'C';

@@ -33,17 +33,21 @@ static inline uint32_t row_type_relation(uint32_t oid)
     return type_oid_is_user(oid) && oid >= OID_ROW_TYPE_OFFSET ? oid % OID_ARRAY_OFFSET : 0;
 }
 
+/* UNDEFINED_OBJECT, for a type that the transaction does not see. */
+status type_is_gone(uint32_t oid) MUST_CHECK;
+
 /* ---- the register, for sql/catalog ---- */
 
 /* All that a struct type is made from. */
 struct type_origin {
-    uint32_t    oid;
-    const char *name;
-    char        kind;
-    uint32_t    over;   /* the base of a domain, the subtype of a range or multirange */
-    int32_t     typmod; /* of a domain's base */
-    uint32_t    collation;
-    uint32_t    partner; /* the multirange of a range, and the reverse */
+    uint32_t           oid;
+    const char        *name;
+    char               kind;
+    uint32_t           over;   /* the base of a domain, the subtype of a range or multirange */
+    int32_t            typmod; /* of a domain's base */
+    uint32_t           collation;
+    uint32_t           partner; /* the multirange of a range, and the reverse */
+    const struct type *model;   /* of an enum: its sizes and operations */
 };
 
 /* Counted. Without an open register, the calls below do nothing. */
@@ -56,7 +60,7 @@ void               user_type_retract(struct heap *heap, uint32_t oid);
 /* For type_by_oid(). */
 const struct type *user_type_find(uint32_t oid);
 
-/* ---- implemented by sql/exec ---- */
+/* ---- domains ---- */
 
 /* NOT_NULL_VIOLATION, CHECK_VIOLATION: the value breaks a constraint of the domain `t`, or of one
  * below it. Any other type passes. MAY_YIELD. */

@@ -11,8 +11,8 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/default.h"
 #include "sql/facts.h"
-#include "sql/exec/ahead.h"
 #include "sql/table/disclose.h"
+#include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/types/user.h"
 

@@ -5,7 +5,7 @@
  * kept by a hash of their foreign keys, and added. The caller reads each row again under its lock. */
 #include "base/hmap.h"
 #include "sql/catalog/catalog.h"
-#include "sql/exec/ahead.h"
+#include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/table/table_shards.h"
 

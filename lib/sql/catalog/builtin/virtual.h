@@ -1,15 +1,9 @@
 /* lib/sql/catalog/builtin/virtual.h: tables whose rows are made up when they are scanned: pg_catalog,
- * information_schema, the one row of a sequence. */
+ * information_schema, the one row of a sequence. Their columns are here, their rows in system/scan.h. */
 #ifndef LINERA_SQL_CATALOG_BUILTIN_VIRTUAL_H
 #define LINERA_SQL_CATALOG_BUILTIN_VIRTUAL_H
 
 #include "sql/catalog/catalog.h"
-#include "sql/datum.h"
-
-/* Receives rows. The values are copied where needed by the receiver before the call returns. */
-struct row_sink {
-    status (*row)(struct row_sink *sink, const datum *values, const bool *nulls);
-};
 
 struct virtual_table {
     const char *schema, *name;
@@ -21,13 +15,6 @@ struct virtual_table {
         bool        not_null;
     } const *columns;
     size_t   column_count;
-    /* Emit all rows of `table`, the descriptor that was looked up (a sequence's scan must know
-     * which one it is). `key_column`/`key` (-1 and NULL: none): the scan only wants rows with that
-     * value in that column (position from 0), an equality the planner found; emitting more is
-     * allowed, the filter runs anyway. Values live in `a`, which the caller may reset between rows.
-     * An error of the sink ends the scan and is returned. MAY_YIELD. */
-    status (*scan)(struct sql_context *c, struct arena *a, const struct table_desc *table,
-                   int key_column, const datum *key, struct row_sink *sink);
 };
 
 /* The system tables in order of position; NULL when there is none. The descriptor for the binder

@@ -1,68 +1,24 @@
-/* The system tables as descriptors: columns from columns.def, rows from the scans of the pg_*.c and
- * information_schema*.c files. What has no scan has no rows: the feature behind it is not there. */
-#include "sql/system/rows.h"
-
-#include <stdio.h>
+/* What the program puts into each catalog: the descriptors of system relations, their schemas, and
+ * the predefined roles. sql/system makes the rows. */
+#include "sql/catalog/builtin/positions.h"
+#include "sql/catalog/internal.h"
+#include "sql/types/type.h"
 
 static const struct virtual_column columns[] = {
 #define TABLE(schema, relation, oid, is_table)
 #define COLUMN(relation, column, type_, not_null_)                                                 \
     {.name = #column, .type = (type_), .not_null = (not_null_)},
-#include "sql/catalog/builtin/columns.def"
+#include "sql/catalog/builtin/relations.def"
 #undef TABLE
 #undef COLUMN
 };
 
-static status scan_nothing(struct rows *r)
-{
-    (void)r;
-    return STATUS_OK;
-}
-
-static const struct {
-    const char *relation;
-    scan_fn    *scan;
-} scans[] = {
-#define SCAN(relation_) {.relation = #relation_, .scan = scan_##relation_},
-#include "sql/system/scans.def"
-#undef SCAN
-    {.relation = NULL, .scan = scan_nothing},
-};
-
-static scan_fn *scan_of(const char *relation)
-{
-    for (size_t i = 0; scans[i].relation != NULL; i++)
-        if (strcmp(scans[i].relation, relation) == 0)
-            return scans[i].scan;
-    return scan_nothing;
-}
-
-static status scan_table(struct sql_context *c, struct arena *a, const struct table_desc *table,
-                         int key_column, const datum *key, struct row_sink *sink)
-{
-    struct rows r = {.c = c,
-                     .a = a,
-                     .v = c->catalog,
-                     .table = table,
-                     .key_column = key == NULL ? -1 : key_column,
-                     .key = key,
-                     .sink = sink};
-
-    r.values = ARENA_ARRAY(a, datum, table->column_count + 1);
-    r.nulls = ARENA_ARRAY(a, bool, table->column_count + 1);
-    return scan_of(table->name)(&r);
-}
-
 /* The columns of a relation lie between its first position and that of the next relation. */
 static const struct virtual_table tables[] = {
 #define TABLE(schema_, relation_, oid_, is_table)                                                  \
-    {.schema = #schema_,                                                                           \
-     .name = #relation_,                                                                           \
-     .oid = (oid_),                                                                                \
-     .columns = columns + AT_##relation_,                                                          \
-     .scan = scan_table},
+    {.schema = #schema_, .name = #relation_, .oid = (oid_), .columns = columns + AT_##relation_},
 #define COLUMN(relation, column, type, not_null)
-#include "sql/catalog/builtin/columns.def"
+#include "sql/catalog/builtin/relations.def"
 #undef TABLE
 #undef COLUMN
 };
@@ -70,10 +26,21 @@ static const struct virtual_table tables[] = {
 static const bool table_is_view[] = {
 #define TABLE(schema, relation, oid, is_table) !(is_table),
 #define COLUMN(relation, column, type, not_null)
-#include "sql/catalog/builtin/columns.def"
+#include "sql/catalog/builtin/relations.def"
 #undef TABLE
 #undef COLUMN
 };
+
+static const struct virtual_column sequence_columns[] = {
+    {.name = "last_value", .type = OID_INT8, .not_null = true},
+    {.name = "log_cnt", .type = OID_INT8, .not_null = true},
+    {.name = "is_called", .type = OID_BOOL, .not_null = true},
+};
+
+const struct virtual_table virtual_table_sequence = {.schema = "",
+                                                     .name = "sequence",
+                                                     .columns = sequence_columns,
+                                                     .column_count = ARRAY_LEN(sequence_columns)};
 
 const struct virtual_table *virtual_table_at(size_t position)
 {
@@ -192,88 +159,4 @@ void virtual_install(struct catalog *c)
     install_schema(c, OID_SCHEMA_INFORMATION, "information_schema", NULL);
     for (size_t i = 0; i < ARRAY_LEN(tables); i++)
         install_table(c, i);
-}
-
-/* ---- rows ---- */
-
-void row_begin(struct rows *r)
-{
-    for (size_t i = 0; i < r->table->column_count; i++)
-        r->nulls[i] = true;
-}
-
-status row_end(struct rows *r)
-{
-    return r->sink->row(r->sink, r->values, r->nulls);
-}
-
-static datum *row_set(struct rows *r, size_t at)
-{
-    ASSERT(at < r->table->column_count);
-    r->nulls[at] = false;
-    return &r->values[at];
-}
-
-void row_int(struct rows *r, size_t at, int64_t v)
-{
-    row_set(r, at)->i = v;
-}
-
-void row_bool(struct rows *r, size_t at, bool v)
-{
-    row_set(r, at)->b = v;
-}
-
-void row_char(struct rows *r, size_t at, char v)
-{
-    row_set(r, at)->i = v;
-}
-
-void row_float(struct rows *r, size_t at, double v)
-{
-    row_set(r, at)->f = v;
-}
-
-const char *row_schema_name(const struct rows *r, uint32_t oid)
-{
-    const struct object *o = view_peek(r->v, OBJECT_SCHEMA, oid);
-
-    return o != NULL ? o->schema->name : NULL;
-}
-
-const char *row_role_name(const struct rows *r, uint32_t oid)
-{
-    const struct object *o = view_peek(r->v, OBJECT_ROLE, oid);
-
-    return o != NULL ? o->role->name : NULL;
-}
-
-void row_text(struct rows *r, size_t at, const char *text)
-{
-    if (text != NULL)
-        row_set(r, at)->s = slice_cstr(text);
-}
-
-status row_input(struct rows *r, size_t at, const char *text)
-{
-    const struct type *type = type_by_oid(r->table->columns[at].type);
-
-    return type->input(r->c, r->a, type, slice_cstr(text), -1, row_set(r, at));
-}
-
-status row_numbers(struct rows *r, size_t at, const int64_t *numbers, size_t count, bool vector)
-{
-    SCOPED(buf) struct buf text = {0};
-
-    buf_init(&text, NULL);
-    buf_append_cstr(&text, vector ? "" : "{");
-    for (size_t i = 0; i < count; i++)
-        buf_printf(&text, "%s%lld", i == 0 ? "" : vector ? " " : ",", (long long)numbers[i]);
-    buf_append_cstr(&text, vector ? "" : "}");
-    return row_input(r, at, arena_strdup(r->a, buf_cstr(&text)));
-}
-
-bool rows_want_int(const struct rows *r, size_t at, int64_t v)
-{
-    return r->key_column != (int)at || r->key->i == v;
 }

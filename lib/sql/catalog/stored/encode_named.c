@@ -218,8 +218,8 @@ static struct type_origin origin_of(const struct object *o)
         return (struct type_origin){0};
     const struct type_desc *t = &o->named->type;
 
-    return (struct type_origin){o->oid,    o->named->name, t->kind,   t->over,
-                                t->typmod, t->collation,   t->partner};
+    return (struct type_origin){o->oid,    o->named->name, t->kind,    t->over,
+                                t->typmod, t->collation,   t->partner, &enum_model};
 }
 
 void object_announce_type(const struct object *o)

@@ -4,7 +4,7 @@
 #include "sql/func/text/text.h"
 #include "base/utf8.h"
 #include "sql/types/array.h"
-#include "sql/catalog/regtypes.h"
+#include "sql/types/keywords.h"
 
 /* ---- quoting ---- */
 

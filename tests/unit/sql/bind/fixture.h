@@ -8,6 +8,7 @@
 #include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/internal.h"
+#include "sql/eval/services.h"
 #include "sql/types/type.h"
 #include "tests/common/test.h"
 
@@ -290,6 +291,7 @@ static inline int fixture_setup(void **state)
     f->view.catalog = &f->catalog;
     f->arena = arena_new(f->heap, NULL);
     f->context.catalog = &f->view;
+    f->context.services = &sql_services;
     f->context.database = "postgres";
     f->context.user = f->context.session_user = "postgres";
     f->context.settings.standard_conforming_strings = true;

@@ -1,11 +1,13 @@
 /* Statements that change the catalog, from text to descriptors, messages and rows. */
 #include "range/keys.h"
 #include "sql/bind/bind.h"
+#include "sql/eval/services.h"
 #include "sql/facts.h"
 #include "sql/sequence/sequence.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/ddl/ddl.h"
+#include "sql/system/scan.h"
 #include "sql/table/table.h"
 #include "sql/parse/parse.h"
 #include "tests/unit/sql/catalog/fixture.h"
@@ -48,6 +50,7 @@ static void desk_open(struct desk *d, struct txn_fixture *f, struct catalog *c)
     d->f = f;
     d->c = c;
     d->x = (struct sql_context){.env = f->env,
+                                .services = &sql_services,
                                 .database = "postgres",
                                 .user = "admin",
                                 .session_user = "admin",
@@ -497,7 +500,7 @@ static size_t count_rows(struct desk *d, const char *schema, const char *name)
 
     assert_st_ok(catalog_table_by_name(d->a.view, schema, name, &s.table));
     assert_non_null(s.table);
-    assert_st_ok(s.table->virtual_table->scan(&d->x, d->f->arena, s.table, -1, NULL, &s.sink));
+    assert_st_ok(system_scan(&d->x, d->f->arena, s.table, -1, NULL, &s.sink));
     return s.rows;
 }
 

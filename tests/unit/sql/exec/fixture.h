@@ -7,7 +7,9 @@
 #include "env/env.h"
 #include "sql/bind/bind.h"
 #include "sql/ddl/ddl.h"
+#include "sql/eval/services.h"
 #include "sql/exec/exec.h"
+#include "sql/explain/explain.h"
 #include "sql/write/write.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/node.h"
@@ -36,6 +38,7 @@ static inline void sql_fixture_open(struct sql_fixture *s, struct txn_fixture *f
     s->f = f;
     assert_st_ok(catalog_open(f->env, f->txns, "admin", &s->catalog));
     s->context.env = f->env;
+    s->context.services = &sql_services;
     s->context.database = "postgres";
     s->context.user = s->context.session_user = "admin";
     s->context.user_oid = OID_ROLE_BOOTSTRAP;

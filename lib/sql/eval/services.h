@@ -1,0 +1,11 @@
+/* lib/sql/eval/services.h: the table through which the rooms below reach the catalog and the
+ * evaluator. */
+#ifndef LINERA_SQL_EVAL_SERVICES_H
+#define LINERA_SQL_EVAL_SERVICES_H
+
+#include "sql/context.h"
+
+/* For sql_context.services. */
+extern const struct sql_services sql_services;
+
+#endif

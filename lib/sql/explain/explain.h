@@ -1,0 +1,28 @@
+/* lib/sql/explain/explain.h: a plan, and what its execution measured, as EXPLAIN shows them. */
+#ifndef LINERA_SQL_EXPLAIN_EXPLAIN_H
+#define LINERA_SQL_EXPLAIN_EXPLAIN_H
+
+#include "base/buf.h"
+#include "sql/plan/plan.h"
+
+enum explain_format { EXPLAIN_TEXT, EXPLAIN_JSON, EXPLAIN_YAML, EXPLAIN_XML };
+
+struct explain_setting {
+    const char *name, *value;
+};
+
+/* The lines of EXPLAIN, in PostgreSQL's layout, appended to `out` one by one, each ended by a
+ * newline; in the other formats one document. After an execution with `instrument`, times and row
+ * counts appear as EXPLAIN ANALYZE shows them. */
+struct explain_options {
+    bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
+    enum explain_format           format;
+    const struct explain_setting *changed; /* for `settings` */
+    size_t                        changed_count;
+    uint64_t                      planning_us, execution_us; /* for `summary` */
+};
+struct execution;
+status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,
+                    const struct explain_options *options, struct buf *out) MUST_CHECK;
+
+#endif

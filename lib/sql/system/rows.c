@@ -1,0 +1,83 @@
+#include "sql/system/rows.h"
+
+void row_begin(struct rows *r)
+{
+    for (size_t i = 0; i < r->table->column_count; i++)
+        r->nulls[i] = true;
+}
+
+status row_end(struct rows *r)
+{
+    return r->sink->row(r->sink, r->values, r->nulls);
+}
+
+static datum *row_set(struct rows *r, size_t at)
+{
+    ASSERT(at < r->table->column_count);
+    r->nulls[at] = false;
+    return &r->values[at];
+}
+
+void row_int(struct rows *r, size_t at, int64_t v)
+{
+    row_set(r, at)->i = v;
+}
+
+void row_bool(struct rows *r, size_t at, bool v)
+{
+    row_set(r, at)->b = v;
+}
+
+void row_char(struct rows *r, size_t at, char v)
+{
+    row_set(r, at)->i = v;
+}
+
+void row_float(struct rows *r, size_t at, double v)
+{
+    row_set(r, at)->f = v;
+}
+
+const char *row_schema_name(const struct rows *r, uint32_t oid)
+{
+    const struct object *o = view_peek(r->v, OBJECT_SCHEMA, oid);
+
+    return o != NULL ? o->schema->name : NULL;
+}
+
+const char *row_role_name(const struct rows *r, uint32_t oid)
+{
+    const struct object *o = view_peek(r->v, OBJECT_ROLE, oid);
+
+    return o != NULL ? o->role->name : NULL;
+}
+
+void row_text(struct rows *r, size_t at, const char *text)
+{
+    if (text != NULL)
+        row_set(r, at)->s = slice_cstr(text);
+}
+
+status row_input(struct rows *r, size_t at, const char *text)
+{
+    const struct type *type = type_by_oid(r->table->columns[at].type);
+
+    return type->input(r->c, r->a, type, slice_cstr(text), -1, row_set(r, at));
+}
+
+status row_numbers(struct rows *r, size_t at, const int64_t *numbers, size_t count, bool vector)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_init(&text, NULL);
+    buf_append_cstr(&text, vector ? "" : "{");
+    for (size_t i = 0; i < count; i++)
+        buf_printf(&text, "%s%lld", i == 0 ? "" : vector ? " " : ",", (long long)numbers[i]);
+    buf_append_cstr(&text, vector ? "" : "}");
+    return row_input(r, at, arena_strdup(r->a, buf_cstr(&text)));
+}
+
+bool rows_want_int(const struct rows *r, size_t at, int64_t v)
+{
+    return r->key_column != (int)at || r->key->i == v;
+}

@@ -1,0 +1,15 @@
+/* lib/sql/types/type_table.h: the built-in types, as func/gen-catalogue writes them from the .def
+ * files. Use the look-ups of type.h. */
+#ifndef LINERA_SQL_TYPES_TYPE_TABLE_H
+#define LINERA_SQL_TYPES_TYPE_TABLE_H
+
+#include "sql/types/type.h"
+
+extern const struct type type_table[]; /* by OID */
+extern const size_t      type_table_count;
+extern const uint16_t    type_table_likely[]; /* positions, by OID modulo the count */
+extern const size_t      type_table_likely_count;
+extern const uint16_t    type_table_by_name[]; /* positions in type_table, by typname */
+extern const size_t      type_table_by_name_count;
+
+#endif
