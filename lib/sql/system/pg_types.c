@@ -1,5 +1,5 @@
 /* pg_proc, pg_operator, pg_cast, pg_aggregate from the constant tables of
- * functions; pg_am, pg_opclass, pg_opfamily, pg_amop, pg_collation from rows.def. */
+ * functions; pg_am, pg_opclass, pg_opfamily, pg_amop from rows.def. */
 #include "sql/system/aclitem.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
