@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/shell.h"
 #include "chaos.h"
 #include "check/check.h"
 #include "simulation/simulation.h"
@@ -22,6 +23,7 @@ struct job {
 struct batch {
     struct simulation_options options;
     const char               *trace;
+    struct cli_list           faults;
     uint64_t                  from, to, jobs;
     struct job                running[JOBS_MAX];
     uint64_t                  failed;
@@ -78,13 +80,32 @@ static status start(struct batch *b, struct job *j, uint64_t seed)
     return STATUS_OK;
 }
 
+/* The command that runs the seed alone. */
+static void tell_replay(const struct batch *b, uint64_t seed)
+{
+    const struct simulation_options *o = &b->options;
+    SCOPED(buf) struct buf           line = {0};
+
+    shell_put_word(&line, program_invocation_name);
+    buf_printf(&line, " sim --seed %llu --nodes %zu --minutes %llu", (unsigned long long)seed,
+               (size_t)o->nodes, (unsigned long long)(o->load_us / MINUTE_US));
+    if (o->workload != NULL)
+        buf_printf(&line, " --workload %s", o->workload);
+    for (size_t i = 0; i < b->faults.count; i++)
+        buf_printf(&line, " --faults %s", b->faults.items[i]);
+    fprintf(stderr, "replay: %s\n", buf_cstr(&line));
+}
+
 static void tell_end(struct batch *b, const struct job *j, int how)
 {
     if (WIFSIGNALED(how))
         printf("seed %llu FAILED: the process ended by signal %d\n", (unsigned long long)j->seed,
                WTERMSIG(how));
-    b->failed += !WIFEXITED(how) || WEXITSTATUS(how) != CLI_DONE;
     fflush(stdout);
+    if (WIFEXITED(how) && WEXITSTATUS(how) == CLI_DONE)
+        return;
+    b->failed++;
+    tell_replay(b, j->seed);
 }
 
 static bool await_one(struct batch *b)
@@ -175,7 +196,6 @@ int sim_main(int argc, char **argv)
     static struct batch     b;
     uint64_t                seed = 1, nodes = 3, minutes = 1;
     const char             *seeds = NULL;
-    struct cli_list         faults = {.count = 0};
     const struct cli_option table[] = {
         {"seed", 0, CLI_NUMBER, "N", "the same seed is the same run; default 1", NULL, &seed},
         {"seeds", 0, CLI_TEXT, "A..B", "one after the other", NULL, &seeds},
@@ -185,7 +205,7 @@ int sim_main(int argc, char **argv)
         {"workload", 'w', CLI_CHOICE, "MODEL", "what clients do; default: as the seed has it",
          CHECK_MODELS, &b.options.workload},
         {"faults", 'f', CLI_LIST, "FAULT", "only this one; may be repeated; default all", NULL,
-         &faults},
+         &b.faults},
         {"jobs", 'j', CLI_NUMBER, "N", "seeds at a time; default 1", NULL, &b.jobs},
         {"trace", 0, CLI_TEXT, "FILE", "all nodes' logs, and what is done to them", NULL, &b.trace},
         {0},
@@ -202,7 +222,7 @@ int sim_main(int argc, char **argv)
     b.from = b.to = seed;
     if (seeds != NULL && !take_seeds(seeds, &b))
         return cli_usage_error(PROGRAM, "--seeds takes a range as 1..100, not \"%s\"", seeds);
-    if (!take_faults(&faults, &b.options.faults))
+    if (!take_faults(&b.faults, &b.options.faults))
         return refuse_fault();
     if (nodes < NODES_MIN || nodes > SIMULATION_NODES_MAX || b.jobs < 1 || b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,

@@ -27,26 +27,6 @@ void test_assert_st_code(status st, enum status_code code, const char *call, con
     _fail(file, line);
 }
 
-uint64_t test_seed(uint64_t fallback)
-{
-    const char *text = getenv("LINERA_SEED");
-    uint64_t    seed = text != NULL ? strtoull(text, NULL, 0) : fallback;
-
-    print_message("LINERA_SEED=%llu\n", (unsigned long long)seed);
-    return seed;
-}
-
-bool test_seed_range(unsigned long long *from, unsigned long long *to, unsigned long long usual)
-{
-    const char *text = getenv("LINERA_SEEDS");
-
-    *from = 1;
-    *to = usual;
-    if (text != NULL && sscanf(text, "%llu..%llu", from, to) == 1)
-        *to = *from;
-    return text != NULL;
-}
-
 void test_remove_directory(const char *dir)
 {
     DIR           *d = opendir(dir);

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "base/status.h"
+#include "tests/common/seeds.h"
 
 #define T(sentence, fn)                                                                            \
     {                                                                                              \
@@ -34,18 +35,6 @@
 void test_assert_st_ok(status st, const char *call, const char *file, int line);
 void test_assert_st_code(status st, enum status_code code, const char *call, const char *file,
                          int line);
-
-/* The seed of a property test: LINERA_SEED when set, else `fallback`; printed when a test fails. */
-uint64_t test_seed(uint64_t fallback);
-
-/* The seeds of a simulation: LINERA_SEEDS, FROM..TO or a single one, else 1 to `usual`. Whether it
- * was set. */
-bool test_seed_range(unsigned long long *from, unsigned long long *to, unsigned long long usual);
-
-/* Fail, saying how to run the seed again. */
-#define fail_seed(seed, fmt, ...)                                                                  \
-    fail_msg("\"LINERA_SEEDS=%llu %s\" fails: " fmt, (unsigned long long)(seed),                   \
-             program_invocation_name, __VA_ARGS__)
 
 /* Delete a directory and the files in it, as far as they exist. */
 void test_remove_directory(const char *dir);

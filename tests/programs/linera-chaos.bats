@@ -287,3 +287,9 @@ END
     run -2 linera-chaos sim --faults rain
     [[ "$output" == *'--faults is one of kill, '* ]]
 }
+
+@test "a seed that a signal ends prints the command that replays it" {
+    run -5 --separate-stderr prlimit --cpu=1 --core=0 linera-chaos sim --seeds 7..7 --minutes 600 --workload bank --faults kill
+    [[ "$output" == "seed 7 FAILED: the process ended by signal"* ]]
+    [ "$stderr" = "replay: linera-chaos sim --seed 7 --nodes 3 --minutes 600 --workload bank --faults kill" ]
+}

@@ -106,7 +106,7 @@ static void seeds(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 10); from <= to; from++) {
+    for (test_seed_range(&from, &to, 10); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf report = {0};
         struct outcome         out = run_seed(from, true, 0, &report);
 

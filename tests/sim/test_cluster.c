@@ -10,14 +10,14 @@ static void seeds(void **state)
     size_t             failed = 0;
 
     (void)state;
-    for (test_seed_range(&from, &to, SEEDS); from <= to; from++) {
+    for (test_seed_range(&from, &to, SEEDS); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf         report = {0};
         const struct simulation_result r = run_seed(from, 0, &report);
 
         printf("seed %llu hash %016llx %s%s", from, (unsigned long long)r.hash,
                r.failed ? "FAILED\n" : "", buf_cstr(&report));
         if (r.failed)
-            printf("again: LINERA_SEEDS=%llu LINERA_TRACE=1 %s\n", from, program_invocation_name);
+            test_tell_seed(from);
         fflush(stdout);
         failed += r.failed;
     }
@@ -29,7 +29,7 @@ static void signals(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 4); from <= to; from++) {
+    for (test_seed_range(&from, &to, 4); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {
             .seed = from, .faults = ALL_FAULTS, .workload = from % 2 == 0 ? "locks" : "notify"};

@@ -108,7 +108,7 @@ static void no_false_alarms(void **state)
     char               text[16];
 
     (void)state;
-    for (test_seed_range(&from, &to, 6); from <= to; from++) {
+    for (test_seed_range(&from, &to, 6); test_at_seed(from, to); from++) {
         struct world        w = {.c.on_open = serve, .is_busy = true};
         struct store_faults f = {.c = &w.c, .key = key_of(text, 155), .left = FAULTS};
 

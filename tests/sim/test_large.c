@@ -522,7 +522,7 @@ static void seeds(void **state)
     struct world       w;
 
     (void)state;
-    for (test_seed_range(&from, &to, 4); from <= to; from++) {
+    for (test_seed_range(&from, &to, 4); test_at_seed(from, to); from++) {
         run_seed(from, BULK_BUG_NONE, &w);
         if (w.wrong != NULL)
             fail_seed(from, "%s", w.wrong);

@@ -360,7 +360,7 @@ static void seeds(void **state)
     uint64_t           lent = 0;
 
     (void)state;
-    for (test_seed_range(&from, &to, 20); from <= to; from++) {
+    for (test_seed_range(&from, &to, 20); test_at_seed(from, to); from++) {
         const char *wrong = run_seed(from, 0, &lent);
 
         if (wrong != NULL)

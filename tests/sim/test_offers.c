@@ -67,7 +67,7 @@ static void seeds(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, SEEDS); from <= to; from++) {
+    for (test_seed_range(&from, &to, SEEDS); test_at_seed(from, to); from++) {
         if (fails(from, 0))
             fail_seed(from, "%s", "the new node did not get just its share");
     }

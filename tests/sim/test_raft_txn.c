@@ -365,7 +365,7 @@ static void seeds(void **state)
     size_t             txns = 0;
 
     (void)state;
-    for (test_seed_range(&from, &to, 8); from <= to; from++) {
+    for (test_seed_range(&from, &to, 8); test_at_seed(from, to); from++) {
         struct buf report;
 
         buf_init(&report, NULL);

@@ -35,15 +35,14 @@ static void seeds(void **state)
     size_t             failed = 0;
 
     (void)state;
-    for (test_seed_range(&seed, &to, SEEDS); seed <= to; seed++) {
+    for (test_seed_range(&seed, &to, SEEDS); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf         report = {0};
         const struct simulation_result r = run_seed(seed, 0, &report);
 
         printf("seed %llu hash %016llx %llu jobs, %s%s", seed, (unsigned long long)r.hash,
                (unsigned long long)r.jobs, r.failed ? "FAILED\n" : "", buf_cstr(&report));
         if (r.failed)
-            printf("again: LINERA_SEEDS=%llu LINERA_TRACE=1 %s 'one*'\n", seed,
-                   program_invocation_name);
+            test_tell_seed(seed);
         failed += r.failed;
     }
     assert_int_equal(failed, 0);

@@ -244,7 +244,7 @@ static void run_seeds(enum scene scene)
 {
     unsigned long long from, to;
 
-    for (test_seed_range(&from, &to, 10); from <= to; from++) {
+    for (test_seed_range(&from, &to, 10); test_at_seed(from, to); from++) {
         const char *wrong = run_seed(from, scene, 0);
 
         if (wrong != NULL)

@@ -385,7 +385,7 @@ static void run_seeds(bool departs)
 
     memset(&totals, 0, sizeof totals);
     (void)test_seed_range(&from, &to, SEEDS);
-    for (unsigned long long seed = from; seed <= to; seed++)
+    for (unsigned long long seed = from; test_at_seed(seed, to); seed++)
         if (scene_fails(seed, 0, departs))
             fail_seed(seed, "%s", "a client was not told the truth");
     printf("%u committed, %u refused; %u twins were lost after an answer\n", totals.committed,

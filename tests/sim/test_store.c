@@ -260,8 +260,10 @@ static unsigned run_one(uint64_t seed, struct sums *sums)
 
     run_seed(seed, STORE_BUG_NONE, &w);
     is_wrong = store_world_is_wrong(&w);
-    if (is_wrong)
-        print_error("LINERA_SEEDS=%llu: %s\n", (unsigned long long)seed, buf_cstr(&w.wrong));
+    if (is_wrong) {
+        print_error("seed %llu: %s\n", (unsigned long long)seed, buf_cstr(&w.wrong));
+        test_tell_seed(seed);
+    }
     add(sums, &w);
     store_world_deinit(&w);
     return is_wrong;
@@ -275,7 +277,7 @@ static void seeds(void **state)
 
     (void)state;
     test_seed_range(&from, &to, 100);
-    for (seed = from; seed <= to; seed++)
+    for (seed = from; test_at_seed(seed, to); seed++)
         failed += run_one(seed, &sums);
     for (size_t i = 0; i < ARRAY_LEN(failed_once) && to - from >= 99; i++)
         failed += run_one(failed_once[i], &sums);

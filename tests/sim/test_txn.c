@@ -422,7 +422,7 @@ static void seeds(void **state)
     struct outcome     sum = {0};
 
     (void)state;
-    for (test_seed_range(&from, &to, 40); from <= to; from++) {
+    for (test_seed_range(&from, &to, 40); test_at_seed(from, to); from++) {
         struct buf     report;
         struct outcome out;
 

@@ -42,7 +42,7 @@ static void a_crash_is_no_violation(void **state)
 
     (void)state;
     (void)test_seed_range(&from, &to, SEEDS);
-    for (uint64_t seed = from; seed <= to; seed++)
+    for (uint64_t seed = from; test_at_seed(seed, to); seed++)
         run_seed(seed);
 }
 

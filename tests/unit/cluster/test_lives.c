@@ -297,7 +297,7 @@ static void copies_under_faults(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 20); from <= to; from++)
+    for (test_seed_range(&from, &to, 20); test_at_seed(from, to); from++)
         run_copy(from);
 }
 

@@ -476,7 +476,7 @@ static void one_cluster_is_founded(void **state)
     uint64_t           hash = 0;
 
     (void)state;
-    for (unsigned long long seed = from; seed <= to; seed++) {
+    for (unsigned long long seed = from; test_at_seed(seed, to); seed++) {
         hash = run_founding(seed);
         if (are_given)
             print_message("seed %llu: %016llx\n", seed, (unsigned long long)hash);

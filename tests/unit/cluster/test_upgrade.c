@@ -254,7 +254,7 @@ static void under_faults(void **state)
 
     (void)state;
     test_seed_range(&from, &to, 60);
-    for (uint64_t seed = from; seed <= to; seed++)
+    for (uint64_t seed = from; test_at_seed(seed, to); seed++)
         seen[run_faults(seed)]++;
     print_message("unchanged %u, pinned %u, opened %u\n", seen[UNCHANGED], seen[PINNED],
                   seen[OPENED]);

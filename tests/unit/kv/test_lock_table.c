@@ -100,7 +100,7 @@ static void run_seeds(bool has_spans)
     unsigned long long seed, to;
 
     assert_st_ok(env_new(&(struct env_options){0}, &env));
-    for (test_seed_range(&seed, &to, SEEDS); seed <= to; seed++) {
+    for (test_seed_range(&seed, &to, SEEDS); test_at_seed(seed, to); seed++) {
         struct world w = {.table = lock_table_new(env),
                           .seed = seed,
                           .random = (unsigned)seed,

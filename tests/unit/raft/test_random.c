@@ -430,7 +430,7 @@ static void live_all(bool disaster)
     unsigned long long       from, to;
 
     test_seed_range(&from, &to, SEEDS);
-    for (uint64_t seed = from; seed <= to; seed++) {
+    for (uint64_t seed = from; test_at_seed(seed, to); seed++) {
         struct life        l = life_of(seed);
         struct raft_world *w;
 

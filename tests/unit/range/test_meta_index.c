@@ -277,7 +277,7 @@ static void index_finds_all(void **state)
 
     (void)state;
     (void)test_seed_range(&from, &to, 1);
-    for (unsigned long long seed = from; seed <= to; seed++)
+    for (unsigned long long seed = from; test_at_seed(seed, to); seed++)
         run_seed(seed);
 }
 

@@ -986,20 +986,16 @@ static void run_chaos(uint64_t seed, size_t outcomes[3], uint64_t *hash)
     free(c);
 }
 
-/* LINERA_SEEDS=FROM..TO runs others and prints their hashes. */
+/* LINERA_SEEDS=FROM..TO runs others. */
 static void outcomes_are_honest(void **state)
 {
     unsigned long long from, to;
-    bool               are_given = test_seed_range(&from, &to, 60);
     uint64_t           hash = 0, again = 0;
     size_t             outcomes[3] = {0};
 
     (void)state;
-    for (unsigned long long seed = from; seed <= to; seed++) {
-        if (are_given)
-            print_message("LINERA_SEEDS=%llu\n", seed);
-        run_chaos(seed, outcomes, &hash);
-    }
+    for (test_seed_range(&from, &to, 60); test_at_seed(from, to); from++)
+        run_chaos(from, outcomes, &hash);
     run_chaos(to, outcomes, &again);
     assert_int_equal(hash, again);
     print_message("calls served %zu, ambiguous %zu, not sent %zu\n", outcomes[0], outcomes[1],

@@ -296,11 +296,9 @@ static void play(struct engine_world *w, const struct model_shape *shape, unsign
 
     if (!are_given)
         from = to = test_seed(fallback);
-    for (; from <= to; from++) {
+    for (; test_at_seed(from, to); from++) {
         uint64_t written;
 
-        if (are_given)
-            print_message("LINERA_SEED=%llu\n", from);
         written = play_seed(w, shape, rounds, ops, from);
         if (are_given)
             print_message("%llu operations\n", (unsigned long long)written);

@@ -214,7 +214,7 @@ static void test_crashes(void **state)
     unsigned long long seed, last;
 
     (void)state;
-    for (test_seed_range(&seed, &last, 1); seed <= last; seed++) {
+    for (test_seed_range(&seed, &last, 1); test_at_seed(seed, last); seed++) {
         uint64_t step = 1;
 
         while (crash_at(seed, step, SIM_POWER_LOSS) && crash_at(seed, step, SIM_KILL))

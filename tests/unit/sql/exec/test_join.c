@@ -189,11 +189,9 @@ static void random_tables(struct sql_fixture *s, struct prng *r)
 
 SQL_TEST(same_rows)
 {
-    const char *given = getenv("LINERA_SEED");
-    uint64_t    seed = given != NULL ? strtoull(given, NULL, 10) : env_rand64(s->f->env) % 1000000;
+    uint64_t    seed = test_seed(env_rand64(s->f->env) % 1000000);
     struct prng r;
 
-    print_message("seed %llu\n", (unsigned long long)seed);
     prng_init(&r, seed);
     for (int round = 0; round < 12; round++) {
         static const size_t batches[] = {1, 3, 0, 64};
