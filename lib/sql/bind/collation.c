@@ -170,8 +170,8 @@ static void derive_parts(struct derivation *inner, struct expr *e)
             derive_pair(inner, e->row_compare.left[i], e->row_compare.right[i], "comparison");
         return;
     case EXPR_CASE:
-        if (e->case_when.shares_operand)
-            derive_alone(inner, e->case_when.operand);
+        /* Also a copy for printing: the planner must find the keys of GROUP BY in it. */
+        derive_alone(inner, e->case_when.operand);
         for (size_t i = 0; i < e->case_when.count; i++) {
             derive_alone(inner, e->case_when.conditions[i]);
             derive_child(&e->case_when.results[i], inner);

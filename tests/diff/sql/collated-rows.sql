@@ -53,3 +53,15 @@ update words set word = 'b';
 -- DISTINCT is ordered by a subquery with a collation.
 select distinct (select min(word) from words i where w.word not in (select i.word from words)) from words w order by 1;
 select distinct (array(select t from words i where length(w.word) not in (select length(i.word) + 1 from words) order by 1))[2] from words w order by 1;
+
+-- The merged column of a join has one collation wherever it stands, also in the operand of CASE.
+create table plain_word (w text);
+create table icu_word (w text collate "en-x-icu");
+insert into plain_word values ('a'), ('B');
+insert into icu_word values ('a'), ('c');
+create type counted_word as (n int, w text);
+select case row(0, w)::counted_word when row(0, 'a')::counted_word then 1 else 0 end from plain_word full join icu_word using (w) group by w;
+select case w when 'a' then 1 else 0 end, w < 'b' from plain_word full join icu_word using (w) group by w;
+select case w || '' when 'a' then 1 end from icu_word group by w || '' having case w || '' when 'c' then false else true end;
+select distinct case lower(w) when 'a' then 1 end from plain_word full join icu_word using (w) group by rollup (lower(w));
+select w, first_value(w) over (order by w), string_agg(w, w order by w) filter (where w > '') from plain_word full join icu_word using (w) group by w;
