@@ -191,12 +191,13 @@ static bool is_of_other_table(struct expr **column, void *table)
     return (*column)->column.table != *(const int *)table;
 }
 
-/* The target is read only if something names it. Otherwise the action runs once, as in PostgreSQL. */
-static status read_target(struct scope *rule, struct query *q, int target)
+/* The target is read only if the statement's WHERE names it, or the rule names one of its rows.
+ * Otherwise the action runs once, as in PostgreSQL. */
+static status read_target(struct scope *rule, struct query *q, int target, bool rule_names_row)
 {
     struct table_ref *t = q->tables[target];
 
-    if (query_walk_columns(q, is_of_other_table, &target))
+    if (!rule_names_row && expr_walk_columns(&q->where, is_of_other_table, &target))
         return STATUS_OK;
     q->from = joined_with(q->arena, target, q->from);
     if (t->table->view_text == NULL)
@@ -214,11 +215,13 @@ static status become_subquery(struct scope *rule, const struct action *x)
     struct query  *q = x->fired_by;
     struct target *targets = ARENA_ARRAY(q->arena, struct target, x->count + 1);
     int            target = q->target_table;
+    bool           names_row = false; /* NEW of an UPDATE does, even if its values are constants */
 
     TRY_RETURN(assign_generated(x->b, q));
     for (size_t i = 0; i < x->count; i++) {
         const struct expr *e = x->carried[i].column;
 
+        names_row |= x->carried[i].is_of_rule && q->kind != QUERY_INSERT;
         targets[i].expr =
             x->carried[i].is_of_rule ? rule_value(q->arena, q, e) : expr_copy(q->arena, e);
         targets[i].name = x->carried[i].is_of_rule && e->column.column > 0
@@ -234,7 +237,7 @@ static status become_subquery(struct scope *rule, const struct action *x)
     q->source_table = q->target_table = -1;
     q->assignment_count = q->returning_count = q->row_check_count = 0;
     q->role = rule->b->c->user_oid;
-    return read_target(rule, q, target);
+    return read_target(rule, q, target, names_row);
 }
 
 /* ---- the action's references ---- */

@@ -128,3 +128,23 @@ RESET ROLE;
 SELECT * FROM secret ORDER BY id;
 DROP TABLE open;
 DROP ROLE rules_clerk;
+
+-- An action runs for each row if the rule names OLD or NEW, even where the new values are constants. Otherwise it runs once.
+create table lamp (id int, state text);
+create table lamp_log (what text);
+insert into lamp values (1, 'on'), (2, 'on'), (3, 'off');
+create rule in_action as on update to lamp do also insert into lamp_log values ('action ' || new.state);
+create rule in_condition as on update to lamp where new.state not in (select new.state || '!') do also insert into lamp_log values ('condition');
+create rule in_neither as on update to lamp do also insert into lamp_log values ('neither');
+update lamp set state = 'dim';
+update lamp set state = state || 'mer';
+update lamp set state = v from (values ('red')) c (v);
+update lamp set state = 'blue' where id > 1;
+create view lamps as select * from lamp;
+create rule of_view as on update to lamps do instead insert into lamp_log values ('view ' || new.state);
+update lamps set state = 'green';
+create view bright_lamps as select * from lamp where id < 3;
+update bright_lamps set state = 'white';
+create view guarded_lamps with (security_barrier) as select * from lamp where id < 3;
+update guarded_lamps set state = 'black';
+select what, count(*) from lamp_log group by 1;
