@@ -61,6 +61,32 @@ static bool pattern_may_have(struct sql_context *c, const struct expr *e, const 
     return strpbrk(text, marks) != NULL || (variables && strstr(text, "$\"") != NULL);
 }
 
+/* (?i) or ***:(?i) in front, or a list of patterns. */
+static bool has_options(const struct expr *pattern)
+{
+    if (pattern->kind != EXPR_CONST || pattern->type != OID_TEXT)
+        return true;
+    return !pattern->constant.is_null &&
+           (slice_starts_with(pattern->constant.value.s, SLICE_LIT("(?")) ||
+            slice_starts_with(pattern->constant.value.s, SLICE_LIT("***")));
+}
+
+/* Older programs matched all letters that fold alike, such as s and the long s. Flags that are no
+ * constant may ask to ignore case, and a range or an escape may name such a letter. */
+static bool may_fold_letters(struct sql_context *c, const struct function *fn,
+                             struct expr *const *args, size_t count)
+{
+    bool ignores_case = strstr(fn->name, "icregex") != NULL || fn->oid >= OID_FIRST_EXTENSION ||
+                        has_options(args[1]);
+    char marks[0x100] = "kKsS-\\";
+
+    for (size_t i = strlen(marks), lead = 0xc0; lead <= 0xff; i++, lead++) /* of UTF-8 */
+        marks[i] = (char)lead;
+    if (count > 2 && args[count - 1]->type == OID_TEXT)
+        ignores_case |= pattern_may_have(c, args[count - 1], "i", false);
+    return ignores_case && pattern_may_have(c, args[1], marks, false);
+}
+
 /* Where a match ends and what its groups hold was wrong only for groups, alternatives and counts.
  * Whether there is a match depends on that only through back references. */
 static bool has_corrected_pattern(struct sql_context *c, const struct expr *e)
@@ -70,7 +96,8 @@ static bool has_corrected_pattern(struct sql_context *c, const struct expr *e)
     if (e->call.arg_count < 2)
         return false;
     if (strstr(fn->name, "regex") != NULL || fn->oid == FN_SUBSTRING_REGEX)
-        return pattern_may_have(c, e->call.args[1], e->type == OID_BOOL ? "" : "(|{", false);
+        return pattern_may_have(c, e->call.args[1], e->type == OID_BOOL ? "" : "(|{", false) ||
+               may_fold_letters(c, fn, e->call.args, e->call.arg_count);
     return strncmp(fn->name, "jsonb_path_", strlen("jsonb_path_")) == 0 &&
            pattern_may_have(c, e->call.args[1], "", true);
 }
@@ -109,6 +136,10 @@ static bool is_corrected_array_op(struct sql_context *c, const struct expr *e)
 {
     const char *name = e->binary.op->fn->name;
 
+    if (strstr(name, "regex") != NULL &&
+        may_fold_letters(c, e->binary.op->fn, (struct expr *[]){e->binary.left, e->binary.right},
+                         2))
+        return true;
     return (strstr(name, "regex") != NULL || strstr(name, "jsonb_path_") != NULL) &&
            pattern_may_have(c, e->binary.right, "$", false);
 }

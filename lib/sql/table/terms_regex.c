@@ -5,7 +5,7 @@
  * through the next character completes a trigram, the text has one of these. What is optional, or
  * has too many ways, asks for nothing. Case is always ignored, as the index ignores it. */
 #include <stdlib.h>
-#include <unicode/uset.h>
+#include <unicode/uchar.h>
 
 #include "base/ascii.h"
 #include "sql/table/terms.h"
@@ -15,7 +15,6 @@
 enum {
     WAYS_MAX = 16,           /* characters of a class, windows, and trigrams of one place */
     PATTERN_SIZE_MAX = 4096, /* a longer pattern asks for nothing */
-    LONG_S = 0x17f,          /* matches s when case is ignored */
 };
 
 struct windows {
@@ -57,26 +56,11 @@ static void add_folded(struct characters *s, uint32_t c)
         s->at[s->count - 1] = c;
 }
 
-/* With all characters that match it in another case. */
+/* With its upper case, whose lower case may be another: that of a final sigma. */
 static void add_character(struct characters *s, uint32_t c)
 {
-    USet *cases;
-
     add_folded(s, c);
-    if (c == 's' || c == 'S')
-        add_folded(s, LONG_S);
-    if (c < 0x80)
-        return;
-    cases = uset_open((UChar32)c, (UChar32)c);
-    if (cases == NULL) {
-        s->count = WAYS_MAX + 1;
-        return;
-    }
-    uset_closeOver(cases, USET_CASE_INSENSITIVE);
-    uset_removeAllStrings(cases);
-    for (int32_t i = 0; i < uset_size(cases); i++)
-        add_folded(s, (uint32_t)uset_charAt(cases, i));
-    uset_close(cases);
+    add_folded(s, (uint32_t)u_toupper((UChar32)c));
 }
 
 /* A letter, a digit, or \x{...}. False: nothing was taken. */
@@ -189,7 +173,7 @@ static status read_atom(struct reader *r, struct windows *s, struct term_query *
     uint32_t          one;
 
     *out = NULL;
-    if (take(r, "(?i)") || take(r, "\\b") || take(r, "\\B"))
+    if (take(r, "\\b") || take(r, "\\B"))
         return STATUS_OK;
     if (take(r, "("))
         return read_group(r, s, out);

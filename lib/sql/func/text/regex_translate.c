@@ -2,12 +2,21 @@
  * character that is not a letter or digit leaves as \x{...}, so nothing that is special to PCRE2
  * only can slip through. */
 #include <string.h>
+#include <unicode/uchar.h>
 
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/func/text/regex.h"
 
 enum { REPEAT_MAX = 255, GROUPS_MAX = 1000 };
+enum {
+    SURROGATE_FIRST = 0xd800,
+    SURROGATE_LAST = 0xdfff,
+    CASED_MAX = 0x1ffff, /* no later plane has letters with a case */
+    UNICODE_MAX = 0x10ffff,
+    ESCAPE_MAX = 0x7ffffffe, /* of PostgreSQL's \x and \U */
+    LARGE_OUTPUT = 2 << 10,
+};
 
 struct translation {
     slice              rest;
@@ -96,38 +105,94 @@ static bool is_alnum(uint32_t c)
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
+static bool is_surrogate(uint32_t c)
+{
+    return c >= SURROGATE_FIRST && c <= SURROGATE_LAST;
+}
+
+/* An escape can name what is no character. It matches nothing, as zero does, which no text has. */
 static void put_character(struct translation *t, uint32_t c)
 {
     if (is_alnum(c))
         buf_put_u8(t->out, (uint8_t)c);
     else
-        buf_printf(t->out, "\\x{%x}", c);
+        buf_printf(t->out, "\\x{%x}", c > UNICODE_MAX || is_surrogate(c) ? 0 : c);
 }
 
-/* PCRE2 would ignore the case of all letters, so for ASCII alone both cases are written out. */
-static bool spells_cases(const struct translation *t)
+/* Within brackets. */
+static void put_range(struct translation *t, uint32_t from, uint32_t to)
 {
-    return t->flags.ignore_case && t->flags.ascii;
-}
-
-/* Within brackets: the other case of the letters from `from` to `to`. */
-static void put_other_cases(struct translation *t, uint32_t from, uint32_t to)
-{
-    for (const char *a = "aA"; spells_cases(t) && *a != '\0'; a++) {
-        uint32_t first = MAX(from, (uint32_t)*a), last = MIN(to, (uint32_t)*a + 'z' - 'a');
-
-        if (first <= last)
-            buf_printf(t->out, "%c-%c", (char)(first ^ 0x20), (char)(last ^ 0x20));
+    from = is_surrogate(from) ? SURROGATE_LAST + 1 : from;
+    to = is_surrogate(to) ? SURROGATE_FIRST - 1 : MIN(to, (uint32_t)UNICODE_MAX);
+    put_character(t, from <= to ? from : 0);
+    if (from < to) {
+        buf_put_u8(t->out, '-');
+        put_character(t, to);
     }
 }
 
-/* Outside of brackets. */
+/* ---- case ----
+ *
+ * Without regard to case, a character matches its lower and its upper case, and nothing else. PCRE2
+ * would take all that fold alike, such as both small sigmas, so the cases are written out. */
+
+static uint32_t in_case(const struct translation *t, uint32_t c, bool upper)
+{
+    if (!t->flags.ignore_case || c > (t->flags.ascii ? 0x7f : CASED_MAX))
+        return c;
+    return (uint32_t)(upper ? u_toupper((UChar32)c) : u_tolower((UChar32)c));
+}
+
+/* Within brackets: one case of the characters from `from` to `to`, unless it lies among them. */
+static void put_case_of_range(struct translation *t, uint32_t from, uint32_t to, bool upper)
+{
+    uint32_t first = 0, last = 0; /* a run that is not written yet */
+
+    for (uint32_t c = from; t->flags.ignore_case && c <= MIN(to, (uint32_t)CASED_MAX); c++) {
+        uint32_t other = in_case(t, c, upper);
+
+        if (other >= from && other <= to)
+            continue;
+        if (first != 0 && other != last + 1)
+            put_range(t, first, last);
+        first = first != 0 && other == last + 1 ? first : other;
+        last = other;
+    }
+    if (first != 0)
+        put_range(t, first, last);
+}
+
+static void put_range_with_cases(struct translation *t, uint32_t from, uint32_t to)
+{
+    put_range(t, from, to);
+    put_case_of_range(t, from, to, false);
+    put_case_of_range(t, from, to, true);
+}
+
+/* Within brackets. */
+static void put_cases(struct translation *t, uint32_t c)
+{
+    put_character(t, in_case(t, c, false));
+    if (in_case(t, c, true) != in_case(t, c, false))
+        put_character(t, in_case(t, c, true));
+}
+
+/* Outside of brackets. PCRE2 compiles most pairs in brackets to a character, but those of k and s to
+ * a bitmap, for which a large pattern has no room. */
 static void put_literal(struct translation *t, uint32_t c)
 {
-    if (spells_cases(t) && is_alnum(c) && c > '9')
-        buf_printf(t->out, "[%c%c]", (char)c, (char)(c ^ 0x20));
-    else
+    uint32_t lower = in_case(t, c, false), upper = in_case(t, c, true);
+
+    if (lower == upper) {
         put_character(t, c);
+    } else if ((c | 0x20) == lower && (lower == 'k' || lower == 's') &&
+               buf_slice(t->out).size > LARGE_OUTPUT) {
+        buf_printf(t->out, "(?:%c|%c)", (char)lower, (char)upper);
+    } else {
+        put(t, "[");
+        put_cases(t, c);
+        put(t, "]");
+    }
 }
 
 static status take_character(struct translation *t, uint32_t *out)
@@ -147,12 +212,10 @@ static status take_hex(struct translation *t, size_t count, uint32_t *out)
 
         if (v < 0)
             break;
-        if (*out > 0x10ffff)
-            return bad("invalid escape \\ sequence");
         *out = *out * 16 + (uint32_t)v;
         skip(t, 1);
     }
-    if (n == 0 || n < count || *out > 0x10ffff || *out == 0 || (*out >= 0xd800 && *out < 0xe000))
+    if (n == 0 || n < count || *out > ESCAPE_MAX)
         return bad("invalid escape \\ sequence");
     return STATUS_OK;
 }
@@ -223,7 +286,7 @@ static status take_back_reference(struct translation *t)
     }
     if (!is_closed(t, n) || t->lookarounds > 0)
         return bad("invalid backreference number");
-    buf_printf(t->out, spells_cases(t) ? "(?i:\\g{%u})" : "\\g{%u}", n);
+    buf_printf(t->out, t->flags.ignore_case ? "(?i:\\g{%u})" : "\\g{%u}", n);
     return STATUS_OK;
 }
 
@@ -341,9 +404,7 @@ static status bracket_range(struct translation *t, uint32_t from)
     TRY_RETURN(bracket_item(t, &to, &is_class));
     if (is_class || to < from)
         return bad("invalid character range");
-    buf_put_u8(t->out, '-');
-    put_character(t, to);
-    put_other_cases(t, from, to);
+    put_range_with_cases(t, from, to);
     return STATUS_OK;
 }
 
@@ -365,11 +426,9 @@ static status bracket(struct translation *t)
         bool     may_be_range;
 
         TRY_RETURN(bracket_item(t, &c, &is_class));
-        if (!is_class)
-            put_character(t, c);
         may_be_range = t->rest.size > 1 && t->rest.data[0] == '-' && t->rest.data[1] != ']';
         if (!may_be_range && !is_class)
-            put_other_cases(t, c, c);
+            put_cases(t, c);
         if (!may_be_range)
             continue;
         if (is_class)
@@ -646,8 +705,6 @@ status regex_translate(slice pattern, struct regex_flags flags, struct buf *out,
                           pattern.size, PATTERN_SIZE_MAX);
     if (!flags.literal)
         TRY_RETURN(directors(&t));
-    if (t.flags.ignore_case && !spells_cases(&t))
-        put(&t, "(?i)");
     if (t.flags.literal) {
         while (t.rest.size > 0) {
             uint32_t c;
