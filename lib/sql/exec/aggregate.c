@@ -59,7 +59,8 @@ struct agg_op {
     struct group         *current; /* plain and sorted */
     size_t                emit_at;
     bool                  built, done;
-    const struct batch   *input; /* sorted: being read */
+    bool                  has_effects; /* its arguments or FILTERs do */
+    const struct batch   *input;       /* sorted: being read */
     size_t                input_at;
     struct arena         *keys;   /* of the input batch */
     struct arena         *sorted; /* groups of the batch being handed out */
@@ -189,6 +190,7 @@ static status agg_open(struct op *op)
 {
     struct agg_op    *o = (struct agg_op *)op;
     struct execution *x = op->x;
+    size_t            effects = x->eval.effects;
 
     batch_init(x, &o->raw, op->node->raw_types, op->node->raw_count);
     o->group_count = op->node->aggregate.group_count;
@@ -205,6 +207,7 @@ static status agg_open(struct op *op)
         if (o->calls[i].holds)
             plan_held_order(o, &o->calls[i]);
     }
+    o->has_effects = x->eval.effects > effects;
     if (op->node->aggregate.may_spill)
         open_parts(o);
     o->keys = arena_new(arena_heap(op->arena), &x->account);
@@ -494,7 +497,7 @@ static status compute_filtered(struct agg_op *o, struct agg_call *g, const struc
     return STATUS_OK;
 }
 
-static status compute_batch(void *aggregate, const struct batch *b)
+static status compute_keys(void *aggregate, const struct batch *b)
 {
     struct agg_op *o = aggregate;
 
@@ -502,6 +505,11 @@ static status compute_batch(void *aggregate, const struct batch *b)
     for (size_t i = 0; i < o->group_count; i++)
         TRY_RETURN(eval_batch(o->groups[i], b->columns, b->selected, batch_live_count(b), o->keys,
                               &o->group_columns[i]));
+    return STATUS_OK;
+}
+
+static status compute_calls(struct agg_op *o, const struct batch *b)
+{
     for (size_t i = 0; i < o->call_count; i++) {
         if (o->calls[i].filter != NULL)
             TRY_RETURN(compute_filtered(o, &o->calls[i], b));
@@ -509,6 +517,12 @@ static status compute_batch(void *aggregate, const struct batch *b)
             TRY_RETURN(compute_args(o, &o->calls[i], b));
     }
     return STATUS_OK;
+}
+
+static status compute_batch(void *aggregate, const struct batch *b)
+{
+    TRY_RETURN(compute_keys(aggregate, b));
+    return compute_calls(aggregate, b);
 }
 
 static void load_key(struct agg_op *o, size_t row)
@@ -772,17 +786,24 @@ static status fetch_sorted(struct agg_op *o, size_t *n)
         return STATUS_OK;
     }
     TRY_RETURN(st);
-    if (o->op.x->eval.effects > 0)
-        return compute_batch(o, o->input);
     o->cut = *o->input;
-    o->failure = compute_until_failure(&o->cut, compute_batch, o);
+    o->failure = compute_until_failure(&o->cut, o->has_effects ? compute_keys : compute_batch, o);
     o->failing_row = batch_live_row(o->input, st_ok(o->failure) ? 0 : batch_live_count(&o->cut));
     o->input = &o->cut;
     return batch_live_count(&o->cut) > 0 ? STATUS_OK : fail_sorted(o, n);
 }
 
-/* Read groups until a batch of them is finished. No group is open between two calls, so that the
- * arena of a batch's groups can be emptied by the next. */
+static status compute_calls_of_row(struct agg_op *o, uint16_t row)
+{
+    struct batch one = *o->input;
+
+    one.selected = &row;
+    one.selected_count = 1;
+    return compute_calls(o, &one);
+}
+
+/* Read groups until a batch of them is finished; with effects, until one is. No group is open
+ * between two calls, so that the arena of a batch's groups can be emptied by the next. */
 static status next_sorted(struct agg_op *o, size_t *n)
 {
     for (;;) {
@@ -798,13 +819,15 @@ static status next_sorted(struct agg_op *o, size_t *n)
         load_key(o, row);
         if (o->current != NULL && !same_group(o)) {
             TRY_RETURN(end_sorted_group(o, n));
-            if (*n == o->op.x->eval.batch_rows)
+            if (*n == o->op.x->eval.batch_rows || o->has_effects)
                 return STATUS_OK;
         }
         if (o->current == NULL) {
             o->current = group_new(o, o->sorted);
             o->current->key = keep_key(o, o->sorted);
         }
+        if (o->has_effects)
+            TRY_RETURN(compute_calls_of_row(o, (uint16_t)row));
         TRY_RETURN(add_row(o, o->sorted, o->current, row));
         o->input_at++;
     }

@@ -1,6 +1,9 @@
 /* Hash join: the right rows in a table by their keys, the left ones look theirs up. When the table
  * is too large both sides go to temporary files, parted by the keys' hash, and the parts are joined
- * one after the other. */
+ * one after the other.
+ *
+ * A right row that fails ends the table. As in a nested loop, its error comes when a left row has
+ * met all its partners before it, and wants more. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -69,6 +72,7 @@ static void hash_close(struct op *op)
     struct join_op *o = (struct join_op *)op;
 
     join_close(op);
+    st_clear(o->right_failure);
     forget_parts(o);
     arena_free(o->keys);
     arena_free(o->left_rows);
@@ -79,6 +83,8 @@ static status hash_rewind(struct op *op)
     struct join_op *o = (struct join_op *)op;
 
     join_reset(o);
+    st_clear(o->right_failure);
+    o->right_failure = STATUS_OK;
     forget_parts(o);
     TRY_RETURN(op_rewind(op->left));
     return op_rewind(op->right);
@@ -176,9 +182,8 @@ static status right_to_part(struct join_op *o, const struct batch *b, size_t row
     return hash_parts_put(o->parts, 0, hash, o->row_values, o->row_nulls);
 }
 
-static status take_right(struct join_op *o, const struct batch *b)
+static status keep_right(struct join_op *o, const struct batch *b)
 {
-    TRY_RETURN(compute_keys(o, o->right_keys, b));
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t   row = batch_live_row(b, i);
         uint64_t hash;
@@ -195,6 +200,24 @@ static status take_right(struct join_op *o, const struct batch *b)
         TRY_RETURN(table_to_parts(o, 0));
     TRY_RETURN(mem_account_check(&o->op.x->account));
     return sql_check_interrupts(o->op.x->c);
+}
+
+static status compute_right_keys(void *join, const struct batch *b)
+{
+    struct join_op *o = join;
+
+    return compute_keys(o, o->right_keys, b);
+}
+
+/* Keep the rows before one that fails. */
+static status take_right(struct join_op *o, struct batch b)
+{
+    status failure = compute_until_failure(&b, compute_right_keys, o), st = keep_right(o, &b);
+
+    if (st_ok(st))
+        return failure;
+    st_clear(failure);
+    return st;
 }
 
 /* A left row that cannot matter is left out: no key, or nothing on the other side. */
@@ -233,9 +256,11 @@ static status hash_build(struct join_op *o)
 
     o->built = true;
     new_table(o);
-    while (st_ok(st = op_next(o->op.right, &b)))
-        TRY_RETURN(take_right(o, b));
-    if (st != STATUS_NO_DATA)
+    while (st_ok(st = op_next(o->op.right, &b)) && st_ok(st = take_right(o, *b)))
+        continue;
+    if (is_row_error(st) && o->parts == NULL && !joins_kind(o, JOIN_FULL))
+        o->right_failure = st;
+    else if (st != STATUS_NO_DATA)
         return st;
     note_memory(o);
     if (o->parts != NULL)
@@ -375,7 +400,7 @@ static size_t hash_candidates(struct join_op *o)
 {
     bool   wants_one = joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI);
     bool   one_is_enough = wants_one && o->condition == NULL;
-    size_t n = 0, end = o->op.x->eval.batch_rows;
+    size_t n = 0, end = o->candidates_max;
 
     while (n < end && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
@@ -383,7 +408,7 @@ static size_t hash_candidates(struct join_op *o)
         if (wants_one && o->matched[row])
             o->entry = NULL;
         if (wants_one && !o->in_row)
-            end = MIN(n + FIRST_CANDIDATES, o->op.x->eval.batch_rows);
+            end = MIN(n + FIRST_CANDIDATES, o->candidates_max);
         if (!o->in_row) {
             o->in_row = true;
             o->entry = NULL;
@@ -400,10 +425,12 @@ static size_t hash_candidates(struct join_op *o)
                            ? NULL
                            : row_table_next_equal(o->table, o->entry, o->key_values, o->key_nulls);
         }
-        if (o->entry == NULL) {
-            o->in_row = false;
-            o->left_at++;
-        }
+        if (o->entry != NULL)
+            continue;
+        if (!st_ok(o->right_failure) && !is_settled(o, row))
+            break;
+        o->in_row = false;
+        o->left_at++;
     }
     return n;
 }
@@ -467,6 +494,8 @@ static status next_of_table(struct join_op *o, const struct batch **out)
             TRY_RETURN(sql_check_interrupts(o->op.x->c));
             continue;
         }
+        if (o->left_at < batch_live_count(o->left)) /* this row has come to the failure */
+            TRY_RETURN(join_fail_at(o, o->left_at, status_copy(o->right_failure)));
         o->unmatched_phase = true;
         n = wants_unmatched(o) ? join_collect_unmatched(o) : 0;
         if (n == 0) {

@@ -34,6 +34,7 @@ status join_open(struct op *op)
     if (op->node->join.condition != NULL)
         TRY_RETURN(eval_compile(&x->eval, op->node->join.condition, &o->condition));
     o->may_repeat = x->eval.effects == effects;
+    o->candidates_max = o->may_repeat ? rows : 1;
     return STATUS_OK;
 }
 
@@ -88,12 +89,7 @@ status join_take_failure(struct join_op *o)
     return st;
 }
 
-static bool is_settled(const struct join_op *o, size_t left_row)
-{
-    return (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI)) && o->matched[left_row];
-}
-
-/* The condition has failed for some candidate: ask them in turn, as far as they count. */
+/* Ask the candidates in turn, as far as they count. */
 static status filter_singly(struct join_op *o, struct batch *b)
 {
     size_t settled = SIZE_MAX; /* the left row of the last pair that holds */
@@ -123,11 +119,13 @@ static status filter_singly(struct join_op *o, struct batch *b)
 
 static status filter_candidates(struct join_op *o, struct batch *b)
 {
-    status st = eval_filter(o->condition, b, o->selection, o->op.rows);
+    if (o->may_repeat) {
+        status st = eval_filter(o->condition, b, o->selection, o->op.rows);
 
-    if (!is_row_error(st) || !o->may_repeat)
-        return st;
-    st_clear(st);
+        if (!is_row_error(st))
+            return st;
+        st_clear(st);
+    }
     return filter_singly(o, b);
 }
 
@@ -223,6 +221,8 @@ static status loop_open(struct op *op)
     struct join_op *o = (struct join_op *)op;
 
     TRY_RETURN(join_open(op));
+    if (op->right->has_effects) /* the condition may have become the inner side's filter */
+        o->candidates_max = 1;
     return join_compile_list(op->x, op->node->join.param_values, op->node->join.param_count,
                              &o->params);
 }
@@ -318,7 +318,7 @@ static void end_row(struct join_op *o)
 /* One step: candidates from the inner batch at hand. With `one` the first settles the row. */
 static void take_candidates(struct join_op *o, size_t row, bool one, size_t *n)
 {
-    while (*n < o->op.x->eval.batch_rows && o->right_at < batch_live_count(o->right)) {
+    while (*n < o->candidates_max && o->right_at < batch_live_count(o->right)) {
         join_put_left(o, row, *n);
         put_right(o, batch_live_row(o->right, o->right_at++), *n);
         (*n)++;
@@ -343,7 +343,7 @@ static status loop_candidates(struct join_op *o, size_t *n)
     bool one = o->condition == NULL && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI));
     bool extend = o->condition == NULL && joins_kind(o, JOIN_LEFT);
 
-    while (*n < o->op.x->eval.batch_rows && o->left_at < batch_live_count(o->left)) {
+    while (*n < o->candidates_max && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
 
         if (is_settled(o, row)) {

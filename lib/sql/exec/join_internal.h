@@ -19,9 +19,10 @@ struct join_op {
     bool                 *matched; /* by row of the left batch */
     bool                  left_done, unmatched_phase;
     size_t                unmatched_at;
-    bool                  may_repeat; /* the condition has no effects */
-    struct batch          cut;        /* `left` without the row that fails and those behind it */
-    status                failure;    /* of that row */
+    bool                  may_repeat;     /* the condition has no effects */
+    size_t                candidates_max; /* at a time: one, if it has effects */
+    struct batch          cut;     /* `left` without the row that fails and those behind it */
+    status                failure; /* of that row */
     /* hash */
     struct eval         **left_keys, **right_keys;
     const struct column **key_columns;
@@ -39,7 +40,8 @@ struct join_op {
     bool                 *row_nulls;
     struct row_entry     *entry; /* the next candidate of the current left row */
     bool                  built;
-    size_t                rest_at; /* FULL: right rows looked through */
+    status                right_failure; /* of the right row behind those in the table */
+    size_t                rest_at;       /* FULL: right rows looked through */
     /* nested loop */
     struct eval         **params;
     const struct batch   *right;
@@ -50,6 +52,12 @@ struct join_op {
 static inline bool joins_kind(const struct join_op *o, enum join_kind kind)
 {
     return o->op.node->join.kind == kind;
+}
+
+/* Whether a row of the left batch needs no further partner. */
+static inline bool is_settled(const struct join_op *o, size_t left_row)
+{
+    return (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI)) && o->matched[left_row];
 }
 
 static inline bool wants_unmatched(const struct join_op *o)

@@ -29,6 +29,8 @@ struct merge_op {
     size_t             left_count, right_count;
     struct row_shape   right_shape;
     struct eval       *condition;
+    bool               may_repeat;     /* the condition has no effects */
+    size_t             candidates_max; /* at a time: one, if it has effects */
     uint16_t          *selection, *origin;
     uint8_t           *what; /* enum candidate, by candidate */
     struct row_entry **entries;
@@ -63,7 +65,7 @@ static status merge_open(struct op *op)
     struct merge_op        *o = (struct merge_op *)op;
     const struct plan_node *n = op->node;
     struct execution       *x = op->x;
-    size_t                  rows = x->eval.batch_rows;
+    size_t                  rows = x->eval.batch_rows, effects = x->eval.effects;
     enum join_kind          kind = n->join.kind;
 
     o->left_count = n->left->output_count;
@@ -84,7 +86,9 @@ static status merge_open(struct op *op)
     TRY_RETURN(side_open(x, &o->left, n->join.left_keys, n->join.key_count));
     TRY_RETURN(side_open(x, &o->right, n->join.right_keys, n->join.key_count));
     if (n->join.condition != NULL)
-        return eval_compile(&x->eval, n->join.condition, &o->condition);
+        TRY_RETURN(eval_compile(&x->eval, n->join.condition, &o->condition));
+    o->may_repeat = x->eval.effects == effects;
+    o->candidates_max = o->may_repeat ? rows : 1;
     return STATUS_OK;
 }
 
@@ -327,7 +331,7 @@ static void put_nulls(struct merge_op *o, size_t from, size_t count, size_t at)
 /* Rows of the group that is being left; those without a partner are picked by judge(). */
 static void put_leaving(struct merge_op *o, size_t *n)
 {
-    while (o->leave_at < o->group_count && *n < o->op.x->eval.batch_rows) {
+    while (o->leave_at < o->group_count && *n < o->candidates_max) {
         put_nulls(o, 0, o->left_count, *n);
         put_right(o, o->group[o->leave_at++], *n);
         o->what[(*n)++] = RIGHT_ALONE;
@@ -343,12 +347,12 @@ static void put_pairs(struct merge_op *o, bool found, size_t *n)
 {
     size_t partners = !found ? 0 : o->once ? 1 : o->group_count;
 
-    while (o->pair_at < partners && *n < o->op.x->eval.batch_rows) {
+    while (o->pair_at < partners && *n < o->candidates_max) {
         put_left(o, *n);
         put_right(o, o->group[o->pair_at++], *n);
         o->what[(*n)++] = PAIR;
     }
-    if (o->pair_at < partners || (o->wants_left && *n == o->op.x->eval.batch_rows))
+    if (o->pair_at < partners || (o->wants_left && *n == o->candidates_max))
         return;
     if (o->wants_left) {
         put_left(o, *n);
@@ -376,7 +380,7 @@ static status drain_right(struct merge_op *o, bool *more)
 static status candidates(struct merge_op *o, size_t *n)
 {
     *n = 0;
-    while (*n < o->op.x->eval.batch_rows) {
+    while (*n < o->candidates_max) {
         bool found, settled, more;
 
         if (o->leaving) {
@@ -416,42 +420,64 @@ static status candidates(struct merge_op *o, size_t *n)
 
 /* ---- judging ---- */
 
-static status filter_pairs(void *merge, const struct batch *pairs)
+static status ask_together(struct merge_op *o, size_t count)
 {
-    struct merge_op     *o = merge;
     const struct column *holds;
+    size_t               pairs = 0;
 
-    TRY_RETURN(eval_batch(o->condition, pairs->columns, pairs->selected, pairs->selected_count,
-                          o->op.rows, &holds));
-    for (size_t i = 0; i < pairs->selected_count; i++) {
-        size_t at = pairs->selected[i];
+    for (size_t i = 0; i < count; i++)
+        if (o->what[i] == PAIR)
+            o->selection[pairs++] = (uint16_t)i;
+    if (pairs == 0)
+        return STATUS_OK;
+    TRY_RETURN(eval_batch(o->condition, o->raw.columns, o->selection, pairs, o->op.rows, &holds));
+    for (size_t i = 0; i < pairs; i++) {
+        size_t at = o->selection[i];
 
         o->passed[at] = !holds->nulls[at] && holds->values[at].b;
     }
     return STATUS_OK;
 }
 
-/* *count falls to the candidates before one that fails. */
+/* Ask only the pairs that count. *count falls to the candidates before one that fails. */
+static status ask_singly(struct merge_op *o, size_t *count)
+{
+    enum join_kind kind = o->op.node->join.kind;
+    size_t         settled = SIZE_MAX; /* the left row of the last pair that holds */
+
+    for (size_t at = 0; at < *count; at++) {
+        struct eval_row pair = {.columns = o->raw.columns, .row = at};
+        status          st;
+
+        o->passed[at] = false;
+        if (o->what[at] != PAIR || ((kind == JOIN_SEMI || kind == JOIN_ANTI) &&
+                                    (o->matched[o->origin[at]] || o->origin[at] == settled)))
+            continue;
+        st = eval_condition(o->condition, &pair, o->op.rows, &o->passed[at]);
+        if (!st_ok(st)) {
+            *count = at;
+            return op_hold(&o->op, st, at);
+        }
+        if (o->passed[at])
+            settled = o->origin[at];
+    }
+    return STATUS_OK;
+}
+
 static status ask_condition(struct merge_op *o, size_t *count)
 {
-    struct batch b = o->raw;
-    status       st;
-
-    b.selected = o->selection;
-    b.selected_count = 0;
-    for (size_t i = 0; i < *count; i++) {
-        o->passed[i] = o->condition == NULL;
-        if (o->what[i] == PAIR)
-            o->selection[b.selected_count++] = (uint16_t)i;
-    }
-    if (o->condition == NULL || b.selected_count == 0)
+    if (o->condition == NULL) {
+        memset(o->passed, true, *count);
         return STATUS_OK;
-    if (o->op.x->eval.effects > 0)
-        return filter_pairs(o, &b);
-    st = compute_until_failure(&b, filter_pairs, o);
-    if (!st_ok(st))
-        *count = o->selection[b.selected_count];
-    return op_hold(&o->op, st, *count);
+    }
+    if (o->may_repeat) {
+        status st = ask_together(o, *count);
+
+        if (!is_row_error(st))
+            return st;
+        st_clear(st);
+    }
+    return ask_singly(o, count);
 }
 
 static bool keeps_pair(struct merge_op *o, size_t at)
@@ -511,6 +537,7 @@ static status merge_next(struct op *op, const struct batch **out)
             return status_copy(op->failure);
         arena_reset(op->rows);
         TRY_RETURN(mem_account_check(&op->x->account));
+        TRY_RETURN(sql_turn(op->x->c));
     }
 }
 

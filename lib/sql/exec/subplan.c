@@ -26,7 +26,8 @@ struct subplan_state {
     bool                  null;
     struct kept_row      *rows;
     size_t                count, capacity;
-    struct row_table     *table; /* hashed: the distinct rows without nulls */
+    struct row_table     *table;   /* hashed: the distinct rows without nulls */
+    status                failure; /* hashed: of the row behind those in the table */
     bool                  has_null_row;
     bool                  is_not_kept; /* its rows are made for each outer row */
     struct spill_file    *file;        /* WITH: rows behind those in memory */
@@ -71,6 +72,7 @@ void subplans_close(struct execution *x)
     for (size_t i = 0; i < x->plan->subplan_count; i++) {
         if (x->subplans[i] == NULL)
             continue;
+        st_clear(x->subplans[i]->failure);
         spill_close(x->subplans[i]->file);
         arena_free(x->subplans[i]->memo);
         arena_free(x->subplans[i]->kept);
@@ -493,6 +495,7 @@ static status add_to_table(struct subplan_site *site, const struct batch *b)
     return sql_check_interrupts(site->context->c);
 }
 
+/* A row that fails ends the table. Only a search that finds nothing before it meets its error. */
 static status build_table(struct subplan_site *site)
 {
     struct subplan_state *s = site->state;
@@ -502,11 +505,16 @@ static status build_table(struct subplan_site *site)
     arena_reset(s->kept);
     s->rows = NULL;
     s->count = s->capacity = 0;
+    st_clear(s->failure);
+    s->failure = STATUS_OK;
     s->table = row_table_new(s->kept, s->shape.types, site->expr->subquery.left_count);
     TRY_RETURN(op_rewind(s->root));
     while (st_ok(st = op_next(s->root, &b)))
         TRY_RETURN(add_to_table(site, b));
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    if (!is_row_error(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    s->failure = st;
+    return STATUS_OK;
 }
 
 /* A null on either side leaves the answer open where no row is equal; of rows with several columns
@@ -530,6 +538,8 @@ static status hashed_any(struct subplan_site *site, const datum *left, const boo
         out->b = true;
         return STATUS_OK;
     }
+    if (!st_ok(s->failure))
+        return status_copy(s->failure);
     if (site->expr->subquery.only_true || (!left_null && !s->has_null_row))
         return STATUS_OK;
     for (size_t i = 0; i < s->count; i++) {

@@ -176,6 +176,23 @@ static void fill_join(struct merge *m, struct plan_node *n, size_t key_count)
     n->join.key_condition = exprs_and(a, &used);
 }
 
+/* A sort computes the keys of all rows, also of those behind the partner that EXISTS asks for. If a
+ * key can fail, hashing is preferred, which reports the error only when its row is reached. */
+static bool is_left_to_hashing(const struct merge *m, const struct plan_node *inner)
+{
+    bool may_fail = false;
+
+    if ((m->j->kind != JOIN_SEMI && m->j->kind != JOIN_ANTI) || inner->kind != PLAN_SORT ||
+        m->lv->p->c->settings.no_hashjoin)
+        return false;
+    for (size_t i = 0; i < m->key_count; i++) {
+        if (!m->keys[i].clause->call.op->can_hash)
+            return false;
+        may_fail |= !expr_is_leakproof(m->keys[i].right);
+    }
+    return may_fail;
+}
+
 /* Both inputs are in the order of the first `key_count` keys. */
 static void add_join(struct merge *m, struct plan_node *outer, struct plan_node *inner,
                      size_t key_count)
@@ -197,7 +214,7 @@ static void add_join(struct merge *m, struct plan_node *outer, struct plan_node 
         probe.order = outer->order;
         probe.order_count = outer->order_count;
     }
-    if (!path_is_wanted(m->lv, m->out, &probe))
+    if (!path_is_wanted(m->lv, m->out, &probe) || is_left_to_hashing(m, inner))
         return;
     n = node_new(m->lv->p, PLAN_MERGE_JOIN);
     n->left = outer;

@@ -60,3 +60,56 @@ select currval('asked');
 select count(*) filter (where nextval('asked') % 3 = 0) from step;
 
 select exists (select from step where (case when n = 5 then 'absent' else 'step' end)::regclass is not null);
+
+-- With effects too, which happen only for the rows that are reached.
+create sequence met;
+set enable_hashagg = off;
+set enable_sort = off;
+select n, sum(10 / (5 - n) + nextval('met')) from step group by n order by n limit 4;
+select n, count(*) filter (where nextval('met') / (5 - n) > 0) from step group by n order by n limit 2;
+select n, sum(10 / (5 - n)), nextval('met') from step group by n order by n limit 3;
+select currval('met');
+select n, sum(10 / (5 - n) + nextval('met')) from step group by n order by n limit 5;
+reset enable_sort;
+create view met_pairs as select from step s join other o on o.n = s.n and nextval('met') / (10 - s.n - o.n) >= 0;
+create view met_left as select from step s left join other o on o.n = s.n and nextval('met') / (10 - s.n - o.n) < 0;
+set enable_hashjoin = off;
+set enable_mergejoin = off;
+select setval('met', 1);
+select count(*) from (table met_pairs limit 3) x;
+select currval('met');
+select count(*) from (table met_left limit 4) x;
+select count(*) from (table met_pairs limit 5) x;
+set enable_nestloop = off;
+set enable_hashjoin = on;
+select setval('met', 1);
+select count(*) from (table met_pairs limit 3) x;
+select currval('met');
+select count(*) from (table met_left limit 4) x;
+select count(*) from (table met_pairs limit 5) x;
+set enable_hashjoin = off;
+set enable_mergejoin = on;
+select setval('met', 1);
+select count(*) from (table met_pairs limit 3) x;
+select currval('met');
+select count(*) from (table met_left limit 4) x;
+select count(*) from (table met_pairs limit 5) x;
+-- The first partner settles a row.
+select s.n from step s where exists (select from other o where o.n / 10 = s.n / 10 and 10 / (5 - o.n) + s.n > 0);
+reset all;
+
+-- PostgreSQL reads these few rows in a nested loop, and stops before the word.
+create table cell (n int primary key, content text);
+insert into cell values (1, '1'), (2, '2'), (3, 'word'), (4, '4');
+create index on cell (content);
+select n from cell c where n < 3 and exists (select from cell where content::int = c.n);
+select n from cell c where n < 3 and not exists (select from cell where content::int = c.n);
+select n from cell c where exists (select from cell where content::int = c.n) limit 2;
+select n from cell c where exists (select from cell where content::int = c.n);
+select n from cell c where not exists (select from cell where content::int = c.n);
+select n, exists (select from cell where content::int = c.n) from cell c where n < 3;
+select n, exists (select from cell where content::int = c.n) from cell c;
+select n from cell c where n > 9 and n in (select content::int from cell);
+analyze cell;
+select n from cell c where exists (select from cell where content::int = c.n) limit 2;
+select count(*) from cell c join cell d on d.content::int = c.n;
