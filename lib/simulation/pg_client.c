@@ -363,16 +363,18 @@ static void put_bind(struct pg_client *c, const char *name, const char *const *v
 }
 
 static status execute(struct pg_client *c, const char *name, const char *const *values,
-                      size_t count)
+                      size_t count, size_t runs)
 {
     size_t at;
 
     reset_result(c);
-    put_bind(c, name, values, count);
-    at = begin(c, 'E');
-    put_text(c, "");
-    buf_put_u32be(&c->out, 0);
-    end(c, at);
+    for (size_t i = 0; i < runs; i++) {
+        put_bind(c, name, count > 0 ? &values[i * count] : NULL, count);
+        at = begin(c, 'E');
+        put_text(c, "");
+        buf_put_u32be(&c->out, 0);
+        end(c, at);
+    }
     at = begin(c, 'S');
     end(c, at);
     TRY_RETURN(send_out(c));
@@ -381,15 +383,21 @@ static status execute(struct pg_client *c, const char *name, const char *const *
 
 status pg_execute(struct pg_client *c, const char *sql, const char *const *values, size_t count)
 {
+    return pg_execute_many(c, sql, values, count, 1);
+}
+
+status pg_execute_many(struct pg_client *c, const char *sql, const char *const *values,
+                       size_t count, size_t runs)
+{
     put_parse(c, "", sql);
-    return execute(c, "", values, count);
+    return execute(c, "", values, count, runs);
 }
 
 status pg_execute_prepared(struct pg_client *c, const char *sql)
 {
     if (hmap_get(&c->prepared, slice_cstr(sql)) == NULL)
         put_parse(c, sql, sql);
-    TRY_RETURN(execute(c, sql, NULL, 0));
+    TRY_RETURN(execute(c, sql, NULL, 0, 1));
     if (c->parsed)
         hmap_put(&c->prepared, slice_cstr(sql), c);
     return STATUS_OK;

@@ -24,7 +24,10 @@ void             pg_set_copy_rows(struct pg_client *c, slice rows);
 /* As pg_query(), by the extended protocol: Parse, Bind with text values (NULL: null), Execute, Sync. */
 status MAY_YIELD pg_execute(struct pg_client *c, const char *sql, const char *const *values,
                             size_t count) MUST_CHECK;
-/* The same by a named statement, which the connection prepares once. `sql` is also the name, so it
+/* A pipeline: one Parse, `runs` times Bind and Execute, one Sync. `values` has `count` for each run. */
+status MAY_YIELD pg_execute_many(struct pg_client *c, const char *sql, const char *const *values,
+                                 size_t count, size_t runs) MUST_CHECK;
+/* As pg_execute(), by a named statement, which the connection prepares once. `sql` is also the name, so it
  * has at most 63 bytes. */
 status MAY_YIELD pg_execute_prepared(struct pg_client *c, const char *sql) MUST_CHECK;
 
