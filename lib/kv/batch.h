@@ -11,34 +11,6 @@
 
 #include "kv/kv.h"
 
-enum { KV_BATCH_ITEMS_MAX = 8192, KV_BATCH_SCAN_ROWS = 32 };
-
-enum kv_item_kind { KV_ITEM_GET, KV_ITEM_SCAN, KV_ITEM_LOCK };
-
-enum kv_item_outcome {
-    KV_ITEM_OPEN,     /* not served */
-    KV_ITEM_SERVED,   /* read; a lock is held */
-    KV_ITEM_RELEASED, /* locked, read, and given back as `keep` says */
-    KV_ITEM_SKIPPED,  /* another transaction holds the lock, and `may_skip` is set */
-};
-
-struct kv_item {
-    slice                key;
-    slice                end; /* of a scan, which goes forward; empty: no upper end */
-    enum kv_item_kind    kind;
-    /* Of a lock, which always reads the newest version. */
-    enum lock_strength   strength;
-    enum lock_keep       keep;
-    bool                 with_value, may_skip;
-    bool                 note, was_seen; /* as in struct kv_lock */
-    /* Results, in the batch's arena. */
-    enum kv_item_outcome outcome;
-    uint32_t             stage;
-    hlc_ts               noted_ts; /* as in struct kv_lock; not 0 if `note` is set */
-    struct engine_value  version;
-    struct kv_scan      *scan; /* its results */
-};
-
 /* Whether the other nodes understand batches. False if there are none. */
 bool kv_can_batch(const struct kv *kv);
 /* Whether this store holds the lease of the key, or of all keys that begin with `prefix`. A hint. */

@@ -145,3 +145,15 @@ bool batch_take_result(slice *in, struct arena *a, struct kv_item *item, uint64_
     item->outcome = (enum kv_item_outcome)outcome;
     return true;
 }
+
+struct kv_scan *batch_item_scan(const struct kv_item *item, struct arena *a)
+{
+    struct kv_scan *scan = ARENA_NEW(a, struct kv_scan);
+
+    *scan = (struct kv_scan){.start = item->key,
+                             .end = item->end,
+                             .rows_max = KV_BATCH_SCAN_ROWS,
+                             .bytes_max = KV_BATCH_SCAN_SIZE,
+                             .arena = a};
+    return scan;
+}

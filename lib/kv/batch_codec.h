@@ -15,7 +15,7 @@
 #define LINERA_KV_BATCH_CODEC_H
 
 #include "base/buf.h"
-#include "kv/batch.h"
+#include "kv/request.h"
 
 /* *stage is that of the item before, and becomes this one's. Taking is false for malformed bytes. */
 void batch_put_item(struct buf *out, const struct kv_item *item, uint32_t *stage);
@@ -23,5 +23,8 @@ bool batch_take_item(slice *in, uint32_t *stage, struct kv_item *out);
 
 void batch_put_result(struct buf *out, const struct kv_item *item, size_t stamp);
 bool batch_take_result(slice *in, struct arena *a, struct kv_item *item, uint64_t *stamp);
+
+/* The scan that an item of that kind stands for, in `a`. */
+struct kv_scan *batch_item_scan(const struct kv_item *item, struct arena *a);
 
 #endif

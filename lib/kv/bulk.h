@@ -2,7 +2,7 @@
  * (docs/design/06-transactions.md), and the locks of such transactions.
  *
  * The writes pass the logs of their ranges in bounded pieces. Those to fresh storage go to their
- * place at once. The others are staged, and applied under fences (fence.h) after the decision. The
+ * place at once. The others are staged, and applied under fences (store/fence.h) after the decision. The
  * decision is an ordinary small commit that writes the transaction's *record*.
  *
  * Invariants:
@@ -20,7 +20,7 @@
 
 struct bulk;
 
-/* Serve RPC_KV_BULK, and finish the commits whose gateways are gone. `kv` is borrowed. On
+/* Also finishes the commits whose gateways are gone. `kv` is borrowed. On
  * success *out belongs to the caller, who closes it before `kv`. */
 status         bulk_open(struct kv *kv, struct bulk **out) MUST_CHECK;
 /* Accepts NULL. */
@@ -68,16 +68,6 @@ status MAY_YIELD bulk_condense_locks(struct bulk *b, struct kv_txn *t) MUST_CHEC
 
 /* ---- for tests ---- */
 
-/* Planted bugs, for simulations that must notice them. Only where LINERA_DEBUG is. */
-enum bulk_bug {
-    BULK_BUG_NONE,
-    BULK_BUG_NO_LOCK,        /* the transaction does not lock its record */
-    BULK_BUG_NO_TICKETS,     /* a store takes pieces and raises fences whenever they arrive */
-    BULK_BUG_NO_FLOOR,       /* the decision ignores the timestamps of the fences */
-    BULK_BUG_NO_SWEEP,       /* nobody finishes for a gateway that is gone */
-    BULK_BUG_EARLY_LIFT,     /* a fence is lifted before its keys are written */
-    BULK_BUG_NO_SPAN_CLAIMS, /* a gateway does not claim the locks on spans of other stores */
-};
 void bulk_plant(struct bulk *b, enum bulk_bug bug);
 
 struct bulk_stats {
@@ -88,6 +78,7 @@ struct bulk_stats {
     uint64_t rolled_back;  /* ... and others */
     uint64_t void_tickets; /* requests that were refused */
 };
-const struct bulk_stats *bulk_stats(const struct bulk *b);
+/* As of the call; borrowed. */
+const struct bulk_stats *bulk_stats(struct bulk *b);
 
 #endif

@@ -11,7 +11,4 @@
  * can be asked and `may_wait`, sleep for as long as clocks may differ. NO_DATA: it was not done. */
 status MAY_YIELD kv_overtake_clocks(struct kv *kv, bool may_wait) MUST_CHECK;
 
-/* For kv_open(): answer other nodes, until rpc_off() of RPC_CLOCK. */
-void clocks_serve(struct kv *kv);
-
 #endif

@@ -9,7 +9,4 @@
 status MAY_YIELD kv_lock_holders(struct kv *kv, slice key, enum lock_strength strength,
                                  struct arena *a, uint64_t **ids, size_t *count) MUST_CHECK;
 
-/* For kv_open(): answer other nodes, until rpc_off() of RPC_LOCK_HOLDERS. */
-void holders_serve(struct kv *kv);
-
 #endif

@@ -4,7 +4,7 @@
 #include "base/keyenc.h"
 #include "base/sort.h"
 #include "env/request.h"
-#include "kv/store/eval.h"
+#include "kv/request.h"
 #include "range/keys.h"
 
 enum {

@@ -4,8 +4,47 @@
 #define LINERA_KV_WRITE_SET_H
 
 #include "base/arena.h"
-#include "kv/store/latch.h"
+#include "env/env.h"
+#include "hlc/hlc.h"
+#include "range/span.h"
 #include "storage/batch.h"
+
+/* One key. `hash` is key_hash(key). The last two fields belong to the latch table. */
+struct latch_point {
+    slice               key;
+    uint64_t            hash;
+    bool                leaves_no_garbage; /* the key has no version yet and gets a value */
+    bool                is_tombstone;      /* these two count while the latch is open */
+    slice               value;
+    struct latch       *latch;
+    struct latch_point *bucket_next;
+};
+
+enum latch_state {
+    LATCH_UNDECIDED,
+    LATCH_OPEN,   /* committed, and the points have the values */
+    LATCH_CLOSED, /* committed, but waiters must have the versions written: see `hasten` */
+};
+
+/* The keys of a write set. A store holds it in its table (store/latch.h) while it writes them. */
+struct latch {
+    /* Set by the caller; points in order of key; both arrays stay in place while the latch is held.
+     */
+    struct latch_point   *points;
+    size_t                point_count;
+    const struct kv_span *spans;
+    size_t                span_count;
+    uint64_t              txn_id;   /* whose writes it covers; 0: nobody's that reads */
+    hlc_ts                ts;       /* 0: not known yet */
+    bool                  may_pass; /* open latches; its writes will be applied behind theirs */
+    /* The table's. */
+    uint64_t         serial; /* in order of taking; a latch that keeps its `ts` keeps this too */
+    bool             has_passed;
+    enum latch_state state;
+    struct list      span_link;
+    struct list      link;
+    struct env_cond  released;
+};
 
 enum { LATCH_POINTS_MAX = 1024 }; /* larger write sets latch spans */
 

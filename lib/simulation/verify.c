@@ -1,7 +1,7 @@
 /* What must be true of the nodes, whatever clients see of it. */
 #include "cluster/membership.h"
 #include "range/keys.h"
-#include "kv/kv.h"
+#include "kv/store/inspect.h"
 #include "range/store.h"
 #include "rpc/rpc.h"
 #include "simulation/simulation_internal.h"

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "kv/keymap.h"
-#include "kv/store/latch.h"
+#include "kv/write_set.h"
 #include "storage/batch.h"
 
 struct revision {

@@ -6,7 +6,7 @@
 #define LINERA_TXN_READSET_H
 
 #include "base/arena.h"
-#include "kv/store/latch.h"
+#include "kv/write_set.h"
 
 enum {
     READSET_SPANS_MAX = 4096,

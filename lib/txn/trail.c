@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/codec.h"
-#include "kv/store/deletions.h"
+#include "kv/request.h"
 #include "txn/txn_internal.h"
 
 enum { SIGN_SIZE = 1 + sizeof(uint64_t) }; /* between the two keys */

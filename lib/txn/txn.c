@@ -290,7 +290,7 @@ hlc_ts txn_commit_ts(const struct txn *t)
 
 bool txn_keeps_waiting(const struct txn *t)
 {
-    return lock_keeps_waiting(&t->kv.owner);
+    return kv_keeps_waiting(t->system->kv, &t->kv);
 }
 
 bool txn_has_writes(const struct txn *t)
@@ -703,8 +703,6 @@ void txn_rollback(struct txn *t)
     DCHECK(txn_check_invariants(t));
     txn_end(t, TXN_EVENT_ROLLED_BACK);
 }
-
-enum { LATCH_POINTS_MAX = 1024 }; /* larger write sets latch spans */
 
 static status encode(void *arg, hlc_ts ts, struct engine_batch *out)
 {

@@ -36,5 +36,5 @@ void txn_check_invariants(const struct txn *t)
     if (t->state == TXN_ACTIVE)
         check_buffer(t);
     if (t->state == TXN_DOOMED && t->savepoint == NULL)
-        ASSERT(t->kv.owner.holds == NULL); /* invariant 4 */
+        ASSERT(t->kv.owner.hold_count == 0); /* invariant 4 */
 }

@@ -8,7 +8,7 @@
 #define LINERA_TESTS_COMMON_LEASE_WORLD_H
 
 #include "env/sim.h"
-#include "kv/kv.h"
+#include "kv/store/inspect.h"
 #include "rpc/rpc.h"
 #include "tests/common/test.h"
 #include "txn/txn.h"

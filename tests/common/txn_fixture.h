@@ -4,7 +4,7 @@
 #define LINERA_TESTS_COMMON_TXN_FIXTURE_H
 
 #include "hlc/hlc.h"
-#include "kv/kv.h"
+#include "kv/store/inspect.h"
 #include "storage/engine.h"
 #include "tests/common/test.h"
 #include "txn/txn.h"

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "hlc/hlc.h"
-#include "kv/lock/lock_table.h"
+#include "kv/store/inspect.h"
 #include "kv/kv.h"
 #include "range/replicator.h"
 #include "login/login.h"

@@ -5,7 +5,7 @@
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
 #include "tests/common/store_cluster.h"
 
-#include "kv/kv.h"
+#include "kv/store/inspect.h"
 #include "range/keys.h"
 #include "txn/txn.h"
 
@@ -314,8 +314,8 @@ static struct totals totals_of(const struct world *w)
     for (size_t i = 1; i <= NODES; i++) {
         if (w->c.nodes[i].store == NULL)
             continue;
-        sum.reads += metric_get(&kv_loan_metrics(w->kv[i])->reads);
-        sum.warnings += metric_get(&kv_loan_metrics(w->kv[i])->warnings);
+        sum.reads += kv_loan_reads(w->kv[i]);
+        sum.warnings += kv_loan_warnings(w->kv[i]);
     }
     return sum;
 }

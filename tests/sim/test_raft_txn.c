@@ -7,7 +7,7 @@
 #include "tests/common/lock_workload.h"
 #include "tests/common/store_cluster.h"
 
-#include "kv/kv.h"
+#include "kv/store/inspect.h"
 
 enum {
     NODES = 4,

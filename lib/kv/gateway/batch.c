@@ -9,8 +9,9 @@
 
 #include "base/assert.h"
 #include "kv/batch_codec.h"
-#include "kv/batch_internal.h"
 #include "kv/fan_out.h"
+#include "kv/gateway/claims.h"
+#include "kv/hash.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 
@@ -58,7 +59,7 @@ bool kv_leads_key(struct kv *kv, slice key)
     struct range_lease lease;
     uint64_t           leader;
 
-    return replicator_find(kv->replicator, key, &lease, &leader) == RANGE_HERE;
+    return local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
 }
 
 bool kv_leads_prefix(struct kv *kv, slice prefix)
@@ -69,7 +70,7 @@ bool kv_leads_prefix(struct kv *kv, slice prefix)
         struct range_lease lease;
         uint64_t           leader;
 
-        if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
+        if (local_find(kv->store, key, &lease, &leader) != RANGE_HERE)
             return false;
         if (!slice_starts_with(lease.end, prefix))
             return true;
@@ -80,7 +81,7 @@ bool kv_leads_prefix(struct kv *kv, slice prefix)
 
 bool kv_bug_is_planted(const struct kv *kv, enum kv_bug bug)
 {
-    return kv_has_bug(kv, bug);
+    return kv_has_bug(&kv->options, bug);
 }
 
 /* ---- sending ---- */
@@ -110,10 +111,32 @@ static bool serve_here(struct kv_batch *b, struct kv_item *item)
 {
     struct lease_id lease;
 
-    st_clear(batch_serve_item(b->kv, &b->txn->owner, &b->read, item, b->arena, &lease));
+    st_clear(local_batch_item(b->kv->store, &b->txn->owner, &b->read, item, b->arena, &lease));
     if (item->kind == KV_ITEM_LOCK && item->outcome == KV_ITEM_SERVED)
         own_lease_note(b->kv, b->txn, lease);
     return item->outcome != KV_ITEM_OPEN;
+}
+
+/* Serve a read whose lease is elsewhere under a loan. False: the item must be sent. */
+static bool serve_borrowed(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                           struct kv_item *item, struct arena *a)
+{
+    uint64_t lendable = t->lendable;
+    bool     is_served;
+
+    if (item->kind == KV_ITEM_LOCK)
+        return false;
+    if (env_yield_due(kv->env))
+        env_yield(kv->env);
+    if (item->kind == KV_ITEM_GET) {
+        is_served = borrowed_get(kv, t, read, item->key, key_hash(item->key), a, &item->version);
+    } else {
+        item->scan = batch_item_scan(item, a);
+        is_served = borrowed_scan(kv, t, read, item->scan);
+    }
+    t->lendable = lendable; /* an item is no request */
+    item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
+    return is_served;
 }
 
 static status sort_items(struct kv_batch *b, size_t count)
@@ -131,7 +154,7 @@ static status sort_items(struct kv_batch *b, size_t count)
                 break;
             continue;
         }
-        if (batch_serve_borrowed(b->kv, b->txn, &b->read, item, b->arena))
+        if (serve_borrowed(b->kv, b->txn, &b->read, item, b->arena))
             continue;
         p = b->sent[b->count - 1].parcel = parcel_for(b, node, item->key);
         p->ask.waits |= item->kind == KV_ITEM_LOCK;
@@ -204,7 +227,7 @@ static bool claim_item(struct kv_batch *b, size_t position, const Kv__Stamp *m, 
     if (sent->announced.term != 0 && !is_same_term(sent->announced, stamp.lease))
         return false;
     stamp.node = q->node;
-    if (!kv_has_bug(b->kv, KV_BUG_BATCH_UNCLAIMED))
+    if (!kv_has_bug(&b->kv->options, KV_BUG_BATCH_UNCLAIMED))
         grant_note(claim_add(b->kv, b->txn, &stamp, item->key, item->strength, item->stage),
                    q->sent_us + served_us, true);
     return true;

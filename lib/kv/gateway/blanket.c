@@ -3,14 +3,15 @@
 #include "kv/blanket.h"
 
 #include "base/assert.h"
-#include "kv/advisory.h"
+#include "kv/gateway/claims.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/lock/advisory_key.h"
+#include "range/keys.h"
 #include "rpc/version.h"
 
 enum {
     MS = 1000,
     LIFE_US = 1000 * MS,
-    CALL_US = 400 * MS,
     RETRY_US = 10 * MS,
     DEMAND_MIN = 3, /* requests for one lock within LIFE_US */
     DEMAND_SLOTS = 512,
@@ -54,14 +55,16 @@ struct blankets {
     struct demand   demands[DEMAND_SLOTS];
 };
 
-const Linera__Blanket__Answer *blanket_call(struct kv *kv, uint64_t node,
-                                            Linera__Blanket__Request *q, struct arena *a)
+/* NULL: no answer. */
+static const Linera__Blanket__Answer *blanket_call(struct kv *kv, uint64_t node,
+                                                   Linera__Blanket__Request *q, struct arena *a)
 {
     ProtobufCMessage *answer = NULL;
 
     q->next_report = kv->reports + 1;
-    st_clear(rpc_call(kv->options.rpc, node, RPC_BLANKET, &q->base, env_deadline(kv->env, CALL_US),
-                      a, &linera__blanket__answer__descriptor, &answer));
+    st_clear(rpc_call(kv->options.rpc, node, RPC_BLANKET, &q->base,
+                      env_deadline(kv->env, BLANKET_CALL_US), a,
+                      &linera__blanket__answer__descriptor, &answer));
     return (const Linera__Blanket__Answer *)answer;
 }
 
@@ -163,7 +166,7 @@ static bool MAY_YIELD give_back(struct blanket *b)
     Linera__Blanket__Request       q = LINERA__BLANKET__REQUEST__INIT;
     const Linera__Blanket__Answer *got;
 
-    if (kv_has_bug(b->kv, KV_BUG_BLANKET_DROPPED))
+    if (kv_has_bug(&b->kv->options, KV_BUG_BLANKET_DROPPED))
         return true;
     q.id = b->owner.owner.id;
     q.give_back = put_return(b, a);
@@ -309,29 +312,22 @@ void blankets_hear(struct kv *kv, const Kv__Announce *m)
 
 struct lock_info *kv_list_locks(const struct kv *kv, struct arena *a, size_t *count)
 {
-    struct lock_info *all = lock_table_list(eval_locks(kv->evaluator), a, count);
-    size_t            capacity = *count, kept = 0;
+    struct lock_info *all = local_list_locks(kv->store, a, count);
+    size_t            capacity = *count;
 
     if (kv->blankets == NULL)
         return all;
-    for (size_t i = 0; i < *count; i++) {
-        const struct visitor *v = umap_get(&kv->visitors, all[i].owner_id);
-
-        if (v == NULL || !v->is_blanket)
-            all[kept++] = all[i];
-    }
     LIST_FOR_EACH (it, &kv->blankets->all) {
         struct blanket *b = CONTAINER_OF(it, struct blanket, link);
 
         LIST_FOR_EACH (link, &b->covers) {
             const struct cover *c = CONTAINER_OF(link, struct cover, link);
 
-            ARENA_GROW(a, all, kept, capacity);
-            all[kept++] = (struct lock_info){arena_copy(a, b->key), c->txn->owner.id,
-                                             c->txn->owner.process_id, c->strength, true};
+            ARENA_GROW(a, all, *count, capacity);
+            all[(*count)++] = (struct lock_info){arena_copy(a, b->key), c->txn->owner.id,
+                                                 c->txn->owner.process_id, c->strength, true};
         }
     }
-    *count = kept;
     return all;
 }
 
@@ -348,35 +344,22 @@ static struct blanket *blanket_find(const struct kv *kv, uint64_t id)
     return NULL;
 }
 
-static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                         struct arena *a, ProtobufCMessage **answer)
+status gateway_recall(struct kv *kv, uint64_t blanket_id)
 {
-    struct kv                      *kv = ctx;
-    const Linera__Blanket__Request *q = (const Linera__Blanket__Request *)request;
-    Linera__Blanket__Answer        *out = ARENA_NEW(a, Linera__Blanket__Answer);
-    struct blanket                 *b;
+    struct blanket *b;
 
-    linera__blanket__answer__init(out);
-    *answer = &out->base;
-    if (!q->recall)
-        return blanket_serve(kv, from, q, out);
-    while ((b = blanket_find(kv, q->id)) != NULL) {
+    while ((b = blanket_find(kv, blanket_id)) != NULL) {
         blanket_close(b);
         TRY_RETURN(env_wait(kv->env, &kv->blankets->ended, 0));
     }
-    out->done = true;
     return STATUS_OK;
 }
 
 void blankets_start(struct kv *kv)
 {
-    if (kv_is_alone(kv))
-        return;
     kv->blankets = heap_must_alloc(env_heap(kv->env), 1, sizeof *kv->blankets);
     list_init(&kv->blankets->all);
     env_cond_init(&kv->blankets->ended);
-    rpc_on_call(kv->options.rpc, RPC_BLANKET, &linera__blanket__request__descriptor, on_request,
-                kv);
 }
 
 void blankets_stop(struct kv *kv)
@@ -387,8 +370,12 @@ void blankets_stop(struct kv *kv)
         blanket_close(CONTAINER_OF(it, struct blanket, link));
     while (kv->blankets->count > 0)
         env_wait_uncancelled(kv->env, &kv->blankets->ended);
-    rpc_off(kv->options.rpc, RPC_BLANKET);
+}
+
+void blankets_free(struct kv *kv)
+{
+    if (kv->blankets == NULL)
+        return;
     env_cond_deinit(&kv->blankets->ended);
     heap_free(kv->blankets);
-    kv->blankets = NULL;
 }

@@ -7,7 +7,7 @@
  *     staged     all others; they are kept too if they are less than one piece together */
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/bulk_internal.h"
+#include "kv/gateway/bulk_internal.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "rpc/message.h"

@@ -2,7 +2,7 @@
  * is gone, the leaseholder of the record does it: it tries the lock of each record twice a second.
  * Every step may be repeated, also by both at the same time. */
 #include "base/log.h"
-#include "kv/bulk_internal.h"
+#include "kv/gateway/bulk_internal.h"
 #include "kv/hash.h"
 #include "kv/leaseholder.h"
 #include "range/keys.h"
@@ -10,7 +10,6 @@
 
 enum {
     SWEEP_US = 500 * 1000,
-    TICKET_US = 10 * 1000 * 1000,
     STAGED_ROWS = BULK_PIECE_SIZE / BULK_ENTRY_SIZE, /* read at once */
 };
 
@@ -185,17 +184,6 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
 
 /* ---- for gateways that are gone ---- */
 
-/* A decision that was given up on full disks has no latch any more, but may still be applied. */
-static status drain_log(struct kv *kv, slice key)
-{
-    struct range_lease lease;
-    uint64_t           leader;
-
-    if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
-        return status_new(ST_SERIALIZATION, "the lease has moved");
-    return eval_drain_log(kv->evaluator, &lease);
-}
-
 static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_id, struct arena *a)
 {
     struct kv_lock    l = {.key = bulk_record_key(a, txn_id),
@@ -211,7 +199,7 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
     TRY_RETURN(kv_lock(b->kv, t, &l));
     if (!l.granted)
         return STATUS_OK;
-    TRY_RETURN(drain_log(b->kv, l.key));
+    TRY_RETURN(local_drain_log(b->kv->store, l.key));
     TRY_RETURN(kv_lock(b->kv, t, &l)); /* to read again */
     if (!l.granted || !l.newest.found)
         return STATUS_OK;
@@ -225,25 +213,6 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
     return STATUS_OK;
 }
 
-/* The transactions whose records this store has, as leaseholder or not; in `a`. */
-static status list_records(struct bulk *b, struct arena *a, uint64_t **ids, size_t *count)
-{
-    struct engine_iter_options o = {.prefix = prefix_of(a, 0), .ts = HLC_TS_MAX};
-    struct engine_iter        *it;
-    size_t                     capacity = 0;
-    status                     st;
-
-    TRY_RETURN(engine_iter_open(b->kv->options.engine, &o, &it));
-    for (st = engine_iter_first(it); st_ok(st) && it->valid; st = engine_iter_next(it)) {
-        if (it->key.size != o.prefix.size + sizeof **ids)
-            continue;
-        ARENA_GROW(a, *ids, *count, capacity);
-        (*ids)[(*count)++] = get_u64be(it->key.data + o.prefix.size);
-    }
-    engine_iter_close(it);
-    return st;
-}
-
 static void sweep(struct bulk *b)
 {
     struct env                 *env = b->kv->env;
@@ -251,7 +220,8 @@ static void sweep(struct bulk *b)
     uint64_t                   *ids = NULL;
     size_t                      count = 0;
 
-    st_clear(list_records(b, a, &ids, &count)); /* errors of the store are reported elsewhere */
+    /* Errors of the store are reported elsewhere. */
+    st_clear(local_list_records(b->kv->store, prefix_of(a, 0), a, &ids, &count));
     for (size_t i = 0; i < count && !env_cancelled(env); i++) {
         struct kv_txn t = {.owner.id = env_rand64(env) | 1};
         status        st = finish_if_unlocked(b, &t, ids[i], a);
@@ -269,7 +239,6 @@ static void sweeper_main(struct env *env, void *arg)
     struct bulk *b = arg;
 
     while (!env_cancelled(env)) {
-        bulk_expire_tickets(b, TICKET_US);
         if (!bulk_has_bug(b, BULK_BUG_NO_SWEEP))
             sweep(b);
         st_clear(env_sleep_us(env, SWEEP_US));
@@ -284,12 +253,8 @@ status bulk_open(struct kv *kv, struct bulk **out)
     status       st = STATUS_OK;
 
     b->kv = kv;
-    list_init(&b->passes);
-    env_cond_init(&b->pass_left);
-    if (!kv_is_alone(kv)) {
-        rpc_on_call(kv_rpc(kv), RPC_KV_BULK, &bulk__request__descriptor, bulk_serve, b);
+    if (!kv_is_alone(kv))
         st = env_spawn(kv->env, "bulk sweeper", sweeper_main, b, &b->sweeper);
-    }
     if (st_ok(st))
         *out = b;
     else
@@ -305,24 +270,26 @@ void bulk_close(struct bulk *b)
         fiber_cancel(b->sweeper);
         fiber_join(b->sweeper);
     }
-    if (!kv_is_alone(b->kv))
-        rpc_off(kv_rpc(b->kv), RPC_KV_BULK);
-    bulk_expire_tickets(b, 0);
-    env_cond_deinit(&b->pass_left);
     heap_free(b);
 }
 
 bool bulk_can_ingest(const struct bulk *b)
 {
-    return replicator_may_ingest(b->kv->replicator);
+    return local_may_ingest(b->kv->store);
 }
 
 void bulk_plant(struct bulk *b, enum bulk_bug bug)
 {
     b->bug = bug;
+    local_plant_bulk_bug(b->kv->store, bug);
 }
 
-const struct bulk_stats *bulk_stats(const struct bulk *b)
+const struct bulk_stats *bulk_stats(struct bulk *b)
 {
+    struct local_work store = local_work(b->kv->store);
+
+    b->stats.fences = store.fences;
+    b->stats.condensed = store.condensed;
+    b->stats.void_tickets = store.void_tickets;
     return &b->stats;
 }

@@ -1,7 +1,7 @@
 #include "kv/call_all.h"
 
 #include "kv/fan_out.h"
-#include "kv/kv_internal.h"
+#include "kv/gateway/gateway.h"
 
 struct one_call {
     struct rpc             *rpc;

@@ -2,7 +2,7 @@
 
 #include "kv/call_all.h"
 #include "kv/clocks.pb-c.h"
-#include "kv/kv_internal.h"
+#include "kv/gateway/gateway.h"
 #include "rpc/version.h"
 
 enum {
@@ -20,7 +20,7 @@ static bool is_listed(const Linera__Clocks__Poll *m, uint64_t node)
 }
 
 /* The sender's list is a hint. A node that it lacks has got its replicas from one that knows it. */
-static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+status clocks_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
     uint64_t known[POLLED_MAX + 1];
@@ -32,11 +32,6 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
             return status_new(ST_WRONG_STATE, "the cluster has a node that was not asked");
     *answer = NULL;
     return STATUS_OK;
-}
-
-void clocks_serve(struct kv *kv)
-{
-    rpc_on_call(kv_rpc(kv), RPC_CLOCK, &linera__clocks__poll__descriptor, serve, kv);
 }
 
 static bool hear_all(struct kv *kv, uint64_t timeout_us)

@@ -1,260 +1,9 @@
-#include "kv/blanket.h"
 #include "kv/kv.h"
 
 #include "base/assert.h"
-#include "kv/hash.h"
-#include "range/keys.h"
-#include "range/meta_index.h"
-#include "kv/kv_locks.h"
-#include "kv/loan.h"
+#include "kv/gateway/claims.h"
 
-enum {
-    PATIENCE_US = 10 * 1000 * 1000,
-    PROMISE_US = 10 * 1000,
-    LOCK_US = 2 * 1000 * 1000, /* for one attempt to get a lock; then it looks who leads now */
-    RELEASE_BATCH = 4096,      /* locks released between two yields */
-};
-
-/* ---- opening ---- */
-
-void kv_tell_system_writes(struct kv *kv, slice encoded)
-{
-    static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
-    struct batch_op   op;
-
-    while (kv->system_write != NULL && batch_take_op(&encoded, &op)) {
-        bool is_point = op.kind == BATCH_PUT || op.kind == BATCH_DELETE;
-
-        if (!is_point && op.kind != BATCH_CLEAR_RANGE)
-            continue;
-        if (slice_cmp(op.key, slice_make(behind, 1)) >= 0) {
-            if (is_point)
-                return; /* points are in order, behind the spans */
-        } else if (is_point && op.key.data[0] == KEY_SPACE_SYSTEM) {
-            kv->system_write(kv->system_write_ctx, op.key);
-        } else if (!is_point && (op.end.size == 0 || slice_cmp(op.end, slice_make(first, 1)) > 0)) {
-            kv->system_write(kv->system_write_ctx, SLICE_EMPTY);
-        }
-    }
-}
-
-static void on_applied(void *ctx, slice encoded_batch)
-{
-    kv_tell_system_writes(ctx, encoded_batch);
-}
-
-static void on_lease_begins(void *ctx, const struct lease_event *e)
-{
-    static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
-    struct kv        *kv = ctx;
-
-    meta_index_lead(kv->meta_index, e->start, e->end);
-    if (!kv_is_alone(kv)) {
-        loans_presume(kv, e->start, e->end);
-        announce_lease(kv, e, tenure_begin(kv, e));
-    }
-    if (kv->system_write != NULL && slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
-        (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
-        kv->system_write(kv->system_write_ctx, SLICE_EMPTY);
-}
-
-/* The locks stay where they are, but the next lease will accept only stamps of the new range. */
-static void on_lease_continues(void *ctx, const struct lease_event *e)
-{
-    struct kv *kv = ctx;
-
-    meta_index_lead(kv->meta_index, e->start, e->end);
-    tenure_rename(kv, e);
-    announce_lease(kv, e, 0);
-}
-
-static void on_lease_ends(void *ctx, const struct lease_event *e)
-{
-    struct kv *kv = ctx;
-
-    meta_index_leave(kv->meta_index, e->start, e->end);
-    claims_take_over(kv, e);
-    tenure_end(kv, e);
-}
-
-static void kv_free(struct kv *kv)
-{
-    eval_close(kv->evaluator);
-    meta_index_close(kv->meta_index);
-    loans_free(kv);
-    borrower_free(kv);
-    routes_free(kv);
-    visitors_free(kv);
-    announce_free(kv);
-    tenures_free(kv);
-    grants_free(kv);
-    heap_free(kv);
-}
-
-static status open_meta_index(struct kv *kv)
-{
-    const struct kv_options  *o = &kv->options;
-    struct meta_index_options index = {o->rpc, o->node_id, o->nodes, o->nodes_ctx};
-
-    if (o->rpc == NULL || o->nodes == NULL)
-        return STATUS_OK;
-    return meta_index_open(kv->env, &index, &kv->meta_index);
-}
-
-status kv_open(struct env *env, const struct kv_options *options, struct kv **out)
-{
-    struct kv *kv = heap_must_alloc(env_heap(env), 1, sizeof *kv);
-    status     st;
-
-    kv->env = env;
-    kv->options = *options;
-    if (kv->options.patience_us == 0)
-        kv->options.patience_us = PATIENCE_US;
-    if (kv->options.promise_us == 0)
-        kv->options.promise_us = PROMISE_US;
-    kv->options.eval.applied = on_applied;
-    kv->options.eval.warn = loans_warn;
-    kv->options.eval.lease_begins = on_lease_begins;
-    kv->options.eval.lease_continues = on_lease_continues;
-    kv->options.eval.lease_ends = on_lease_ends;
-    kv->options.eval.is_announcing = announce_is_under_way;
-    kv->options.eval.ctx = kv;
-    kv->replicator = options->replicator;
-    list_init(&kv->travellers);
-    list_init(&kv->claimants);
-    list_init(&kv->loans);
-    list_init(&kv->presumed);
-    list_init(&kv->open_rounds);
-    umap_init(&kv->grantors, env_heap(env));
-    env_cond_init(&kv->grants_changed);
-    env_cond_init(&kv->tenures_changed);
-    env_cond_init(&kv->background_ended);
-    TRY(st, open_meta_index(kv), fail);
-    TRY(st,
-        eval_open(env, options->clock, options->engine, options->replicator, &kv->options.eval,
-                  &kv->evaluator),
-        fail);
-    (void)next_era(kv);
-    TRY(st, visitors_start(kv), fail);
-    if (options->rpc != NULL)
-        serve_start(kv);
-    blankets_start(kv);
-    loans_start(kv);
-    *out = kv;
-    return STATUS_OK;
-
-fail:
-    kv_free(kv);
-    return st;
-}
-
-void kv_close(struct kv *kv)
-{
-    if (kv == NULL)
-        return;
-    announce_await_all(kv); /* the next leases take only locks that have followed these */
-    blankets_stop(kv);
-    ASSERT(list_empty(&kv->travellers));
-    if (kv->options.rpc != NULL)
-        serve_stop(kv);
-    loans_stop(kv);
-    if (kv->registry != NULL) {
-        metrics_remove(kv->registry, &kv->loan_metrics);
-        metrics_remove(kv->registry, &kv->lock_metrics);
-    }
-    visitors_stop(kv);
-    while (kv->background > 0)
-        env_wait_uncancelled(kv->env, &kv->background_ended);
-    kv_free(kv);
-}
-
-bool background_start(struct kv *kv, const char *name, env_fn *fn, void *arg)
-{
-    status st = env_spawn(kv->env, name, fn, arg, NULL);
-    bool   started = st_ok(st);
-
-    st_clear(st);
-    kv->background += started;
-    return started;
-}
-
-void background_end(struct kv *kv)
-{
-    kv->background--;
-    env_broadcast(kv->env, &kv->background_ended);
-}
-
-void kv_work(const struct kv *kv, struct kv_work *out)
-{
-    const struct lock_table *locks = eval_locks(kv->evaluator);
-    struct eval_stats        stats;
-
-    eval_stats(kv->evaluator, &stats);
-    *out = (struct kv_work){.locks = lock_table_count(locks),
-                            .waiters = lock_table_waiter_count(locks),
-                            .latches = stats.latches,
-                            .prepared = stats.prepared,
-                            .visitors = umap_count(&kv->visitors),
-                            .background = kv->background};
-    LIST_FOR_EACH (it, &kv->travellers)
-        out->travellers++;
-}
-
-struct evaluator *kv_evaluator(const struct kv *kv)
-{
-    return kv->evaluator;
-}
-
-struct rpc *kv_rpc(const struct kv *kv)
-{
-    return kv->options.rpc;
-}
-
-size_t kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max)
-{
-    size_t count =
-        kv->options.nodes != NULL ? kv->options.nodes(kv->options.nodes_ctx, nodes, max) : 0;
-
-    return MIN(count, max);
-}
-
-uint64_t kv_node_id(const struct kv *kv)
-{
-    return kv->options.node_id;
-}
-
-bool kv_is_alone(const struct kv *kv)
-{
-    return kv->options.rpc == NULL;
-}
-
-void kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx)
-{
-    kv->system_write = fn;
-    kv->system_write_ctx = ctx;
-}
-
-/* ---- garbage collection ---- */
-
-static hlc_ts oldest_read(void *ctx)
-{
-    struct kv *kv = ctx;
-
-    return MIN(kv->oldest_read(kv->oldest_read_ctx), visitors_oldest_read(kv));
-}
-
-status kv_gc_start(struct kv *kv, eval_oldest_read_fn *oldest, void *ctx)
-{
-    kv->oldest_read = oldest;
-    kv->oldest_read_ctx = ctx;
-    return eval_gc_start(kv->evaluator, oldest_read, kv);
-}
-
-void kv_gc_stop(struct kv *kv)
-{
-    eval_gc_stop(kv->evaluator);
-    kv->oldest_read = NULL;
-}
+enum { LOCK_US = 2 * 1000 * 1000 }; /* for one attempt to get a lock; then it looks who leads now */
 
 /* ---- point reads ---- */
 
@@ -323,7 +72,7 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
     read->observed = 0;
     read->records_limit = t->records_limit;
     do {
-        TRY_RETURN(local_get(kv, read, key, hash, a, out, &moved));
+        TRY_RETURN(local_get(kv->store, read, key, hash, a, out, &moved));
         if (UNLIKELY(moved) && borrowed_get(kv, t, read, key, hash, a, out))
             break;
         if (UNLIKELY(moved))
@@ -333,13 +82,6 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
 }
 
 /* ---- scans ---- */
-
-static void put_span(Kv__Span *out, slice start, slice end)
-{
-    kv__span__init(out);
-    out->start = pb_bytes(start);
-    out->end = pb_bytes(end);
-}
 
 static status take_rows(const struct ask *q, struct kv_scan *scan)
 {
@@ -399,25 +141,13 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
     read->observed = 0;
     read->records_limit = t->records_limit;
     do {
-        TRY_RETURN(local_scan(kv, read, scan, &moved));
+        TRY_RETURN(local_scan(kv->store, read, scan, &moved));
         if (UNLIKELY(moved) && borrowed_scan(kv, t, read, scan))
             break;
         if (UNLIKELY(moved))
             TRY_RETURN(scan_elsewhere(kv, t, read, scan, &moved));
     } while (UNLIKELY(moved));
     return STATUS_OK;
-}
-
-Kv__Span **put_spans(struct arena *a, const struct kv_span *spans, size_t count)
-{
-    Kv__Span **out = ARENA_ARRAY(a, Kv__Span *, count + 1);
-    Kv__Span  *each = ARENA_ARRAY(a, Kv__Span, count + 1);
-
-    for (size_t i = 0; i < count; i++) {
-        put_span(&each[i], spans[i].start, spans[i].end);
-        out[i] = &each[i];
-    }
-    return out;
 }
 
 /* ---- locks ---- */
@@ -433,12 +163,6 @@ status locks_were_lost(void)
 bool kv_is_lock_loss(status st)
 {
     return status_code(st) == ST_SERIALIZATION && strstr(status_message(st), lock_loss) != NULL;
-}
-
-status locks_have_moved(void)
-{
-    return status_new(ST_SERIALIZATION,
-                      "could not serialize access: locks were lost when their data moved");
 }
 
 /* Record a granted lock. False: ask again, since a new leaseholder has collected without it. */
@@ -514,7 +238,7 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
         if (UNLIKELY(t->owner.lost))
             return locks_were_lost();
         l->noted_ts = 0;
-        TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
+        TRY_RETURN(local_lock(kv->store, &t->owner, l, &moved));
         if (UNLIKELY(moved) && blanket_cover(kv, t, l))
             break;
         if (UNLIKELY(moved) && l->only_here) {
@@ -547,9 +271,8 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
         return status_new(ST_PROTOCOL_VIOLATION, "a read was recorded at a time of long ago");
     if (l->noted_ts != 0)
         return STATUS_OK;
-    eval_note_read(kv->evaluator, l->hash, ts, t->owner.id);
-    return replicator_holds(kv->replicator, &l->lease) ? STATUS_OK
-                                                       : note_read_elsewhere(kv, t, l, ts);
+    return local_note_read(kv->store, t->owner.id, l, ts) ? STATUS_OK
+                                                          : note_read_elsewhere(kv, t, l, ts);
 }
 
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
@@ -558,14 +281,16 @@ void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
     blankets_uncover(t, stage);
     claims_undo(kv, t, stage);
     contacts_undo(kv, t, stage);
-    while (lock_undo_some(eval_locks(kv->evaluator), &t->owner, stage, RELEASE_BATCH))
-        env_yield(kv->env);
+    local_undo_locks(kv->store, &t->owner, stage);
+}
+
+bool kv_keeps_waiting(const struct kv *kv, const struct kv_txn *t)
+{
+    return local_keeps_waiting(kv->store, &t->owner);
 }
 
 void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
 {
-    struct lock_table *locks = eval_locks(kv->evaluator);
-
     t->has_ended = true;
     own_leases_forget(t);
     if (UNLIKELY(t->covers != NULL))
@@ -574,10 +299,7 @@ void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
         claims_end(kv, t);
     if (UNLIKELY(t->contacts != NULL))
         contacts_end(kv, t);
-    while (lock_release_some(locks, &t->owner, RELEASE_BATCH)) {
-        if (may_yield)
-            env_yield(kv->env);
-    }
+    local_release_locks(kv->store, &t->owner, may_yield);
 }
 
 /* ---- counters and sizes ---- */
@@ -613,7 +335,7 @@ status kv_increment(struct kv *kv, struct kv_increment *i)
     m.delta = i->delta;
     m.set = i->set;
     do {
-        TRY_RETURN(local_increment(kv, i, &moved));
+        TRY_RETURN(local_increment(kv->store, i, &moved));
         if (UNLIKELY(moved))
             TRY_RETURN(counter_elsewhere(kv, &m, i->key, &i->value, &found, &moved));
     } while (UNLIKELY(moved));
@@ -628,15 +350,16 @@ status kv_counter_get(struct kv *kv, slice key, int64_t *value, bool *found)
     kv__counter__init(&m);
     m.key = pb_bytes(key);
     do {
-        TRY_RETURN(local_counter_get(kv, key, value, found, &moved));
+        TRY_RETURN(local_counter_get(kv->store, key, value, found, &moved));
         if (UNLIKELY(moved))
             TRY_RETURN(counter_elsewhere(kv, &m, key, value, found, &moved));
     } while (UNLIKELY(moved));
     return STATUS_OK;
 }
 
-static status size_elsewhere(struct kv *kv, slice start, slice end, struct arena *a, uint64_t *size,
-                             slice *resume, bool *moved)
+/* Of the span's first range; *resume is where the next begins, empty at the end. */
+static status piece_size(struct kv *kv, slice start, slice end, struct arena *a, uint64_t *size,
+                         slice *resume)
 {
     struct ask q;
     Kv__Size   m;
@@ -648,10 +371,7 @@ static status size_elsewhere(struct kv *kv, slice start, slice end, struct arena
     m.span = &span;
     q.request.of_case = KV__REQUEST__OF_SIZE;
     q.request.size = &m;
-    TRY_RETURN(ask(kv, NULL, &q));
-    *moved = q.answer == NULL;
-    if (*moved)
-        return STATUS_OK;
+    TRY_RETURN(ask_anywhere(kv, &q));
     if (q.answer->of_case != KV__ANSWER__OF_NUMBER)
         return ask_malformed(&q);
     *size = (uint64_t)q.answer->number->value;
@@ -666,30 +386,11 @@ status kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size)
     for (*size = 0;;) {
         uint64_t piece = 0;
         slice    resume = SLICE_EMPTY;
-        bool     moved;
 
-        TRY_RETURN(local_span_size(kv, start, end, a, &piece, &resume, &moved));
-        if (moved)
-            TRY_RETURN(size_elsewhere(kv, start, end, a, &piece, &resume, &moved));
-        if (moved)
-            continue;
+        TRY_RETURN(piece_size(kv, start, end, a, &piece, &resume));
         *size += piece;
         if (resume.size == 0)
             return STATUS_OK;
         start = resume;
     }
-}
-
-void kv_register_metrics(struct kv *kv, struct metrics *m)
-{
-#define X(...) METRIC_DESC(struct loan_metrics, __VA_ARGS__)
-    static const struct metric_desc loans[] = {LOAN_METRICS(X)};
-#undef X
-#define X(...) METRIC_DESC(struct lock_metrics, __VA_ARGS__)
-    static const struct metric_desc locks[] = {LOCK_METRICS(X)};
-#undef X
-
-    kv->registry = m;
-    metrics_add(m, loans, ARRAY_LEN(loans), &kv->loan_metrics, NULL);
-    metrics_add(m, locks, ARRAY_LEN(locks), &kv->lock_metrics, NULL);
 }

@@ -46,7 +46,7 @@ uint64_t attempt_guess(struct kv *kv, slice key, struct attempts *t)
 {
     struct range_lease lease;
     uint64_t           node = 0, hint = t->hint;
-    enum range_place   place = replicator_find(kv->replicator, key, &lease, &node);
+    enum range_place   place = local_find(kv->store, key, &lease, &node);
 
     t->hint = 0;
     t->here = place == RANGE_HERE;
@@ -78,7 +78,7 @@ status range_bounds(struct kv *kv, slice key, struct arena *a, struct kv_span *o
         uint64_t            node;
         const struct route *r;
 
-        if (replicator_find(kv->replicator, key, &lease, &node) == RANGE_HERE) {
+        if (local_find(kv->store, key, &lease, &node) == RANGE_HERE) {
             *out = (struct kv_span){arena_copy(a, lease.start), arena_copy(a, lease.end)};
             return STATUS_OK;
         }
@@ -150,7 +150,7 @@ static uint64_t known_leader(struct kv *kv, slice key)
     struct range_lease lease;
     uint64_t           node = 0;
 
-    switch (replicator_find(kv->replicator, key, &lease, &node)) {
+    switch (local_find(kv->store, key, &lease, &node)) {
     case RANGE_HERE:
     case RANGE_SOON:
         return kv->options.node_id;
@@ -247,5 +247,22 @@ status ask(struct kv *kv, struct kv_txn *t, struct ask *q)
         if (st_ok(st) && !q->answer->moved)
             return STATUS_OK;
         TRY_RETURN(attempt_failed(kv, &a, q, st));
+    }
+}
+
+status ask_anywhere(struct kv *kv, struct ask *q)
+{
+    struct attempts tries = {0};
+
+    for (;;) {
+        q->node = kv->options.node_id;
+        TRY_RETURN(local_serve(kv->store, &q->request, q->arena, &q->answer));
+        if (!q->answer->moved)
+            return STATUS_OK;
+        TRY_RETURN(ask(kv, NULL, q));
+        if (q->answer != NULL)
+            return STATUS_OK;
+        if (q->pauses)
+            TRY_RETURN(attempt_pause(kv, &tries, q->key));
     }
 }

@@ -1,4 +1,4 @@
-/* A claim is the gateway's record of a lock that is not in its own lock table: key, strength,
+/* A claim is the gateway's record of a lock that is not in its own store's table: key, strength,
  * stage, and the stamp of the lease that has the lock. To reclaim is to show claims to a store,
  * which gives each a new stamp or refuses it. The lock is on one key or on a span. A claim on a span
  * never changes its keys: to cut it is to drop it and to add two.
@@ -6,7 +6,7 @@
  * The transaction's own fiber and fibers that follow announcements may reclaim at the same time. A
  * verdict counts only for a claim that still has the stamp with which it was sent. */
 #include "base/assert.h"
-#include "kv/gateway/span_claims.h"
+#include "kv/gateway/claims.h"
 #include "range/keys.h"
 
 enum {
@@ -312,40 +312,15 @@ void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
 
 /* ---- the end of a lease of this store ---- */
 
-struct ending {
-    struct kv   *kv;
-    struct stamp stamp;
-    uint64_t     now_us;
-};
-
-static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
+void gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_lock *lock,
+                       struct lease_id ended, uint64_t now_us)
 {
-    const struct ending *e = ctx;
-    struct kv_txn       *t;
+    struct kv_txn *t = CONTAINER_OF(o, struct kv_txn, owner);
+    struct stamp   stamp = {.node = kv->options.node_id, .lease = ended};
 
-    if (o->is_visitor)
-        return visitor_has_claims(CONTAINER_OF(o, struct visitor, owner));
-    t = CONTAINER_OF(o, struct kv_txn, owner);
+    ASSERT(!o->is_visitor);
     if (!t->has_ended)
-        grant_note(append(e->kv, claims_of(e->kv, t), &e->stamp, lock), e->now_us, false);
-    return true;
-}
-
-static bool keep_claim(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
-                       uint32_t stage)
-{
-    return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
-}
-
-void claims_take_over(struct kv *kv, const struct lease_event *ended)
-{
-    struct ending e = {.kv = kv,
-                       .stamp = {.node = kv->options.node_id,
-                                 .lease = {ended->range_id, ended->term, VERSION_UNKNOWN}},
-                       .now_us = env_mono_us(kv->env)};
-
-    lock_spans_take(eval_locks(kv->evaluator), ended->start, ended->end, keep_span, &e);
-    lock_table_drop(eval_locks(kv->evaluator), ended->start, ended->end, keep_claim, &e);
+        grant_note(append(kv, claims_of(kv, t), &stamp, lock), now_us, false);
 }
 
 /* ---- reclaiming ---- */
@@ -399,7 +374,7 @@ static void batch_add(struct batch *b, size_t position)
 static void lose(const struct batch *b, struct claim *m)
 {
     claim_move(b->kv, m, NULL);
-    if (!kv_has_bug(b->kv, KV_BUG_SILENT_LOSS))
+    if (!kv_has_bug(&b->kv->options, KV_BUG_SILENT_LOSS))
         b->claims->txn->owner.lost = true;
 }
 
@@ -408,7 +383,8 @@ static void accept_stamp(const struct batch *b, struct claim *m, const Kv__Verdi
     struct stamp stamp = stamp_take(v->stamp);
 
     stamp.node = b->node;
-    if (b->node == b->kv->options.node_id && tenure_is_held(b->kv, key_of(b->claims, m))) {
+    if (b->node == b->kv->options.node_id &&
+        local_keeps_locks_of(b->kv->store, key_of(b->claims, m))) {
         claim_move(b->kv, m, NULL);
         own_lease_note(b->kv, b->claims->txn, stamp.lease);
         return;
@@ -470,7 +446,7 @@ static status present(struct batch *b, slice key)
     b->sent_us = env_mono_us(b->kv->env);
     if (b->node != b->kv->options.node_id)
         return present_elsewhere(b, key);
-    take_verdicts(b, tenure_judge(b->kv, &b->claims->txn->owner, 0, &b->message, b->arena));
+    take_verdicts(b, local_reclaim(b->kv->store, &b->claims->txn->owner, &b->message, b->arena));
     return STATUS_OK;
 }
 

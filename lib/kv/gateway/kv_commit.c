@@ -11,11 +11,11 @@
  * latches all wait in one direction. */
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/hash.h"
-#include "range/keys.h"
-#include "kv/kv_locks.h"
+#include "kv/gateway/claims.h"
 #include "kv/gateway/kv_parallel.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/hash.h"
+#include "range/keys.h"
 #include "rpc/version.h"
 
 enum {
@@ -54,8 +54,7 @@ static struct kv_span *sort_by_store(struct kv *kv, const struct kv_span *spans,
         const struct route *route;
 
         reads[i].span = spans[i];
-        if (replicator_find(kv->replicator, spans[i].start, &lease, &reads[i].node) ==
-                RANGE_UNKNOWN &&
+        if (local_find(kv->store, spans[i].start, &lease, &reads[i].node) == RANGE_UNKNOWN &&
             (route = route_at(kv, spans[i].start)) != NULL)
             reads[i].node = route->node;
     }
@@ -65,17 +64,17 @@ static struct kv_span *sort_by_store(struct kv *kv, const struct kv_span *spans,
     return out;
 }
 
-status prove_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                   hlc_ts from, hlc_ts to, bool *changed)
+status gateway_prove_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
+                           size_t count, hlc_ts from, hlc_ts to, bool *changed)
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
     bool           moved;
-    status         st = local_refresh(kv, &r, &moved);
+    status         st = local_refresh(kv->store, &r, &moved);
 
     *changed = r.changed;
     if (st_ok(st) && moved)
         st = kv_refresh(kv, txn_id,
-                        sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv, &r)),
+                        sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv->env, &r)),
                         count - r.at, from, to, changed);
     arena_free(r.arena);
     return st;
@@ -85,8 +84,8 @@ status own_proof_of_reads(void *arg, hlc_ts from, hlc_ts to, bool *changed)
 {
     const struct own_proof *p = arg;
 
-    return prove_reads(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count, from, to,
-                       changed);
+    return gateway_prove_reads(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count,
+                               from, to, changed);
 }
 
 /* A store of the previous release gives no stamps; it is asked about the transaction. */
@@ -134,32 +133,21 @@ enum verdict {
 };
 
 static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
-                          const struct eval_decision *decision, enum verdict *verdict)
+                          const struct commit_decision *decision, enum verdict *verdict)
 {
     struct own_proof    proof = {kv, t, c};
-    struct local_commit l = {.commit = {.latch = c->latch,
-                                        .txn_id = t->owner.id,
-                                        .ts = c->ts,
-                                        .read_ts = c->read_ts,
-                                        .prove = c->read_count > 0 ? own_proof_of_reads : NULL,
-                                        .prove_arg = &proof,
-                                        .confirm = own_proof_of_locks,
-                                        .encode = c->encode,
-                                        .encode_arg = c->encode_arg,
-                                        .tables = c->tables,
-                                        .decision = decision,
-                                        .batch = c->batch}};
+    struct local_commit l = {.commit = c,
+                             .txn_id = t->owner.id,
+                             .decision = decision,
+                             .prove = c->read_count > 0 ? own_proof_of_reads : NULL,
+                             .confirm = own_proof_of_locks,
+                             .prove_arg = &proof};
     bool                moved;
-    status              st = local_commit(kv, &l, &moved);
+    status              st = local_commit(kv->store, &l, &moved);
 
     *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
-    if (*verdict != DONE) {
+    if (*verdict != DONE)
         engine_batch_reset(c->batch); /* a refused proposal has left versions of its timestamp */
-        return st;
-    }
-    c->ts = l.commit.ts;
-    c->pushed = l.commit.pushed;
-    c->refreshed = l.commit.refreshed;
     return st;
 }
 
@@ -285,8 +273,8 @@ static status send_writes(struct kv *kv, struct kv_txn *t, struct ask *q, slice 
     }
 }
 
-static status put_commit(struct kv_commit *c, const struct eval_decision *decision, struct arena *a,
-                         Kv__Commit *out)
+static status put_commit(struct kv_commit *c, const struct commit_decision *decision,
+                         struct arena *a, Kv__Commit *out)
 {
     kv__commit__init(out);
     out->ts = c->ts;
@@ -309,7 +297,7 @@ static status put_commit(struct kv_commit *c, const struct eval_decision *decisi
 }
 
 static status commit_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
-                               const struct eval_decision *decision, enum verdict *verdict)
+                               const struct commit_decision *decision, enum verdict *verdict)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     const Kv__Committed        *got;
@@ -337,7 +325,7 @@ static status commit_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_commit
 
 /* Commit at the leaseholder, here or elsewhere, wherever the lease moves meanwhile. */
 static status commit_at_leaseholder(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
-                                    const struct eval_decision *decision, enum verdict *verdict)
+                                    const struct commit_decision *decision, enum verdict *verdict)
 {
     for (;;) {
         bool   cancellable;
@@ -384,7 +372,7 @@ static status find_outcome(struct kv *kv, struct kv_txn *t, slice key, struct co
     bool moved;
 
     do {
-        TRY_RETURN(local_outcome(kv, key, t->owner.id, out, &moved));
+        TRY_RETURN(local_outcome(kv->store, key, t->owner.id, out, &moved));
         if (moved)
             TRY_RETURN(ask_outcome(kv, t, key, out, &moved));
     } while (moved);
@@ -568,7 +556,7 @@ static status prepare(struct kv *kv, struct kv_txn *t, const struct part *part, 
                                   .ts = *ts};
         bool                 moved;
 
-        TRY_RETURN(local_prepare(kv, &l, &moved));
+        TRY_RETURN(local_prepare(kv->store, &l, &moved));
         *verdict = moved ? MOVED : l.in_pieces ? IN_PIECES : DONE;
         if (!moved)
             *ts = l.ts;
@@ -606,11 +594,11 @@ static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
 static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const struct parts *p,
                      hlc_ts begun, hlc_ts ts, enum verdict *verdict)
 {
-    struct part         *anchor = p->parts[0];
-    struct eval_decision decision = {.anchor = anchor->key, .begun = begun};
-    struct kv_commit     first = *c;
-    slice               *keys = ARENA_ARRAY(p->arena, slice, p->count);
-    status               st;
+    struct part           *anchor = p->parts[0];
+    struct commit_decision decision = {.anchor = anchor->key, .begun = begun};
+    struct kv_commit       first = *c;
+    slice                 *keys = ARENA_ARRAY(p->arena, slice, p->count);
+    status                 st;
 
     for (size_t i = 1; i < p->count; i++)
         keys[decision.part_count++] = p->parts[i]->key;
@@ -631,7 +619,7 @@ static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const
 
 bool commit_is_forgotten(const struct kv *kv, hlc_ts begun)
 {
-    return hlc_wall_us(hlc_last(kv->options.clock)) >= hlc_wall_us(begun) + EVAL_DECISION_US;
+    return hlc_wall_us(hlc_last(kv->options.clock)) >= hlc_wall_us(begun) + KV_DECISION_US;
 }
 
 /* Ask the anchor whether the transaction has committed. If not, it no longer can. */
@@ -640,7 +628,7 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
 {
     bool   committed = false;
     hlc_ts ts = 0;
-    status st = find_decision(kv, t->owner.id, anchor, &committed, &ts);
+    status st = gateway_find_decision(kv, t->owner.id, anchor, &committed, &ts);
 
     if (!st_ok(st) || (!committed && commit_is_forgotten(kv, begun))) {
         st_clear(st);
@@ -717,13 +705,12 @@ status kv_open_runs(struct kv *kv, struct engine_runs **out)
 {
     if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
-    return engine_runs_open(kv->options.engine, out);
+    return local_open_runs(kv->store, out);
 }
 
 bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
 {
-    return !t->owner.lost && replicator_may_ingest(kv->replicator) &&
-           lock_table_take_span(eval_locks(kv->evaluator), &t->owner, first, last, key_group);
+    return !t->owner.lost && local_lock_span(kv->store, &t->owner, first, last);
 }
 
 /* This node leads all ranges as long as there is no other node. */
@@ -734,7 +721,7 @@ static status commit_tables(struct kv *kv, struct kv_txn *t, struct kv_commit *c
 
     do
         st = commit_here(kv, t, c, NULL, &verdict);
-    while (st_ok(st) && verdict == MOVED && replicator_may_ingest(kv->replicator));
+    while (st_ok(st) && verdict == MOVED && local_may_ingest(kv->store));
     if (!st_ok(st) || verdict == DONE)
         return st;
     return status_new(ST_SERIALIZATION, "could not commit: the data moved to another node");

@@ -4,7 +4,7 @@
  * its store has confirmed the stamp, because no successor grants a lock earlier. */
 #include "base/assert.h"
 #include "kv/advisory.h"
-#include "kv/gateway/span_claims.h"
+#include "kv/gateway/claims.h"
 
 enum {
     RECENT_US = 100 * 1000, /* less than a new leaseholder waits for a gateway that falls silent */
@@ -42,25 +42,26 @@ void own_leases_forget(struct kv_txn *t)
     t->lease_count = t->more_capacity = 0;
 }
 
+struct noting {
+    struct kv     *kv;
+    struct kv_txn *txn;
+};
+
+static void note_lease(void *ctx, struct lease_id lease)
+{
+    const struct noting *n = ctx;
+
+    own_lease_note(n->kv, n->txn, lease);
+}
+
 /* Find the leases again, after one has ended or was split. False: a lock has none at the moment. */
 static bool find_own_leases(struct kv *kv, struct kv_txn *t)
 {
-    struct range_lease lease = {0};
-    struct lock_walk   walk = {.owner = &t->owner};
-    uint64_t           leader;
-    slice              key;
-
     t->lease_count = 0;
-    while (lock_walk_next(&walk, &key)) {
-        if (t->lease_count > 0 && lease_has(&lease, key))
-            continue;
-        if (replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE) {
-            own_lease_note(kv, t, (struct lease_id){.version = VERSION_UNKNOWN});
-            return false;
-        }
-        own_lease_note(kv, t, lease_id_of(&lease));
-    }
-    return own_span_leases_note(kv, t);
+    if (local_leases_of(kv->store, &t->owner, note_lease, &(struct noting){kv, t}))
+        return true;
+    own_lease_note(kv, t, (struct lease_id){.version = VERSION_UNKNOWN});
+    return false;
 }
 
 static bool own_leases_hold(struct kv *kv, struct kv_txn *t, uint64_t age_us)
@@ -71,7 +72,7 @@ static bool own_leases_hold(struct kv *kv, struct kv_txn *t, uint64_t age_us)
     if (now_us != 0 && t->leases_held_us != 0 && now_us - t->leases_held_us < age_us)
         return true;
     for (size_t i = 0; i < t->lease_count; i++) {
-        if (!lease_id_holds(kv, *own_lease(t, i)))
+        if (!local_holds(kv->store, *own_lease(t, i)))
             return find_own_leases(kv, t);
     }
     t->leases_held_us = now_us;
@@ -140,7 +141,7 @@ static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)
     case KV_LOCKS_CURRENT:
         return on_any_clock(kv->options.promise_us);
     case KV_LOCKS_FOR_WRITE:
-        return kv->has_old_peers ? 0 : on_any_clock(kv->options.promise_us);
+        return local_has_old_peers(kv->store) ? 0 : on_any_clock(kv->options.promise_us);
     case KV_LOCKS_ASKED:
         break;
     }
@@ -196,7 +197,7 @@ Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
 
         ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
         out->stamps[out->n_stamps++] = stamp_put(a, &own);
-        if (!lease_id_holds(kv, own.lease))
+        if (!local_holds(kv->store, own.lease))
             held_us = 0;
     }
     list_init(&none);
@@ -213,99 +214,4 @@ Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
     if (held_us != 0 && until_us > store->answered_us)
         out->until_us = store->clock_us + on_any_clock(until_us - store->answered_us);
     return out;
-}
-
-/* ---- at a store ---- */
-
-/* The era since which this store has kept all locks of the gateway. */
-static uint64_t kept_from(const struct kv *kv, uint64_t gateway)
-{
-    const struct gateway *g = umap_get(&kv->gateways, gateway);
-
-    return gateway == kv->options.node_id ? 0 : g != NULL ? g->kept_from : UINT64_MAX;
-}
-
-static bool stamp_holds(struct kv *kv, uint64_t gateway, const Kv__Stamp *m)
-{
-    return m->era >= kept_from(kv, gateway) && lease_id_holds(kv, stamp_take(m).lease);
-}
-
-/* A commit may be evaluated after its gateway has given it up and released the locks. */
-static bool is_running(const struct kv *kv, uint64_t gateway, uint64_t txn_id)
-{
-    const struct visitor *v = umap_get(&kv->visitors, txn_id);
-
-    if (gateway != kv->options.node_id)
-        return v != NULL && !v->ended;
-    LIST_FOR_EACH (it, &kv->travellers) {
-        if (CONTAINER_OF(it, struct kv_txn, link)->owner.id == txn_id)
-            return true;
-    }
-    return false;
-}
-
-Kv__Confirmed *locks_confirm_here(struct kv *kv, uint64_t txn_id, const Kv__Confirm *m,
-                                  struct arena *a)
-{
-    Kv__Confirmed *out = ARENA_NEW(a, Kv__Confirmed);
-    bool           runs = txn_id == 0 || is_running(kv, m->gateway, txn_id);
-
-    kv__confirmed__init(out);
-    out->runs = runs;
-    out->kept_from = kept_from(kv, m->gateway);
-    out->n_held = m->n_stamps;
-    out->held = ARENA_ARRAY(a, protobuf_c_boolean, m->n_stamps + 1);
-    for (size_t i = 0; i < m->n_stamps; i++)
-        out->held[i] = runs && stamp_holds(kv, m->gateway, m->stamps[i]);
-    return out;
-}
-
-/* Ask the store of the stamp at `position` about all its stamps, unless that was done before. */
-static bool prove_elsewhere(struct kv *kv, uint64_t gateway, uint64_t txn_id,
-                            const Kv__LockProof *proof, size_t position)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    uint64_t                    node = proof->stamps[position]->node;
-    Kv__Confirm                 m = KV__CONFIRM__INIT;
-    const Kv__Confirmed        *got = NULL;
-    size_t                      capacity = 0, held = 0;
-
-    m.gateway = gateway;
-    for (size_t i = 0; i < proof->n_stamps; i++) {
-        if (proof->stamps[i]->node != node)
-            continue;
-        if (i < position)
-            return true;
-        ARENA_GROW(a, m.stamps, m.n_stamps, capacity);
-        m.stamps[m.n_stamps++] = proof->stamps[i];
-    }
-    st_clear(ask_to_confirm(kv, node, txn_id, &m, a, &got));
-    while (got != NULL && held < got->n_held && got->held[held])
-        held++;
-    return held == m.n_stamps;
-}
-
-/* Ask the gateway. If it runs the transaction now, it has released none of its locks before. */
-static bool runs_at_gateway(struct kv *kv, uint64_t gateway, uint64_t txn_id)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    Kv__Confirm                 m = KV__CONFIRM__INIT;
-    const Kv__Confirmed        *got = NULL;
-
-    m.gateway = gateway;
-    st_clear(ask_to_confirm(kv, gateway, txn_id, &m, a, &got));
-    return got != NULL && got->runs;
-}
-
-bool locks_prove(struct kv *kv, uint64_t gateway, uint64_t txn_id, const Kv__LockProof *m)
-{
-    bool is_promised = env_mono_us(kv->env) < m->until_us, held = true;
-
-    for (size_t i = 0; i < m->n_stamps && held; i++) {
-        if (m->stamps[i]->node == kv->options.node_id)
-            held = stamp_holds(kv, gateway, m->stamps[i]);
-        else
-            held = is_promised || prove_elsewhere(kv, gateway, m->is_covered ? 0 : txn_id, m, i);
-    }
-    return held && (is_promised || !m->is_covered || runs_at_gateway(kv, gateway, txn_id));
 }

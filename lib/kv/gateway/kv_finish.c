@@ -32,60 +32,6 @@ struct unfinished {
     struct unfinished_part parts[];
 };
 
-/* ---- at a store ---- */
-
-/* Whether this store holds the key's lease, and knows its records. */
-static status find_lease(struct kv *kv, slice key, struct range_lease *lease, bool *is_here)
-{
-    uint64_t leader;
-
-    *is_here = replicator_find(kv->replicator, key, lease, &leader) == RANGE_HERE;
-    return *is_here ? stage_await(kv->evaluator, key) : STATUS_OK;
-}
-
-static bool is_resolved(const struct kv *kv, const Kv__Ending *m)
-{
-    return m->forget || stage_is_resolved(kv->evaluator, m->txn_id, pb_slice(m->key));
-}
-
-static status finish_here(struct kv *kv, const Kv__Finish *m, struct arena *a,
-                          protobuf_c_boolean *done)
-{
-    struct range_lease *leases = ARENA_ARRAY(a, struct range_lease, m->n_endings + 1);
-    bool                must_write = false;
-
-    for (size_t i = 0; i < m->n_endings; i++) {
-        const Kv__Ending *ending = m->endings[i];
-        bool              is_here;
-
-        TRY_RETURN(find_lease(kv, pb_slice(ending->key), &leases[i], &is_here));
-        done[i] = is_here;
-        if (ending->forget)
-            stage_forget(kv->evaluator, ending->txn_id);
-        else
-            TRY_RETURN(stage_decide(kv->evaluator, ending->txn_id, ending->ts));
-        must_write |= is_here && !is_resolved(kv, ending);
-    }
-    if (must_write)
-        stage_write_pending(kv->evaluator);
-    for (size_t i = 0; i < m->n_endings; i++)
-        done[i] = done[i] && is_resolved(kv, m->endings[i]) &&
-                  replicator_holds(kv->replicator, &leases[i]);
-    return STATUS_OK;
-}
-
-status serve_finish(struct kv *kv, const Kv__Finish *m, struct arena *a, Kv__Answer *answer)
-{
-    Kv__Finished *out = ARENA_NEW(a, Kv__Finished);
-
-    kv__finished__init(out);
-    out->done = ARENA_ARRAY(a, protobuf_c_boolean, m->n_endings + 1);
-    out->n_done = m->n_endings;
-    answer->of_case = KV__ANSWER__OF_FINISHED;
-    answer->finished = out;
-    return finish_here(kv, m, a, out->done);
-}
-
 /* ---- one tick ---- */
 
 /* The request of a tick to one store. */
@@ -144,12 +90,11 @@ static status send_errand(struct tick *t, struct errand *e, protobuf_c_boolean *
 {
     struct ask q;
 
-    if (e->node == 0)
-        return finish_here(t->kv, &e->request, t->arena, done);
     ask_init(&q, SLICE_EMPTY, t->arena);
     q.request.of_case = KV__REQUEST__OF_FINISH;
     q.request.finish = &e->request;
-    TRY_RETURN(ask_node(t->kv, NULL, &q, e->node, CALL_US));
+    TRY_RETURN(e->node == 0 ? local_serve(t->kv->store, &q.request, t->arena, &q.answer)
+                            : ask_node(t->kv, NULL, &q, e->node, CALL_US));
     if (q.answer->of_case != KV__ANSWER__OF_FINISHED ||
         q.answer->finished->n_done != e->request.n_endings)
         return ask_malformed(&q);
@@ -177,12 +122,12 @@ static bool advance(struct kv *kv, struct unfinished *u)
 
     for (size_t i = 0; i < u->count; i++)
         done += u->parts[i].is_done;
-    if (done < u->count && !(kv_has_stage_bug(kv, STAGE_BUG_EARLY_FORGET) && done > 0))
+    if (done < u->count && !(kv_has_stage_bug(&kv->options, STAGE_BUG_EARLY_FORGET) && done > 0))
         return ++u->ticks < TICKS_MAX;
     if (u->ts == 0 || u->forgets)
         return false;
     if (!u->is_coordinator) {
-        stage_note_told(kv->evaluator, u->txn_id);
+        local_note_told(kv->store, u->txn_id);
         return false;
     }
     u->forgets = true;
@@ -225,14 +170,14 @@ static void finisher_main(struct env *env, void *arg)
 {
     struct kv *kv = arg;
 
-    while (kv->unfinished != NULL && !kv->stopping) {
-        st_clear(env_wait(env, &kv->stop, env_deadline(env, TICK_US)));
-        run_tick(kv, kv->stopping ? UINT64_MAX : env_mono_us(env));
+    while (kv->unfinished != NULL && !kv->background.is_stopping) {
+        background_pause(&kv->background, TICK_US);
+        run_tick(kv, kv->background.is_stopping ? UINT64_MAX : env_mono_us(env));
     }
     for (struct unfinished *u; (u = kv->unfinished) != NULL; heap_free(u))
         kv->unfinished = u->next;
     kv->finishing = false;
-    background_end(kv);
+    background_end(&kv->background);
 }
 
 void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_keys *parts,
@@ -243,7 +188,7 @@ void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_k
     char              *bytes;
 
     if (!kv->finishing)
-        kv->finishing = background_start(kv, "kv finish", finisher_main, kv);
+        kv->finishing = background_start(&kv->background, "kv finish", finisher_main, kv);
     if (!kv->finishing)
         return;
     for (size_t i = 0; i < parts->count; i++)

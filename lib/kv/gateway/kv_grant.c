@@ -3,7 +3,7 @@
  * A stamp names no transaction. So each answer to a lock request confirms the locks of all
  * transactions with that stamp, and one question to a store serves all that wait for it. */
 #include "base/assert.h"
-#include "kv/kv_locks.h"
+#include "kv/gateway/claims.h"
 
 enum { CONFIRM_US = 500 * 1000, UPKEEP_US = KEEP_US / 8 };
 
@@ -19,24 +19,6 @@ _Static_assert(sizeof(struct stamp) == 5 * sizeof(uint64_t), "a stamp has no pad
 static slice bytes_of(const struct stamp *s)
 {
     return slice_make((const char *)s, sizeof *s);
-}
-
-Kv__Stamp *stamp_put(struct arena *a, const struct stamp *s)
-{
-    Kv__Stamp *out = ARENA_NEW(a, Kv__Stamp);
-
-    kv__stamp__init(out);
-    out->node = s->node;
-    out->era = s->era;
-    out->range_id = s->lease.range_id;
-    out->term = s->lease.term;
-    out->version = s->lease.version;
-    return out;
-}
-
-struct stamp stamp_take(const Kv__Stamp *m)
-{
-    return (struct stamp){m->node, m->era, {m->range_id, m->term, m->version}};
 }
 
 static struct grantor *grantor_of(struct kv *kv, uint64_t node)
@@ -110,11 +92,11 @@ static bool is_silent(void *ctx)
 {
     const struct asked *a = ctx;
 
-    return replicator_health(a->kv->replicator, a->node) == PEER_SILENT;
+    return local_health(a->kv->store, a->node) == PEER_SILENT;
 }
 
-status ask_to_confirm(struct kv *kv, uint64_t node, uint64_t txn_id, Kv__Confirm *m,
-                      struct arena *a, const Kv__Confirmed **out)
+status gateway_confirm(struct kv *kv, uint64_t node, uint64_t txn_id, Kv__Confirm *m,
+                       struct arena *a, const Kv__Confirmed **out)
 {
     struct asked     asked = {kv, node};
     struct rpc_watch watch = {is_silent, &asked};
@@ -147,7 +129,7 @@ static void ask_main(struct env *env, void *arg)
     m.stamps = ARENA_ARRAY(a, Kv__Stamp *, hmap_count(&r->grants) + 1);
     for (size_t at = 0; hmap_next(&r->grants, &at, &key, &value);)
         m.stamps[m.n_stamps++] = stamp_put(a, &((const struct grant *)value)->stamp);
-    st_clear(ask_to_confirm(r->kv, r->node, 0, &m, a, &got));
+    st_clear(gateway_confirm(r->kv, r->node, 0, &m, a, &got));
     for (size_t i = 0; i < m.n_stamps; i++) {
         struct stamp  s = stamp_take(m.stamps[i]);
         struct grant *g = hmap_get(&r->grants, bytes_of(&s));
@@ -159,7 +141,7 @@ static void ask_main(struct env *env, void *arg)
     }
     r->is_asked = false;
     env_broadcast(env, &r->kv->grants_changed);
-    background_end(r->kv);
+    background_end(&r->kv->background);
 }
 
 void grants_ask(struct kv *kv, uint64_t node)
@@ -167,7 +149,7 @@ void grants_ask(struct kv *kv, uint64_t node)
     struct grantor *r = grantor_of(kv, node);
 
     if (!r->is_asked)
-        r->is_asked = background_start(kv, "kv confirm", ask_main, r);
+        r->is_asked = background_start(&kv->background, "kv confirm", ask_main, r);
 }
 
 static bool has_old_grant(const struct grantor *r)

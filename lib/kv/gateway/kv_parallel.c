@@ -8,7 +8,7 @@
  * The transaction has committed when the last part is staged. So "not committed" is certain only if
  * some writes are known not to be staged, since nobody else sends them. */
 #include "base/assert.h"
-#include "kv/kv_locks.h"
+#include "kv/gateway/claims.h"
 #include "kv/gateway/kv_parallel.h"
 #include "range/keys.h"
 #include "rpc/version.h"
@@ -176,7 +176,6 @@ static void describe(struct coordinator *k, const struct round *r, struct shipme
     share->prove = k->c->read_count > 0 ? own_proof_of_reads : NULL;
     share->confirm = own_proof_of_locks;
     share->prove_arg = &k->proof;
-    share->load = k->kv->load;
     share->arena = k->arena;
 }
 
@@ -265,7 +264,7 @@ static void ship(struct env *env, void *arg)
     struct shipment *s = arg;
 
     (void)env;
-    s->st = s->node == 0 ? stage_share(s->k->kv->evaluator, &s->share) : stage_elsewhere(s);
+    s->st = s->node == 0 ? local_stage(s->k->kv->store, &s->share) : stage_elsewhere(s);
 }
 
 /* This fiber takes the share of this store, or else the first. */
@@ -405,7 +404,7 @@ static status settle(struct coordinator *k)
     hlc_ts ts = 0;
 
     k->unknown = STATUS_OK;
-    if (!kv_has_stage_bug(k->kv, STAGE_BUG_NO_PROBE))
+    if (!kv_has_stage_bug(&k->kv->options, STAGE_BUG_NO_PROBE))
         st = find_verdict(k->kv, k->t->owner.id, k->arena, &k->parts, &ts);
     if (!st_ok(st) || (ts == 0 && commit_is_forgotten(k->kv, k->begun))) {
         st_clear(st);
@@ -444,7 +443,7 @@ static void tell(struct coordinator *k, hlc_ts ts)
 {
     for (size_t i = 0; i < k->node_count; i++) {
         if (k->nodes[i] == 0)
-            st_clear(stage_decide(k->kv->evaluator, k->t->owner.id, ts));
+            st_clear(local_verdict(k->kv->store, k->t->owner.id, ts));
         else
             tell_node(k, k->nodes[i], ts, ts == 0 || k->c->keep_locks);
     }

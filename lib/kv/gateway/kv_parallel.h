@@ -1,5 +1,5 @@
 /* lib/kv/gateway/kv_parallel.h: commits over several ranges in one round of replication
- * (docs/design/06-transactions.md). stage.h is what each store does for them.
+ * (docs/design/06-transactions.md). store/stage.h is what each store does for them.
  *
  * kv_parallel.c the coordinator: one share of the write set for each leaseholder, all at once
  * kv_verdict.c  finding the verdict from the parts, for a coordinator or a store that lacks it
@@ -7,13 +7,7 @@
 #ifndef LINERA_KV_GATEWAY_KV_PARALLEL_H
 #define LINERA_KV_GATEWAY_KV_PARALLEL_H
 
-#include "kv/kv_internal.h"
-#include "kv/store/stage.h"
-
-static inline bool kv_has_stage_bug(const struct kv *kv, enum stage_bug bug)
-{
-    return PLANTED((kv->options.eval.bugs & bug) != 0);
-}
+#include "kv/gateway/gateway.h"
 
 /* The first keys of parts. */
 struct part_keys {
@@ -35,12 +29,9 @@ struct own_proof {
     struct kv_txn          *txn;
     const struct kv_commit *commit;
 };
-eval_prove_fn   own_proof_of_reads;
-eval_confirm_fn own_proof_of_locks;
+kv_prove_fn   own_proof_of_reads;
+kv_confirm_fn own_proof_of_locks;
 
-/* As kv_refresh(), but each store is asked once. */
-status MAY_YIELD prove_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
-                             size_t count, hlc_ts from, hlc_ts to, bool *changed) MUST_CHECK;
 /* Have a lock at `node`, on which a commit there can rest. *was_there: nothing had to be done. */
 status MAY_YIELD commit_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
                               bool *was_there) MUST_CHECK;
@@ -64,17 +55,11 @@ status MAY_YIELD commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_c
  * timestamp; 0: the transaction can no longer commit, and `known` may lack parts. */
 status MAY_YIELD find_verdict(struct kv *kv, uint64_t txn_id, struct arena *a,
                               struct part_keys *known, hlc_ts *ts) MUST_CHECK;
-status MAY_YIELD serve_probe(struct kv *kv, uint64_t txn_id, const Kv__Probe *m, struct arena *a,
-                             Kv__Answer *answer) MUST_CHECK;
-/* Recover the parts here that stage_leftovers() names. */
-void MAY_YIELD   recover_staged(struct kv *kv, uint64_t min_age_us);
 
 /* ---- kv_finish.c ---- */
 
 /* Have the parts resolved in the background. The coordinator then has them forgotten, too. */
 void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_keys *parts,
                   bool is_coordinator);
-status MAY_YIELD serve_finish(struct kv *kv, const Kv__Finish *m, struct arena *a,
-                              Kv__Answer *answer) MUST_CHECK;
 
 #endif

@@ -1,5 +1,5 @@
 /* Refreshes: the spans of each leaseholder in one message, and all leaseholders at once. */
-#include "kv/kv_internal.h"
+#include "kv/gateway/gateway.h"
 
 /* ---- one span after the other, wherever each is ---- */
 
@@ -19,7 +19,7 @@ static status refresh_elsewhere(struct kv *kv, struct refresh *r)
     struct ask  q;
     Kv__Refresh m;
 
-    ask_init(&q, r->resume.size > 0 ? r->resume : r->spans[r->at].start, refresh_arena(kv, r));
+    ask_init(&q, r->resume.size > 0 ? r->resume : r->spans[r->at].start, refresh_arena(kv->env, r));
     kv__refresh__init(&m);
     m.n_spans = r->count - r->at;
     m.spans = put_spans(r->arena, &r->spans[r->at], m.n_spans);
@@ -46,7 +46,7 @@ static status refresh_pieces(struct kv *kv, struct refresh *r)
     bool moved;
 
     while (!refresh_is_done(r)) {
-        TRY_RETURN(local_refresh(kv, r, &moved));
+        TRY_RETURN(local_refresh(kv->store, r, &moved));
         if (!moved)
             break;
         TRY_RETURN(refresh_elsewhere(kv, r));
@@ -70,7 +70,7 @@ struct group {
 
 static status group_spans(struct kv *kv, struct refresh *r, struct group **groups)
 {
-    struct arena *a = refresh_arena(kv, r);
+    struct arena *a = refresh_arena(kv->env, r);
 
     for (size_t i = r->at; i < r->count; i++) {
         struct kv_span  span = r->spans[i];
@@ -139,7 +139,7 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
     bool           moved;
-    status         st = local_refresh(kv, &r, &moved);
+    status         st = local_refresh(kv->store, &r, &moved);
 
     if (st_ok(st) && !refresh_is_done(&r))
         st = r.count - r.at > 1 ? refresh_groups(kv, &r) : refresh_pieces(kv, &r);

@@ -1,11 +1,8 @@
 /* The end of a commit over several ranges: the parts learn the decision, then the record of the
  * decision is deleted. Normally the coordinator does this at once, in a fiber of its own. If it is
- * gone, the stores do it: a prepared part asks the anchor for the decision, and the anchor tells
- * the parts. */
+ * gone, the stores have it done: store/kv_recover.c. */
 #include "base/assert.h"
-#include "kv/gateway/kv_parallel.h"
-
-enum { LEFT_BEHIND_US = 3 * 1000 * 1000 };
+#include "kv/gateway/gateway.h"
 
 /* ---- one part, one decision ---- */
 
@@ -32,7 +29,7 @@ static status resolve_part(struct kv *kv, uint64_t txn_id, slice key, hlc_ts ts)
     bool moved;
 
     do {
-        TRY_RETURN(local_resolve(kv, key, txn_id, ts, &moved));
+        TRY_RETURN(local_resolve(kv->store, key, txn_id, ts, &moved));
         if (moved)
             TRY_RETURN(ask_to_resolve(kv, txn_id, key, ts, &moved));
     } while (moved);
@@ -64,12 +61,13 @@ static status ask_to_decide(struct kv *kv, uint64_t txn_id, slice anchor, bool f
     return STATUS_OK;
 }
 
-status find_decision(struct kv *kv, uint64_t txn_id, slice anchor, bool *committed, hlc_ts *ts)
+status gateway_find_decision(struct kv *kv, uint64_t txn_id, slice anchor, bool *committed,
+                             hlc_ts *ts)
 {
     bool moved;
 
     do {
-        TRY_RETURN(local_decide(kv, anchor, txn_id, committed, ts, &moved));
+        TRY_RETURN(local_decide(kv->store, anchor, txn_id, committed, ts, &moved));
         if (moved)
             TRY_RETURN(ask_to_decide(kv, txn_id, anchor, false, committed, ts, &moved));
     } while (moved);
@@ -82,15 +80,14 @@ static status forget_decision(struct kv *kv, uint64_t txn_id, slice anchor)
     hlc_ts ts;
 
     do {
-        local_forget_decision(kv, anchor, txn_id, &moved);
+        local_forget_decision(kv->store, anchor, txn_id, &moved);
         if (moved)
             TRY_RETURN(ask_to_decide(kv, txn_id, anchor, true, &committed, &ts, &moved));
     } while (moved);
     return STATUS_OK;
 }
 
-static status resolve_parts(struct kv *kv, uint64_t txn_id, hlc_ts ts, const slice *parts,
-                            size_t count)
+status gateway_resolve(struct kv *kv, uint64_t txn_id, hlc_ts ts, const slice *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(resolve_part(kv, txn_id, parts[i], ts));
@@ -113,14 +110,14 @@ static void resolution_main(struct env *env, void *arg)
 {
     struct resolution *r = arg;
     struct kv         *kv = r->kv;
-    status             st = resolve_parts(kv, r->txn_id, r->ts, r->parts, r->count);
+    status             st = gateway_resolve(kv, r->txn_id, r->ts, r->parts, r->count);
 
     (void)env;
     if (st_ok(st) && r->ts != 0)
         st = forget_decision(kv, r->txn_id, r->anchor);
     st_clear(st); /* after an error the stores finish it */
     arena_free(r->arena);
-    background_end(kv);
+    background_end(&kv->background);
 }
 
 void resolve_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, slice anchor, const slice *parts,
@@ -137,51 +134,6 @@ void resolve_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, slice anchor, cons
                              .parts = ARENA_ARRAY(a, slice, count)};
     for (; r->count < count; r->count++)
         r->parts[r->count] = arena_copy(a, parts[r->count]);
-    if (!background_start(kv, "kv resolve", resolution_main, r))
+    if (!background_start(&kv->background, "kv resolve", resolution_main, r))
         arena_free(a); /* the parts will ask */
-}
-
-/* ---- by the stores ---- */
-
-static status see_to(struct kv *kv, const struct eval_leftover *l)
-{
-    bool   committed = false;
-    hlc_ts ts = 0;
-
-    if (l->part_count > 0) {
-        TRY_RETURN(resolve_parts(kv, l->txn_id, l->ts, l->parts, l->part_count));
-        eval_note_told(kv->evaluator, l->anchor, l->txn_id);
-        return STATUS_OK;
-    }
-    TRY_RETURN(find_decision(kv, l->txn_id, l->anchor, &committed, &ts));
-    return resolve_part(kv, l->txn_id, l->part, committed ? ts : 0);
-}
-
-static void recovery_main(struct env *env, void *arg)
-{
-    struct kv           *kv = arg;
-    struct arena        *a = arena_new(env_heap(env), NULL);
-    struct eval_leftover l;
-
-    kv->recovers_again = false;
-    recover_staged(kv, LEFT_BEHIND_US);
-    /* A failed attempt is repeated later. */
-    while (!kv->stopping && eval_next_leftover(kv->evaluator, LEFT_BEHIND_US, a, &l)) {
-        st_clear(see_to(kv, &l));
-        arena_reset(a);
-    }
-    if (!kv->stopping)
-        st_clear(eval_sweep_decisions(kv->evaluator));
-    arena_free(a);
-    kv->recovering = false;
-    if (kv->recovers_again)
-        recover_leftovers(kv);
-    background_end(kv);
-}
-
-void recover_leftovers(struct kv *kv)
-{
-    kv->recovers_again = true;
-    if (!kv->recovering && !kv->stopping && eval_has_records(kv->evaluator))
-        kv->recovering = background_start(kv, "kv recovery", recovery_main, kv);
 }

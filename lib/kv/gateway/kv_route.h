@@ -3,7 +3,7 @@
 #ifndef LINERA_KV_GATEWAY_KV_ROUTE_H
 #define LINERA_KV_GATEWAY_KV_ROUTE_H
 
-#include "kv/kv_internal.h"
+#include "kv/gateway/gateway.h"
 #include "range/meta_index.h"
 
 enum { HOPS_MAX = 4 }; /* hints to other nodes that are followed without a pause */

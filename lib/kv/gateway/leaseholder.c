@@ -1,7 +1,7 @@
 #include "kv/leaseholder.h"
 
+#include "kv/gateway/gateway.h"
 #include "kv/hash.h"
-#include "kv/kv_internal.h"
 
 enum { ATTEMPT_US = 2 * 1000 * 1000 }; /* long enough for a commit */
 
@@ -20,7 +20,7 @@ static bool has_other_leader(void *ctx)
     struct range_lease    lease;
     uint64_t              node = 0;
 
-    return replicator_find(t->kv->replicator, t->key, &lease, &node) == RANGE_HERE ||
+    return local_find(t->kv->store, t->key, &lease, &node) == RANGE_HERE ||
            (node != 0 && node != t->node);
 }
 
@@ -69,7 +69,7 @@ uint64_t leaseholder_range(struct kv *kv, slice key)
     struct range_lease lease;
     uint64_t           node;
 
-    return replicator_find(kv->replicator, key, &lease, &node) == RANGE_HERE ? lease.range_id : 0;
+    return local_find(kv->store, key, &lease, &node) == RANGE_HERE ? lease.range_id : 0;
 }
 
 static status lease_has_moved(void)
@@ -86,7 +86,7 @@ static status lock_and_read(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
     l->hash = key_hash(l->key);
     l->strength = LOCK_UPDATE;
     l->read = true;
-    TRY_RETURN(local_lock(kv, &t->owner, l, &moved));
+    TRY_RETURN(local_lock(kv->store, &t->owner, l, &moved));
     return moved ? lease_has_moved() : STATUS_OK;
 }
 
@@ -101,41 +101,6 @@ status leaseholder_get(struct kv *kv, slice key, struct arena *a, struct engine_
     return st;
 }
 
-struct replacement {
-    slice key, value;
-};
-
-static status encode_replacement(void *arg, hlc_ts ts, struct engine_batch *out)
-{
-    const struct replacement *r = arg;
-
-    return engine_batch_put(out, r->key, ts, r->value);
-}
-
-/* Commit under the lease of the lock: under a later one the key may have another version. */
-static status write_locked(struct kv *kv, const struct kv_lock *l, slice value, hlc_ts *ts)
-{
-    struct replacement  r = {l->key, value};
-    struct latch_point  point = {.key = l->key, .hash = l->hash};
-    struct engine_batch batch;
-    struct eval_commit  c = {.lease = l->lease,
-                             .latch = {.points = &point, .point_count = 1},
-                             .check_versions = true,
-                             .encode = encode_replacement,
-                             .encode_arg = &r,
-                             .batch = &batch};
-    status              st;
-
-    if (l->newest.ts != *ts)
-        return status_new(ST_SERIALIZATION, "the key has changed");
-    engine_batch_init(&batch, env_heap(kv->env));
-    st = eval_commit(kv->evaluator, &c);
-    engine_batch_deinit(&batch);
-    if (st_ok(st))
-        *ts = c.ts;
-    return st;
-}
-
 status leaseholder_replace(struct kv *kv, slice key, slice value, hlc_ts *ts)
 {
     struct kv_txn  t = {0};
@@ -143,7 +108,7 @@ status leaseholder_replace(struct kv *kv, slice key, slice value, hlc_ts *ts)
     status         st = lock_and_read(kv, &t, &l);
 
     if (st_ok(st))
-        st = write_locked(kv, &l, value, ts);
+        st = local_replace(kv->store, &l, value, ts);
     kv_end(kv, &t, false);
     return st;
 }

@@ -1,9 +1,7 @@
 /* Loans at a follower. A loan covers one index in one range. Reads begin and renew it, so an unused
  * loan costs nothing. A loan that saves too few messages is given up for a while. */
-#include "kv/borrowed_value.h"
-#include "kv/store/eval_internal.h"
+#include "kv/gateway/gateway.h"
 #include "kv/hash.h"
-#include "kv/kv_locks.h"
 #include "kv/loan.h"
 #include "range/keys.h"
 #include "rpc/version.h"
@@ -107,7 +105,7 @@ static bool is_blocked(const struct borrowed *b, slice first, slice last)
 static void pass_mark(struct kv *kv, struct borrowed *b, const struct range_copy *copy)
 {
     if (b->next.serial == 0 ||
-        (copy->applied < b->next.index && !loan_has_bug(kv, LOAN_BUG_NOT_APPLIED)))
+        (copy->applied < b->next.index && !loan_has_bug(&kv->options, LOAN_BUG_NOT_APPLIED)))
         return;
     b->has_below = MAX(b->has_below, b->next.serial);
     b->next = (struct mark){0};
@@ -151,7 +149,7 @@ static void take_answer(struct kv *kv, struct borrowed *b, const Linera__Loan__A
     b->until_us = b->asked_us + on_any_clock(kv->options.promise_us);
     b->limit = m->ts;
     b->certain_from = m->certain_from;
-    if (!loan_has_bug(kv, LOAN_BUG_UNSETTLED))
+    if (!loan_has_bug(&kv->options, LOAN_BUG_UNSETTLED))
         b->needs_below = MAX(b->needs_below, m->since);
     /* A newer mark would move away from a replica that is always a little behind. */
     if (b->next.serial == 0 && m->oldest > b->has_below)
@@ -195,7 +193,7 @@ static void renewal_main(struct env *env, void *arg)
     heap_free(arg);
     if (b != NULL)
         renew(r.kv, b);
-    background_end(r.kv);
+    background_end(&r.kv->background);
 }
 
 static void renew_if_due(struct kv *kv, struct borrowed *b, uint64_t now_us)
@@ -206,7 +204,7 @@ static void renew_if_due(struct kv *kv, struct borrowed *b, uint64_t now_us)
         return;
     r = heap_must_alloc(env_heap(kv->env), 1, sizeof *r);
     *r = (struct renewal){kv, b->id};
-    b->is_asking = background_start(kv, "kv loan", renewal_main, r);
+    b->is_asking = background_start(&kv->background, "kv loan", renewal_main, r);
     if (!b->is_asking)
         heap_free(r);
 }
@@ -276,7 +274,7 @@ static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_
 
     if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE ||
         !rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) ||
-        !replicator_copy(kv->replicator, key, &copy) || copy.leader_node == 0 ||
+        !local_copy(kv->store, key, &copy) || copy.leader_node == 0 ||
         copy.leader_node == kv->options.node_id)
         return NULL;
     if (kv->borrower == NULL)
@@ -303,9 +301,9 @@ static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_
 
 /* A read under a loan. The loan may end while it runs. */
 struct reading {
-    struct kv_read read;
-    uint64_t       id, version;
-    bool           is_observed; /* an uncertain version is as uncertain at the leaseholder */
+    struct borrowed_read request;
+    uint64_t             id;
+    bool                 is_observed; /* an uncertain version is as uncertain at the leaseholder */
 };
 
 /* The uncertainty of a snapshot ends at the leaseholder's clock when it first came there. A long
@@ -315,8 +313,9 @@ static bool bound_uncertainty(struct kv_txn *t, const struct borrowed *b, struct
     const struct kv_contact *c = contact_get(t, b->lender);
     hlc_ts                   observed = c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
 
-    r->is_observed = observed != 0 || r->read.limit == r->read.ts;
-    r->read.observed = observed != 0 ? MAX(observed, b->certain_from) : r->read.limit;
+    r->is_observed = observed != 0 || r->request.read.limit == r->request.read.ts;
+    r->request.read.observed =
+        observed != 0 ? MAX(observed, b->certain_from) : r->request.read.limit;
     if (!r->is_observed && t->unobserved_reads == 0)
         return false;
     t->unobserved_reads -= !r->is_observed;
@@ -327,37 +326,31 @@ static bool bound_uncertainty(struct kv_txn *t, const struct borrowed *b, struct
 static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice last,
                           struct reading *r)
 {
-    const struct evaluator *e = kv->evaluator;
-    uint64_t                now_us = env_mono_us(kv->env);
+    uint64_t         now_us = env_mono_us(kv->env);
     /* Large writes to storage that nobody else can read take no latch, and send no warning. */
-    struct borrowed        *b = r->read.untracked ? NULL : loan_for(kv, first, 1, now_us);
+    struct borrowed *b = r->request.read.untracked ? NULL : loan_for(kv, first, 1, now_us);
 
     if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
         last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
         return false;
-    if (now_us >= b->until_us || r->read.ts > b->limit || b->has_below < b->needs_below) {
+    if (now_us >= b->until_us || r->request.read.ts > b->limit || b->has_below < b->needs_below) {
         t->lendable++;
         return false;
     }
-    /* What an earlier lease of this store has left would be mistaken for the present. */
-    if (is_blocked(b, first, last) || !list_empty(&e->restoring) ||
-        latches_oldest_serial(&e->latches, b->span.start, b->span.end) != e->latches.next_serial)
+    if (is_blocked(b, first, last))
         return false;
     b->reads++;
     r->id = b->id;
-    r->version = b->version;
+    r->request.span = b->span;
+    r->request.version = b->version;
     return true;
 }
 
-/* Whether the result counts. The leaseholder repeats a read that has failed here. */
-static bool end_reading(struct kv *kv, slice key, const struct reading *r, status st,
-                        bool needs_observation)
+/* Whether the result counts. */
+static bool end_reading(struct kv *kv, const struct reading *r, bool needs_observation)
 {
-    struct range_copy copy;
-    bool              counts = st_ok(st) && (r->is_observed || !needs_observation) &&
-                  replicator_copy(kv->replicator, key, &copy) && copy.version == r->version;
+    bool counts = r->is_observed || !needs_observation;
 
-    st_clear(st);
     metric_add(&kv->loan_metrics.reads, counts);
     return counts;
 }
@@ -365,34 +358,24 @@ static bool end_reading(struct kv *kv, slice key, const struct reading *r, statu
 bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
                   uint64_t hash, struct arena *a, struct engine_value *out)
 {
-    struct reading r = {.read = *read};
-    status         st;
-    bool           is_kept;
+    struct reading r = {.request.read = *read};
 
-    if (!begin_reading(kv, t, key, key, &r))
-        return false;
-    st = eval_get(kv->evaluator, &r.read, key, hash, out);
-    if (!end_reading(kv, key, &r, st, st_ok(st) && out->found && out->ts > read->ts))
-        return false;
-    if (a != NULL && out->found && !out->tombstone)
-        st = borrowed_value_keep(a, &out->value);
-    is_kept = st_ok(st);
-    st_clear(st); /* the read at the leaseholder reports it */
-    return is_kept;
+    return begin_reading(kv, t, key, key, &r) &&
+           local_borrowed_get(kv->store, &r.request, key, hash, a, out) &&
+           end_reading(kv, &r, out->found && out->ts > read->ts);
 }
 
 bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                    struct kv_scan *scan)
 {
-    struct reading   r = {.read = *read};
+    struct reading   r = {.request.read = *read};
     struct borrowed *b;
-    status           st;
 
-    if (!begin_reading(kv, t, scan->start, scan->end, &r))
+    if (!begin_reading(kv, t, scan->start, scan->end, &r) ||
+        !local_borrowed_scan(kv->store, &r.request, scan))
         return false;
-    st = eval_scan(kv->evaluator, &r.read, scan);
     /* A scan that continues needs the observation now. Later it would have to move, and fail. */
-    if (!end_reading(kv, scan->start, &r, st, scan->ended != KV_SCAN_DONE))
+    if (!end_reading(kv, &r, scan->ended != KV_SCAN_DONE))
         return false;
     if ((b = loan_by_id(kv, r.id)) != NULL)
         b->reads += scan->row_count / ROWS_PER_READ;
@@ -409,37 +392,12 @@ void borrower_note_scan(struct kv *kv, const struct kv_scan *scan)
 
 /* ---- warnings ---- */
 
-static bool is_well_formed(const Linera__Loan__Warning *m)
+void gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *m)
 {
-    for (size_t i = 0; i < m->n_keys; i++) {
-        if (m->keys[i].len > ENGINE_KEY_SIZE_MAX)
-            return false;
-    }
-    return m->n_keys <= LOAN_KEYS_MAX && m->serial != UINT64_MAX;
-}
+    struct borrowed *b = loan_by_id(kv, loan_id);
 
-/* The timestamp cache still has the reads of a loan that was given up. */
-status borrower_heed(struct kv *kv, uint64_t id, const Linera__Loan__Warning *m, struct arena *a,
-                     Linera__Loan__Answer *out)
-{
-    static const struct kv_span everything = {0};
-    struct borrowed            *b = loan_by_id(kv, id);
-    struct latch latch = {.spans = &everything, .span_count = m->n_keys == 0, .txn_id = m->txn_id};
-
-    if (!is_well_formed(m))
-        return status_new(ST_PROTOCOL_VIOLATION, "a warning of a write is malformed");
-    if (b != NULL && !loan_has_bug(kv, LOAN_BUG_NO_BLOCK)) {
-        b->calls++;
-        add_blocks(kv, b, m);
-    }
-    latch.points = ARENA_ARRAY(a, struct latch_point, m->n_keys + 1);
-    for (; latch.point_count < m->n_keys; latch.point_count++) {
-        slice key = pb_slice(m->keys[latch.point_count]);
-
-        latch.points[latch.point_count] = (struct latch_point){.key = key, .hash = key_hash(key)};
-    }
-    out->ts = m->ts;
-    if (loan_has_bug(kv, LOAN_BUG_NO_PUSH))
-        return STATUS_OK;
-    return eval_above_reads(kv->evaluator, &latch, &out->ts);
+    if (b == NULL || loan_has_bug(&kv->options, LOAN_BUG_NO_BLOCK))
+        return;
+    b->calls++;
+    add_blocks(kv, b, m);
 }

@@ -1,6 +1,6 @@
 #include "kv/outside.h"
 
-#include "kv/kv_internal.h"
+#include "kv/gateway/gateway.h"
 
 struct kv_traffic kv_traffic(const struct kv_txn *t)
 {
@@ -21,12 +21,12 @@ struct kv_traffic kv_traffic(const struct kv_txn *t)
 
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id)
 {
-    return replicator_health(kv->replicator, node_id);
+    return local_health(kv->store, node_id);
 }
 
 bool kv_is_planted(const struct kv *kv, uint32_t bug)
 {
-    return kv_has_bug(kv, (enum kv_bug)bug);
+    return kv_has_bug(&kv->options, (enum kv_bug)bug);
 }
 
 status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcome *out)
@@ -43,7 +43,7 @@ status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcom
     while (q.answer == NULL) {
         bool moved;
 
-        TRY_RETURN(local_outcome(kv, key, txn_id, out, &moved));
+        TRY_RETURN(local_outcome(kv->store, key, txn_id, out, &moved));
         if (!moved)
             return STATUS_OK;
         TRY_RETURN(ask(kv, NULL, &q));

@@ -4,13 +4,6 @@
 
 #include "kv/lock/lock_table.h"
 
-/* Stands for a row lock on each key of [start, end). */
-struct span_lock {
-    slice              start, end;
-    enum lock_strength strength;
-    uint32_t           stage; /* of its oldest lock */
-};
-
 /* Make few locks on spans of the many that `o` has on keys of [start, end), which then have all
  * keys between the first and the last of a group, but for those on which others hold locks or
  * spans. This is one round of that work, without a yield. True: another round is worth it. */

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/advisory.h"
+#include "kv/lock/advisory_key.h"
 #include "kv/lock/lock_internal.h"
 
 enum { BUCKETS_MIN = 256 };

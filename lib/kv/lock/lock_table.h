@@ -22,30 +22,9 @@
 #include "base/slice.h"
 #include "base/status.h"
 #include "env/env.h"
-#include "kv/lock/lock.h"
+#include "kv/lock/owner.h"
 
 struct lock_table;
-struct lock_hold;
-struct lock_waiter;
-
-/* One transaction, as the table sees it. Zeroed and given its ids by the transaction. */
-struct lock_owner {
-    uint64_t            id;
-    uint32_t            process_id; /* shown in reports; 0: the id is */
-    struct lock_hold   *holds;      /* newest first */
-    size_t              hold_count;
-    struct list         link;       /* of the table, while it has holds */
-    struct lock_waiter *waiting;    /* NULL when it does not */
-    bool                lost;       /* a lock was taken away: the transaction must not commit */
-    bool                is_visitor; /* a transaction of another node */
-    /* Locks remember the `stage` in which they were granted, for lock_undo_some(). The transaction
-     * raises it with each savepoint and each rollback to one. */
-    uint32_t            stage;
-    uint32_t unordered_stage; /* the last in which `holds` changed other than by a new first one */
-    /* Breadth-first search for cycles. */
-    uint64_t mark;
-    struct lock_owner *found_by, *queue_next;
-};
 
 struct lock_table *lock_table_new(struct env *env);
 /* No lock may be held. Accepts NULL. */
@@ -108,23 +87,10 @@ typedef bool lock_keep_fn(void *ctx, struct lock_owner *o, slice key, enum lock_
 void lock_table_drop(struct lock_table *t, slice start, slice end, lock_keep_fn *keep, void *ctx);
 
 /* Every lock held and waited for, in order of key, then of owner; in `a`. */
-struct lock_info {
-    slice              key;
-    uint64_t           owner_id;
-    uint32_t           process_id;
-    enum lock_strength strength;
-    bool               granted;
-};
 struct lock_info *lock_table_list(const struct lock_table *t, struct arena *a, size_t *count);
 
 /* Who waits for whom. At most LOCK_EDGES_MAX; in `a`. */
 enum { LOCK_EDGES_MAX = 10000 };
-struct lock_edge {
-    uint64_t waiter, wait; /* transaction, and the table's number for this wait of it */
-    uint64_t blocker;
-    uint32_t waiter_process, blocker_process;
-    bool     is_advisory; /* the key: see advisory.h */
-};
 struct lock_edge *lock_table_edges(const struct lock_table *t, struct arena *a, size_t *count);
 /* For deadlocks with waits in other tables: those of waits that have lasted `age_us`, without most
  * edges within queues. If all edges have a cycle, so have these. */

@@ -1,25 +1,24 @@
 /* The items of a batch at their leaseholder: in order, up to the first that cannot be served. */
 #include "kv/batch_codec.h"
-#include "kv/batch_internal.h"
 #include "kv/hash.h"
-#include "kv/loan.h"
+#include "kv/store/kv_store.h"
 
-enum { ANSWER_SIZE = 2 << 20, SCAN_SIZE = 256 << 10 }; /* bytes after which each ends */
+enum { ANSWER_SIZE = 2 << 20 }; /* bytes after which it ends */
 
 /* ---- one item ---- */
 
 /* Record that the newest version was read: at the transaction's time, or up to now if it has none
  * yet or must move it up. */
-static status note_read(struct kv *kv, const struct kv_read *read, const struct kv_lock *l,
+static status note_read(struct kv_store *store, const struct kv_read *read, const struct kv_lock *l,
                         hlc_ts *noted_ts)
 {
     *noted_ts = read->ts;
-    if (l->newest.ts > hlc_last(kv->options.clock))
-        TRY_RETURN(hlc_update(kv->options.clock, l->newest.ts));
+    if (l->newest.ts > hlc_last(store->options.clock))
+        TRY_RETURN(hlc_update(store->options.clock, l->newest.ts));
     if (read->ts == 0 || l->newest.ts > read->ts)
-        TRY_RETURN(hlc_now(kv->options.clock, noted_ts));
-    if (!kv_has_bug(kv, KV_BUG_BATCH_UNNOTED))
-        eval_note_read(kv->evaluator, l->hash, *noted_ts, read->txn_id);
+        TRY_RETURN(hlc_now(store->options.clock, noted_ts));
+    if (!kv_has_bug(&store->options, KV_BUG_BATCH_UNNOTED))
+        eval_note_read(store->evaluator, l->hash, *noted_ts, read->txn_id);
     return STATUS_OK;
 }
 
@@ -32,7 +31,7 @@ static bool is_kept(const struct kv_item *item)
 
 /* An owner whose stage is above the item's has sent a later request. That request may rely on a
  * lock, so the item neither takes nor gives back one. */
-static status serve_lock(struct kv *kv, struct lock_owner *o, const struct kv_read *read,
+static status serve_lock(struct kv_store *store, struct lock_owner *o, const struct kv_read *read,
                          struct kv_item *item, struct arena *a, struct lease_id *lease)
 {
     struct kv_lock l = {.key = item->key,
@@ -48,7 +47,7 @@ static status serve_lock(struct kv *kv, struct lock_owner *o, const struct kv_re
     if (o->stage > item->stage)
         return STATUS_OK;
     o->stage = item->stage;
-    TRY_RETURN(local_lock(kv, o, &l, &moved));
+    TRY_RETURN(local_lock(store, o, &l, &moved));
     if (moved || o->stage > item->stage)
         return STATUS_OK;
     *lease = lease_id_of(&l.lease);
@@ -58,63 +57,31 @@ static status serve_lock(struct kv *kv, struct lock_owner *o, const struct kv_re
     }
     item->version = l.newest;
     if (item->note) {
-        TRY_RETURN(note_read(kv, read, &l, &item->noted_ts));
-        if (!lease_id_holds(kv, *lease))
+        TRY_RETURN(note_read(store, read, &l, &item->noted_ts));
+        if (!local_holds(store, *lease))
             return STATUS_OK;
     }
     item->outcome = is_kept(item) ? KV_ITEM_SERVED : KV_ITEM_RELEASED;
     if (item->outcome == KV_ITEM_RELEASED)
-        (void)lock_undo_some(eval_locks(kv->evaluator), o, item->stage, SIZE_MAX);
+        (void)lock_undo_some(eval_locks(store->evaluator), o, item->stage, SIZE_MAX);
     return STATUS_OK;
 }
 
-static struct kv_scan *scan_of(const struct kv_item *item, struct arena *a)
-{
-    struct kv_scan *scan = ARENA_NEW(a, struct kv_scan);
-
-    *scan = (struct kv_scan){.start = item->key,
-                             .end = item->end,
-                             .rows_max = KV_BATCH_SCAN_ROWS,
-                             .bytes_max = SCAN_SIZE,
-                             .arena = a};
-    return scan;
-}
-
-bool batch_serve_borrowed(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
-                          struct kv_item *item, struct arena *a)
-{
-    uint64_t lendable = t->lendable;
-    bool     is_served;
-
-    if (item->kind == KV_ITEM_LOCK)
-        return false;
-    if (env_yield_due(kv->env))
-        env_yield(kv->env);
-    if (item->kind == KV_ITEM_GET) {
-        is_served = borrowed_get(kv, t, read, item->key, key_hash(item->key), a, &item->version);
-    } else {
-        item->scan = scan_of(item, a);
-        is_served = borrowed_scan(kv, t, read, item->scan);
-    }
-    t->lendable = lendable; /* an item is no request */
-    item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
-    return is_served;
-}
-
-status batch_serve_item(struct kv *kv, struct lock_owner *o, const struct kv_read *read,
+status local_batch_item(struct kv_store *store, struct lock_owner *o, const struct kv_read *read,
                         struct kv_item *item, struct arena *a, struct lease_id *lease)
 {
     bool moved;
 
-    if (env_yield_due(kv->env))
-        env_yield(kv->env);
+    if (env_yield_due(store->env))
+        env_yield(store->env);
     if (item->kind == KV_ITEM_LOCK)
-        return serve_lock(kv, o, read, item, a, lease);
+        return serve_lock(store, o, read, item, a, lease);
     if (item->kind == KV_ITEM_GET) {
-        TRY_RETURN(local_get(kv, read, item->key, key_hash(item->key), a, &item->version, &moved));
+        TRY_RETURN(
+            local_get(store, read, item->key, key_hash(item->key), a, &item->version, &moved));
     } else {
-        item->scan = scan_of(item, a);
-        TRY_RETURN(local_scan(kv, read, item->scan, &moved));
+        item->scan = batch_item_scan(item, a);
+        TRY_RETURN(local_scan(store, read, item->scan, &moved));
     }
     item->outcome = moved ? KV_ITEM_OPEN : KV_ITEM_SERVED;
     return STATUS_OK;
@@ -123,7 +90,7 @@ status batch_serve_item(struct kv *kv, struct lock_owner *o, const struct kv_rea
 /* ---- the message of another node ---- */
 
 struct served_batch {
-    struct kv             *kv;
+    struct kv_store       *store;
     const struct rpc_peer *from;
     const Kv__Request     *q;
     const struct kv_read  *read;
@@ -152,7 +119,7 @@ static status serve_items(struct served_batch *s)
     slice    rest = pb_slice(s->q->batch->items);
     uint32_t stage = s->q->batch->stage;
 
-    while (rest.size > 0 && s->results.size < ANSWER_SIZE && !env_cancelled(s->kv->env)) {
+    while (rest.size > 0 && s->results.size < ANSWER_SIZE && !env_cancelled(s->store->env)) {
         struct kv_item  item;
         struct lease_id lease = {0};
 
@@ -160,8 +127,8 @@ static status serve_items(struct served_batch *s)
             (item.kind != KV_ITEM_LOCK && s->read->ts == 0))
             return status_new(ST_PROTOCOL_VIOLATION, "a batch has a malformed item");
         if (item.kind == KV_ITEM_LOCK && s->visitor == NULL)
-            TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &s->visitor));
-        st_clear(batch_serve_item(s->kv, s->visitor != NULL ? &s->visitor->owner : NULL, s->read,
+            TRY_RETURN(visitor_enter(s->store, s->from, s->q, &s->visitor));
+        st_clear(local_batch_item(s->store, s->visitor != NULL ? &s->visitor->owner : NULL, s->read,
                                   &item, s->arena, &lease));
         if (item.outcome == KV_ITEM_OPEN)
             break;
@@ -175,37 +142,37 @@ static status serve_items(struct served_batch *s)
 static bool put_stamps(struct served_batch *s, uint64_t from_us, Kv__Batched *out)
 {
     /* The gateway counts the promises of the stamps from this moment. */
-    out->served_us = gateway_heard(s->kv, s->from)->heard_us - from_us;
+    out->served_us = remote_gateway_heard(s->store, s->from)->heard_us - from_us;
     out->stamps = ARENA_ARRAY(s->arena, Kv__Stamp *, s->lease_count + 1);
     for (size_t i = 0; i < s->lease_count; i++) {
-        struct stamp stamp = {s->kv->options.node_id, s->kv->era, s->leases[i]};
+        struct stamp stamp = {s->store->options.node_id, s->store->era, s->leases[i]};
 
-        if (!lease_id_holds(s->kv, stamp.lease))
+        if (!local_holds(s->store, stamp.lease))
             return false;
         out->stamps[out->n_stamps++] = stamp_put(s->arena, &stamp);
     }
     return !s->visitor->ended;
 }
 
-status batch_serve(struct kv *kv, const struct rpc_peer *from, const Kv__Request *q,
+status batch_serve(struct kv_store *store, const struct rpc_peer *from, const Kv__Request *q,
                    const struct kv_read *read, struct arena *a, Kv__Answer *answer)
 {
-    struct served_batch s = {.kv = kv, .from = from, .q = q, .read = read, .arena = a};
-    uint64_t            from_us = env_mono_us(kv->env);
+    struct served_batch s = {.store = store, .from = from, .q = q, .read = read, .arena = a};
+    uint64_t            from_us = env_mono_us(store->env);
     Kv__Batched        *out = ARENA_NEW(a, Kv__Batched);
     status              st;
 
     kv__batched__init(out);
     answer->of_case = KV__ANSWER__OF_BATCHED;
     answer->batched = out;
-    buf_init(&s.results, env_heap(kv->env));
+    buf_init(&s.results, env_heap(store->env));
     st = serve_items(&s);
     if (st_ok(st) && (s.visitor == NULL || put_stamps(&s, from_us, out)))
         out->results = pb_bytes(arena_copy(a, buf_slice(&s.results)));
     buf_deinit(&s.results);
     if (s.visitor != NULL) {
         answer->visit = s.visitor->visit;
-        visitor_leave(kv, s.visitor, false);
+        visitor_leave(store, s.visitor, false);
     }
     return st;
 }

@@ -1,15 +1,10 @@
 /* The requests of large transactions at a leaseholder. Any of them may arrive twice, and late. */
 #include "base/assert.h"
-#include "kv/bulk_internal.h"
+#include "kv/store/bulk_condense.h"
 #include "kv/store/eval_internal.h"
 #include "kv/store/fence.h"
-#include "kv/kv_locks.h"
-#include "kv/leaseholder.h"
 
-enum {
-    PROPOSALS_MAX = 12, /* of one request that are under way together */
-    PROBE_US = 1000 * 1000,
-};
+enum { PROPOSALS_MAX = 12 }; /* of one request that are under way together */
 
 /* What this store knows of a transaction. It serves one request of the transaction at a time. */
 struct pass {
@@ -22,8 +17,7 @@ struct pass {
 };
 
 struct served {
-    struct bulk         *bulk;
-    struct kv           *kv;
+    struct kv_store     *store;
     const Bulk__Request *q;
     struct arena        *arena;
     Bulk__Answer        *answer;
@@ -39,16 +33,16 @@ static status malformed(const char *what)
 
 static status check_lease(const struct served *s)
 {
-    return replicator_holds(s->kv->replicator, &s->lease)
+    return replicator_holds(s->store->replicator, &s->lease)
                ? STATUS_OK
                : status_new(ST_SERIALIZATION, "the lease has moved");
 }
 
 /* ---- tickets ---- */
 
-static struct pass *pass_find(const struct bulk *b, uint64_t txn_id)
+static struct pass *pass_find(const struct kv_store *store, uint64_t txn_id)
 {
-    LIST_FOR_EACH (it, &b->passes) {
+    LIST_FOR_EACH (it, &store->passes) {
         struct pass *p = CONTAINER_OF(it, struct pass, link);
 
         if (p->txn_id == txn_id)
@@ -57,35 +51,35 @@ static struct pass *pass_find(const struct bulk *b, uint64_t txn_id)
     return NULL;
 }
 
-static status pass_enter(struct bulk *b, uint64_t txn_id, struct pass **out)
+static status pass_enter(struct kv_store *store, uint64_t txn_id, struct pass **out)
 {
     struct pass *p;
 
-    while ((p = pass_find(b, txn_id)) != NULL && p->is_busy)
-        TRY_RETURN(env_wait(b->kv->env, &b->pass_left, 0));
+    while ((p = pass_find(store, txn_id)) != NULL && p->is_busy)
+        TRY_RETURN(env_wait(store->env, &store->pass_left, 0));
     if (p == NULL) {
-        p = heap_must_alloc(env_heap(b->kv->env), 1, sizeof *p);
+        p = heap_must_alloc(env_heap(store->env), 1, sizeof *p);
         p->txn_id = txn_id;
-        list_push_back(&b->passes, &p->link);
+        list_push_back(&store->passes, &p->link);
     }
     p->is_busy = true;
     *out = p;
     return STATUS_OK;
 }
 
-static void pass_leave(struct bulk *b, struct pass *p)
+static void pass_leave(struct kv_store *store, struct pass *p)
 {
     p->is_busy = false;
-    p->used_us = env_mono_us(b->kv->env);
-    env_broadcast(b->kv->env, &b->pass_left);
+    p->used_us = env_mono_us(store->env);
+    env_broadcast(store->env, &store->pass_left);
 }
 
-void bulk_expire_tickets(struct bulk *b, uint64_t idle_us)
+void bulk_expire_tickets(struct kv_store *store, uint64_t idle_us)
 {
-    LIST_FOR_EACH (it, &b->passes) {
+    LIST_FOR_EACH (it, &store->passes) {
         struct pass *p = CONTAINER_OF(it, struct pass, link);
 
-        if (p->is_busy || env_mono_us(b->kv->env) - p->used_us < idle_us)
+        if (p->is_busy || env_mono_us(store->env) - p->used_us < idle_us)
             continue;
         list_remove(it);
         heap_free(p);
@@ -95,7 +89,7 @@ void bulk_expire_tickets(struct bulk *b, uint64_t idle_us)
 static void give_ticket(struct served *s)
 {
     /* Random, so that it is no ticket of another store, or of a former life of this one. */
-    s->answer->ticket = s->pass->ticket = env_rand64(s->kv->env) | 1;
+    s->answer->ticket = s->pass->ticket = env_rand64(s->store->env) | 1;
     s->pass->lease = lease_id_of(&s->lease);
 }
 
@@ -105,36 +99,16 @@ static bool use_ticket(struct served *s)
     bool            is_valid = s->q->ticket != 0 && s->q->ticket == s->pass->ticket &&
                     is_same_term(lease, s->pass->lease) && lease.version == s->pass->lease.version;
 
-    if (bulk_has_bug(s->bulk, BULK_BUG_NO_TICKETS))
+    if (PLANTED(s->store->bulk_bug == BULK_BUG_NO_TICKETS))
         is_valid = slice_eq(s->span.end, pb_slice(s->q->end));
     if (is_valid)
         give_ticket(s);
     else
-        s->bulk->stats.void_tickets++;
+        s->store->void_tickets++;
     return is_valid;
 }
 
 /* ---- writing ---- */
-
-slice batch_take_below(slice *encoded, slice end)
-{
-    slice           all = *encoded, rest = *encoded;
-    struct batch_op op;
-
-    while (batch_take_op(&rest, &op) && slice_cmp(op.key, end) < 0)
-        *encoded = rest;
-    return slice_make(all.data, all.size - encoded->size);
-}
-
-slice batch_take_size(slice *encoded, size_t size)
-{
-    slice           all = *encoded;
-    struct batch_op op;
-
-    while (all.size - encoded->size < size && batch_take_op(encoded, &op))
-        ;
-    return slice_make(all.data, all.size - encoded->size);
-}
 
 /* The clears of the request's batch, and the puts and deletes behind them. */
 static status take_batch(const struct served *s, slice *clears, slice *points)
@@ -174,7 +148,7 @@ static void proposal_main(struct env *env, void *arg)
     engine_batch_init(&batch, env_heap(env));
     p->st = batch_append_at(env, &batch, p->ops, p->s->q->ts);
     if (st_ok(p->st))
-        p->st = replicator_propose(p->s->kv->replicator, &p->s->lease, 0, &batch);
+        p->st = replicator_propose(p->s->store->replicator, &p->s->lease, 0, &batch);
     engine_batch_deinit(&batch);
 }
 
@@ -185,8 +159,8 @@ static status write_points(const struct served *s, slice points)
     size_t size = MIN(points.size / 2 + 1, (size_t)BULK_ENTRY_SIZE);
     status st = STATUS_OK;
 
-    if (s->q->ts > hlc_last(s->kv->options.clock))
-        TRY_RETURN(hlc_update(s->kv->options.clock, s->q->ts));
+    if (s->q->ts > hlc_last(s->store->options.clock))
+        TRY_RETURN(hlc_update(s->store->options.clock, s->q->ts));
     while (st_ok(st) && points.size > 0) {
         struct proposal each[PROPOSALS_MAX];
         size_t          count = 0;
@@ -196,7 +170,7 @@ static status write_points(const struct served *s, slice points)
             status           spawned;
 
             *p = (struct proposal){.s = s, .ops = batch_take_size(&points, size)};
-            spawned = env_spawn(s->kv->env, "bulk write", proposal_main, p, &p->fiber);
+            spawned = env_spawn(s->store->env, "bulk write", proposal_main, p, &p->fiber);
             if (!st_ok(spawned))
                 p->st = spawned;
         }
@@ -219,10 +193,10 @@ static status clear_span(const struct served *s, slice start, slice end)
 
     if (slice_cmp(start, end) >= 0)
         return STATUS_OK;
-    engine_batch_init(&batch, env_heap(s->kv->env));
+    engine_batch_init(&batch, env_heap(s->store->env));
     st = engine_batch_clear_range(&batch, start, end);
     if (st_ok(st))
-        st = replicator_propose(s->kv->replicator, &s->lease, 0, &batch);
+        st = replicator_propose(s->store->replicator, &s->lease, 0, &batch);
     engine_batch_deinit(&batch);
     return st;
 }
@@ -248,11 +222,11 @@ static status serve_fence(struct served *s)
     if (!slice_eq(s->span.end, pb_slice(s->q->end)))
         return malformed("keys that its ticket does not cover");
     /* That wait may be longer than a request may take. */
-    if (fence_is_in_the_way(s->kv->evaluator, s->q->txn_id, s->span))
+    if (fence_is_in_the_way(s->store->evaluator, s->q->txn_id, s->span))
         return STATUS_OK;
-    s->bulk->stats.fences++;
+    s->store->fences++;
     s->answer->ts = s->q->ts;
-    return fence_raise(s->kv->evaluator, &s->lease, s->q->txn_id, s->span, &s->answer->ts);
+    return fence_raise(s->store->evaluator, &s->lease, s->q->txn_id, s->span, &s->answer->ts);
 }
 
 /* Nobody else writes under the fence, so this may be done any number of times until it is lifted. */
@@ -268,7 +242,7 @@ static status write_fenced(const struct served *s, struct kv_span part, slice cl
 
 static status serve_apply(struct served *s)
 {
-    struct evaluator *e = s->kv->evaluator;
+    struct evaluator *e = s->store->evaluator;
     struct kv_span    part;
     slice             clears, points;
 
@@ -281,7 +255,7 @@ static status serve_apply(struct served *s)
     part.start = arena_copy(s->arena, part.start);
     part.end = arena_copy(s->arena, key_min(part.end, s->span.end));
     s->answer->resume = pb_bytes(part.end);
-    if (bulk_has_bug(s->bulk, BULK_BUG_EARLY_LIFT)) {
+    if (PLANTED(s->store->bulk_bug == BULK_BUG_EARLY_LIFT)) {
         TRY_RETURN(fence_lift(e, &s->lease, s->q->txn_id, part, s->q->ts));
         return write_fenced(s, part, clears, points);
     }
@@ -292,7 +266,7 @@ static status serve_apply(struct served *s)
 /* The latch waits for the decision's write of the record, which may follow its answer. */
 static status serve_clear(struct served *s)
 {
-    struct latches *latches = &s->kv->evaluator->latches;
+    struct latches *latches = &s->store->evaluator->latches;
     struct latch    latch = {.spans = &s->span, .span_count = 1};
     status          st;
 
@@ -309,13 +283,13 @@ static status find_lease(struct served *s)
     slice    start = pb_slice(s->q->start);
     uint64_t leader;
 
-    if (replicator_find(s->kv->replicator, start, &s->lease, &leader) != RANGE_HERE)
+    if (replicator_find(s->store->replicator, start, &s->lease, &leader) != RANGE_HERE)
         return status_new(ST_SERIALIZATION, "the lease is not here");
     s->lease.start = arena_copy(s->arena, s->lease.start);
     s->lease.end = arena_copy(s->arena, s->lease.end);
     s->span = (struct kv_span){start, end_within(pb_slice(s->q->end), s->lease.end)};
     s->answer->resume = pb_bytes(s->span.end);
-    TRY_RETURN(eval_await_span(s->kv->evaluator, s->span.start, s->span.end));
+    TRY_RETURN(eval_await_span(s->store->evaluator, s->span.start, s->span.end));
     return check_lease(s);
 }
 
@@ -335,77 +309,69 @@ static status serve(struct served *s, const struct rpc_peer *from)
     case BULK__REQUEST__KIND__CLEAR:
         return serve_clear(s);
     case BULK__REQUEST__KIND__CONDENSE:
-        s->bulk->stats.condensed++;
-        return bulk_serve_condense(s->kv, from, s->q, &s->lease, s->arena, s->answer);
+        s->store->condensed++;
+        return bulk_serve_condense(s->store, from, s->q, &s->lease, s->arena, s->answer);
     default:
         return malformed("an unknown kind");
     }
 }
 
-status bulk_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                  struct arena *a, ProtobufCMessage **answer)
+status local_serve_bulk(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                        struct arena *a, ProtobufCMessage **answer)
 {
-    struct bulk  *b = ctx;
-    struct served s = {.bulk = b,
-                       .kv = b->kv,
-                       .q = (const Bulk__Request *)request,
-                       .arena = a,
-                       .answer = ARENA_NEW(a, Bulk__Answer)};
-    status        st;
+    struct kv_store *store = ctx;
+    struct served    s = {.store = store,
+                          .q = (const Bulk__Request *)request,
+                          .arena = a,
+                          .answer = ARENA_NEW(a, Bulk__Answer)};
+    status           st;
 
     bulk__answer__init(s.answer);
     *answer = &s.answer->base;
-    s.answer->has_fences = b->kv->evaluator->fences != NULL;
+    s.answer->has_fences = store->evaluator->fences != NULL;
     if (s.q->kind == BULK__REQUEST__KIND__PROBE)
         return STATUS_OK;
     if (s.q->start.len == 0 || slice_cmp(pb_slice(s.q->start), pb_slice(s.q->end)) >= 0)
         return malformed("no keys");
-    TRY_RETURN(pass_enter(b, s.q->txn_id, &s.pass));
+    TRY_RETURN(pass_enter(store, s.q->txn_id, &s.pass));
     st = serve(&s, from);
-    pass_leave(b, s.pass);
+    pass_leave(store, s.pass);
     return st;
 }
 
-/* ---- calling ---- */
-
-Bulk__Request bulk_request(Bulk__Request__Kind kind, uint64_t txn_id, struct kv_span span)
+void local_plant_bulk_bug(struct kv_store *store, enum bulk_bug bug)
 {
-    Bulk__Request q = BULK__REQUEST__INIT;
-
-    q.kind = kind;
-    q.txn_id = txn_id;
-    q.start = pb_bytes(span.start);
-    q.end = pb_bytes(span.end);
-    return q;
+    store->bulk_bug = bug;
 }
 
-status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const Bulk__Answer **out)
-{
-    struct leaseholder_call call = {.key = pb_slice(q->start),
-                                    .method = RPC_KV_BULK,
-                                    .request = &q->base,
-                                    .answer = &bulk__answer__descriptor,
-                                    .serve = bulk_serve,
-                                    .stand_in = bulk_serve, /* a node that is starting: try again */
-                                    .ctx = b};
-    ProtobufCMessage       *answer;
+/* ---- for gateways that are gone ---- */
 
-    TRY_RETURN(env_sleep_us(b->kv->env, 1)); /* to be cancelled: this store's proposals cannot be */
-    TRY_RETURN(leaseholder_call(b->kv, &call, a, &answer));
-    *out = (const Bulk__Answer *)answer;
-    if (slice_cmp(pb_slice((*out)->resume), call.key) <= 0)
-        return status_new(ST_PROTOCOL_VIOLATION, "a leaseholder has answered for no keys");
-    return STATUS_OK;
+status local_list_records(struct kv_store *store, slice prefix, struct arena *a, uint64_t **ids,
+                          size_t *count)
+{
+    struct engine_iter_options o = {.prefix = prefix, .ts = HLC_TS_MAX};
+    struct engine_iter        *it;
+    size_t                     capacity = 0;
+    status                     st;
+
+    TRY_RETURN(engine_iter_open(store->options.engine, &o, &it));
+    for (st = engine_iter_first(it); st_ok(st) && it->valid; st = engine_iter_next(it)) {
+        if (it->key.size != o.prefix.size + sizeof **ids)
+            continue;
+        ARENA_GROW(a, *ids, *count, capacity);
+        (*ids)[(*count)++] = get_u64be(it->key.data + o.prefix.size);
+    }
+    engine_iter_close(it);
+    return st;
 }
 
-bool bulk_delays_reads(struct kv *kv, uint64_t node)
+/* A decision that was given up on full disks has no latch any more, but may still be applied. */
+status local_drain_log(struct kv_store *store, slice key)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    Bulk__Request               q = BULK__REQUEST__INIT;
-    ProtobufCMessage           *answer = NULL;
+    struct range_lease lease;
+    uint64_t           leader;
 
-    q.kind = BULK__REQUEST__KIND__PROBE;
-    st_clear(rpc_call(kv_rpc(kv), node, RPC_KV_BULK, &q.base, env_deadline(kv->env, PROBE_US), a,
-                      &bulk__answer__descriptor, &answer));
-    return answer != NULL && ((const Bulk__Answer *)answer)->has_fences;
+    if (replicator_find(store->replicator, key, &lease, &leader) != RANGE_HERE)
+        return status_new(ST_SERIALIZATION, "the lease has moved");
+    return eval_drain_log(store->evaluator, &lease);
 }

@@ -47,16 +47,3 @@ status deletions_scan(struct evaluator *e, struct kv_scan *scan, hlc_ts ts)
     engine_iter_close(it);
     return st;
 }
-
-struct kv_scan deletions_of_key(struct arena *a, slice key, hlc_ts after)
-{
-    char *end = arena_cstr(a, key);
-
-    end[key.size] = 1;
-    return (struct kv_scan){.start = slice_make(end, key.size),
-                            .end = slice_make(end, key.size + 1),
-                            .with_ts = true,
-                            .rows_max = 1,
-                            .deleted_after = after,
-                            .arena = a};
-}

@@ -8,7 +8,4 @@
 /* Serve a scan with `deleted_after`, whose span has no write in flight at or below `ts`. */
 status MAY_YIELD deletions_scan(struct evaluator *e, struct kv_scan *scan, hlc_ts ts) MUST_CHECK;
 
-/* Such a scan for `key` and all keys that continue it with a zero byte. Its bounds are in `a`. */
-struct kv_scan deletions_of_key(struct arena *a, slice key, hlc_ts after);
-
 #endif

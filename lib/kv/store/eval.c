@@ -33,21 +33,21 @@ static void on_lease_begins(void *ctx, const struct lease_event *l)
     e->certain_from = MAX(e->certain_from, now);
     eval_restore(e, l->start, l->end);
     eval_gc_want_sweep(e); /* what followers apply is not queued */
-    e->options.lease_begins(e->options.ctx, l);
+    e->listener.lease_begins(e->listener.ctx, l);
 }
 
 static void on_lease_continues(void *ctx, const struct lease_event *l)
 {
     struct evaluator *e = ctx;
 
-    e->options.lease_continues(e->options.ctx, l);
+    e->listener.lease_continues(e->listener.ctx, l);
 }
 
 static void on_lease_ends(void *ctx, const struct lease_event *l)
 {
     struct evaluator *e = ctx;
 
-    e->options.lease_ends(e->options.ctx, l);
+    e->listener.lease_ends(e->listener.ctx, l);
     eval_drop_prepared(e, l->start, l->end);
 }
 
@@ -55,7 +55,7 @@ static bool is_announcing(void *ctx, slice start, slice end)
 {
     const struct evaluator *e = ctx;
 
-    return e->options.is_announcing(e->options.ctx, start, end);
+    return e->listener.is_announcing(e->listener.ctx, start, end);
 }
 
 static void on_applied(void *ctx, slice encoded_batch)
@@ -63,15 +63,13 @@ static void on_applied(void *ctx, slice encoded_batch)
     struct evaluator *e = ctx;
 
     e->gc.applied = true;
-    if (e->options.applied != NULL)
-        e->options.applied(e->options.ctx, encoded_batch);
+    e->listener.applied(e->listener.ctx, encoded_batch);
 }
 
 /* ---- opening ---- */
 
-status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
-                 struct replicator *replicator, const struct eval_options *options,
-                 struct evaluator **out)
+status eval_open(struct env *env, const struct kv_options *options,
+                 const struct eval_listener *listener, struct evaluator **out)
 {
     struct evaluator *e = heap_must_alloc(env_heap(env), 1, sizeof *e);
     hlc_ts            now;
@@ -79,12 +77,13 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
 
     *e = (struct evaluator){
         .env = env,
-        .clock = clock,
-        .engine = engine,
-        .replicator = replicator,
+        .clock = options->clock,
+        .engine = options->engine,
+        .replicator = options->replicator,
         .events = {e, on_lease_begins, on_lease_continues, on_lease_ends, on_applied,
                    eval_may_split, is_announcing},
-        .options = *options,
+        .options = options->eval,
+        .listener = *listener,
     };
     if (e->options.gc_retention_us == 0)
         e->options.gc_retention_us = GC_RETENTION_US;
@@ -103,11 +102,11 @@ status eval_open(struct env *env, struct hlc *clock, struct engine *engine,
     env_cond_init(&e->resolved);
     e->locks = lock_table_new(env);
     /* Reads of former runs were below the clock's persisted bound, which is below `now`. */
-    TRY(st, hlc_now(clock, &now), fail);
-    e->tscache = tscache_new(env_heap(env), now, &options->tscache);
+    TRY(st, hlc_now(e->clock, &now), fail);
+    e->tscache = tscache_new(env_heap(env), now, &e->options.tscache);
     TRY(st, eval_gc_init(e), fail);
     TRY(st, eval_prepare_start(e), fail);
-    replicator_set_events(replicator, &e->events);
+    replicator_set_events(e->replicator, &e->events);
     *out = e;
     return STATUS_OK;
 

@@ -3,7 +3,7 @@
  *
  * There is one evaluator for all ranges of the store. All its state is kept by key, so a split has
  * nothing to hand over. The caller finds the lease before a request, and checks afterwards that it
- * is still held: kv.h does both.
+ * is still held: kv_local.c does both.
  *
  * The rules that make reads and writes at timestamps agree:
  *  1. A read at ts is recorded (timestamp cache, or the guard of a scan under way) before it looks,
@@ -20,39 +20,32 @@
 #include "hlc/hlc.h"
 #include "kv/store/latch.h"
 #include "kv/lock/lock_table.h"
-#include "range/replicator.h"
 #include "kv/store/tscache.h"
-#include "storage/engine.h"
+#include "kv/to_store.h"
 
 struct evaluator;
 
-/* For garbage collection: the oldest timestamp of a running reader; HLC_TS_MAX: none. */
-typedef hlc_ts eval_oldest_read_fn(void *ctx);
 /* A batch was applied here that no commit of this evaluator has proposed. Must not yield. */
-typedef void   eval_applied_fn(void *ctx, slice encoded_batch);
+typedef void eval_applied_fn(void *ctx, slice encoded_batch);
 /* An event of struct replicator_events, passed on. The lock table is the listener's to update. */
-typedef void   eval_lease_fn(void *ctx, const struct lease_event *e);
+typedef void eval_lease_fn(void *ctx, const struct lease_event *e);
 
 /* A write has its latch and no timestamp yet: stop the reads of its keys at other stores, and raise
  * *ts above them. CANCELLED. */
 typedef status MAY_YIELD eval_warn_fn(void *ctx, const struct latch *latch, hlc_ts *ts);
 
-struct eval_options {
-    uint64_t               gc_retention_us; /* old versions are kept this long; 0: 4,000,000 */
-    uint64_t               gc_interval_us;  /* 0: 500,000 */
-    struct tscache_options tscache;
-    eval_applied_fn       *applied; /* may be NULL */
-    eval_warn_fn          *warn;    /* may be NULL */
-    eval_lease_fn         *lease_begins, *lease_continues, *lease_ends;
+/* What the evaluator tells the rest of its store. */
+struct eval_listener {
+    eval_applied_fn *applied;
+    eval_warn_fn    *warn;
+    eval_lease_fn   *lease_begins, *lease_continues, *lease_ends;
     bool (*is_announcing)(void *ctx, slice start, slice end);
-    void    *ctx;
-    uint32_t bugs; /* enum stage_bug of stage.h */
+    void *ctx;
 };
 
-/* Everything but the options is borrowed. May yield: reads the GC threshold. */
-status MAY_YIELD eval_open(struct env *env, struct hlc *clock, struct engine *engine,
-                           struct replicator *replicator, const struct eval_options *options,
-                           struct evaluator **out) MUST_CHECK;
+/* Both structs are copied. May yield: reads the GC threshold. */
+status MAY_YIELD eval_open(struct env *env, const struct kv_options *options,
+                           const struct eval_listener *listener, struct evaluator **out) MUST_CHECK;
 /* No request may be running. Stops garbage collection. Accepts NULL. */
 void MAY_YIELD   eval_close(struct evaluator *e);
 
@@ -60,21 +53,6 @@ struct env        *eval_env(const struct evaluator *e);
 struct lock_table *eval_locks(const struct evaluator *e);
 
 /* ---- reads ---- */
-
-struct kv_read {
-    hlc_ts   ts;
-    hlc_ts   limit; /* top of the uncertainty interval, at or above ts; equal to ts: none */
-    uint64_t txn_id;
-    /* A time that this store's clock had not reached when `ts` was taken; 0 for a reader whose `ts`
-     * comes from this clock. What was written here above it cannot precede the read. */
-    hlc_ts   observed;
-    /* Nobody else can write the keys any longer. An earlier commit may still have their latches. */
-    bool     untracked;
-    /* Later writes go above the uncertainty of this read too. So it is still true when the reader
-     * moves for another key. A reader that then writes at its own timestamp would push itself. */
-    bool     records_limit;
-    bool     as_of; /* the user gave the time, so another attempt is useless */
-};
 
 /* The newest version of `key` at or below read->limit. When out->ts is above read->ts it is
  * uncertain whether the reader must see it: the reader moves its timestamp up to out->ts. *out is
@@ -95,35 +73,6 @@ status MAY_YIELD eval_get_newest_seen(struct evaluator *e, slice key, uint64_t h
 /* Record a point read without reading. */
 void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_id);
 
-struct kv_row {
-    slice  key, value;
-    hlc_ts ts; /* of the version, if the scan asks for it */
-};
-
-/* Why a scan stopped. */
-enum kv_scan_end {
-    KV_SCAN_DONE,      /* the span is read to its end */
-    KV_SCAN_LIMIT,     /* rows_max, bytes_max or a range's bound: continue at `resume` */
-    KV_SCAN_UNCERTAIN, /* a version in the uncertainty interval: see uncertain_ts */
-};
-
-struct kv_scan {
-    slice               start, end; /* empty `end`: no upper end */
-    bool                reverse, with_ts;
-    size_t              rows_max, bytes_max; /* at least one row is read whatever its size */
-    struct engine_pins *pins;                /* keep wide values in place; NULL: all are copied */
-    /* Not 0: give all tombstones that are newer than this, in no order, and nothing else. The limits
-     * and the uncertainty interval do not count. */
-    hlc_ts              deleted_after;
-    /* Results; rows and resume are in the arena. */
-    struct arena       *arena;
-    struct kv_row      *rows;
-    size_t              row_count;
-    enum kv_scan_end    ended;
-    slice               resume; /* forward: the next start; reverse: the next end */
-    hlc_ts              uncertain_ts;
-};
-
 status MAY_YIELD eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
     MUST_CHECK;
 
@@ -138,21 +87,6 @@ status MAY_YIELD eval_span_size(struct evaluator *e, slice start, slice end, uin
 
 /* ---- writes ---- */
 
-/* Append the writes, with timestamp `ts`. May yield once per some thousand of them. */
-typedef status eval_encode_fn(void *arg, hlc_ts ts, struct engine_batch *out);
-/* Whether what the transaction has read has changed in (from, to]. */
-typedef status eval_prove_fn(void *arg, hlc_ts from, hlc_ts to, bool *changed);
-/* An error unless the transaction still has all its locks. May yield. */
-typedef status eval_confirm_fn(void *arg);
-
-/* A commit that decides over parts of the transaction which other ranges have prepared. */
-struct eval_decision {
-    slice anchor; /* the first key of the write set: the record of the decision goes with it */
-    const slice *parts; /* the first key of each other part */
-    size_t       part_count;
-    hlc_ts       begun; /* before the first part was prepared */
-};
-
 struct eval_commit {
     struct range_lease lease; /* of the range that has the whole write set */
     struct latch       latch; /* points and spans set: the write set */
@@ -160,19 +94,19 @@ struct eval_commit {
     hlc_ts             ts; /* in: the lowest that will do, 0: now. Out: the commit timestamp */
     /* What was read at read_ts is proved up to `ts`; NULL: it need not be. */
     hlc_ts             read_ts;
-    eval_prove_fn     *prove;
+    kv_prove_fn       *prove;
     /* Asked when the latch is held and the timestamp is fixed. A transaction that gets one of the
      * locks later waits for these writes, and sees them. NULL: there is nothing to confirm. */
-    eval_confirm_fn   *confirm;
-    void              *prove_arg;   /* of both */
-    bool            check_versions; /* the newest versions are not known: read them and go above */
-    eval_encode_fn *encode;
-    void           *encode_arg;
-    const struct write_tables  *tables;   /* then nothing is encoded; NULL: there are none */
-    const struct eval_decision *decision; /* the transaction has prepared parts elsewhere */
-    bool                        prepares; /* this is such a part: it does not commit anything */
-    struct engine_batch        *batch;    /* empty; scratch of the caller */
-    bool                        pushed, refreshed; /* out, for counting */
+    kv_confirm_fn     *confirm;
+    void              *prove_arg; /* of both */
+    bool          check_versions; /* the newest versions are not known: read them and go above */
+    kv_encode_fn *encode;
+    void         *encode_arg;
+    const struct write_tables    *tables;   /* then nothing is encoded; NULL: there are none */
+    const struct commit_decision *decision; /* the transaction has prepared parts elsewhere */
+    bool                          prepares; /* this is such a part: it does not commit anything */
+    struct engine_batch          *batch;    /* empty; scratch of the caller */
+    bool                          pushed, refreshed; /* out, for counting */
     bool refused; /* out: the lease did not take the proposal, which will never apply */
 };
 
@@ -198,10 +132,6 @@ status MAY_YIELD eval_prepare(struct evaluator *e, struct eval_commit *c, slice 
  * lease has moved. */
 status MAY_YIELD eval_resolve(struct evaluator *e, const struct range_lease *lease, slice key,
                               uint64_t txn_id, hlc_ts ts) MUST_CHECK;
-
-/* For how long a decision is kept, counted from the beginning of the commit. Later the answer "not
- * committed" may mean that the decision was dropped. */
-enum { EVAL_DECISION_US = 60 * 1000 * 1000 };
 
 /* The decision. If there is none, records "not committed", so that the transaction can no longer
  * commit. */
@@ -236,15 +166,8 @@ status MAY_YIELD eval_sweep_decisions(struct evaluator *e) MUST_CHECK;
 
 /* ---- counters ---- */
 
-/* Add `delta` to the int64 (8 bytes, little-endian) at `key`, or store it when `set`. Durable when
- * it returns. NUMERIC_OUT_OF_RANGE: nothing changed. CORRUPT: the key holds something else. Others
- * as eval_commit(). */
-struct kv_increment {
-    slice   key;
-    int64_t delta;
-    bool    set;
-    int64_t value; /* out */
-};
+/* Durable when it returns. NUMERIC_OUT_OF_RANGE: nothing changed. CORRUPT: the key holds something
+ * else. Others as eval_commit(). */
 status MAY_YIELD eval_increment(struct evaluator *e, const struct range_lease *lease,
                                 struct kv_increment *i) MUST_CHECK;
 
@@ -255,9 +178,9 @@ status MAY_YIELD eval_counter_get(struct evaluator *e, slice key, int64_t *value
 /* ---- garbage collection ---- */
 
 /* Start the background fiber. `oldest` is asked before each round. */
-status eval_gc_start(struct evaluator *e, eval_oldest_read_fn *oldest, void *ctx) MUST_CHECK;
+status         eval_gc_start(struct evaluator *e, kv_oldest_read_fn *oldest, void *ctx) MUST_CHECK;
 /* Returns when the fiber has ended. */
-void MAY_YIELD   eval_gc_stop(struct evaluator *e);
+void MAY_YIELD eval_gc_stop(struct evaluator *e);
 /* Run one round now, as far as `oldest` allows: for tests, and for stores with little room. */
 status MAY_YIELD eval_gc_run(struct evaluator *e, hlc_ts threshold) MUST_CHECK;
 hlc_ts           eval_gc_threshold(const struct evaluator *e);

@@ -24,19 +24,19 @@ struct garbage {
 enum { GARBAGE_MAX = 1 << 20 }; /* entries; beyond it a sweep of the whole store takes over */
 
 struct eval_gc {
-    hlc_ts               threshold; /* nobody reads below */
-    hlc_ts               saved;     /* what is durable of it */
-    struct garbage      *first, **last;
-    size_t               count;
-    bool                 sweep; /* look at every key, from `sweep_at` */
-    bool                 sweep_again;
-    bool                 applied; /* as a follower, since the last round */
-    struct buf           sweep_at;
-    struct fiber        *fiber;
-    bool                 stopping;
-    struct env_cond      wake;
-    eval_oldest_read_fn *oldest;
-    void                *oldest_ctx;
+    hlc_ts             threshold; /* nobody reads below */
+    hlc_ts             saved;     /* what is durable of it */
+    struct garbage    *first, **last;
+    size_t             count;
+    bool               sweep; /* look at every key, from `sweep_at` */
+    bool               sweep_again;
+    bool               applied; /* as a follower, since the last round */
+    struct buf         sweep_at;
+    struct fiber      *fiber;
+    bool               stopping;
+    struct env_cond    wake;
+    kv_oldest_read_fn *oldest;
+    void              *oldest_ctx;
 };
 
 /* A part of a transaction that waits for the decision. */
@@ -85,6 +85,7 @@ struct evaluator {
     struct replicator       *replicator;
     struct replicator_events events;
     struct eval_options      options;
+    struct eval_listener     listener;
     struct latches           latches;
     struct lock_table       *locks;
     struct tscache          *tscache;
@@ -111,7 +112,7 @@ void             eval_note_garbage(struct evaluator *e, const struct eval_commit
 /* Before eval_above_reads(), which must not be followed by a wait. */
 static inline status MAY_YIELD eval_warn(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
 {
-    return e->options.warn != NULL ? e->options.warn(e->options.ctx, latch, ts) : STATUS_OK;
+    return e->listener.warn(e->listener.ctx, latch, ts);
 }
 
 /* Raise *ts above what other transactions have read under the latch. */

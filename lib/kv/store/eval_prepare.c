@@ -28,7 +28,7 @@ enum {
     RESTORE_RETRY_US = 100 * 1000,
 };
 
-_Static_assert((int)EVAL_DECIDE_WITHIN_US < (int)EVAL_DECISION_US,
+_Static_assert((int)EVAL_DECIDE_WITHIN_US < (int)KV_DECISION_US,
                "that a transaction has not committed is known for as long as it could");
 
 /* ---- records ---- */
@@ -235,8 +235,7 @@ static status write_part(struct evaluator *e, struct prepared *p, const struct r
         e->certain_from = MAX(e->certain_from, hlc_last(e->clock));
         p->commit.ts = ts;
         eval_note_garbage(e, &p->commit);
-        if (e->options.applied != NULL) /* also for commits of other nodes */
-            e->options.applied(e->options.ctx, p->batch);
+        e->listener.applied(e->listener.ctx, p->batch); /* also for commits of other nodes */
     }
     return STATUS_OK;
 }
@@ -371,8 +370,8 @@ status eval_encode_decision(const struct eval_commit *c)
 
 static void note_decision(struct evaluator *e, const struct eval_commit *c)
 {
-    const struct eval_decision *from = c->decision;
-    struct decision            *d;
+    const struct commit_decision *from = c->decision;
+    struct decision              *d;
 
     if (!replicator_holds(e->replicator, &c->lease))
         return; /* the next leaseholder has read the record */
@@ -511,7 +510,7 @@ void eval_note_told(struct evaluator *e, slice anchor, uint64_t txn_id)
 static bool may_go(const struct evaluator *e, const struct decision *d)
 {
     return d->done ||
-           ((d->ts == 0 || d->told) && age_us(hlc_last(e->clock), d->made) > EVAL_DECISION_US);
+           ((d->ts == 0 || d->told) && age_us(hlc_last(e->clock), d->made) > KV_DECISION_US);
 }
 
 /* Those of one range in one batch. */

@@ -4,7 +4,7 @@
 #include "kv/bulk.pb-c.h"
 #include "kv/store/eval_internal.h"
 #include "kv/hash.h"
-#include "kv/kv_internal.h"
+#include "range/pb.h"
 #include "range/keys.h"
 #include "rpc/message.h"
 

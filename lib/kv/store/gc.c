@@ -205,7 +205,7 @@ static void gc_main(struct env *env, void *arg)
     }
 }
 
-status eval_gc_start(struct evaluator *e, eval_oldest_read_fn *oldest, void *ctx)
+status eval_gc_start(struct evaluator *e, kv_oldest_read_fn *oldest, void *ctx)
 {
     ASSERT(e->gc.fiber == NULL);
     e->gc.oldest = oldest;

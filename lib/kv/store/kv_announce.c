@@ -10,8 +10,7 @@
  * refused later, and its transactions fail. */
 #include "base/assert.h"
 #include "base/sort.h"
-#include "kv/batch_internal.h"
-#include "kv/blanket.h"
+#include "kv/store/kv_store.h"
 
 enum {
     MS = 1000,
@@ -29,15 +28,15 @@ struct news {
 };
 
 struct round {
-    struct list     link;
-    struct kv      *kv;
-    struct arena   *arena; /* has the round itself */
-    struct news    *news;
-    size_t          count, capacity;
-    bool            has_fiber, is_over;
-    uint64_t        last_us; /* when its last lease began */
-    Kv__Announce    message;
-    struct env_cond answered;
+    struct list      link;
+    struct kv_store *store;
+    struct arena    *arena; /* has the round itself */
+    struct news     *news;
+    size_t           count, capacity;
+    bool             has_fiber, is_over;
+    uint64_t         last_us; /* when its last lease began */
+    Kv__Announce     message;
+    struct env_cond  answered;
 };
 
 struct call {
@@ -52,19 +51,18 @@ struct call {
 /* False: another attempt may succeed. */
 static bool announce_to(struct round *r, uint64_t node)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(r->kv->env), NULL);
-    struct ask                  q;
-    enum status_code            code;
-    status                      st;
+    Kv__Request      q = KV__REQUEST__INIT;
+    enum status_code code;
+    status           st;
 
-    ask_init(&q, SLICE_EMPTY, a);
-    q.request.of_case = KV__REQUEST__OF_ANNOUNCE;
-    q.request.announce = &r->message;
-    st = ask_node(r->kv, NULL, &q, node, ROUND_US);
+    q.of_case = KV__REQUEST__OF_ANNOUNCE;
+    q.announce = &r->message;
+    st = rpc_call(r->store->options.rpc, node, RPC_KV, &q.base,
+                  env_deadline(r->store->env, ROUND_US), NULL, NULL, NULL);
     code = status_code(st);
     st_clear(st);
     return (code != ST_CONNECTION_REFUSED && code != ST_OUTCOME_UNKNOWN) ||
-           !rpc_is_connected(r->kv->options.rpc, node);
+           !rpc_is_connected(r->store->options.rpc, node);
 }
 
 static void call_main(struct env *env, void *arg)
@@ -79,13 +77,14 @@ static void call_main(struct env *env, void *arg)
 
 static bool is_awaited(const struct call *c)
 {
-    struct kv            *kv = c->round->kv;
-    const struct gateway *g = umap_get(&kv->gateways, c->node);
-    uint64_t idle_us = env_mono_us(kv->env) - MAX(c->round->last_us, g != NULL ? g->claimed_us : 0);
+    struct kv_store             *store = c->round->store;
+    const struct remote_gateway *g = umap_get(&store->gateways, c->node);
+    uint64_t                     idle_us =
+        env_mono_us(store->env) - MAX(c->round->last_us, g != NULL ? g->claimed_us : 0);
 
-    if (c->is_done || env_mono_us(kv->env) - c->round->last_us >= ROUND_US)
+    if (c->is_done || env_mono_us(store->env) - c->round->last_us >= ROUND_US)
         return false;
-    switch (replicator_health(kv->replicator, c->node)) {
+    switch (replicator_health(store->replicator, c->node)) {
     case PEER_ALIVE:
         return idle_us < ALIVE_US;
     case PEER_UNKNOWN:
@@ -98,14 +97,14 @@ static bool is_awaited(const struct call *c)
 
 static void await_calls(struct round *r, const struct call *calls, size_t count)
 {
-    struct env *env = r->kv->env;
-    uint64_t    until_us = r->last_us + r->kv->options.promise_us;
+    struct env *env = r->store->env;
+    uint64_t    until_us = r->last_us + r->store->options.promise_us;
 
-    /* Invariant 3. A node without peers has promised nothing. */
+    /* Invariant 3 of kv_locks.h. A node without peers has promised nothing. */
     while (count > 0 && env_mono_us(env) < until_us)
         st_clear(env_wait(env, &r->answered, until_us));
     for (size_t i = 0; i < count; i++) {
-        while (!r->kv->stopping && is_awaited(&calls[i]))
+        while (!r->store->background.is_stopping && is_awaited(&calls[i]))
             st_clear(env_wait(env, &r->answered, env_deadline(env, LOOK_US)));
     }
 }
@@ -113,17 +112,17 @@ static void await_calls(struct round *r, const struct call *calls, size_t count)
 static struct call *start_calls(struct round *r, size_t *count)
 {
     uint64_t    *nodes = ARENA_ARRAY(r->arena, uint64_t, KV_NODES_MAX);
-    size_t       node_count = kv_nodes(r->kv, nodes, KV_NODES_MAX);
+    size_t       node_count = options_nodes(&r->store->options, nodes, KV_NODES_MAX);
     struct call *calls = ARENA_ARRAY(r->arena, struct call, node_count + 1);
 
     *count = 0;
     for (size_t i = 0; i < node_count; i++) {
         struct call *c = &calls[*count];
 
-        if (nodes[i] == r->kv->options.node_id)
+        if (nodes[i] == r->store->options.node_id)
             continue;
         *c = (struct call){.round = r, .node = nodes[i]};
-        st_clear(env_spawn(r->kv->env, "kv announce", call_main, c, &c->fiber));
+        st_clear(env_spawn(r->store->env, "kv announce", call_main, c, &c->fiber));
         c->is_done = c->fiber == NULL;
         ++*count;
     }
@@ -151,7 +150,7 @@ static int compare_news(const void *x, const void *y, void *ctx)
 
 static void put_message(struct round *r)
 {
-    sort_stable(env_heap(r->kv->env), r->news, r->count, sizeof *r->news, compare_news, NULL);
+    sort_stable(env_heap(r->store->env), r->news, r->count, sizeof *r->news, compare_news, NULL);
     kv__announce__init(&r->message);
     r->message.n_leases = r->count;
     r->message.leases = ARENA_ARRAY(r->arena, Kv__NewLease *, r->count);
@@ -162,49 +161,49 @@ static void put_message(struct round *r)
 static void round_main(struct env *env, void *arg)
 {
     struct round      *r = arg;
-    struct kv         *kv = r->kv;
+    struct kv_store   *store = r->store;
     const struct call *calls;
     size_t             count;
 
-    if (kv->rounds++ >= ROUNDS_AT_ONCE)
+    if (store->rounds++ >= ROUNDS_AT_ONCE)
         st_clear(env_sleep_us(env, LOOK_US));
-    kv->next_round = NULL;
+    store->next_round = NULL;
     put_message(r);
     calls = start_calls(r, &count);
-    st_clear(announcement_take(kv, kv->options.node_id, &r->message));
+    st_clear(gateway_follow(store->gateway, store->options.node_id, &r->message));
     await_calls(r, calls, count);
     list_remove(&r->link);
     for (const struct news *n = r->news; n < r->news + r->count; n++) {
         if (n->era != 0)
-            tenure_open(kv, pb_slice(n->lease.start), pb_slice(n->lease.end), n->era);
+            tenure_open(store, pb_slice(n->lease.start), pb_slice(n->lease.end), n->era);
     }
     end_calls(r, calls, count);
     arena_free(r->arena);
-    kv->rounds--;
-    background_end(kv);
+    store->rounds--;
+    background_end(&store->background);
 }
 
-void announce_upkeep(struct kv *kv)
+void announce_upkeep(struct kv_store *store)
 {
-    struct round *r = kv->next_round;
+    struct round *r = store->next_round;
 
     /* The first leases begin while the evaluator opens. */
-    if (r != NULL && !r->has_fiber && kv->upkeep != NULL && !kv->stopping)
-        r->has_fiber = background_start(kv, "kv collect locks", round_main, r);
+    if (r != NULL && !r->has_fiber && store->upkeep != NULL && !store->background.is_stopping)
+        r->has_fiber = background_start(&store->background, "kv collect locks", round_main, r);
 }
 
-void announce_lease(struct kv *kv, const struct lease_event *e, uint64_t era)
+void announce_lease(struct kv_store *store, const struct lease_event *e, uint64_t era)
 {
-    struct round *r = kv->next_round;
+    struct round *r = store->next_round;
     struct news   n = {.lease = KV__NEW_LEASE__INIT, .era = era};
 
     if (r == NULL) {
-        struct arena *a = arena_new(env_heap(kv->env), NULL);
+        struct arena *a = arena_new(env_heap(store->env), NULL);
 
-        r = kv->next_round = ARENA_NEW(a, struct round);
-        *r = (struct round){.kv = kv, .arena = a};
+        r = store->next_round = ARENA_NEW(a, struct round);
+        *r = (struct round){.store = store, .arena = a};
         env_cond_init(&r->answered);
-        list_push_back(&kv->open_rounds, &r->link);
+        list_push_back(&store->open_rounds, &r->link);
     }
     n.lease.start = pb_bytes(arena_copy(r->arena, e->start));
     n.lease.end = pb_bytes(arena_copy(r->arena, e->end));
@@ -212,13 +211,13 @@ void announce_lease(struct kv *kv, const struct lease_event *e, uint64_t era)
     n.lease.term = e->term;
     ARENA_GROW(r->arena, r->news, r->count, r->capacity);
     r->news[r->count++] = n;
-    r->last_us = env_mono_us(kv->env);
-    announce_upkeep(kv);
+    r->last_us = env_mono_us(store->env);
+    announce_upkeep(store);
 }
 
-bool announce_is_under_way(void *kv, slice start, slice end)
+bool announce_is_under_way(void *store, slice start, slice end)
 {
-    LIST_FOR_EACH (it, &((struct kv *)kv)->open_rounds) {
+    LIST_FOR_EACH (it, &((struct kv_store *)store)->open_rounds) {
         const struct round *r = CONTAINER_OF(it, struct round, link);
 
         for (const struct news *n = r->news; n < r->news + r->count; n++) {
@@ -230,42 +229,26 @@ bool announce_is_under_way(void *kv, slice start, slice end)
     return false;
 }
 
-void announce_await_all(struct kv *kv)
+void local_await_announcements(struct kv_store *store)
 {
-    for (int waited_us = 0; !list_empty(&kv->open_rounds) && waited_us < ALIVE_US; waited_us += MS)
-        st_clear(env_sleep_us(kv->env, MS));
+    for (int waited_us = 0; !list_empty(&store->open_rounds) && waited_us < ALIVE_US;
+         waited_us += MS)
+        st_clear(env_sleep_us(store->env, MS));
 }
 
-void announce_free(struct kv *kv)
+void announce_free(struct kv_store *store)
 {
-    if (kv->next_round != NULL)
-        arena_free(kv->next_round->arena);
+    if (store->next_round != NULL)
+        arena_free(store->next_round->arena);
 }
 
-/* ---- at a gateway ---- */
-
-static int compare_start(const void *item, const void *key, void *ctx)
-{
-    const Kv__NewLease *const *x = item;
-
-    (void)ctx;
-    return slice_cmp(pb_slice((*x)->start), *(const slice *)key) <= 0 ? -1 : 1;
-}
-
-const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
-{
-    size_t upto =
-        sort_lower_bound(m->leases, m->n_leases, sizeof(Kv__NewLease *), &key, compare_start, NULL);
-    const Kv__NewLease *l = upto > 0 ? m->leases[upto - 1] : NULL;
-
-    return l != NULL && key_is_below(key, pb_slice(l->end)) ? l : NULL;
-}
+/* ---- the announcements of other stores ---- */
 
 /* The announcement may overtake the Raft message that ends this store's own lease. Only that end
  * turns the locks of this node's transactions into claims. */
-static void await_own_ends(struct kv *kv, const Kv__Announce *m)
+static void await_own_ends(struct kv_store *store, const Kv__Announce *m)
 {
-    uint64_t until_us = env_deadline(kv->env, OWN_END_US);
+    uint64_t until_us = env_deadline(store->env, OWN_END_US);
     status   st = STATUS_OK;
 
     for (size_t i = 0; i < m->n_leases; i++) {
@@ -273,80 +256,17 @@ static void await_own_ends(struct kv *kv, const Kv__Announce *m)
         struct range_lease lease;
         uint64_t           leader;
 
-        while (st_ok(st) && lock_table_count(eval_locks(kv->evaluator)) > 0 &&
-               tenure_is_held(kv, key) &&
-               replicator_find(kv->replicator, key, &lease, &leader) != RANGE_HERE)
-            st = env_wait(kv->env, &kv->tenures_changed, until_us);
+        while (st_ok(st) && lock_table_count(eval_locks(store->evaluator)) > 0 &&
+               local_keeps_locks_of(store, key) &&
+               replicator_find(store->replicator, key, &lease, &leader) != RANGE_HERE)
+            st = env_wait(store->env, &store->tenures_changed, until_us);
     }
     st_clear(st);
 }
 
-/* The former leaseholder may have granted a lock whose answer is still on its way. */
-static void warn_requests(struct kv *kv, const Kv__Announce *m)
+status announcement_serve(struct kv_store *store, uint64_t node, const Kv__Announce *m)
 {
-    LIST_FOR_EACH (it, &kv->travellers) {
-        const struct kv_txn *t = CONTAINER_OF(it, struct kv_txn, link);
-        struct lock_errand  *e = t->errand;
-        const Kv__NewLease  *l = e != NULL ? announcement_find(m, e->key) : NULL;
-
-        if (l != NULL)
-            e->announced = (struct lease_id){l->range_id, l->term, VERSION_UNKNOWN};
-        if (t->batch != NULL)
-            batch_warn(t->batch, m);
-    }
-}
-
-/* The transactions whose claims follow the leases. Each advisory lock is one, so a few fibers share
- * them: a fiber each, here and at the leaseholder, would take gigabytes of stacks. */
-struct followers {
-    struct kv          *kv;
-    uint64_t            node;
-    const Kv__Announce *message;
-    struct claims     **all; /* pinned */
-    size_t              count, capacity, next, followed;
-};
-
-static void follower_main(struct env *env, void *arg)
-{
-    struct followers *f = arg;
-
-    (void)env;
-    while (f->next < f->count) {
-        status st = claims_follow(f->kv, f->all[f->next++], f->node, f->message);
-
-        f->followed += st_ok(st);
-        st_clear(st);
-    }
-}
-
-status announcement_take(struct kv *kv, uint64_t node, const Kv__Announce *m)
-{
-    enum { FIBERS_MAX = 64 };
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    struct followers            f = {.kv = kv, .node = node, .message = m};
-    struct fiber               *fibers[FIBERS_MAX] = {NULL};
-
-    if (node != kv->options.node_id)
-        await_own_ends(kv, m);
-    warn_requests(kv, m);
-    blankets_hear(kv, m);
-    LIST_FOR_EACH (it, &kv->claimants) {
-        struct claims *c = CONTAINER_OF(it, struct claims, link);
-
-        if (!claims_may_follow(c, m))
-            continue;
-        ARENA_GROW(a, f.all, f.count, f.capacity);
-        f.all[f.count++] = c;
-        claims_pin(c);
-    }
-    for (size_t i = 0; i < MIN(f.count, (size_t)FIBERS_MAX); i++)
-        st_clear(env_spawn(kv->env, "kv reclaim", follower_main, &f, &fibers[i]));
-    for (size_t i = 0; i < FIBERS_MAX; i++) {
-        if (fibers[i] != NULL)
-            fiber_join(fibers[i]);
-    }
-    for (size_t i = 0; i < f.count; i++)
-        claims_unpin(f.all[i]);
-    return f.followed == f.count ? STATUS_OK
-                                 : status_new(ST_CONNECTION_REFUSED, "could not reclaim all locks");
+    if (node != store->options.node_id)
+        await_own_ends(store, m);
+    return gateway_follow(store->gateway, node, m);
 }

@@ -16,8 +16,7 @@
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/fan_out.h"
-#include "kv/kv_internal.h"
-#include "kv/outside.h"
+#include "kv/store/kv_store.h"
 
 enum {
     LONG_US = 500 * 1000, /* a wait worth a question */
@@ -51,44 +50,43 @@ static void add_edge(struct graph *g, struct lock_edge e)
     g->edges[g->count++] = e;
 }
 
-static void add_own(struct kv *kv, uint64_t age_us, struct graph *g)
+static void add_own(struct kv_store *store, uint64_t age_us, struct graph *g)
 {
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_cycle_edges(eval_locks(kv->evaluator), age_us, g->arena, &count);
+        lock_table_cycle_edges(eval_locks(store->evaluator), age_us, g->arena, &count);
 
     for (size_t i = 0; i < count; i++)
         add_edge(g, edges[i]);
 }
 
 struct question {
-    struct kv    *kv;
-    uint64_t      node;
-    struct graph *graph;
-    bool          has_waiters; /* the answer */
+    struct kv_store *store;
+    uint64_t         node;
+    struct graph    *graph;
+    bool             has_waiters; /* the answer */
 };
 
 /* Treat a node that does not answer as one without waiters. */
 static void add_others(struct env *env, void *arg)
 {
-    struct question *question = arg;
-    struct graph    *g = question->graph;
-    struct ask       q;
-    Kv__Waits        m;
-    const Kv__Edges *edges;
-    status           st;
+    struct question  *question = arg;
+    struct graph     *g = question->graph;
+    Kv__Request       q = KV__REQUEST__INIT;
+    Kv__Waits         m = KV__WAITS__INIT;
+    ProtobufCMessage *answer = NULL;
+    const Kv__Edges  *edges;
+    status            st;
 
-    (void)env;
-    ask_init(&q, SLICE_EMPTY, g->arena);
-    kv__waits__init(&m);
-    q.request.of_case = KV__REQUEST__OF_WAITS;
-    q.request.waits = &m;
-    st = ask_node(question->kv, NULL, &q, question->node, ASK_US);
-    if (!st_ok(st) || q.answer->of_case != KV__ANSWER__OF_EDGES) {
+    q.of_case = KV__REQUEST__OF_WAITS;
+    q.waits = &m;
+    st = rpc_call(question->store->options.rpc, question->node, RPC_KV, &q.base,
+                  env_deadline(env, ASK_US), g->arena, &kv__answer__descriptor, &answer);
+    if (!st_ok(st) || ((const Kv__Answer *)answer)->of_case != KV__ANSWER__OF_EDGES) {
         st_clear(st);
         return;
     }
-    edges = q.answer->edges;
+    edges = ((const Kv__Answer *)answer)->edges;
     question->has_waiters = edges->n_waiters > 0;
     for (size_t i = 0; i < MIN(edges->n_waiters, MIN(edges->n_waits, edges->n_blockers)); i++) {
         struct lock_edge e = {
@@ -105,24 +103,24 @@ static void add_others(struct env *env, void *arg)
 }
 
 /* Ask the nodes, and keep those of them that have waiters. Own waits count from `age_us` on. */
-static void collect(struct kv *kv, uint64_t *nodes, size_t *node_count, uint64_t age_us,
+static void collect(struct kv_store *store, uint64_t *nodes, size_t *node_count, uint64_t age_us,
                     struct graph *g)
 {
     struct question *questions = ARENA_ARRAY(g->arena, struct question, *node_count + 1);
     size_t           count = 0;
 
     for (size_t i = 0; i < *node_count; i++) {
-        if (nodes[i] != kv->options.node_id && kv_health(kv, nodes[i]) != PEER_SILENT)
-            questions[count++] = (struct question){.kv = kv, .node = nodes[i], .graph = g};
+        if (nodes[i] != store->options.node_id && local_health(store, nodes[i]) != PEER_SILENT)
+            questions[count++] = (struct question){.store = store, .node = nodes[i], .graph = g};
     }
-    fan_out(kv->env, "kv waits", add_others, questions, count, sizeof *questions);
+    fan_out(store->env, "kv waits", add_others, questions, count, sizeof *questions);
     *node_count = 0;
     for (size_t i = 0; i < count; i++) {
         if (questions[i].has_waiters)
             nodes[(*node_count)++] = questions[i].node;
     }
-    add_own(kv, age_us, g);
-    sort_stable(env_heap(kv->env), g->edges, g->count, sizeof *g->edges, compare_edges, NULL);
+    add_own(store, age_us, g);
+    sort_stable(env_heap(store->env), g->edges, g->count, sizeof *g->edges, compare_edges, NULL);
 }
 
 /* Keep what is in `other` too. */
@@ -139,11 +137,11 @@ static void intersect(struct graph *g, const struct graph *other)
     g->count = kept;
 }
 
-static void follow_sessions(struct kv *kv, struct graph *g)
+static void follow_sessions(struct kv_store *store, struct graph *g)
 {
     struct umap waits; /* by process id */
 
-    umap_init(&waits, env_heap(kv->env));
+    umap_init(&waits, env_heap(store->env));
     for (size_t i = 0; i < g->count; i++)
         if (g->edges[i].waiter_process != 0)
             umap_put(&waits, g->edges[i].waiter_process, &g->edges[i]);
@@ -190,14 +188,14 @@ static bool is_below(const struct graph *g, uint64_t txn_id, uint64_t than)
 }
 
 /* Whether `victim` waits for itself by way of lower ones alone. */
-static bool is_highest_of_cycle(struct kv *kv, const struct graph *g, uint64_t victim)
+static bool is_highest_of_cycle(struct kv_store *store, const struct graph *g, uint64_t victim)
 {
     uint64_t   *queue = ARENA_ARRAY(g->arena, uint64_t, g->count + 2);
     size_t      first = 0, end = 0;
     struct umap seen;
     bool        found = false;
 
-    umap_init(&seen, env_heap(kv->env));
+    umap_init(&seen, env_heap(store->env));
     queue[end++] = victim;
     while (first < end && !found) {
         uint64_t waiter = queue[first++];
@@ -208,7 +206,7 @@ static bool is_highest_of_cycle(struct kv *kv, const struct graph *g, uint64_t v
 
             found |= blocker == victim;
             if (is_below(g, blocker, victim) && !umap_has(&seen, blocker)) {
-                umap_put(&seen, blocker, kv);
+                umap_put(&seen, blocker, store);
                 queue[end++] = blocker;
             }
         }
@@ -218,16 +216,16 @@ static bool is_highest_of_cycle(struct kv *kv, const struct graph *g, uint64_t v
 }
 
 /* Whether this store had a victim. */
-static bool break_cycles(struct kv *kv, const struct graph *g)
+static bool break_cycles(struct kv_store *store, const struct graph *g)
 {
-    struct lock_table *locks = eval_locks(kv->evaluator);
+    struct lock_table *locks = eval_locks(store->evaluator);
     bool               found = false;
 
     for (size_t i = 0; i < g->count; i++) {
         const struct lock_edge *e = &g->edges[i];
 
         if ((i == 0 || e[-1].waiter != e->waiter) && lock_is_waiting(locks, e->waiter, e->wait) &&
-            is_highest_of_cycle(kv, g, e->waiter)) {
+            is_highest_of_cycle(store, g, e->waiter)) {
             lock_make_victim(locks, e->waiter);
             found = true;
         }
@@ -235,41 +233,42 @@ static bool break_cycles(struct kv *kv, const struct graph *g)
     return found;
 }
 
-static bool search_once(struct kv *kv, uint64_t *nodes, size_t count, uint64_t age_us)
+static bool search_once(struct kv_store *store, uint64_t *nodes, size_t count, uint64_t age_us)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
     struct graph                first = {.arena = a}, second = {.arena = a};
 
-    collect(kv, nodes, &count, age_us, &first);
-    collect(kv, nodes, &count, age_us, &second);
+    collect(store, nodes, &count, age_us, &first);
+    collect(store, nodes, &count, age_us, &second);
     intersect(&second, &first);
-    follow_sessions(kv, &second);
-    return break_cycles(kv, &second);
+    follow_sessions(store, &second);
+    return break_cycles(store, &second);
 }
 
 static void search_main(struct env *env, void *arg)
 {
-    struct kv *kv = arg;
-    uint64_t   nodes[KV_NODES_MAX], age_us = LONG_US, alert_until_us = 0;
+    struct kv_store *store = arg;
+    uint64_t         nodes[KV_NODES_MAX], age_us = LONG_US, alert_until_us = 0;
 
-    while (!kv->stopping) {
-        size_t count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, KV_NODES_MAX) : 0;
+    while (!store->background.is_stopping) {
+        size_t count =
+            store->options.rpc != NULL ? options_nodes(&store->options, nodes, KV_NODES_MAX) : 0;
 
-        if (lock_has_waited(eval_locks(kv->evaluator), age_us) &&
-            search_once(kv, nodes, count, age_us))
+        if (lock_has_waited(eval_locks(store->evaluator), age_us) &&
+            search_once(store, nodes, count, age_us))
             alert_until_us = env_deadline(env, ALERT_US);
-        if (kv->stopping || env_mono_us(env) >= alert_until_us)
+        if (store->background.is_stopping || env_mono_us(env) >= alert_until_us)
             break;
         age_us = MIN(MAX((uint64_t)SHORT_US, count * NODE_US), (uint64_t)LONG_US);
-        st_clear(env_wait(env, &kv->stop, env_deadline(env, age_us)));
+        background_pause(&store->background, age_us);
     }
-    kv->searching = false;
-    background_end(kv);
+    store->searching = false;
+    background_end(&store->background);
 }
 
-void search_deadlocks(struct kv *kv)
+void search_deadlocks(struct kv_store *store)
 {
-    if (kv->searching || !lock_has_waited(eval_locks(kv->evaluator), LONG_US))
+    if (store->searching || !lock_has_waited(eval_locks(store->evaluator), LONG_US))
         return;
-    kv->searching = background_start(kv, "kv deadlocks", search_main, kv);
+    store->searching = background_start(&store->background, "kv deadlocks", search_main, store);
 }

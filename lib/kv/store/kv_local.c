@@ -4,13 +4,10 @@
  * Results are dropped if it has ended. A read that was recorded, or a lock that was taken in vain,
  * does no harm. */
 #include "base/assert.h"
-#include "kv/blanket.h"
 #include "kv/borrowed_value.h"
-#include "kv/store/eval_internal.h"
-#include "kv/hash.h"
-#include "range/keys.h"
-#include "kv/kv_locks.h"
 #include "kv/load.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/kv_store.h"
 #include "kv/store/stage.h"
 
 enum {
@@ -19,24 +16,51 @@ enum {
     SUCCESSOR_LOOK_US = 2 * 1000,
 };
 
-void kv_set_load(struct kv *kv, struct load *l)
+/* ---- where keys and nodes are ---- */
+
+enum range_place local_find(struct kv_store *store, slice key, struct range_lease *out,
+                            uint64_t *leader_node)
 {
-    kv->load = l;
+    return replicator_find(store->replicator, key, out, leader_node);
 }
 
-static bool find_here(struct kv *kv, slice key, struct range_lease *lease)
+bool local_holds(struct kv_store *store, struct lease_id id)
 {
-    uint64_t leader;
+    struct range_lease lease = {.range_id = id.range_id, .term = id.term, .version = id.version};
 
-    return replicator_find(kv->replicator, key, lease, &leader) == RANGE_HERE;
+    return id.version != VERSION_UNKNOWN && replicator_holds(store->replicator, &lease);
 }
 
-static void await_successor(struct kv *kv, const struct range_lease *lease, uint64_t timeout_us)
+bool local_copy(struct kv_store *store, slice key, struct range_copy *out)
 {
-    uint64_t until_us = env_deadline(kv->env, timeout_us);
+    return replicator_copy(store->replicator, key, out);
+}
 
-    while (replicator_holds(kv->replicator, lease) && env_mono_us(kv->env) < until_us) {
-        status st = env_sleep_us(kv->env, SUCCESSOR_LOOK_US);
+bool local_may_ingest(struct kv_store *store)
+{
+    return replicator_may_ingest(store->replicator);
+}
+
+enum peer_health local_health(struct kv_store *store, uint64_t node_id)
+{
+    return replicator_health(store->replicator, node_id);
+}
+
+size_t local_find_routes(struct kv_store *store, slice key, struct arena *a,
+                         struct route out[META_INDEX_ANSWER_MAX])
+{
+    return meta_index_find(store->meta_index, key, a, out);
+}
+
+/* ---- single keys ---- */
+
+static void await_successor(struct kv_store *store, const struct range_lease *lease,
+                            uint64_t timeout_us)
+{
+    uint64_t until_us = env_deadline(store->env, timeout_us);
+
+    while (replicator_holds(store->replicator, lease) && env_mono_us(store->env) < until_us) {
+        status st = env_sleep_us(store->env, SUCCESSOR_LOOK_US);
 
         if (!st_ok(st)) {
             st_clear(st);
@@ -46,13 +70,13 @@ static void await_successor(struct kv *kv, const struct range_lease *lease, uint
 }
 
 /* The end of the work: its result counts if the lease is held. */
-static status MAY_YIELD finish(struct kv *kv, const struct range_lease *lease, status st,
+static status MAY_YIELD finish(struct kv_store *store, const struct range_lease *lease, status st,
                                bool *moved)
 {
-    if (UNLIKELY(status_code(st) == ST_CORRUPT) && kv->options.damaged != NULL &&
-        kv->options.damaged(kv->options.damaged_ctx, lease->range_id))
-        await_successor(kv, lease, SUCCESSOR_US);
-    *moved = !replicator_holds(kv->replicator, lease);
+    if (UNLIKELY(status_code(st) == ST_CORRUPT) && store->options.damaged != NULL &&
+        store->options.damaged(store->options.damaged_ctx, lease->range_id))
+        await_successor(store, lease, SUCCESSOR_US);
+    *moved = !replicator_holds(store->replicator, lease);
     if (LIKELY(!*moved))
         return st;
     st_clear(st);
@@ -64,45 +88,29 @@ static status copy_value(struct engine_value *v, struct arena *a)
     return a != NULL && v->found && !v->tombstone ? borrowed_value_keep(a, &v->value) : STATUS_OK;
 }
 
-status local_get(struct kv *kv, const struct kv_read *read, slice key, uint64_t hash,
+status local_get(struct kv_store *store, const struct kv_read *read, slice key, uint64_t hash,
                  struct arena *a, struct engine_value *out, bool *moved)
 {
     struct range_lease lease;
     status             st;
 
     *moved = true;
-    if (UNLIKELY(!find_here(kv, key, &lease)))
+    if (UNLIKELY(!find_here(store, key, &lease)))
         return STATUS_OK;
-    load_note_read(kv->load, read->txn_id, key);
-    st = finish(kv, &lease, eval_get(kv->evaluator, read, key, hash, out), moved);
+    load_note_read(store->load, read->txn_id, key);
+    st = finish(store, &lease, eval_get(store->evaluator, read, key, hash, out), moved);
     return st_ok(st) && !*moved ? copy_value(out, a) : st;
 }
 
 /* ---- spans ---- */
 
-/* Its predecessor, but for keys that end in a long run of 0xff. */
-slice key_below(struct arena *a, slice end)
-{
-    enum { TAIL = 32 };
-    char *key;
-
-    if (end.size == 0)
-        return SLICE_LIT("\xff");
-    if (end.data[end.size - 1] == 0)
-        return slice_make(end.data, end.size - 1);
-    key = arena_alloc(a, end.size + TAIL);
-    memcpy(key, end.data, end.size);
-    key[end.size - 1]--;
-    memset(key + end.size, 0xff, TAIL);
-    return slice_make(key, end.size + TAIL);
-}
-
 /* The range that has the keys right below `end`. */
-static bool find_here_below(struct kv *kv, slice end, struct arena *a, struct range_lease *lease)
+static bool find_here_below(struct kv_store *store, slice end, struct arena *a,
+                            struct range_lease *lease)
 {
     slice key = key_below(a, end);
 
-    while (find_here(kv, key, lease)) {
+    while (find_here(store, key, lease)) {
         if (lease->end.size == 0 || (end.size > 0 && slice_cmp(lease->end, end) >= 0))
             return true;
         key = arena_copy(a, lease->end); /* a range of few keys lies between */
@@ -110,7 +118,7 @@ static bool find_here_below(struct kv *kv, slice end, struct arena *a, struct ra
     return false;
 }
 
-static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_scan *scan,
+static status scan_piece(struct kv_store *store, const struct kv_read *read, struct kv_scan *scan,
                          const struct range_lease *lease, bool *moved)
 {
     slice  start = scan->start, end = scan->end, bound = SLICE_EMPTY;
@@ -124,9 +132,9 @@ static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_sc
         scan->end = bound = arena_copy(scan->arena, lease->end);
         cut = true;
     }
-    st = finish(kv, lease, eval_scan(kv->evaluator, read, scan), moved);
+    st = finish(store, lease, eval_scan(store->evaluator, read, scan), moved);
     if (st_ok(st) && !*moved)
-        load_note_scan(kv->load, read->txn_id, scan);
+        load_note_scan(store->load, read->txn_id, scan);
     scan->start = start;
     scan->end = end;
     if (cut && st_ok(st) && scan->ended == KV_SCAN_DONE) {
@@ -136,21 +144,22 @@ static status scan_piece(struct kv *kv, const struct kv_read *read, struct kv_sc
     return st;
 }
 
-status local_scan(struct kv *kv, const struct kv_read *read, struct kv_scan *scan, bool *moved)
+status local_scan(struct kv_store *store, const struct kv_read *read, struct kv_scan *scan,
+                  bool *moved)
 {
     struct range_lease lease;
 
     *moved = true;
-    if (scan->reverse ? !find_here_below(kv, scan->end, scan->arena, &lease)
-                      : !find_here(kv, scan->start, &lease))
+    if (scan->reverse ? !find_here_below(store, scan->end, scan->arena, &lease)
+                      : !find_here(store, scan->start, &lease))
         return STATUS_OK;
-    return scan_piece(kv, read, scan, &lease, moved);
+    return scan_piece(store, read, scan, &lease, moved);
 }
 
 /* ---- refresh ---- */
 
-static status refresh_piece(struct kv *kv, struct refresh *r, const struct range_lease *lease,
-                            bool *moved)
+static status refresh_piece(struct kv_store *store, struct refresh *r,
+                            const struct range_lease *lease, bool *moved)
 {
     const struct kv_span *all = &r->spans[r->at];
     struct kv_span        piece = *all;
@@ -163,10 +172,10 @@ static status refresh_piece(struct kv *kv, struct refresh *r, const struct range
     if (lease->start.size == 0 && lease->end.size == 0 && r->resume.size == 0) {
         count = r->count - r->at; /* the one range there is */
     } else if (span_ends_before(lease->end, piece.end)) {
-        piece.end = resume = arena_copy(refresh_arena(kv, r), lease->end);
+        piece.end = resume = arena_copy(refresh_arena(store->env, r), lease->end);
     }
-    st = finish(kv, lease,
-                eval_refresh(kv->evaluator, r->txn_id, count > 1 ? all : &piece, count, r->from,
+    st = finish(store, lease,
+                eval_refresh(store->evaluator, r->txn_id, count > 1 ? all : &piece, count, r->from,
                              r->to, &r->changed),
                 moved);
     if (st_ok(st) && !*moved && !r->changed) {
@@ -176,52 +185,52 @@ static status refresh_piece(struct kv *kv, struct refresh *r, const struct range
     return st;
 }
 
-status local_refresh(struct kv *kv, struct refresh *r, bool *moved)
+status local_refresh(struct kv_store *store, struct refresh *r, bool *moved)
 {
     *moved = false;
     while (!refresh_is_done(r) && !*moved) {
         struct range_lease lease;
 
-        *moved = !find_here(kv, r->resume.size > 0 ? r->resume : r->spans[r->at].start, &lease);
+        *moved = !find_here(store, r->resume.size > 0 ? r->resume : r->spans[r->at].start, &lease);
         if (!*moved)
-            TRY_RETURN(refresh_piece(kv, r, &lease, moved));
+            TRY_RETURN(refresh_piece(store, r, &lease, moved));
         if (*moved)
             r->changed = false;
     }
     return STATUS_OK;
 }
 
-status local_span_size(struct kv *kv, slice start, slice end, struct arena *a, uint64_t *size,
-                       slice *resume, bool *moved)
+status first_piece_size(struct kv_store *store, slice start, slice end, struct arena *a,
+                        uint64_t *size, slice *resume, bool *moved)
 {
     struct range_lease lease;
 
     *moved = true;
     *resume = SLICE_EMPTY;
-    if (!find_here(kv, start, &lease))
+    if (!find_here(store, start, &lease))
         return STATUS_OK;
     if (span_ends_before(lease.end, end))
         end = *resume = arena_copy(a, lease.end);
-    return finish(kv, &lease, eval_span_size(kv->evaluator, start, end, size), moved);
+    return finish(store, &lease, eval_span_size(store->evaluator, start, end, size), moved);
 }
 
 /* ---- locks ---- */
 
-static status read_locked(struct kv *kv, struct kv_lock *l)
+static status read_locked(struct kv_store *store, struct kv_lock *l)
 {
     if (l->was_seen)
-        TRY_RETURN(eval_get_newest_seen(kv->evaluator, l->key, l->hash, l->read_ts, &l->newest));
+        TRY_RETURN(eval_get_newest_seen(store->evaluator, l->key, l->hash, l->read_ts, &l->newest));
     else
-        TRY_RETURN(eval_get_newest(kv->evaluator, l->key, l->hash, &l->newest));
+        TRY_RETURN(eval_get_newest(store->evaluator, l->key, l->hash, &l->newest));
     /* The key may have had a row at read_ts, whose deletion has left no trace. */
-    if (!l->newest.found && l->read_ts != 0 && eval_is_too_old(kv->evaluator, l->read_ts))
+    if (!l->newest.found && l->read_ts != 0 && eval_is_too_old(store->evaluator, l->read_ts))
         return eval_too_old();
     if (!l->newest.found)
         l->newest.ts = 0;
     return copy_value(&l->newest, l->arena);
 }
 
-status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *moved)
+status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
 {
     struct lock_result got;
     status             st;
@@ -229,50 +238,23 @@ status local_lock(struct kv *kv, struct lock_owner *o, struct kv_lock *l, bool *
     *moved = true;
     for (;;) {
         if (UNLIKELY(blanket_may_conflict(l->key, l->strength)))
-            TRY_RETURN(blankets_recall(kv, l->key, l->hash, false));
-        if (UNLIKELY(!find_here(kv, l->key, &l->lease)))
+            TRY_RETURN(blankets_recall(store, l->key, l->hash, false));
+        if (UNLIKELY(!find_here(store, l->key, &l->lease)))
             return STATUS_OK;
-        if (LIKELY(kv->collecting == 0) || !tenure_is_collecting(kv, l->key))
+        if (LIKELY(store->collecting == 0) || !tenure_is_collecting(store, l->key))
             break;
-        TRY_RETURN(env_wait(kv->env, &kv->tenures_changed, 0));
+        TRY_RETURN(env_wait(store->env, &store->tenures_changed, 0));
     }
-    load_note_read(kv->load, o->id, l->key);
-    st = lock_acquire(eval_locks(kv->evaluator), o, l->key, l->hash, l->strength, l->wait,
+    load_note_read(store->load, o->id, l->key);
+    st = lock_acquire(eval_locks(store->evaluator), o, l->key, l->hash, l->strength, l->wait,
                       l->timeout_us, &got);
     l->waited |= got.waited;
     l->granted = got.granted;
     if (got.dropped)
         return STATUS_OK;
     if (st_ok(st) && got.granted && l->read)
-        st = read_locked(kv, l);
-    return finish(kv, &l->lease, st, moved);
-}
-
-bool lease_has(const struct range_lease *lease, slice key)
-{
-    return slice_cmp(key, lease->start) >= 0 &&
-           (lease->end.size == 0 || slice_cmp(key, lease->end) < 0);
-}
-
-bool local_locks_hold(struct kv *kv, const struct lock_owner *o)
-{
-    struct range_lease lease = {0};
-    struct lock_walk   walk = {.owner = o};
-    bool               known = false;
-    slice              key;
-
-    if (o->lost)
-        return false;
-    while (lock_walk_next(&walk, &key)) {
-        if (known && lease_has(&lease, key))
-            continue;
-        if (!find_here(kv, key, &lease))
-            return false;
-        known = true;
-        if (lease.start.size == 0 && lease.end.size == 0)
-            return true;
-    }
-    return true;
+        st = read_locked(store, l);
+    return finish(store, &l->lease, st, moved);
 }
 
 /* ---- writes ---- */
@@ -294,48 +276,110 @@ static bool lease_covers(const struct range_lease *lease, const struct latch *la
 }
 
 /* A lease takes no proposals while it is handed over. The locks follow it, so the writes can. */
-static status finish_write(struct kv *kv, const struct eval_commit *c, status st, bool *moved)
+static status finish_write(struct kv_store *store, const struct eval_commit *c, status st,
+                           bool *moved)
 {
     if (LIKELY(!c->refused))
         return st;
-    await_successor(kv, &c->lease, TRANSFER_US);
-    return finish(kv, &c->lease, st, moved);
+    await_successor(store, &c->lease, TRANSFER_US);
+    return finish(store, &c->lease, st, moved);
 }
 
-status local_commit(struct kv *kv, struct local_commit *c, bool *moved)
+status commit_in_range(struct kv_store *store, struct eval_commit *c, bool *in_pieces, bool *moved)
 {
-    struct range_lease *lease = &c->commit.lease;
+    status st;
 
-    *moved = !find_here(kv, latch_first_key(&c->commit.latch), lease);
-    if (*moved)
+    *moved = !find_here(store, latch_first_key(&c->latch), &c->lease);
+    *in_pieces = !*moved && c->tables == NULL && !lease_covers(&c->lease, &c->latch);
+    if (*moved || *in_pieces)
         return STATUS_OK;
-    c->in_pieces = c->commit.tables == NULL && !lease_covers(lease, &c->commit.latch);
-    if (c->in_pieces)
-        return STATUS_OK;
-    status st = eval_commit(kv->evaluator, &c->commit);
-
-    load_note_write(kv->load, c->commit.txn_id, &c->commit.latch,
-                    engine_batch_encoded(c->commit.batch).size);
-    return finish_write(kv, &c->commit, st, moved);
+    st = eval_commit(store->evaluator, c);
+    load_note_write(store->load, c->txn_id, &c->latch, engine_batch_encoded(c->batch).size);
+    return finish_write(store, c, st, moved);
 }
 
-status local_prepare(struct kv *kv, struct local_prepare *p, bool *moved)
+status local_commit(struct kv_store *store, struct local_commit *l, bool *moved)
+{
+    struct kv_commit  *c = l->commit;
+    struct eval_commit e = {.latch = c->latch,
+                            .txn_id = l->txn_id,
+                            .ts = c->ts,
+                            .read_ts = c->read_ts,
+                            .prove = l->prove,
+                            .prove_arg = l->prove_arg,
+                            .confirm = l->confirm,
+                            .encode = c->encode,
+                            .encode_arg = c->encode_arg,
+                            .tables = c->tables,
+                            .decision = l->decision,
+                            .batch = c->batch};
+    status             st = commit_in_range(store, &e, &l->in_pieces, moved);
+
+    if (*moved || l->in_pieces)
+        return st;
+    c->ts = e.ts;
+    c->pushed = e.pushed;
+    c->refreshed = e.refreshed;
+    return st;
+}
+
+struct replacement {
+    slice key, value;
+};
+
+static status encode_replacement(void *arg, hlc_ts ts, struct engine_batch *out)
+{
+    const struct replacement *r = arg;
+
+    return engine_batch_put(out, r->key, ts, r->value);
+}
+
+/* Under a later lease than that of the lock the key may have another version. */
+status local_replace(struct kv_store *store, const struct kv_lock *l, slice value, hlc_ts *ts)
+{
+    struct replacement  r = {l->key, value};
+    struct latch_point  point = {.key = l->key, .hash = l->hash};
+    struct engine_batch batch;
+    struct eval_commit  c = {.lease = l->lease,
+                             .latch = {.points = &point, .point_count = 1},
+                             .check_versions = true,
+                             .encode = encode_replacement,
+                             .encode_arg = &r,
+                             .batch = &batch};
+    status              st;
+
+    if (l->newest.ts != *ts)
+        return status_new(ST_SERIALIZATION, "the key has changed");
+    engine_batch_init(&batch, env_heap(store->env));
+    st = eval_commit(store->evaluator, &c);
+    engine_batch_deinit(&batch);
+    if (st_ok(st))
+        *ts = c.ts;
+    return st;
+}
+
+status local_open_runs(struct kv_store *store, struct engine_runs **out)
+{
+    return engine_runs_open(store->options.engine, out);
+}
+
+status local_prepare(struct kv_store *store, struct local_prepare *p, bool *moved)
 {
     struct engine_batch batch;
     struct eval_commit  c = {.txn_id = p->txn_id, .ts = p->ts, .batch = &batch};
     status              st;
 
-    *moved = !find_here(kv, latch_first_key(p->latch), &c.lease);
+    *moved = !find_here(store, latch_first_key(p->latch), &c.lease);
     p->in_pieces = !*moved && !lease_covers(&c.lease, p->latch);
     if (*moved || p->in_pieces)
         return STATUS_OK;
-    load_note_write(kv->load, p->txn_id, p->latch, p->batch.size);
-    load_note_partner(kv->load, p->txn_id, p->anchor);
-    engine_batch_init(&batch, env_heap(kv->env));
-    st = eval_prepare(kv->evaluator, &c, p->anchor, p->batch);
+    load_note_write(store->load, p->txn_id, p->latch, p->batch.size);
+    load_note_partner(store->load, p->txn_id, p->anchor);
+    engine_batch_init(&batch, env_heap(store->env));
+    st = eval_prepare(store->evaluator, &c, p->anchor, p->batch);
     engine_batch_deinit(&batch);
     p->ts = c.ts;
-    return finish_write(kv, &c, st, moved);
+    return finish_write(store, &c, st, moved);
 }
 
 /* Whether the error says that the lease has gone: the next holder must be asked. */
@@ -348,44 +392,44 @@ static status finish_record(status st, bool *moved)
     return STATUS_OK;
 }
 
-status local_resolve(struct kv *kv, slice key, uint64_t txn_id, hlc_ts ts, bool *moved)
+status local_resolve(struct kv_store *store, slice key, uint64_t txn_id, hlc_ts ts, bool *moved)
 {
     struct range_lease lease;
     status             st;
 
-    *moved = !find_here(kv, key, &lease);
+    *moved = !find_here(store, key, &lease);
     if (*moved)
         return STATUS_OK;
-    st = finish_record(eval_resolve(kv->evaluator, &lease, key, txn_id, ts), moved);
+    st = finish_record(eval_resolve(store->evaluator, &lease, key, txn_id, ts), moved);
     /* only the leaseholder can say that there is nothing to resolve */
-    *moved |= st_ok(st) && !replicator_holds(kv->replicator, &lease);
+    *moved |= st_ok(st) && !replicator_holds(store->replicator, &lease);
     return st;
 }
 
-status local_decide(struct kv *kv, slice anchor, uint64_t txn_id, bool *committed, hlc_ts *ts,
-                    bool *moved)
+status local_decide(struct kv_store *store, slice anchor, uint64_t txn_id, bool *committed,
+                    hlc_ts *ts, bool *moved)
 {
     struct range_lease lease;
     status             st;
 
-    *moved = !find_here(kv, anchor, &lease);
+    *moved = !find_here(store, anchor, &lease);
     if (*moved)
         return STATUS_OK;
-    st = finish_record(eval_decide(kv->evaluator, &lease, anchor, txn_id, committed, ts), moved);
-    *moved |= st_ok(st) && !replicator_holds(kv->replicator, &lease);
+    st = finish_record(eval_decide(store->evaluator, &lease, anchor, txn_id, committed, ts), moved);
+    *moved |= st_ok(st) && !replicator_holds(store->replicator, &lease);
     return st;
 }
 
-void local_forget_decision(struct kv *kv, slice anchor, uint64_t txn_id, bool *moved)
+void local_forget_decision(struct kv_store *store, slice anchor, uint64_t txn_id, bool *moved)
 {
     struct range_lease lease;
 
-    *moved = !find_here(kv, anchor, &lease);
+    *moved = !find_here(store, anchor, &lease);
     if (!*moved)
-        eval_forget_decision(kv->evaluator, anchor, txn_id);
+        eval_forget_decision(store->evaluator, anchor, txn_id);
 }
 
-status local_outcome(struct kv *kv, slice key, uint64_t txn_id, struct commit_outcome *out,
+status local_outcome(struct kv_store *store, slice key, uint64_t txn_id, struct commit_outcome *out,
                      bool *moved)
 {
     struct range_lease lease;
@@ -393,24 +437,24 @@ status local_outcome(struct kv *kv, slice key, uint64_t txn_id, struct commit_ou
     status             st;
 
     *moved = true;
-    if (!find_here(kv, key, &lease))
+    if (!find_here(store, key, &lease))
         return STATUS_OK;
-    st = stage_outcome(kv->evaluator, txn_id, key, &has_part);
+    st = stage_outcome(store->evaluator, txn_id, key, &has_part);
     if (st_ok(st))
-        st = replicator_outcome(kv->replicator, &lease, txn_id, out);
+        st = replicator_outcome(store->replicator, &lease, txn_id, out);
     out->committed |= has_part;
-    return finish(kv, &lease, st, moved);
+    return finish(store, &lease, st, moved);
 }
 
-status local_increment(struct kv *kv, struct kv_increment *i, bool *moved)
+status local_increment(struct kv_store *store, struct kv_increment *i, bool *moved)
 {
     struct range_lease lease;
     status             st;
 
-    *moved = !find_here(kv, i->key, &lease);
+    *moved = !find_here(store, i->key, &lease);
     if (*moved)
         return STATUS_OK;
-    st = eval_increment(kv->evaluator, &lease, i);
+    st = eval_increment(store->evaluator, &lease, i);
     /* Nothing else can conflict: the lease has moved, and the number will never be stored. */
     *moved = status_code(st) == ST_SERIALIZATION;
     if (!*moved)
@@ -419,12 +463,13 @@ status local_increment(struct kv *kv, struct kv_increment *i, bool *moved)
     return STATUS_OK;
 }
 
-status local_counter_get(struct kv *kv, slice key, int64_t *value, bool *found, bool *moved)
+status local_counter_get(struct kv_store *store, slice key, int64_t *value, bool *found,
+                         bool *moved)
 {
     struct range_lease lease;
 
     *moved = true;
-    if (!find_here(kv, key, &lease))
+    if (!find_here(store, key, &lease))
         return STATUS_OK;
-    return finish(kv, &lease, eval_counter_get(kv->evaluator, key, value, found), moved);
+    return finish(store, &lease, eval_counter_get(store->evaluator, key, value, found), moved);
 }

@@ -1,18 +1,13 @@
 /* Requests of other nodes' transactions: unpack, do what a transaction of this node would do
  * (kv_local.c), pack. */
 #include "base/assert.h"
-#include "kv/batch_internal.h"
-#include "kv/store/deletions.h"
 #include "kv/hash.h"
-#include "kv/clocks.h"
-#include "kv/holders.h"
-#include "range/keys.h"
-#include "kv/kv_locks.h"
-#include "kv/gateway/kv_parallel.h"
 #include "kv/load.h"
+#include "kv/store/kv_store.h"
+#include "kv/store/stage.h"
 
 struct served {
-    struct kv             *kv;
+    struct kv_store       *store;
     const struct rpc_peer *from;
     const Kv__Request     *q;
     struct arena          *arena;
@@ -34,7 +29,7 @@ static status malformed(const char *what)
  * now on was not acknowledged before the transaction began. */
 static status take_read(struct served *s, const Kv__ReadAt *at, struct kv_read *out)
 {
-    struct hlc *clock = s->kv->options.clock;
+    struct hlc *clock = s->store->options.clock;
 
     if (at == NULL || at->limit < at->ts)
         return malformed("no time");
@@ -73,8 +68,8 @@ static status serve_get(struct served *s, const Kv__Get *m)
     bool                moved;
 
     TRY_RETURN(take_read(s, m->at, &read));
-    TRY_RETURN(local_get(s->kv, &read, key, key_hash(key), m->without_value ? NULL : s->arena, &v,
-                         &moved));
+    TRY_RETURN(local_get(s->store, &read, key, key_hash(key), m->without_value ? NULL : s->arena,
+                         &v, &moved));
     s->answer->moved = moved;
     if (moved)
         return STATUS_OK;
@@ -122,7 +117,7 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
     scan.start = pb_slice(m->span->start);
     scan.end = pb_slice(m->span->end);
     TRY_RETURN(take_read(s, m->at, &read));
-    TRY_RETURN(local_scan(s->kv, &read, &scan, &moved));
+    TRY_RETURN(local_scan(s->store, &read, &scan, &moved));
     s->answer->moved = moved;
     if (!moved)
         put_rows(s, &scan);
@@ -156,9 +151,9 @@ static status serve_refresh(struct served *s, const Kv__Refresh *m)
     Kv__Refreshed *out = ARENA_NEW(s->arena, Kv__Refreshed);
     bool           moved;
 
-    if (m->to > hlc_last(s->kv->options.clock))
-        TRY_RETURN(hlc_update(s->kv->options.clock, m->to));
-    TRY_RETURN(local_refresh(s->kv, &r, &moved));
+    if (m->to > hlc_last(s->store->options.clock))
+        TRY_RETURN(hlc_update(s->store->options.clock, m->to));
+    TRY_RETURN(local_refresh(s->store, &r, &moved));
     /* What follows is elsewhere: the gateway goes on from there. */
     s->answer->moved = moved && r.at == 0 && r.resume.size == 0;
     if (s->answer->moved)
@@ -192,9 +187,9 @@ static status serve_counter(struct served *s, const Kv__Counter *m)
     if (i.key.size == 0)
         return malformed("no key");
     if (m->write)
-        TRY_RETURN(local_increment(s->kv, &i, &moved));
+        TRY_RETURN(local_increment(s->store, &i, &moved));
     else
-        TRY_RETURN(local_counter_get(s->kv, i.key, &i.value, &found, &moved));
+        TRY_RETURN(local_counter_get(s->store, i.key, &i.value, &found, &moved));
     s->answer->moved = moved;
     if (!moved)
         put_number(s, i.value, found, SLICE_EMPTY);
@@ -209,8 +204,8 @@ static status serve_size(struct served *s, const Kv__Size *m)
 
     if (m->span == NULL)
         return malformed("no span");
-    TRY_RETURN(local_span_size(s->kv, pb_slice(m->span->start), pb_slice(m->span->end), s->arena,
-                               &size, &resume, &moved));
+    TRY_RETURN(first_piece_size(s->store, pb_slice(m->span->start), pb_slice(m->span->end),
+                                s->arena, &size, &resume, &moved));
     s->answer->moved = moved;
     if (!moved)
         put_number(s, (int64_t)size, true, resume);
@@ -223,15 +218,15 @@ static status serve_size(struct served *s, const Kv__Size *m)
  * yet or must move it up. */
 static status note_read(struct served *s, const Kv__Lock *m, struct kv_lock *l)
 {
-    struct kv *kv = s->kv;
+    struct kv_store *store = s->store;
 
     /* The clock leads all versions and frames already, or somebody is wrong. */
     l->noted_ts = MAX(m->read_ts, l->newest.ts);
-    if (l->noted_ts > hlc_last(kv->options.clock))
-        TRY_RETURN(hlc_update(kv->options.clock, l->noted_ts));
+    if (l->noted_ts > hlc_last(store->options.clock))
+        TRY_RETURN(hlc_update(store->options.clock, l->noted_ts));
     if (m->read_ts == 0 || l->newest.ts > m->read_ts)
-        TRY_RETURN(hlc_now(kv->options.clock, &l->noted_ts));
-    eval_note_read(kv->evaluator, l->hash, l->noted_ts, s->q->txn_id);
+        TRY_RETURN(hlc_now(store->options.clock, &l->noted_ts));
+    eval_note_read(store->evaluator, l->hash, l->noted_ts, s->q->txn_id);
     return STATUS_OK;
 }
 
@@ -242,7 +237,7 @@ static void MAY_YIELD look_for_deletions(struct served *s, struct kv_lock *l)
         .ts = l->newest.ts, .limit = l->newest.ts, .txn_id = s->q->txn_id, .untracked = true};
     struct kv_scan scan = deletions_of_key(s->arena, l->key, l->read_ts);
     bool           moved;
-    status         st = local_scan(s->kv, &read, &scan, &moved);
+    status         st = local_scan(s->store, &read, &scan, &moved);
 
     l->has_no_deletions = st_ok(st) && !moved && scan.ended == KV_SCAN_DONE && scan.row_count == 0;
     st_clear(st);
@@ -251,7 +246,7 @@ static void MAY_YIELD look_for_deletions(struct served *s, struct kv_lock *l)
 static void put_locked(struct served *s, const struct kv_lock *l, uint64_t served_us)
 {
     Kv__Locked  *out = ARENA_NEW(s->arena, Kv__Locked);
-    struct stamp stamp = {s->kv->options.node_id, s->kv->era, lease_id_of(&l->lease)};
+    struct stamp stamp = {s->store->options.node_id, s->store->era, lease_id_of(&l->lease)};
 
     kv__locked__init(out);
     out->granted = l->granted;
@@ -276,19 +271,19 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
                         .read = m->read,
                         .read_ts = m->read_ts,
                         .arena = m->without_value ? NULL : s->arena};
-    uint64_t       from_us = env_mono_us(s->kv->env), heard_us;
+    uint64_t       from_us = env_mono_us(s->store->env), heard_us;
     bool           moved;
 
     s->answer->visit = v->visit;
     v->owner.stage = MAX(v->owner.stage, m->stage);
-    TRY_RETURN(local_lock(s->kv, &v->owner, &l, &moved));
+    TRY_RETURN(local_lock(s->store, &v->owner, &l, &moved));
     if (!moved && l.granted && m->asks_deletions && l.read_ts != 0 && l.newest.ts > l.read_ts)
         look_for_deletions(s, &l);
     if (!moved && l.granted && m->read && m->note)
         TRY_RETURN(note_read(s, m, &l));
     /* The gateway counts the promises of the stamp from this moment. */
-    heard_us = gateway_heard(s->kv, s->from)->heard_us;
-    s->answer->moved = moved || !replicator_holds(s->kv->replicator, &l.lease);
+    heard_us = remote_gateway_heard(s->store, s->from)->heard_us;
+    s->answer->moved = moved || !replicator_holds(s->store->replicator, &l.lease);
     if (!s->answer->moved)
         put_locked(s, &l, heard_us - from_us);
     return STATUS_OK;
@@ -306,14 +301,14 @@ static status serve_lock(struct served *s, const Kv__Lock *m)
 
     if (!is_lock(m->key, m->strength) || m->wait > LOCK_SKIP)
         return malformed("no lock that there is");
-    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    TRY_RETURN(visitor_enter(s->store, s->from, s->q, &v));
     st = lock(s, v, m);
     if (v->ended) { /* that has cancelled the wait; the gateway's stamps tell what it has lost */
         st_clear(st);
         st = STATUS_OK;
         s->answer->moved = true;
     }
-    visitor_leave(s->kv, v, false);
+    visitor_leave(s->store, v, false);
     return st;
 }
 
@@ -322,34 +317,34 @@ static status serve_batch(struct served *s, const Kv__Batch *m)
     struct kv_read read;
 
     TRY_RETURN(take_read(s, m->at, &read));
-    return batch_serve(s->kv, s->from, s->q, &read, s->arena, s->answer);
+    return batch_serve(s->store, s->from, s->q, &read, s->arena, s->answer);
 }
 
 static status serve_reclaim(struct served *s, const Kv__Reclaim *m)
 {
-    struct gateway *g = gateway_heard(s->kv, s->from);
-    struct visitor *v;
+    struct remote_gateway *g = remote_gateway_heard(s->store, s->from);
+    struct visitor        *v;
 
     for (size_t i = 0; i < m->n_claims; i++) {
         if (!is_lock(m->claims[i]->key, m->claims[i]->strength) || m->claims[i]->stamp == NULL)
             return malformed("an invalid claim");
     }
-    v = visitor_meet(s->kv, s->from, s->q);
+    v = visitor_meet(s->store, s->from, s->q);
     if (v == NULL)
         return locks_have_moved();
     g->claimed_us = g->heard_us;
     v->owner.stage = MAX(v->owner.stage, m->stage);
     s->answer->visit = v->visit;
     s->answer->of_case = KV__ANSWER__OF_VERDICTS;
-    s->answer->verdicts = tenure_judge(s->kv, &v->owner, g->kept_from, m, s->arena);
+    s->answer->verdicts = tenure_judge(s->store, &v->owner, g->kept_from, m, s->arena);
     return STATUS_OK;
 }
 
 static status serve_confirm(struct served *s, const Kv__Confirm *m)
 {
-    (void)gateway_heard(s->kv, s->from);
+    (void)remote_gateway_heard(s->store, s->from);
     s->answer->of_case = KV__ANSWER__OF_CONFIRMED;
-    s->answer->confirmed = locks_confirm_here(s->kv, s->q->txn_id, m, s->arena);
+    s->answer->confirmed = locks_confirm_here(s->store, s->q->txn_id, m, s->arena);
     return STATUS_OK;
 }
 
@@ -358,9 +353,9 @@ static status serve_check(struct served *s)
     struct visitor *v;
     bool            held;
 
-    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
-    held = s->q->visit != 0 && local_locks_hold(s->kv, &v->owner);
-    visitor_leave(s->kv, v, false);
+    TRY_RETURN(visitor_enter(s->store, s->from, s->q, &v));
+    held = s->q->visit != 0 && locks_hold_here(s->store, &v->owner);
+    visitor_leave(s->store, v, false);
     return held ? STATUS_OK : status_new(ST_SERIALIZATION, "locks were lost");
 }
 
@@ -373,7 +368,7 @@ static status serve_writes(struct served *s, const Kv__Writes *m)
 
     if (s->q->visit == 0 || m->total > ENGINE_BATCH_SIZE_MAX)
         return malformed("no locks that it rests on, or too many writes");
-    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    TRY_RETURN(visitor_enter(s->store, s->from, s->q, &v));
     if (m->offset > v->writes.size || m->piece.len > m->total - m->offset) {
         st = malformed("a piece of writes that does not fit the others");
     } else {
@@ -382,7 +377,7 @@ static status serve_writes(struct served *s, const Kv__Writes *m)
         (void)buf_reserve(&v->writes, m->total - m->offset);
         buf_append_slice(&v->writes, pb_slice(m->piece));
     }
-    visitor_leave(s->kv, v, false);
+    visitor_leave(s->store, v, false);
     return st;
 }
 
@@ -413,7 +408,7 @@ static status encode_writes(void *arg, hlc_ts ts, struct engine_batch *out)
 }
 
 struct proof {
-    struct kv            *kv;
+    struct kv_store      *store;
     uint64_t              txn_id;
     const struct kv_span *reads;
     size_t                count;
@@ -427,8 +422,8 @@ static status confirm(void *arg)
     struct proof *p = arg;
 
     if (p->locks == NULL)
-        return local_locks_hold(p->kv, &p->visitor->owner) ? STATUS_OK : locks_have_moved();
-    p->unproved = !locks_prove(p->kv, p->visitor->gateway.node_id, p->txn_id, p->locks);
+        return locks_hold_here(p->store, &p->visitor->owner) ? STATUS_OK : locks_have_moved();
+    p->unproved = !locks_prove(p->store, p->visitor->gateway.node_id, p->txn_id, p->locks);
     return p->unproved ? locks_have_moved() : STATUS_OK;
 }
 
@@ -436,7 +431,7 @@ static status prove(void *arg, hlc_ts from, hlc_ts to, bool *changed)
 {
     const struct proof *p = arg;
 
-    return prove_reads(p->kv, p->txn_id, p->reads, p->count, from, to, changed);
+    return gateway_prove_reads(p->store->gateway, p->txn_id, p->reads, p->count, from, to, changed);
 }
 
 static Kv__Committed *put_committed(struct served *s, const struct eval_commit *c, bool committed)
@@ -450,24 +445,6 @@ static Kv__Committed *put_committed(struct served *s, const struct eval_commit *
     out->refreshed = c->refreshed;
     s->answer->of_case = KV__ANSWER__OF_COMMITTED;
     s->answer->committed = out;
-    return out;
-}
-
-ProtobufCBinaryData *put_keys(struct arena *a, const slice *keys, size_t count)
-{
-    ProtobufCBinaryData *out = ARENA_ARRAY(a, ProtobufCBinaryData, count + 1);
-
-    for (size_t i = 0; i < count; i++)
-        out[i] = pb_bytes(keys[i]);
-    return out;
-}
-
-slice *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count)
-{
-    slice *out = ARENA_ARRAY(a, slice, count + 1);
-
-    for (size_t i = 0; i < count; i++)
-        out[i] = pb_slice(keys[i]);
     return out;
 }
 
@@ -504,10 +481,9 @@ static status stage(struct served *s, const Kv__Commit *m, slice batch, struct p
                                 .prove = m->n_reads > 0 ? prove : NULL,
                                 .confirm = confirm,
                                 .prove_arg = proof,
-                                .load = s->kv->load,
                                 .arena = s->arena};
 
-    TRY_RETURN(stage_share(s->kv->evaluator, &share));
+    TRY_RETURN(local_stage(s->store, &share));
     s->answer->moved = share.result == STAGE_MOVED;
     if (!s->answer->moved)
         put_pieces(s, &share);
@@ -518,49 +494,48 @@ static status stage(struct served *s, const Kv__Commit *m, slice batch, struct p
 static status commit_at_once(struct served *s, const Kv__Commit *m, slice batch,
                              struct proof *proof, bool *in_pieces)
 {
-    struct kv           *kv = s->kv;
-    struct writes        writes = {kv->env, batch};
-    struct engine_batch  scratch;
-    struct local_commit  c = {.commit = {.txn_id = s->q->txn_id,
-                                         .ts = m->ts,
-                                         .read_ts = m->read_ts,
-                                         .prove = m->n_reads > 0 ? prove : NULL,
-                                         .prove_arg = proof,
-                                         .confirm = confirm,
-                                         .encode = encode_writes,
-                                         .encode_arg = &writes,
-                                         .batch = &scratch}};
-    struct eval_decision decision = {.part_count = m->n_parts, .begun = m->begun};
-    bool                 moved;
-    status               st;
+    struct kv_store       *store = s->store;
+    struct writes          writes = {store->env, batch};
+    struct engine_batch    scratch;
+    struct eval_commit     c = {.txn_id = s->q->txn_id,
+                                .ts = m->ts,
+                                .read_ts = m->read_ts,
+                                .prove = m->n_reads > 0 ? prove : NULL,
+                                .prove_arg = proof,
+                                .confirm = confirm,
+                                .encode = encode_writes,
+                                .encode_arg = &writes,
+                                .batch = &scratch};
+    struct commit_decision decision = {.part_count = m->n_parts, .begun = m->begun};
+    bool                   moved;
+    status                 st;
 
-    TRY_RETURN(batch_latch(kv->env, batch, s->arena, &c.commit.latch));
+    TRY_RETURN(batch_latch(store->env, batch, s->arena, &c.latch));
     for (size_t i = 0; i < m->n_fresh; i++) {
-        if (m->fresh[i] < c.commit.latch.point_count)
-            c.commit.latch.points[m->fresh[i]].leaves_no_garbage = true;
+        if (m->fresh[i] < c.latch.point_count)
+            c.latch.points[m->fresh[i]].leaves_no_garbage = true;
     }
     if (m->n_parts > 0) {
-        decision.anchor = latch_first_key(&c.commit.latch);
+        decision.anchor = latch_first_key(&c.latch);
         decision.parts = take_keys(s->arena, m->parts, m->n_parts);
-        c.commit.decision = &decision;
+        c.decision = &decision;
     }
-    engine_batch_init(&scratch, env_heap(kv->env));
-    st = local_commit(kv, &c, &moved);
+    engine_batch_init(&scratch, env_heap(store->env));
+    st = commit_in_range(store, &c, in_pieces, &moved);
     engine_batch_deinit(&scratch);
     TRY_RETURN(st);
     s->answer->moved = moved;
-    *in_pieces = !moved && c.in_pieces;
     if (moved)
         return STATUS_OK;
-    put_committed(s, &c.commit, !c.in_pieces)->in_pieces = c.in_pieces;
-    if (!c.in_pieces)
-        kv_tell_system_writes(kv, batch);
+    put_committed(s, &c, !*in_pieces)->in_pieces = *in_pieces;
+    if (!*in_pieces)
+        tell_system_writes(store, batch);
     return STATUS_OK;
 }
 
 static status commit(struct served *s, struct visitor *v, const Kv__Commit *m)
 {
-    struct proof proof = {.kv = s->kv,
+    struct proof proof = {.store = s->store,
                           .txn_id = s->q->txn_id,
                           .reads = take_spans(s->arena, m->reads, m->n_reads),
                           .count = m->n_reads,
@@ -594,13 +569,13 @@ static status serve_commit(struct served *s, Kv__Commit *m)
 
     if (s->q->visit == 0)
         return malformed("no locks that it rests on");
-    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    TRY_RETURN(visitor_enter(s->store, s->from, s->q, &v));
     st = commit(s, v, m);
     buf_deinit(&v->writes);
     /* Keep the locks if the gateway may send the commit again. */
     is_over = status_code(st) == ST_SERIALIZATION ||
               (s->answer->committed != NULL && s->answer->committed->committed);
-    visitor_leave(s->kv, v, is_over && !m->keep_locks);
+    visitor_leave(s->store, v, is_over && !m->keep_locks);
     return st;
 }
 
@@ -610,9 +585,9 @@ static status prepare(struct served *s, struct visitor *v, const Kv__Prepare *m,
     struct latch *latch = ARENA_NEW(s->arena, struct latch);
 
     TRY_RETURN(take_writes(s, v, m->batch, m->sent, &p->batch));
-    TRY_RETURN(batch_latch(s->kv->env, p->batch, s->arena, latch));
+    TRY_RETURN(batch_latch(s->store->env, p->batch, s->arena, latch));
     p->latch = latch;
-    return local_prepare(s->kv, p, moved); /* the locks are confirmed with the decision */
+    return local_prepare(s->store, p, moved); /* the locks are confirmed with the decision */
 }
 
 static status serve_prepare(struct served *s, const Kv__Prepare *m)
@@ -624,10 +599,10 @@ static status serve_prepare(struct served *s, const Kv__Prepare *m)
 
     if (s->q->visit == 0 || m->anchor.len == 0)
         return malformed("no locks that it rests on, or no anchor");
-    TRY_RETURN(visitor_enter(s->kv, s->from, s->q, &v));
+    TRY_RETURN(visitor_enter(s->store, s->from, s->q, &v));
     st = prepare(s, v, m, &p, &moved);
     buf_deinit(&v->writes);
-    visitor_leave(s->kv, v, false);
+    visitor_leave(s->store, v, false);
     TRY_RETURN(st);
     s->answer->moved = moved;
     if (!moved) {
@@ -644,7 +619,7 @@ static status serve_resolve(struct served *s, const Kv__Resolve *m)
 
     if (m->key.len == 0)
         return malformed("no key");
-    TRY_RETURN(local_resolve(s->kv, pb_slice(m->key), s->q->txn_id, m->ts, &moved));
+    TRY_RETURN(local_resolve(s->store, pb_slice(m->key), s->q->txn_id, m->ts, &moved));
     s->answer->moved = moved;
     return STATUS_OK;
 }
@@ -657,10 +632,10 @@ static status serve_decide(struct served *s, const Kv__Decide *m)
     if (m->anchor.len == 0)
         return malformed("no anchor");
     if (m->forget)
-        local_forget_decision(s->kv, pb_slice(m->anchor), s->q->txn_id, &moved);
+        local_forget_decision(s->store, pb_slice(m->anchor), s->q->txn_id, &moved);
     else
         TRY_RETURN(
-            local_decide(s->kv, pb_slice(m->anchor), s->q->txn_id, &committed, &c.ts, &moved));
+            local_decide(s->store, pb_slice(m->anchor), s->q->txn_id, &committed, &c.ts, &moved));
     s->answer->moved = moved;
     if (!moved)
         put_committed(s, &c, committed);
@@ -672,7 +647,7 @@ static status serve_waits(struct served *s)
     Kv__Edges              *out = ARENA_NEW(s->arena, Kv__Edges);
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_cycle_edges(eval_locks(s->kv->evaluator), 0, s->arena, &count);
+        lock_table_cycle_edges(eval_locks(s->store->evaluator), 0, s->arena, &count);
 
     kv__edges__init(out);
     out->waiters = ARENA_ARRAY(s->arena, uint64_t, count + 1);
@@ -705,8 +680,8 @@ static status serve_outcome(struct served *s, const Kv__Outcome *m)
     if (m->key.len == 0)
         return malformed("no key");
     /* A commit under way comes to its end first; one that is yet to come finds no locks. */
-    TRY_RETURN(visitor_expel(s->kv, s->q->txn_id));
-    TRY_RETURN(local_outcome(s->kv, pb_slice(m->key), s->q->txn_id, &o, &moved));
+    TRY_RETURN(visitor_expel(s->store, s->q->txn_id));
+    TRY_RETURN(local_outcome(s->store, pb_slice(m->key), s->q->txn_id, &o, &moved));
     s->answer->moved = moved;
     if (!moved)
         put_committed(s, &none, o.committed)->memory_us = o.memory_us;
@@ -747,11 +722,11 @@ static status serve(struct served *s)
     case KV__REQUEST__OF_DECIDE:
         return serve_decide(s, s->q->decide);
     case KV__REQUEST__OF_PROBE:
-        return serve_probe(s->kv, s->q->txn_id, s->q->probe, s->arena, s->answer);
+        return serve_probe(s->store, s->q->txn_id, s->q->probe, s->arena, s->answer);
     case KV__REQUEST__OF_FINISH:
-        return serve_finish(s->kv, s->q->finish, s->arena, s->answer);
+        return serve_finish(s->store, s->q->finish, s->arena, s->answer);
     case KV__REQUEST__OF_ANNOUNCE:
-        return announcement_take(s->kv, s->from->node_id, s->q->announce);
+        return announcement_serve(s->store, s->from->node_id, s->q->announce);
     case KV__REQUEST__OF_RECLAIM:
         return serve_reclaim(s, s->q->reclaim);
     case KV__REQUEST__OF_CONFIRM:
@@ -795,41 +770,53 @@ static slice asked_key(const struct served *s)
     }
 }
 
-static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                         struct arena *arena, ProtobufCMessage **answer)
+status serve_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                     struct arena *arena, ProtobufCMessage **answer)
 {
-    struct served s = {.kv = ctx,
+    struct served s = {.store = ctx,
                        .from = from,
                        .q = (const Kv__Request *)request,
                        .arena = arena,
                        .answer = ARENA_NEW(arena, Kv__Answer)};
 
     kv__answer__init(s.answer);
-    load_set_client(s.kv->env, s.q->client != 0 ? s.q->client : from->node_id);
+    load_set_client(s.store->env, s.q->client != 0 ? s.q->client : from->node_id);
     TRY_RETURN(serve(&s));
     if (s.answer->visit != 0)
-        s.answer->clock_us = MAX(env_mono_us(s.kv->env), (uint64_t)1);
+        s.answer->clock_us = MAX(env_mono_us(s.store->env), (uint64_t)1);
     if (s.answer->moved) {
         struct range_lease lease;
 
-        (void)replicator_find(s.kv->replicator, asked_key(&s), &lease, &s.answer->leader);
+        (void)replicator_find(s.store->replicator, asked_key(&s), &lease, &s.answer->leader);
     }
     *answer = &s.answer->base;
     return STATUS_OK;
 }
 
-static status on_lookup(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                        struct arena *arena, ProtobufCMessage **answer)
+status local_serve(struct kv_store *store, const Kv__Request *q, struct arena *a,
+                   Kv__Answer **answer)
 {
-    struct kv         *kv = ctx;
+    struct rpc_peer self = {.node_id = store->options.node_id};
+    struct served   s = {
+          .store = store, .from = &self, .q = q, .arena = a, .answer = ARENA_NEW(a, Kv__Answer)};
+
+    kv__answer__init(s.answer);
+    *answer = s.answer;
+    return serve(&s);
+}
+
+status serve_lookup(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                    struct arena *arena, ProtobufCMessage **answer)
+{
+    struct kv_store   *store = ctx;
     slice              key = pb_slice(((const Kv__Lookup *)request)->key);
     Kv__Place         *out = ARENA_NEW(arena, Kv__Place);
     struct range_lease lease;
 
     (void)from;
     kv__place__init(out);
-    if (replicator_find(kv->replicator, key, &lease, &out->node) == RANGE_HERE) {
-        out->node = kv->options.node_id;
+    if (replicator_find(store->replicator, key, &lease, &out->node) == RANGE_HERE) {
+        out->node = store->options.node_id;
         out->has_range = true;
         out->range = ARENA_NEW(arena, Kv__Span);
         kv__span__init(out->range);
@@ -838,26 +825,4 @@ static status on_lookup(void *ctx, const struct rpc_peer *from, const ProtobufCM
     }
     *answer = &out->base;
     return STATUS_OK;
-}
-
-static void on_urgent(void *kv)
-{
-    recover_leftovers(kv);
-}
-
-void serve_start(struct kv *kv)
-{
-    stage_on_urgent(kv->evaluator, on_urgent, kv);
-    rpc_on_call(kv->options.rpc, RPC_KV, &kv__request__descriptor, on_request, kv);
-    rpc_on_call(kv->options.rpc, RPC_RANGE_LOOKUP, &kv__lookup__descriptor, on_lookup, kv);
-    holders_serve(kv);
-    clocks_serve(kv);
-}
-
-void serve_stop(struct kv *kv)
-{
-    rpc_off(kv->options.rpc, RPC_KV);
-    rpc_off(kv->options.rpc, RPC_RANGE_LOOKUP);
-    rpc_off(kv->options.rpc, RPC_LOCK_HOLDERS);
-    rpc_off(kv->options.rpc, RPC_CLOCK);
 }

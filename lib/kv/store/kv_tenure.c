@@ -4,7 +4,8 @@
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/hash.h"
-#include "kv/gateway/span_claims.h"
+#include "kv/lock/lock_span.h"
+#include "kv/store/kv_store.h"
 
 struct tenure {
     slice           start; /* behind it, in the same allocation */
@@ -16,11 +17,11 @@ struct tenure {
     bool            is_collecting;    /* it has granted no lock yet */
 };
 
-uint64_t next_era(struct kv *kv)
+uint64_t next_era(struct kv_store *store)
 {
     /* The clock makes it greater than the eras of this store's former lives. */
-    kv->era = MAX(kv->era + 1, hlc_last(kv->options.clock));
-    return kv->era;
+    store->era = MAX(store->era + 1, hlc_last(store->options.clock));
+    return store->era;
 }
 
 /* ---- the array ---- */
@@ -34,37 +35,37 @@ static int compare_start(const void *item, const void *key, void *ctx)
 }
 
 /* The number of tenures that start at or below `key`. */
-static size_t count_upto(const struct kv *kv, slice key)
+static size_t count_upto(const struct kv_store *store, slice key)
 {
-    return sort_lower_bound(kv->tenures, kv->tenure_count, sizeof(struct tenure *), &key,
+    return sort_lower_bound(store->tenures, store->tenure_count, sizeof(struct tenure *), &key,
                             compare_start, NULL);
 }
 
-static const struct tenure *tenure_at(const struct kv *kv, slice key)
+static const struct tenure *tenure_at(const struct kv_store *store, slice key)
 {
     static const struct tenure none = {0};
-    size_t                     count = count_upto(kv, key);
+    size_t                     count = count_upto(store, key);
 
-    return count > 0 ? kv->tenures[count - 1] : &none;
+    return count > 0 ? store->tenures[count - 1] : &none;
 }
 
 /* Make a tenure start at `key`, and return its position. */
-static size_t cut_at(struct kv *kv, slice key)
+static size_t cut_at(struct kv_store *store, slice key)
 {
-    size_t         at = count_upto(kv, key);
+    size_t         at = count_upto(store, key);
     struct tenure *t;
 
-    if (at > 0 && slice_eq(kv->tenures[at - 1]->start, key))
+    if (at > 0 && slice_eq(store->tenures[at - 1]->start, key))
         return at - 1;
-    t = heap_must_alloc(env_heap(kv->env), 1, sizeof *t + key.size);
-    *t = *tenure_at(kv, key);
+    t = heap_must_alloc(env_heap(store->env), 1, sizeof *t + key.size);
+    *t = *tenure_at(store, key);
     if (key.size > 0)
         memcpy(t + 1, key.data, key.size);
     t->start = slice_make((const char *)(t + 1), key.size);
-    HEAP_GROW(env_heap(kv->env), kv->tenures, kv->tenure_count, kv->tenure_capacity);
-    memmove(&kv->tenures[at + 1], &kv->tenures[at],
-            (kv->tenure_count++ - at) * sizeof(struct tenure *));
-    kv->tenures[at] = t;
+    HEAP_GROW(env_heap(store->env), store->tenures, store->tenure_count, store->tenure_capacity);
+    memmove(&store->tenures[at + 1], &store->tenures[at],
+            (store->tenure_count++ - at) * sizeof(struct tenure *));
+    store->tenures[at] = t;
     return at;
 }
 
@@ -73,87 +74,87 @@ struct positions {
     size_t at, end;
 };
 
-static struct positions cut_out(struct kv *kv, slice start, slice end)
+static struct positions cut_out(struct kv_store *store, slice start, slice end)
 {
-    size_t first = cut_at(kv, start);
+    size_t first = cut_at(store, start);
 
-    return (struct positions){first, end.size > 0 ? cut_at(kv, end) : kv->tenure_count};
+    return (struct positions){first, end.size > 0 ? cut_at(store, end) : store->tenure_count};
 }
 
-void tenures_free(struct kv *kv)
+void tenures_free(struct kv_store *store)
 {
-    while (kv->tenure_count > 0)
-        heap_free(kv->tenures[--kv->tenure_count]);
-    heap_free(kv->tenures);
+    while (store->tenure_count > 0)
+        heap_free(store->tenures[--store->tenure_count]);
+    heap_free(store->tenures);
 }
 
 /* ---- events ---- */
 
-uint64_t tenure_begin(struct kv *kv, const struct lease_event *e)
+uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
 {
-    struct tenure begun = {.era = next_era(kv),
-                           .begun_us = env_mono_us(kv->env),
+    struct tenure begun = {.era = next_era(store),
+                           .begun_us = env_mono_us(store->env),
                            .lease = {e->range_id, e->term, VERSION_UNKNOWN},
                            .previous = {e->range_id, e->previous_term, VERSION_UNKNOWN},
                            .parent = {e->parent_range_id, e->parent_term, VERSION_UNKNOWN},
                            .is_held = true,
                            .is_collecting = true};
 
-    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++) {
-        begun.start = kv->tenures[p.at]->start;
-        *kv->tenures[p.at] = begun;
+    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++) {
+        begun.start = store->tenures[p.at]->start;
+        *store->tenures[p.at] = begun;
     }
-    kv->collecting++;
+    store->collecting++;
     return begun.era;
 }
 
-void tenure_open(struct kv *kv, slice start, slice end, uint64_t era)
+void tenure_open(struct kv_store *store, slice start, slice end, uint64_t era)
 {
-    ASSERT(kv->collecting > 0);
-    for (struct positions p = cut_out(kv, start, end); p.at < p.end; p.at++) {
-        if (kv->tenures[p.at]->era == era)
-            kv->tenures[p.at]->is_collecting = false;
+    ASSERT(store->collecting > 0);
+    for (struct positions p = cut_out(store, start, end); p.at < p.end; p.at++) {
+        if (store->tenures[p.at]->era == era)
+            store->tenures[p.at]->is_collecting = false;
     }
-    kv->collecting--;
-    env_broadcast(kv->env, &kv->tenures_changed);
+    store->collecting--;
+    env_broadcast(store->env, &store->tenures_changed);
 }
 
-void tenure_rename(struct kv *kv, const struct lease_event *e)
+void tenure_rename(struct kv_store *store, const struct lease_event *e)
 {
-    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++)
-        kv->tenures[p.at]->lease = (struct lease_id){e->range_id, e->term, VERSION_UNKNOWN};
+    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++)
+        store->tenures[p.at]->lease = (struct lease_id){e->range_id, e->term, VERSION_UNKNOWN};
 }
 
-void tenure_end(struct kv *kv, const struct lease_event *e)
+void tenure_end(struct kv_store *store, const struct lease_event *e)
 {
-    tenure_rename(kv, e); /* it may have been split off, and have had no term of its own yet */
-    for (struct positions p = cut_out(kv, e->start, e->end); p.at < p.end; p.at++)
-        kv->tenures[p.at]->is_held = false;
-    env_broadcast(kv->env, &kv->tenures_changed);
+    tenure_rename(store, e); /* it may have been split off, and have had no term of its own yet */
+    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++)
+        store->tenures[p.at]->is_held = false;
+    env_broadcast(store->env, &store->tenures_changed);
 }
 
-bool tenure_is_held(const struct kv *kv, slice key)
+bool local_keeps_locks_of(const struct kv_store *store, slice key)
 {
-    return tenure_at(kv, key)->is_held;
+    return tenure_at(store, key)->is_held;
 }
 
-bool tenure_is_collecting(const struct kv *kv, slice key)
+bool tenure_is_collecting(const struct kv_store *store, slice key)
 {
-    return tenure_at(kv, key)->is_collecting;
+    return tenure_at(store, key)->is_collecting;
 }
 
 /* ---- claims ---- */
 
 /* Whether the lock was granted in this tenure, and the store has not released it. */
-static bool has_kept(const struct kv *kv, const struct tenure *t, const struct stamp *s,
+static bool has_kept(const struct kv_store *store, const struct tenure *t, const struct stamp *s,
                      uint64_t kept_from)
 {
-    return s->node == kv->options.node_id && t->era != 0 && s->era >= MAX(t->era, kept_from);
+    return s->node == store->options.node_id && t->era != 0 && s->era >= MAX(t->era, kept_from);
 }
 
 /* Take the lock over from the previous lease. A tenure that has ended without granting a lock
  * accepts too: the next lease takes only claims that have its stamp. */
-static bool take_over(struct kv *kv, const struct tenure *t, struct lock_owner *owner,
+static bool take_over(struct kv_store *store, const struct tenure *t, struct lock_owner *owner,
                       const Kv__Claim *m, const Kv__Verdict *v)
 {
     slice           key = pb_slice(m->key);
@@ -165,49 +166,50 @@ static bool take_over(struct kv *kv, const struct tenure *t, struct lock_owner *
     if (t->is_held && m->end.len > 0) {
         struct span_lock span = {key, pb_slice(v->end), (enum lock_strength)m->strength, m->stage};
 
-        lock_span_restore(eval_locks(kv->evaluator), owner, &span);
+        lock_span_restore(eval_locks(store->evaluator), owner, &span);
         return true;
     }
-    return !t->is_held || lock_restore(eval_locks(kv->evaluator), owner, key, key_hash(key),
+    return !t->is_held || lock_restore(eval_locks(store->evaluator), owner, key, key_hash(key),
                                        (enum lock_strength)m->strength, m->stage);
 }
 
 /* A claim on a span is judged as far as the tenure of its first key goes, and the lease. */
-static slice judged_end(const struct kv *kv, const Kv__Claim *m, slice lease_end)
+static slice judged_end(const struct kv_store *store, const Kv__Claim *m, slice lease_end)
 {
-    size_t next = count_upto(kv, pb_slice(m->key));
+    size_t next = count_upto(store, pb_slice(m->key));
     slice  end = pb_slice(m->end);
 
-    if (next < kv->tenure_count && slice_cmp(kv->tenures[next]->start, end) < 0)
-        end = kv->tenures[next]->start;
+    if (next < store->tenure_count && slice_cmp(store->tenures[next]->start, end) < 0)
+        end = store->tenures[next]->start;
     return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
 }
 
-static Kv__Verdict *judge(struct kv *kv, struct lock_owner *owner, uint64_t kept_from,
+static Kv__Verdict *judge(struct kv_store *store, struct lock_owner *owner, uint64_t kept_from,
                           const Kv__Claim *m, struct arena *a)
 {
-    const struct tenure *t = tenure_at(kv, pb_slice(m->key));
+    const struct tenure *t = tenure_at(store, pb_slice(m->key));
     struct stamp         old = stamp_take(m->stamp);
-    struct stamp         next = {kv->options.node_id, kv->era, t->lease};
+    struct stamp         next = {store->options.node_id, store->era, t->lease};
     Kv__Verdict         *out = ARENA_NEW(a, Kv__Verdict);
     struct range_lease   lease;
     uint64_t             leader;
 
     kv__verdict__init(out);
-    out->serves = replicator_find(kv->replicator, pb_slice(m->key), &lease, &leader) == RANGE_HERE;
-    out->kept = has_kept(kv, t, &old, kept_from);
-    out->age_us = on_any_clock(env_mono_us(kv->env) - t->begun_us);
+    out->serves =
+        replicator_find(store->replicator, pb_slice(m->key), &lease, &leader) == RANGE_HERE;
+    out->kept = has_kept(store, t, &old, kept_from);
+    out->age_us = on_any_clock(env_mono_us(store->env) - t->begun_us);
     if (out->serves)
         next.lease = lease_id_of(&lease);
     if (m->end.len > 0)
         out->end =
-            pb_bytes(arena_copy(a, judged_end(kv, m, out->serves ? lease.end : SLICE_EMPTY)));
-    if (out->kept || take_over(kv, t, owner, m, out))
+            pb_bytes(arena_copy(a, judged_end(store, m, out->serves ? lease.end : SLICE_EMPTY)));
+    if (out->kept || take_over(store, t, owner, m, out))
         out->stamp = stamp_put(a, &next);
     return out;
 }
 
-Kv__Verdicts *tenure_judge(struct kv *kv, struct lock_owner *owner, uint64_t kept_from,
+Kv__Verdicts *tenure_judge(struct kv_store *store, struct lock_owner *owner, uint64_t kept_from,
                            const Kv__Reclaim *m, struct arena *a)
 {
     Kv__Verdicts *out = ARENA_NEW(a, Kv__Verdicts);
@@ -216,6 +218,6 @@ Kv__Verdicts *tenure_judge(struct kv *kv, struct lock_owner *owner, uint64_t kep
     out->n_each = m->n_claims;
     out->each = ARENA_ARRAY(a, Kv__Verdict *, m->n_claims + 1);
     for (size_t i = 0; i < m->n_claims; i++)
-        out->each[i] = judge(kv, owner, kept_from, m->claims[i], a);
+        out->each[i] = judge(store, owner, kept_from, m->claims[i], a);
     return out;
 }

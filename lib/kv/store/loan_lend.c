@@ -1,14 +1,15 @@
 /* Loans at the leaseholder. They are kept by key, so they outlast a split. */
-#include "kv/store/eval_internal.h"
 #include "kv/fan_out.h"
 #include "kv/loan.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/kv_store.h"
 
 enum {
     LOANS_MAX = 256,
     WARNING_US = 40 * 1000, /* a borrower that is busy must not count as silent */
     /* Writers ask the borrower of a loan that has run out for so long. To assume that it has read
      * all keys would push every older transaction, and many would fail. */
-    KEEP_US = 1000 * 1000,
+    LINGER_US = 1000 * 1000,
 };
 
 struct loan {
@@ -22,35 +23,35 @@ struct loan {
     bool           is_broken; /* a warning had no answer: it is not renewed, and writers wait */
 };
 
-static void extend(struct kv *kv, struct loan *l)
+static void extend(struct kv_store *store, struct loan *l)
 {
-    uint64_t promise_us = kv->options.promise_us;
+    uint64_t promise_us = store->options.promise_us;
 
-    l->until_us = env_deadline(kv->env, promise_us);
-    l->limit = hlc_make(hlc_wall_us(hlc_last(kv->options.clock)) + promise_us, 0);
+    l->until_us = env_deadline(store->env, promise_us);
+    l->limit = hlc_make(hlc_wall_us(hlc_last(store->options.clock)) + promise_us, 0);
 }
 
-static struct loan *loan_new(struct kv *kv, uint64_t node, slice start, slice end)
+static struct loan *loan_new(struct kv_store *store, uint64_t node, slice start, slice end)
 {
-    struct loan *l = heap_must_alloc(env_heap(kv->env), 1, sizeof *l + start.size + end.size);
+    struct loan *l = heap_must_alloc(env_heap(store->env), 1, sizeof *l + start.size + end.size);
 
     l->span = kv_span_copy_to((char *)(l + 1), start, end);
     l->node = node;
-    list_push_back(node != 0 ? &kv->loans : &kv->presumed, &l->link);
-    kv->loan_count += node != 0;
+    list_push_back(node != 0 ? &store->loans : &store->presumed, &l->link);
+    store->loan_count += node != 0;
     return l;
 }
 
-static void loan_free(struct kv *kv, struct loan *l)
+static void loan_free(struct kv_store *store, struct loan *l)
 {
     list_remove(&l->link);
-    kv->loan_count -= l->node != 0;
+    store->loan_count -= l->node != 0;
     heap_free(l);
 }
 
-static struct loan *loan_find(const struct kv *kv, uint64_t node, uint64_t id)
+static struct loan *loan_find(const struct kv_store *store, uint64_t node, uint64_t id)
 {
-    LIST_FOR_EACH (it, &kv->loans) {
+    LIST_FOR_EACH (it, &store->loans) {
         struct loan *l = CONTAINER_OF(it, struct loan, link);
 
         if (l->id == id && l->node == node)
@@ -60,57 +61,57 @@ static struct loan *loan_find(const struct kv *kv, uint64_t node, uint64_t id)
 }
 
 /* A borrower that is not asked may have read all its keys, up to the limit. */
-static bool end_if_expired(struct kv *kv, struct loan *l, uint64_t now_us)
+static bool end_if_expired(struct kv_store *store, struct loan *l, uint64_t now_us)
 {
-    if (now_us < l->until_us + (l->is_broken ? 0 : KEEP_US))
+    if (now_us < l->until_us + (l->is_broken ? 0 : LINGER_US))
         return false;
-    if (!loan_has_bug(kv, LOAN_BUG_NO_LIMIT))
-        tscache_add_span(kv->evaluator->tscache, l->span.start, l->span.end, l->limit, 0);
-    loan_free(kv, l);
+    if (!loan_has_bug(&store->options, LOAN_BUG_NO_LIMIT))
+        tscache_add_span(store->evaluator->tscache, l->span.start, l->span.end, l->limit, 0);
+    loan_free(store, l);
     return true;
 }
 
 /* Thousands of leases may begin together. Their loans run out in the order of their list. */
-static void end_expired(struct kv *kv)
+static void end_expired(struct kv_store *store)
 {
-    uint64_t now_us = env_mono_us(kv->env);
+    uint64_t now_us = env_mono_us(store->env);
 
-    LIST_FOR_EACH (it, &kv->loans)
-        (void)end_if_expired(kv, CONTAINER_OF(it, struct loan, link), now_us);
-    LIST_FOR_EACH (it, &kv->presumed) {
-        if (!end_if_expired(kv, CONTAINER_OF(it, struct loan, link), now_us))
+    LIST_FOR_EACH (it, &store->loans)
+        (void)end_if_expired(store, CONTAINER_OF(it, struct loan, link), now_us);
+    LIST_FOR_EACH (it, &store->presumed) {
+        if (!end_if_expired(store, CONTAINER_OF(it, struct loan, link), now_us))
             break;
     }
 }
 
-void loans_presume(struct kv *kv, slice start, slice end)
+void loans_presume(struct kv_store *store, slice start, slice end)
 {
     struct loan *l;
 
-    if (loan_has_bug(kv, LOAN_BUG_NOT_PRESUMED))
+    if (loan_has_bug(&store->options, LOAN_BUG_NOT_PRESUMED))
         return;
-    if (kv->evaluator != NULL) /* a lease may begin while it opens */
-        end_expired(kv);
-    LIST_FOR_EACH (it, &kv->loans) /* another lease may have written meanwhile */
+    if (store->evaluator != NULL) /* a lease may begin while it opens */
+        end_expired(store);
+    LIST_FOR_EACH (it, &store->loans) /* another lease may have written meanwhile */
         CONTAINER_OF(it, struct loan, link)->has_gap = true;
-    l = loan_new(kv, 0, start, end);
+    l = loan_new(store, 0, start, end);
     l->is_broken = true;
-    extend(kv, l);
+    extend(store, l);
 }
 
-void loans_free(struct kv *kv)
+void loans_free(struct kv_store *store)
 {
-    LIST_FOR_EACH (it, &kv->loans)
-        loan_free(kv, CONTAINER_OF(it, struct loan, link));
-    LIST_FOR_EACH (it, &kv->presumed)
-        loan_free(kv, CONTAINER_OF(it, struct loan, link));
+    LIST_FOR_EACH (it, &store->loans)
+        loan_free(store, CONTAINER_OF(it, struct loan, link));
+    LIST_FOR_EACH (it, &store->presumed)
+        loan_free(store, CONTAINER_OF(it, struct loan, link));
 }
 
 /* ---- warning ---- */
 
 /* One for each loan that a latch meets. The loan may end while the warning is under way. */
 struct warning {
-    struct kv            *kv;
+    struct kv_store      *store;
     struct arena         *arena;
     uint64_t              node;
     Linera__Loan__Request request;
@@ -156,55 +157,56 @@ static void MAY_YIELD send_warning(struct env *env, void *arg)
     ProtobufCMessage *answer = NULL;
     hlc_ts            ts;
 
-    st_clear(rpc_call(w->kv->options.rpc, w->node, RPC_LOAN, &w->request.base,
+    st_clear(rpc_call(w->store->options.rpc, w->node, RPC_LOAN, &w->request.base,
                       env_deadline(env, WARNING_US), w->arena, &linera__loan__answer__descriptor,
                       &answer));
     if (answer == NULL)
         return;
     ts = ((const Linera__Loan__Answer *)answer)->ts;
     /* The frame of the answer has raised the clock to all reads of an honest borrower. */
-    if (ts <= MAX(w->m.ts, hlc_last(w->kv->options.clock) + 1))
+    if (ts <= MAX(w->m.ts, hlc_last(w->store->options.clock) + 1))
         w->ts = ts;
 }
 
-static void MAY_YIELD send_all(struct kv *kv, struct warning *all, size_t count, hlc_ts *ts)
+static void MAY_YIELD send_all(struct kv_store *store, struct warning *all, size_t count,
+                               hlc_ts *ts)
 {
-    fan_out(kv->env, "kv warning", send_warning, all, count, sizeof *all);
+    fan_out(store->env, "kv warning", send_warning, all, count, sizeof *all);
     for (size_t i = 0; i < count; i++) {
         struct loan *l;
 
         *ts = MAX(*ts, all[i].ts);
-        if (all[i].ts == 0 && (l = loan_find(kv, all[i].node, all[i].request.id)) != NULL)
+        if (all[i].ts == 0 && (l = loan_find(store, all[i].node, all[i].request.id)) != NULL)
             l->is_broken = true;
     }
-    metric_add(&kv->loan_metrics.warnings, count);
+    metric_add(&store->metrics.warnings, count);
 }
 
-static void MAY_YIELD warn_borrowers(struct kv *kv, const struct latch *latch, hlc_ts *ts)
+static void MAY_YIELD warn_borrowers(struct kv_store *store, const struct latch *latch, hlc_ts *ts)
 {
     SCOPED(arena) struct arena *a = NULL;
     struct warning             *all = NULL;
     size_t                      count = 0;
-    uint64_t                    now_us = env_mono_us(kv->env);
+    uint64_t                    now_us = env_mono_us(store->env);
 
-    LIST_FOR_EACH (it, &kv->loans) {
+    LIST_FOR_EACH (it, &store->loans) {
         struct loan *l = CONTAINER_OF(it, struct loan, link);
 
         if (l->is_broken || !latch_covers(latch, l->span.start, l->span.end))
             continue;
         if (now_us >= l->until_us && *ts > l->limit) {
-            l->has_gap = !loan_has_bug(kv, LOAN_BUG_NO_GAP);
+            l->has_gap = !loan_has_bug(&store->options, LOAN_BUG_NO_GAP);
             continue;
         }
         if (a == NULL) {
-            a = arena_new(env_heap(kv->env), NULL);
-            all = ARENA_ARRAY(a, struct warning, kv->loan_count);
+            a = arena_new(env_heap(store->env), NULL);
+            all = ARENA_ARRAY(a, struct warning, store->loan_count);
         }
-        all[count] = (struct warning){.kv = kv, .arena = a};
+        all[count] = (struct warning){.store = store, .arena = a};
         warning_init(&all[count++], l, latch, *ts);
     }
     if (count > 0)
-        send_all(kv, all, count, ts);
+        send_all(store, all, count, ts);
 }
 
 /* When the last broken loan of the latch's keys runs out; 0: there is none. */
@@ -223,49 +225,50 @@ static uint64_t broken_until_us(const struct list *loans, const struct latch *la
 
 status loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts)
 {
-    struct kv *kv = ctx;
-    uint64_t   until_us, now_us;
+    struct kv_store *store = ctx;
+    uint64_t         until_us, now_us;
 
-    if (LIKELY(kv->loan_count == 0 && list_empty(&kv->presumed)))
+    if (LIKELY(store->loan_count == 0 && list_empty(&store->presumed)))
         return STATUS_OK;
-    end_expired(kv);
-    warn_borrowers(kv, latch, ts);
-    until_us = broken_until_us(&kv->loans, latch);
-    until_us = MAX(until_us, broken_until_us(&kv->presumed, latch));
-    if (until_us == 0 || loan_has_bug(kv, LOAN_BUG_NO_WAIT))
+    end_expired(store);
+    warn_borrowers(store, latch, ts);
+    until_us = broken_until_us(&store->loans, latch);
+    until_us = MAX(until_us, broken_until_us(&store->presumed, latch));
+    if (until_us == 0 || loan_has_bug(&store->options, LOAN_BUG_NO_WAIT))
         return STATUS_OK;
-    metric_add(&kv->loan_metrics.waits, 1);
-    while ((now_us = env_mono_us(kv->env)) < until_us)
-        TRY_RETURN(env_sleep_us(kv->env, until_us - now_us));
-    end_expired(kv);
+    metric_add(&store->metrics.waits, 1);
+    while ((now_us = env_mono_us(store->env)) < until_us)
+        TRY_RETURN(env_sleep_us(store->env, until_us - now_us));
+    end_expired(store);
     return STATUS_OK;
 }
 
 /* ---- lending ---- */
 
 /* NULL: it is refused. */
-static struct loan *begin_or_renew(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span)
+static struct loan *begin_or_renew(struct kv_store *store, uint64_t node, uint64_t id,
+                                   struct kv_span span)
 {
-    struct loan *l = loan_find(kv, node, id);
+    struct loan *l = loan_find(store, node, id);
 
     if (l != NULL)
         return !l->is_broken && slice_eq(l->span.start, span.start) &&
                        slice_eq(l->span.end, span.end)
                    ? l
                    : NULL;
-    end_expired(kv);
-    if (kv->loan_count >= LOANS_MAX)
+    end_expired(store);
+    if (store->loan_count >= LOANS_MAX)
         return NULL;
-    l = loan_new(kv, node, span.start, span.end);
+    l = loan_new(store, node, span.start, span.end);
     l->id = id;
     l->has_gap = true;
     return l;
 }
 
-static void lend(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span,
+static void lend(struct kv_store *store, uint64_t node, uint64_t id, struct kv_span span,
                  Linera__Loan__Answer *out)
 {
-    const struct evaluator *e = kv->evaluator;
+    const struct evaluator *e = store->evaluator;
     struct range_lease      lease;
     struct range_copy       copy;
     struct loan            *l;
@@ -273,15 +276,15 @@ static void lend(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span,
 
     /* Records of an earlier lease get their latches without a warning. */
     if (!list_empty(&e->restoring) ||
-        replicator_find(kv->replicator, span.start, &lease, &leader) != RANGE_HERE ||
+        replicator_find(store->replicator, span.start, &lease, &leader) != RANGE_HERE ||
         span_ends_before(lease.end, span.end) ||
-        !replicator_copy(kv->replicator, span.start, &copy) ||
-        (l = begin_or_renew(kv, node, id, span)) == NULL)
+        !replicator_copy(store->replicator, span.start, &copy) ||
+        (l = begin_or_renew(store, node, id, span)) == NULL)
         return;
     if (l->has_gap)
         l->since = e->latches.next_serial;
     l->has_gap = false;
-    extend(kv, l);
+    extend(store, l);
     out->ts = l->limit;
     out->range_id = lease.range_id;
     out->term = lease.term;
@@ -291,8 +294,8 @@ static void lend(struct kv *kv, uint64_t node, uint64_t id, struct kv_span span,
     out->certain_from = e->certain_from;
 }
 
-static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                         struct arena *a, ProtobufCMessage **answer)
+status loan_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                  struct arena *a, ProtobufCMessage **answer)
 {
     const Linera__Loan__Request *q = (const Linera__Loan__Request *)request;
     Linera__Loan__Answer        *out = ARENA_NEW(a, Linera__Loan__Answer);
@@ -301,7 +304,7 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
     linera__loan__answer__init(out);
     *answer = &out->base;
     if (q->warning != NULL)
-        return borrower_heed(ctx, q->id, q->warning, a, out);
+        return warning_serve(ctx, q->id, q->warning, a, out);
     if (q->borrow != NULL)
         span = (struct kv_span){pb_slice(q->borrow->start), pb_slice(q->borrow->end)};
     if (slice_cmp(span.start, span.end) >= 0 ||
@@ -309,21 +312,4 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
         return status_new(ST_PROTOCOL_VIOLATION, "a request for a loan has no span");
     lend(ctx, from->node_id, q->id, span, out);
     return STATUS_OK;
-}
-
-void loans_start(struct kv *kv)
-{
-    if (!kv_is_alone(kv))
-        rpc_on_call(kv->options.rpc, RPC_LOAN, &linera__loan__request__descriptor, on_request, kv);
-}
-
-void loans_stop(struct kv *kv)
-{
-    if (!kv_is_alone(kv))
-        rpc_off(kv->options.rpc, RPC_LOAN);
-}
-
-const struct loan_metrics *kv_loan_metrics(const struct kv *kv)
-{
-    return &kv->loan_metrics;
 }

@@ -20,62 +20,13 @@
 
 struct load;
 
-/* Planted bugs, for eval_options.bugs. Each leaves out a step. Only where LINERA_DEBUG is. */
-enum stage_bug {
-    STAGE_BUG_NO_PROOF = 1 << 0,     /* a part that was pushed does not prove the reads */
-    STAGE_BUG_NO_CONFIRM = 1 << 1,   /* the locks are not confirmed */
-    STAGE_BUG_OWN_TS = 1 << 2,       /* a part commits at its own timestamp */
-    STAGE_BUG_NO_VALUES = 1 << 3,    /* reads pass an open latch without its values */
-    STAGE_BUG_NO_RESTORE = 1 << 4,   /* a new leaseholder does not latch staged parts */
-    STAGE_BUG_NO_REFUSAL = 1 << 5,   /* a part that was found missing is staged later */
-    STAGE_BUG_NO_MARKER = 1 << 6,    /* a resolved part leaves no marker */
-    STAGE_BUG_EARLY_FORGET = 1 << 7, /* markers go before all parts are resolved */
-    STAGE_BUG_NO_FOLLOW = 1 << 8,    /* recovery looks at one part only */
-    STAGE_BUG_NO_PROBE = 1 << 9,     /* a lost answer counts as "not committed" */
-    STAGE_BUG_NO_ORDER = 1 << 10,    /* a write that has passed a latch goes before its versions */
-};
-
 /* ---- staging ---- */
 
-struct stage_piece {
-    slice batch; /* of the share's */
-    bool  is_staged;
-};
-
-enum stage_result {
-    STAGE_MOVED,    /* nothing was done: some key's lease is not here */
-    STAGE_BUSY,     /* nothing was done: a latch is in the way */
-    STAGE_PROPOSED, /* see the pieces; one that is not staged never will be by this request */
-    STAGE_COMMITTED /* all are staged, and there are no other parts */
-};
-
-/* The writes of a transaction that go to one store: puts and deletes in order of key. */
-struct stage_share {
-    uint64_t            txn_id;
-    slice               batch;
-    const uint64_t     *fresh; /* ascending positions of the keys that have no version yet */
-    size_t              fresh_count;
-    const slice        *others; /* first keys of other parts, through which all can be reached */
-    size_t              other_count;
-    hlc_ts              begun; /* before any part was staged */
-    hlc_ts              ts;    /* in: the lowest that will do, 0: now. Out: that of the parts */
-    /* Above `proved_ts` the reads must be proved from `read_ts` on. NULL: there are none. */
-    hlc_ts              read_ts, proved_ts;
-    eval_prove_fn      *prove;
-    eval_confirm_fn    *confirm;
-    void               *prove_arg; /* of both */
-    struct load        *load;      /* may be NULL */
-    struct arena       *arena;     /* for the pieces */
-    /* Results. */
-    enum stage_result   result;
-    struct stage_piece *pieces;
-    size_t              piece_count;
-    bool                pushed, refreshed;
-};
-
 /* Cut the share into parts and stage them all at once. Waits for latches only if there are no other
- * parts. OUTCOME_UNKNOWN: all may be staged. After any other error some part never will be. */
-status MAY_YIELD stage_share(struct evaluator *e, struct stage_share *s) MUST_CHECK;
+ * parts. OUTCOME_UNKNOWN: all may be staged. After any other error some part never will be.
+ * `load` may be NULL. */
+status MAY_YIELD stage_share(struct evaluator *e, struct stage_share *s, struct load *load)
+    MUST_CHECK;
 
 /* ---- verdicts ---- */
 
@@ -97,19 +48,10 @@ void MAY_YIELD stage_write_pending(struct evaluator *e);
 
 /* All parts are resolved, and the coordinator knows the verdict: drop the markers here. */
 void stage_forget(struct evaluator *e, uint64_t txn_id);
-/* All parts are resolved, but the coordinator may ask for EVAL_DECISION_US. */
+/* All parts are resolved, but the coordinator may ask for KV_DECISION_US. */
 void stage_note_told(struct evaluator *e, uint64_t txn_id);
 
 /* ---- recovery ---- */
-
-enum stage_finding { STAGE_IS_MISSING, STAGE_IS_STAGED, STAGE_IS_COMMITTED };
-
-struct stage_probe {
-    enum stage_finding finding;
-    hlc_ts             ts;
-    slice             *others;
-    size_t             other_count;
-};
 
 /* What there is of the part at `key`, in `a`. A part that is missing can no longer be staged.
  * Counts only if the lease is held afterwards. SERIALIZATION, OUTCOME_UNKNOWN: ask again. */

@@ -430,7 +430,7 @@ static bool needs_recovery(const struct staged *p, hlc_ts now, uint64_t min_age_
 static bool has_expired(const struct staged *p, hlc_ts now)
 {
     return (p->state == PART_REFUSED || (p->state == PART_COMMITTED && p->is_told)) &&
-           !is_pending(p) && is_older(p, now, EVAL_DECISION_US);
+           !is_pending(p) && is_older(p, now, KV_DECISION_US);
 }
 
 struct stage_leftover *stage_leftovers(struct evaluator *e, uint64_t min_age_us, struct arena *a,

@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "base/heap.h"
 #include "hlc/hlc.h"
+#include "kv/options.h"
 
 struct tscache;
 
@@ -18,11 +19,6 @@ struct tscache;
 struct tscache_entry {
     hlc_ts   ts;
     uint64_t owner;
-};
-
-struct tscache_options {
-    uint32_t point_slots; /* a power of two; 0: 65,536 slots of 16 bytes */
-    uint32_t page_spans;  /* boundaries in one page; 0: 8,192 */
 };
 
 /* `low_water`: no key was read above it before. `options` may be NULL. */

@@ -1,7 +1,6 @@
 #include "sql/session/activity.h"
 
 #include "kv/kv.h"
-#include "kv/lock/lock_table.h"
 #include "sql/session/session_internal.h"
 
 enum { KEY_PREFIX_MAX = 32 }; /* holds a descriptor's key, and the table and index of a row's */
@@ -96,10 +95,10 @@ static size_t describe_locks(struct arena *a, struct sql_server *server, size_t 
     return count - m->n_locks;
 }
 
-static void describe_waits(struct arena *a, const struct lock_table *table, Sessions__Answer *m)
+static void describe_waits(struct arena *a, const struct kv *kv, Sessions__Answer *m)
 {
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), NULL);
-    const struct lock_edge     *edges = lock_table_edges(table, scratch, &m->n_waits);
+    const struct lock_edge     *edges = kv_list_waits(kv, scratch, &m->n_waits);
 
     m->waits = ARENA_ARRAY(a, Sessions__Wait *, m->n_waits);
     for (size_t i = 0; i < m->n_waits; i++) {
@@ -113,9 +112,9 @@ static void describe_waits(struct arena *a, const struct lock_table *table, Sess
 Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
                                     const Sessions__Query *q, size_t locks_max)
 {
-    const struct lock_table *table = eval_locks(kv_evaluator(txn_system_kv(server->txns)));
-    bool                     has_waiters = lock_table_waiter_count(table) > 0;
-    Sessions__Answer        *m = ARENA_NEW(a, Sessions__Answer);
+    const struct kv  *kv = txn_system_kv(server->txns);
+    bool              has_waiters = kv_waiter_count(kv) > 0;
+    Sessions__Answer *m = ARENA_NEW(a, Sessions__Answer);
 
     sessions__answer__init(m);
     if (q->log_position != 0)
@@ -127,7 +126,7 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
     else if (q->contended_locks && has_waiters)
         (void)describe_locks(a, server, 0, m);
     if (q->waits && has_waiters)
-        describe_waits(a, table, m);
+        describe_waits(a, kv, m);
     return m;
 }
 

@@ -6,6 +6,8 @@
 #include "kv/store/eval_internal.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
+#include "kv/store/inspect.h"
+#include "kv/store/kv_store.h"
 #include "range/keys.h"
 #include "range/threshold.h"
 #include "txn/txn.h"
@@ -201,7 +203,7 @@ static void read_private(struct world *w, struct arena *a)
 
 static uint64_t borrowed_reads(const struct world *w, uint64_t node)
 {
-    return metric_get(&kv_loan_metrics(w->kv[node])->reads);
+    return kv_loan_reads(w->kv[node]);
 }
 
 /* ---- changes of the range ---- */
@@ -475,7 +477,7 @@ static void presume_many(struct world *w, struct arena *a)
 
     (void)a;
     for (int i = 0; i < 50000; i++)
-        loans_presume(w->kv[w->node], GONE, KEPT);
+        loans_presume(gateway_store(w->kv[w->node]), GONE, KEPT);
     assert_in_range(clock() - from, 0, CLOCKS_PER_SEC); /* all pairs take a hundred times longer */
 }
 
@@ -488,7 +490,7 @@ static void many_leases(void **state)
     (void)at(&w, 1, presume_many);
     (void)at(&w, 3, borrow);
     (void)at(&w, 1, write_rows);
-    assert_true(list_empty(&w.kv[1]->presumed));
+    assert_true(list_empty(&gateway_store(w.kv[1])->presumed));
     sim_free(w.c.sim);
 }
 

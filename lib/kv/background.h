@@ -1,0 +1,25 @@
+/* lib/kv/background.h: the fibers of a store or a gateway that nobody joins, and their end. */
+#ifndef LINERA_KV_BACKGROUND_H
+#define LINERA_KV_BACKGROUND_H
+
+#include "env/env.h"
+
+struct background {
+    struct env     *env;
+    size_t          count; /* of running fibers */
+    bool            is_stopping;
+    struct env_cond stop, ended;
+};
+
+void           background_init(struct background *b, struct env *env);
+/* Start a fiber that ends with background_end(); false: there is no memory for it. */
+bool           background_start(struct background *b, const char *name, env_fn *fn, void *arg);
+void           background_end(struct background *b);
+/* Sleep for `us`, or until background_stop(). */
+void MAY_YIELD background_pause(struct background *b, uint64_t us);
+/* Set `is_stopping`, and end all pauses. */
+void           background_stop(struct background *b);
+/* Wait until no fiber runs. Not cancellable. */
+void MAY_YIELD background_await(struct background *b);
+
+#endif

@@ -1,0 +1,23 @@
+#include "kv/bulk_protocol.h"
+
+#include "storage/batch.h"
+
+slice batch_take_below(slice *encoded, slice end)
+{
+    slice           all = *encoded, rest = *encoded;
+    struct batch_op op;
+
+    while (batch_take_op(&rest, &op) && slice_cmp(op.key, end) < 0)
+        *encoded = rest;
+    return slice_make(all.data, all.size - encoded->size);
+}
+
+slice batch_take_size(slice *encoded, size_t size)
+{
+    slice           all = *encoded;
+    struct batch_op op;
+
+    while (all.size - encoded->size < size && batch_take_op(encoded, &op))
+        ;
+    return slice_make(all.data, all.size - encoded->size);
+}

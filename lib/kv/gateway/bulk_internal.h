@@ -1,0 +1,48 @@
+/* lib/kv/gateway/bulk_internal.h: what the gateway's bulk_*.c files share.
+ *
+ * Records and staged writes are versions in a storage that no table has:
+ *
+ *     05 <BULK_STORAGE> <0> <transaction u64>         Bulk__Record
+ *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a batch; in order of key */
+#ifndef LINERA_KV_GATEWAY_BULK_INTERNAL_H
+#define LINERA_KV_GATEWAY_BULK_INTERNAL_H
+
+#include "kv/bulk.h"
+#include "kv/bulk_protocol.h"
+#include "kv/gateway/gateway.h"
+
+#define BULK_STORAGE UINT64_MAX
+
+struct bulk {
+    struct kv        *kv;
+    struct fiber     *sweeper;
+    enum bulk_bug     bug;
+    struct bulk_stats stats;
+};
+
+static inline bool bulk_has_bug(const struct bulk *b, enum bulk_bug bug)
+{
+    return PLANTED(b->bug == bug);
+}
+
+/* ---- bulk_call.c ---- */
+
+Bulk__Request    bulk_request(Bulk__Request__Kind kind, uint64_t txn_id, struct kv_span span);
+/* Have the request served by its leaseholder; as leaseholder_call(). The answer's `resume` is
+ * above the request's start. */
+status MAY_YIELD bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a,
+                           const Bulk__Answer **out) MUST_CHECK;
+
+/* ---- bulk_finish.c ---- */
+
+/* In `a`. */
+slice bulk_record_key(struct arena *a, uint64_t txn_id);
+slice bulk_staged_key(struct arena *a, uint64_t txn_id, uint64_t number);
+
+/* Apply what the transaction has staged if `record` says that it has committed, at `ts`. Otherwise
+ * take its writes back. Then delete the record. `t` does the reads. After an error the record
+ * stays, and the work may be done again. */
+status MAY_YIELD bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id,
+                             const Bulk__Record *record, hlc_ts ts) MUST_CHECK;
+
+#endif

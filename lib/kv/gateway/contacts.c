@@ -1,0 +1,143 @@
+/* A transaction has a *contact* for each other store that it has used. Once it takes locks there, it
+ * is a visitor of that store (store/kv_visit.c), which keeps the locks as long as the gateway's
+ * reports name the transaction. */
+#include "base/codec.h"
+#include "kv/gateway/gateway.h"
+
+struct kv_contact *contact_get(const struct kv_txn *t, uint64_t node)
+{
+    struct kv_contact *c = t->contacts;
+
+    while (c != NULL && c->node != node)
+        c = c->next;
+    return c;
+}
+
+struct kv_contact *contact_add(struct kv *kv, struct kv_txn *t, uint64_t node, slice key)
+{
+    struct kv_contact *c = contact_get(t, node);
+
+    if (c != NULL)
+        return c;
+    if (t->contacts == NULL)
+        list_push_back(&kv->travellers, &t->link);
+    c = heap_must_alloc(env_heap(kv->env), 1, sizeof *c + key.size);
+    c->node = node;
+    if (key.size > 0)
+        memcpy(c + 1, key.data, key.size);
+    c->key = slice_make((const char *)(c + 1), key.size);
+    c->next = t->contacts;
+    t->contacts = c;
+    return c;
+}
+
+void kv_save_observed(const struct kv_txn *t, struct buf *out)
+{
+    buf_reset(out);
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->snapshot != t->snapshot)
+            continue;
+        buf_put_varint(out, c->node);
+        buf_put_varint(out, c->observed);
+    }
+}
+
+void kv_restore_observed(struct kv_txn *t, slice saved)
+{
+    uint64_t node, observed;
+
+    t->snapshot++;
+    while (take_varint(&saved, &node) && take_varint(&saved, &observed)) {
+        struct kv_contact *c = contact_get(t, node);
+
+        if (c == NULL)
+            continue;
+        c->observed = observed;
+        c->snapshot = t->snapshot;
+    }
+}
+
+void say_ended(struct kv *kv, uint64_t node, uint64_t txn_id)
+{
+    Kv__End m;
+
+    kv__end__init(&m);
+    m.n_ended = 1;
+    m.ended = &txn_id;
+    (void)rpc_send(kv->options.rpc, node, RPC_KV_END, &m.base); /* lost: the next report says it */
+}
+
+void contacts_end(struct kv *kv, struct kv_txn *t)
+{
+    for (struct kv_contact *c = t->contacts, *next; c != NULL; c = next) {
+        next = c->next;
+        if (c->locks)
+            say_ended(kv, c->node, t->owner.id);
+        heap_free(c);
+    }
+    if (t->contacts != NULL)
+        list_remove(&t->link);
+    t->contacts = NULL;
+}
+
+void contacts_undo(struct kv *kv, const struct kv_txn *t, uint32_t stage)
+{
+    Kv__Undo undo;
+    Kv__End  m;
+
+    kv__undo__init(&undo);
+    undo.txn_id = t->owner.id;
+    undo.from = stage;
+    undo.to = t->owner.stage;
+    kv__end__init(&m);
+    m.undo = &undo;
+    for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
+        if (c->locks)
+            (void)rpc_send(kv->options.rpc, c->node, RPC_KV_END, &m.base);
+    }
+}
+
+static void report_to(struct kv *kv, uint64_t node, hlc_ts oldest)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    Kv__End                     m;
+    size_t                      count = 0;
+
+    kv__end__init(&m);
+    m.is_report = true;
+    m.number = kv->reports;
+    m.oldest_read = oldest;
+    LIST_FOR_EACH (it, &kv->travellers)
+        count++;
+    m.alive = ARENA_ARRAY(a, uint64_t, count + 1);
+    LIST_FOR_EACH (it, &kv->travellers) {
+        const struct kv_txn     *t = CONTAINER_OF(it, struct kv_txn, link);
+        const struct kv_contact *c = contact_get(t, node);
+
+        if (c != NULL && c->locks)
+            m.alive[m.n_alive++] = t->owner.id;
+    }
+    (void)rpc_send(kv->options.rpc, node, RPC_KV_END, &m.base);
+}
+
+void contacts_report(struct kv *kv)
+{
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   count = kv_nodes(kv, nodes, KV_NODES_MAX);
+    hlc_ts   oldest = gateway_oldest_read(kv);
+
+    kv->reports++;
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] != kv->options.node_id)
+            report_to(kv, nodes[i], oldest);
+    }
+}
+
+bool gateway_runs(const struct kv *kv, uint64_t txn_id)
+{
+    LIST_FOR_EACH (it, &kv->travellers) {
+        if (CONTAINER_OF(it, struct kv_txn, link)->owner.id == txn_id)
+            return true;
+    }
+    return false;
+}

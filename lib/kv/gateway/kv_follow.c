@@ -1,0 +1,89 @@
+/* The locks of this node's transactions follow the leases that a store has announced
+ * (store/kv_announce.c). */
+#include "base/sort.h"
+#include "kv/gateway/claims.h"
+
+static int compare_start(const void *item, const void *key, void *ctx)
+{
+    const Kv__NewLease *const *x = item;
+
+    (void)ctx;
+    return slice_cmp(pb_slice((*x)->start), *(const slice *)key) <= 0 ? -1 : 1;
+}
+
+const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
+{
+    size_t upto =
+        sort_lower_bound(m->leases, m->n_leases, sizeof(Kv__NewLease *), &key, compare_start, NULL);
+    const Kv__NewLease *l = upto > 0 ? m->leases[upto - 1] : NULL;
+
+    return l != NULL && key_is_below(key, pb_slice(l->end)) ? l : NULL;
+}
+
+/* The former leaseholder may have granted a lock whose answer is still on its way. */
+static void warn_requests(struct kv *kv, const Kv__Announce *m)
+{
+    LIST_FOR_EACH (it, &kv->travellers) {
+        const struct kv_txn *t = CONTAINER_OF(it, struct kv_txn, link);
+        struct lock_errand  *e = t->errand;
+        const Kv__NewLease  *l = e != NULL ? announcement_find(m, e->key) : NULL;
+
+        if (l != NULL)
+            e->announced = (struct lease_id){l->range_id, l->term, VERSION_UNKNOWN};
+        if (t->batch != NULL)
+            batch_warn(t->batch, m);
+    }
+}
+
+/* The transactions whose claims follow the leases. Each advisory lock is one, so a few fibers share
+ * them: a fiber each, here and at the leaseholder, would take gigabytes of stacks. */
+struct followers {
+    struct kv          *kv;
+    uint64_t            node;
+    const Kv__Announce *message;
+    struct claims     **all; /* pinned */
+    size_t              count, capacity, next, followed;
+};
+
+static void follower_main(struct env *env, void *arg)
+{
+    struct followers *f = arg;
+
+    (void)env;
+    while (f->next < f->count) {
+        status st = claims_follow(f->kv, f->all[f->next++], f->node, f->message);
+
+        f->followed += st_ok(st);
+        st_clear(st);
+    }
+}
+
+status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
+{
+    enum { FIBERS_MAX = 64 };
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct followers            f = {.kv = kv, .node = node, .message = m};
+    struct fiber               *fibers[FIBERS_MAX] = {NULL};
+
+    warn_requests(kv, m);
+    blankets_hear(kv, m);
+    LIST_FOR_EACH (it, &kv->claimants) {
+        struct claims *c = CONTAINER_OF(it, struct claims, link);
+
+        if (!claims_may_follow(c, m))
+            continue;
+        ARENA_GROW(a, f.all, f.count, f.capacity);
+        f.all[f.count++] = c;
+        claims_pin(c);
+    }
+    for (size_t i = 0; i < MIN(f.count, (size_t)FIBERS_MAX); i++)
+        st_clear(env_spawn(kv->env, "kv reclaim", follower_main, &f, &fibers[i]));
+    for (size_t i = 0; i < FIBERS_MAX; i++) {
+        if (fibers[i] != NULL)
+            fiber_join(fibers[i]);
+    }
+    for (size_t i = 0; i < f.count; i++)
+        claims_unpin(f.all[i]);
+    return f.followed == f.count ? STATUS_OK
+                                 : status_new(ST_CONNECTION_REFUSED, "could not reclaim all locks");
+}

@@ -1,0 +1,231 @@
+/* The life of a gateway, and what it does for the layers above beside transactions. */
+#include "base/assert.h"
+#include "kv/clocks.pb-c.h"
+#include "kv/gateway/claims.h"
+#include "kv/load.h"
+
+enum { PATIENCE_US = 10 * 1000 * 1000, PROMISE_US = 10 * 1000 };
+
+/* ---- opening ---- */
+
+static void upkeep_main(struct env *env, void *arg)
+{
+    struct kv *kv = arg;
+
+    (void)env;
+    while (!kv->background.is_stopping) {
+        contacts_report(kv);
+        grants_upkeep(kv);
+        background_pause(&kv->background, REPORT_US);
+    }
+}
+
+static void gateway_free(struct kv *kv)
+{
+    blankets_free(kv);
+    borrower_free(kv);
+    routes_free(kv);
+    grants_free(kv);
+    heap_free(kv);
+}
+
+static status meet_others(struct kv *kv)
+{
+    blankets_start(kv);
+    rpc_on_call(kv->options.rpc, RPC_CLOCK, &linera__clocks__poll__descriptor, clocks_serve, kv);
+    return env_spawn(kv->env, "kv reports", upkeep_main, kv, &kv->upkeep);
+}
+
+status kv_open(struct env *env, const struct kv_options *options, struct kv **out)
+{
+    struct kv        *kv = heap_must_alloc(env_heap(env), 1, sizeof *kv);
+    struct kv_options o = *options;
+    status            st;
+
+    if (o.patience_us == 0)
+        o.patience_us = PATIENCE_US;
+    if (o.promise_us == 0)
+        o.promise_us = PROMISE_US;
+    kv->env = env;
+    kv->options = o;
+    kv->options.engine = NULL;
+    kv->options.replicator = NULL;
+    background_init(&kv->background, env);
+    list_init(&kv->travellers);
+    list_init(&kv->claimants);
+    umap_init(&kv->grantors, env_heap(env));
+    env_cond_init(&kv->grants_changed);
+    st = local_open(env, &o, kv, &kv->store);
+    if (!st_ok(st)) {
+        gateway_free(kv);
+        return st;
+    }
+    if (!kv_is_alone(kv))
+        st = meet_others(kv);
+    if (st_ok(st))
+        *out = kv;
+    else
+        kv_close(kv);
+    return st;
+}
+
+void kv_close(struct kv *kv)
+{
+    if (kv == NULL)
+        return;
+    local_await_announcements(
+        kv->store); /* the next leases take only locks that have followed these */
+    blankets_stop(kv);
+    ASSERT(list_empty(&kv->travellers));
+    if (!kv_is_alone(kv))
+        rpc_off(kv->options.rpc, RPC_CLOCK);
+    if (kv->registry != NULL) {
+        metrics_remove(kv->registry, &kv->loan_metrics);
+        metrics_remove(kv->registry, &kv->lock_metrics);
+    }
+    background_stop(&kv->background);
+    local_stop(kv->store); /* first, since its requests start fibers here */
+    if (kv->upkeep != NULL)
+        fiber_join(kv->upkeep);
+    background_await(&kv->background);
+    local_close(kv->store);
+    gateway_free(kv);
+}
+
+/* ---- the node ---- */
+
+struct kv_store *gateway_store(const struct kv *kv)
+{
+    return kv->store;
+}
+
+struct rpc *kv_rpc(const struct kv *kv)
+{
+    return kv->options.rpc;
+}
+
+uint64_t kv_node_id(const struct kv *kv)
+{
+    return kv->options.node_id;
+}
+
+bool kv_is_alone(const struct kv *kv)
+{
+    return kv->options.rpc == NULL;
+}
+
+size_t kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max)
+{
+    return options_nodes(&kv->options, nodes, max);
+}
+
+/* ---- news ---- */
+
+void kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx)
+{
+    kv->system_write = fn;
+    kv->system_write_ctx = ctx;
+}
+
+void gateway_hear_system_write(struct kv *kv, slice key)
+{
+    if (kv->system_write != NULL)
+        kv->system_write(kv->system_write_ctx, key);
+}
+
+void kv_send_hint(struct kv *kv, slice hint)
+{
+    uint64_t nodes[KV_NODES_MAX];
+    size_t   count = kv->options.rpc != NULL ? kv_nodes(kv, nodes, KV_NODES_MAX) : 0;
+    Kv__End  m;
+
+    kv__end__init(&m);
+    m.hint = pb_bytes(hint);
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] != kv->options.node_id)
+            (void)rpc_send(kv->options.rpc, nodes[i], RPC_KV_END, &m.base);
+    }
+}
+
+void kv_on_hint(struct kv *kv, kv_hint_fn *fn, void *ctx)
+{
+    kv->on_hint = fn;
+    kv->on_hint_ctx = ctx;
+}
+
+void gateway_hear_hint(struct kv *kv, slice hint)
+{
+    if (kv->on_hint != NULL)
+        kv->on_hint(kv->on_hint_ctx, hint);
+}
+
+/* ---- garbage collection ---- */
+
+hlc_ts gateway_oldest_read(const struct kv *kv)
+{
+    return kv->oldest_read != NULL ? kv->oldest_read(kv->oldest_read_ctx) : HLC_TS_MAX;
+}
+
+status kv_gc_start(struct kv *kv, kv_oldest_read_fn *oldest, void *ctx)
+{
+    kv->oldest_read = oldest;
+    kv->oldest_read_ctx = ctx;
+    return local_gc_start(kv->store);
+}
+
+void kv_gc_stop(struct kv *kv)
+{
+    local_gc_stop(kv->store);
+    kv->oldest_read = NULL;
+}
+
+/* ---- figures ---- */
+
+void kv_work(const struct kv *kv, struct kv_work *out)
+{
+    struct local_work store = local_work(kv->store);
+
+    *out = (struct kv_work){.locks = store.locks,
+                            .waiters = store.waiters,
+                            .latches = store.latches,
+                            .prepared = store.prepared,
+                            .visitors = store.visitors,
+                            .background = store.background + kv->background.count};
+    LIST_FOR_EACH (it, &kv->travellers)
+        out->travellers++;
+}
+
+struct lock_edge *kv_list_waits(const struct kv *kv, struct arena *a, size_t *count)
+{
+    return local_list_waits(kv->store, a, count);
+}
+
+size_t kv_waiter_count(const struct kv *kv)
+{
+    return local_waiter_count(kv->store);
+}
+
+uint64_t kv_loan_reads(const struct kv *kv)
+{
+    return metric_get(&kv->loan_metrics.reads);
+}
+
+void kv_set_load(struct kv *kv, struct load *l)
+{
+    local_set_load(kv->store, l);
+}
+
+void kv_register_metrics(struct kv *kv, struct metrics *m)
+{
+#define X(...) METRIC_DESC(struct borrower_metrics, __VA_ARGS__)
+    static const struct metric_desc loans[] = {BORROWER_METRICS(X)};
+#undef X
+#define X(...) METRIC_DESC(struct lock_metrics, __VA_ARGS__)
+    static const struct metric_desc locks[] = {LOCK_METRICS(X)};
+#undef X
+
+    kv->registry = m;
+    metrics_add(m, loans, ARRAY_LEN(loans), &kv->loan_metrics, NULL);
+    local_register_metrics(kv->store, m);
+    metrics_add(m, locks, ARRAY_LEN(locks), &kv->lock_metrics, NULL);
+}

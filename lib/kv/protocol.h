@@ -1,0 +1,21 @@
+/* lib/kv/protocol.h: the parts of kv.proto that a gateway and a store both write and read. */
+#ifndef LINERA_KV_PROTOCOL_H
+#define LINERA_KV_PROTOCOL_H
+
+#include "kv/kv.pb-c.h"
+#include "kv/request.h"
+#include "range/pb.h"
+
+void                 put_span(Kv__Span *out, slice start, slice end);
+Kv__Span           **put_spans(struct arena *a, const struct kv_span *spans, size_t count);
+ProtobufCBinaryData *put_keys(struct arena *a, const slice *keys, size_t count);
+/* The keys are borrowed. */
+slice               *take_keys(struct arena *a, const ProtobufCBinaryData *keys, size_t count);
+
+/* A key of the range that has the keys right below `end`, most likely. A reverse scan goes there. */
+slice key_below(struct arena *a, slice end);
+
+/* The error for locks that are not where a request has expected them. */
+status locks_have_moved(void) MUST_CHECK;
+
+#endif

@@ -1,0 +1,13 @@
+#include "kv/store/inspect.h"
+
+#include "kv/store/kv_store.h"
+
+struct evaluator *kv_evaluator(const struct kv *kv)
+{
+    return gateway_store(kv)->evaluator;
+}
+
+uint64_t kv_loan_warnings(const struct kv *kv)
+{
+    return metric_get(&gateway_store(kv)->metrics.warnings);
+}

@@ -1,0 +1,268 @@
+/* lib/kv/store/kv_store.h: the state of a store, and what the files around the evaluator share.
+ *
+ * open.c        its life, and the events of its leases
+ * kv_local.c    what it answers, whoever asks; local_locks.c has the requests about locks
+ * kv_serve.c    the requests of kv.proto; batch_serve.c and stage_serve.c have some of them
+ * kv_visit.c    transactions of other nodes that hold locks here
+ * kv_recover.c  commits whose coordinator is gone
+ * kv_deadlock.c deadlocks over several stores
+ * ../kv_locks.h, ../loan.h, ../blanket.h and ../bulk_protocol.h list the other files. */
+#ifndef LINERA_KV_STORE_KV_STORE_H
+#define LINERA_KV_STORE_KV_STORE_H
+
+#include "base/hmap.h"
+#include "kv/background.h"
+#include "kv/store/eval.h"
+#include "kv/to_gateway.h"
+#include "kv/to_store.h"
+#include "range/keys.h"
+
+enum { RELEASE_BATCH = 4096 }; /* locks released between two yields */
+
+/* A transaction of another node that holds locks here, or has. */
+struct visitor {
+    struct list       link;
+    struct lock_owner owner;
+    uint64_t          visit; /* differs for each that this store ever had */
+    struct rpc_peer   gateway;
+    struct fiber     *fiber; /* that serves a request of it now */
+    struct env_cond   idle;
+    size_t            users; /* fibers that use it across a yield */
+    bool              ended;
+    bool              is_blanket; /* it is no transaction: blanket.h */
+    struct buf        writes;     /* that came in pieces */
+    uint64_t first_report;        /* of its gateway that can know of it; 0: they have no numbers */
+};
+
+/* A gateway of the previous release keeps no claims: its locks end with their lease. */
+static inline bool visitor_has_claims(const struct visitor *v)
+{
+    return v->first_report != 0;
+}
+
+/* What another node has reported about its transactions. */
+struct remote_gateway {
+    struct rpc_peer peer;
+    uint64_t        heard_us;
+    hlc_ts          oldest_read;  /* 0 until its first report */
+    uint64_t        claimed_us;   /* when it last reclaimed locks */
+    uint64_t        kept_from;    /* its locks of earlier eras were released */
+    bool            is_dismissed; /* it has been silent since then */
+    bool            is_old;       /* of the previous release */
+};
+
+#define LENDER_METRICS(X)                                                                          \
+    X(COUNTER, warnings, "loan_warnings_total", "Writes that were announced to such followers.")   \
+    X(COUNTER, waits, "loan_waits_total", "Writes that waited for a loan to run out.")
+
+struct lender_metrics {
+    LENDER_METRICS(METRIC_FIELD)
+};
+
+struct kv_store {
+    struct env        *env;
+    struct kv_options  options;
+    struct kv         *gateway; /* of this node: to_gateway.h */
+    struct replicator *replicator;
+    struct evaluator  *evaluator;
+    struct meta_index *meta_index; /* NULL: this node is alone */
+    struct load       *load;       /* NULL: work is not counted */
+    uint64_t           opened_us;
+    struct fiber      *upkeep;
+    struct background  background;
+    bool               recovering, recovers_again, searching;
+
+    /* kv_visit.c */
+    struct umap visitors; /* by transaction */
+    struct list visitor_list;
+    uint64_t    visit_last;
+    struct umap gateways;      /* struct remote_gateway, by node */
+    bool        has_old_peers; /* see local_has_old_peers() */
+
+    /* kv_locks.h */
+    uint64_t        era;
+    struct tenure **tenures;
+    size_t          tenure_count, tenure_capacity;
+    size_t          collecting; /* leases that grant no locks yet */
+    struct env_cond tenures_changed;
+    struct round   *next_round;  /* leases that are not announced yet */
+    struct list     open_rounds; /* that one, and those that still wait for gateways */
+    size_t          rounds;      /* under way */
+    size_t          recalls;     /* of blankets, under way */
+
+    /* loan.h */
+    struct list           loans; /* to other nodes, without the presumed ones */
+    size_t                loan_count;
+    struct list           presumed; /* loans of leases that have just begun, oldest first */
+    struct lender_metrics metrics;
+    struct metrics       *registry; /* that shows them; may be NULL */
+
+    /* bulk_serve.c */
+    struct list     passes;
+    struct env_cond pass_left;
+    enum bulk_bug   bulk_bug;
+    uint64_t        fences, condensed, void_tickets; /* as in struct bulk_stats */
+};
+
+static inline bool lease_has(const struct range_lease *lease, slice key)
+{
+    return slice_cmp(key, lease->start) >= 0 && key_is_below(key, lease->end);
+}
+
+/* Whether this store holds the lease of the key. */
+static inline bool find_here(struct kv_store *store, slice key, struct range_lease *lease)
+{
+    uint64_t leader;
+
+    return replicator_find(store->replicator, key, lease, &leader) == RANGE_HERE;
+}
+
+/* ---- open.c ---- */
+
+/* Tell the gateway of the batch's system keys: see kv_on_system_write(). */
+void tell_system_writes(struct kv_store *store, slice encoded);
+
+/* ---- kv_local.c ---- */
+
+/* local_commit() for a write set that has come in a message. Sets c->lease. */
+status MAY_YIELD commit_in_range(struct kv_store *store, struct eval_commit *c, bool *in_pieces,
+                                 bool *moved) MUST_CHECK;
+/* Of the first piece of the span; *resume (in `a`) is where the next begins, empty at the end. */
+status MAY_YIELD first_piece_size(struct kv_store *store, slice start, slice end, struct arena *a,
+                                  uint64_t *size, slice *resume, bool *moved) MUST_CHECK;
+
+/* ---- local_locks.c ---- */
+
+/* Whether the leases of all that `o` has locked are held still, and it has lost nothing. */
+bool locks_hold_here(struct kv_store *store, const struct lock_owner *o);
+/* Drop the locks of the lease. Those of the gateway's transactions become its claims. */
+void locks_hand_over(struct kv_store *store, const struct lease_event *ended);
+
+/* ---- kv_serve.c, batch_serve.c, stage_serve.c ---- */
+
+/* The handlers of RPC_KV and RPC_RANGE_LOOKUP; `ctx` is the store. */
+rpc_call_fn      serve_request, serve_lookup;
+status MAY_YIELD batch_serve(struct kv_store *store, const struct rpc_peer *from,
+                             const Kv__Request *q, const struct kv_read *read, struct arena *a,
+                             Kv__Answer *answer) MUST_CHECK;
+status MAY_YIELD serve_probe(struct kv_store *store, uint64_t txn_id, const Kv__Probe *m,
+                             struct arena *a, Kv__Answer *answer) MUST_CHECK;
+status MAY_YIELD serve_finish(struct kv_store *store, const Kv__Finish *m, struct arena *a,
+                              Kv__Answer *answer) MUST_CHECK;
+
+/* ---- kv_visit.c ---- */
+
+/* Find the visitor of a transaction of another node, or make one. SERIALIZATION: it had one whose
+ * locks are lost. Cancels an earlier request of the transaction that is still served. To be ended
+ * with visitor_leave(). */
+status MAY_YIELD       visitor_enter(struct kv_store *store, const struct rpc_peer *from,
+                                     const Kv__Request *q, struct visitor **out) MUST_CHECK;
+/* Find or make the visitor for a request that does not yield, beside the one that may be running.
+ * NULL: it is being removed. */
+struct visitor        *visitor_meet(struct kv_store *store, const struct rpc_peer *from,
+                                    const Kv__Request *q);
+/* The node was heard just now. */
+struct remote_gateway *remote_gateway_heard(struct kv_store *store, const struct rpc_peer *peer);
+/* With `forget` its locks are released, and it can no longer be found. */
+void MAY_YIELD         visitor_leave(struct kv_store *store, struct visitor *v, bool forget);
+/* Wait for its running request, and forget it. */
+status MAY_YIELD       visitor_expel(struct kv_store *store, uint64_t txn_id) MUST_CHECK;
+
+/* The handler of RPC_KV_END; `ctx` is the store. */
+rpc_message_fn visitors_hear;
+/* Release the locks of silent gateways. If one is alive after all, the new era tells it so. */
+void MAY_YIELD review_gateways(struct kv_store *store);
+/* End all visitors. */
+void MAY_YIELD visitors_stop(struct kv_store *store);
+void           visitors_free(struct kv_store *store);
+/* The oldest timestamp that transactions of other nodes read at, as far as they have said. */
+hlc_ts         visitors_oldest_read(const struct kv_store *store);
+
+/* ---- kv_tenure.c ---- */
+
+/* Begin a new era of this store, and return its number. */
+uint64_t next_era(struct kv_store *store);
+
+/* Returns the era of the new tenure, which grants no lock before tenure_open(). */
+uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e);
+void     tenure_open(struct kv_store *store, slice start, slice end, uint64_t era);
+/* The span continues under the lease of a range that was split off. */
+void     tenure_rename(struct kv_store *store, const struct lease_event *e);
+void     tenure_end(struct kv_store *store, const struct lease_event *e);
+void     tenures_free(struct kv_store *store);
+
+/* Whether locks on `key` must wait; `tenures_changed` is signalled when that ends. */
+bool tenure_is_collecting(const struct kv_store *store, slice key);
+
+/* Judge the claims of a transaction, and give `owner` the locks that pass to this store.
+ * `kept_from` is the era since which the store has kept all locks of that gateway. */
+Kv__Verdicts *tenure_judge(struct kv_store *store, struct lock_owner *owner, uint64_t kept_from,
+                           const Kv__Reclaim *m, struct arena *a);
+
+/* ---- kv_announce.c ---- */
+
+/* Tell all gateways of the lease in the background, then open the tenure of `era` (0: none). */
+void             announce_lease(struct kv_store *store, const struct lease_event *e, uint64_t era);
+/* Start an announcement for which there was no fiber. */
+void             announce_upkeep(struct kv_store *store);
+void             announce_free(struct kv_store *store);
+/* The `is_announcing` of struct replicator_events. */
+bool             announce_is_under_way(void *store, slice start, slice end);
+/* Pass the announcement of another node on to the gateway. */
+status MAY_YIELD announcement_serve(struct kv_store *store, uint64_t node, const Kv__Announce *m)
+    MUST_CHECK;
+
+/* ---- kv_prove.c ---- */
+
+/* Whether the locks of another node's transaction are held now; may ask other stores. */
+bool MAY_YIELD locks_prove(struct kv_store *store, uint64_t gateway, uint64_t txn_id,
+                           const Kv__LockProof *m);
+/* This store's answer to the question; `txn_id` 0: about no transaction in particular. */
+Kv__Confirmed *locks_confirm_here(struct kv_store *store, uint64_t txn_id, const Kv__Confirm *m,
+                                  struct arena *a);
+
+/* ---- kv_recover.c, kv_deadlock.c ---- */
+
+/* Finish commits here whose coordinators are gone, in the background. */
+void recover_leftovers(struct kv_store *store);
+/* If a transaction has waited long here, search for deadlocks over several stores, in the
+ * background. */
+void search_deadlocks(struct kv_store *store);
+
+/* ---- blanket_serve.c ---- */
+
+/* Whether a blanket may stand in the way of the lock. */
+static inline bool blanket_may_conflict(slice key, enum lock_strength strength)
+{
+    return strength > LOCK_SHARE && key.data[0] == KEY_SPACE_SYSTEM;
+}
+
+/* Have the blankets on the key replaced by locks of their transactions. Those of gateways that do
+ * not answer stay, unless `until_gone`. When this returns none was granted since. CANCELLED. */
+status MAY_YIELD blankets_recall(struct kv_store *store, slice key, uint64_t hash, bool until_gone)
+    MUST_CHECK;
+
+/* The handler of RPC_BLANKET; `ctx` is the store. */
+rpc_call_fn blanket_serve;
+
+/* ---- loan_lend.c, loan_read.c ---- */
+
+/* Invariant 3 of loan.h. Does not yield. */
+void             loans_presume(struct kv_store *store, slice start, slice end);
+/* As eval_warn_fn, with the store. */
+status MAY_YIELD loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts) MUST_CHECK;
+/* No write may be running. */
+void             loans_free(struct kv_store *store);
+
+/* The handler of RPC_LOAN; `ctx` is the store. */
+rpc_call_fn      loan_serve;
+/* Answer a Warning, as a follower. */
+status MAY_YIELD warning_serve(struct kv_store *store, uint64_t id, const Linera__Loan__Warning *m,
+                               struct arena *a, Linera__Loan__Answer *out) MUST_CHECK;
+
+/* ---- bulk_serve.c ---- */
+
+/* Forget the tickets that were not used for `idle_us`. */
+void bulk_expire_tickets(struct kv_store *store, uint64_t idle_us);
+
+#endif

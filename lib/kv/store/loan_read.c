@@ -1,0 +1,79 @@
+/* Reads of a follower's replica under the loans of its gateway. They are recorded as a leaseholder's
+ * are, and the answer to a warning tells the writer of them. */
+#include "kv/borrowed_value.h"
+#include "kv/hash.h"
+#include "kv/loan.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/kv_store.h"
+
+/* ---- reads ---- */
+
+/* What an earlier lease of this store has left would be mistaken for the present. */
+static bool has_leftovers(const struct evaluator *e, struct kv_span span)
+{
+    return !list_empty(&e->restoring) ||
+           latches_oldest_serial(&e->latches, span.start, span.end) != e->latches.next_serial;
+}
+
+/* Whether the result of a read counts; consumes `st`. */
+static bool counts(struct kv_store *store, const struct borrowed_read *r, slice key, status st)
+{
+    struct range_copy copy;
+    bool              is_read = st_ok(st);
+
+    st_clear(st);
+    return is_read && replicator_copy(store->replicator, key, &copy) && copy.version == r->version;
+}
+
+bool local_borrowed_get(struct kv_store *store, const struct borrowed_read *r, slice key,
+                        uint64_t hash, struct arena *a, struct engine_value *out)
+{
+    status st;
+
+    if (has_leftovers(store->evaluator, r->span))
+        return false;
+    st = eval_get(store->evaluator, &r->read, key, hash, out);
+    if (st_ok(st) && a != NULL && out->found && !out->tombstone)
+        st = borrowed_value_keep(a, &out->value);
+    return counts(store, r, key, st);
+}
+
+bool local_borrowed_scan(struct kv_store *store, const struct borrowed_read *r,
+                         struct kv_scan *scan)
+{
+    return !has_leftovers(store->evaluator, r->span) &&
+           counts(store, r, scan->start, eval_scan(store->evaluator, &r->read, scan));
+}
+
+/* ---- warnings ---- */
+
+static bool is_well_formed(const Linera__Loan__Warning *m)
+{
+    for (size_t i = 0; i < m->n_keys; i++) {
+        if (m->keys[i].len > ENGINE_KEY_SIZE_MAX)
+            return false;
+    }
+    return m->n_keys <= LOAN_KEYS_MAX && m->serial != UINT64_MAX;
+}
+
+/* The timestamp cache still has the reads of a loan that was given up. */
+status warning_serve(struct kv_store *store, uint64_t id, const Linera__Loan__Warning *m,
+                     struct arena *a, Linera__Loan__Answer *out)
+{
+    static const struct kv_span everything = {0};
+    struct latch latch = {.spans = &everything, .span_count = m->n_keys == 0, .txn_id = m->txn_id};
+
+    if (!is_well_formed(m))
+        return status_new(ST_PROTOCOL_VIOLATION, "a warning of a write is malformed");
+    gateway_heed(store->gateway, id, m);
+    latch.points = ARENA_ARRAY(a, struct latch_point, m->n_keys + 1);
+    for (; latch.point_count < m->n_keys; latch.point_count++) {
+        slice key = pb_slice(m->keys[latch.point_count]);
+
+        latch.points[latch.point_count] = (struct latch_point){.key = key, .hash = key_hash(key)};
+    }
+    out->ts = m->ts;
+    if (loan_has_bug(&store->options, LOAN_BUG_NO_PUSH))
+        return STATUS_OK;
+    return eval_above_reads(store->evaluator, &latch, &out->ts);
+}

@@ -1,0 +1,194 @@
+/* The requests about the locks of an owner, other than taking one, and the lists of all locks. */
+#include "kv/hash.h"
+#include "kv/holders.pb-c.h"
+#include "kv/lock/lock_span.h"
+#include "kv/store/kv_store.h"
+
+/* ---- one owner ---- */
+
+bool local_note_read(struct kv_store *store, uint64_t txn_id, const struct kv_lock *l, hlc_ts ts)
+{
+    eval_note_read(store->evaluator, l->hash, ts, txn_id);
+    return replicator_holds(store->replicator, &l->lease);
+}
+
+bool local_lock_span(struct kv_store *store, struct lock_owner *o, slice first, slice last)
+{
+    return replicator_may_ingest(store->replicator) &&
+           lock_table_take_span(eval_locks(store->evaluator), o, first, last, key_group);
+}
+
+void local_undo_locks(struct kv_store *store, struct lock_owner *o, uint32_t stage)
+{
+    while (lock_undo_some(eval_locks(store->evaluator), o, stage, RELEASE_BATCH))
+        env_yield(store->env);
+}
+
+void local_release_locks(struct kv_store *store, struct lock_owner *o, bool may_yield)
+{
+    while (lock_release_some(eval_locks(store->evaluator), o, RELEASE_BATCH)) {
+        if (may_yield)
+            env_yield(store->env);
+    }
+}
+
+bool local_keeps_waiting(const struct kv_store *store, const struct lock_owner *o)
+{
+    (void)store;
+    return lock_keeps_waiting(o);
+}
+
+/* ---- its leases ---- */
+
+bool locks_hold_here(struct kv_store *store, const struct lock_owner *o)
+{
+    struct range_lease lease = {0};
+    struct lock_walk   walk = {.owner = o};
+    bool               known = false;
+    slice              key;
+
+    if (o->lost)
+        return false;
+    while (lock_walk_next(&walk, &key)) {
+        if (known && lease_has(&lease, key))
+            continue;
+        if (!find_here(store, key, &lease))
+            return false;
+        known = true;
+        if (lease.start.size == 0 && lease.end.size == 0)
+            return true;
+    }
+    return true;
+}
+
+static bool leases_of_spans(struct kv_store *store, const struct lock_owner *o, lease_id_fn *fn,
+                            void *ctx)
+{
+    const struct list *at = NULL;
+    struct span_lock   s;
+
+    while (lock_span_next(eval_locks(store->evaluator), o, &at, &s)) {
+        struct range_lease lease = {.end = s.start};
+
+        do {
+            if (!find_here(store, lease.end, &lease))
+                return false;
+            fn(ctx, lease_id_of(&lease));
+        } while (span_ends_before(lease.end, s.end));
+    }
+    return true;
+}
+
+bool local_leases_of(struct kv_store *store, const struct lock_owner *o, lease_id_fn *fn, void *ctx)
+{
+    struct range_lease lease = {0};
+    struct lock_walk   walk = {.owner = o};
+    bool               known = false;
+    slice              key;
+
+    while (lock_walk_next(&walk, &key)) {
+        if (known && lease_has(&lease, key))
+            continue;
+        if (!find_here(store, key, &lease))
+            return false;
+        known = true;
+        fn(ctx, lease_id_of(&lease));
+    }
+    return leases_of_spans(store, o, fn, ctx);
+}
+
+Kv__Verdicts *local_reclaim(struct kv_store *store, struct lock_owner *o, const Kv__Reclaim *m,
+                            struct arena *a)
+{
+    return tenure_judge(store, o, 0, m, a);
+}
+
+/* ---- the end of a lease ---- */
+
+struct ending {
+    struct kv      *gateway;
+    struct lease_id lease;
+    uint64_t        now_us;
+};
+
+static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
+{
+    const struct ending *e = ctx;
+
+    if (o->is_visitor)
+        return visitor_has_claims(CONTAINER_OF(o, struct visitor, owner));
+    gateway_take_lock(e->gateway, o, lock, e->lease, e->now_us);
+    return true;
+}
+
+static bool keep_row(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+                     uint32_t stage)
+{
+    return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
+}
+
+void locks_hand_over(struct kv_store *store, const struct lease_event *ended)
+{
+    struct ending e = {.gateway = store->gateway,
+                       .lease = {ended->range_id, ended->term, VERSION_UNKNOWN},
+                       .now_us = env_mono_us(store->env)};
+
+    lock_spans_take(eval_locks(store->evaluator), ended->start, ended->end, keep_span, &e);
+    lock_table_drop(eval_locks(store->evaluator), ended->start, ended->end, keep_row, &e);
+}
+
+/* ---- all locks ---- */
+
+struct lock_info *local_list_locks(const struct kv_store *store, struct arena *a, size_t *count)
+{
+    struct lock_info *all = lock_table_list(eval_locks(store->evaluator), a, count);
+    size_t            kept = 0;
+
+    for (size_t i = 0; i < *count; i++) {
+        const struct visitor *v = umap_get(&store->visitors, all[i].owner_id);
+
+        if (v == NULL || !v->is_blanket)
+            all[kept++] = all[i];
+    }
+    *count = kept;
+    return all;
+}
+
+struct lock_edge *local_list_waits(const struct kv_store *store, struct arena *a, size_t *count)
+{
+    return lock_table_edges(eval_locks(store->evaluator), a, count);
+}
+
+size_t local_waiter_count(const struct kv_store *store)
+{
+    return lock_table_waiter_count(eval_locks(store->evaluator));
+}
+
+status local_serve_holders(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                           struct arena *a, ProtobufCMessage **answer)
+{
+    struct kv_store                *store = ctx;
+    const Linera__Holders__Request *q = (const Linera__Holders__Request *)request;
+    Linera__Holders__Answer        *out = ARENA_NEW(a, Linera__Holders__Answer);
+    struct lock_owner               owner = {.id = env_rand64(store->env) | 1};
+    struct kv_lock l = {.key = pb_slice(q->key), .strength = LOCK_KEY_SHARE, .wait = LOCK_SKIP};
+    bool           moved = false;
+    status         st;
+
+    (void)from;
+    if (l.key.size == 0)
+        return status_new(ST_PROTOCOL_VIOLATION, "a request for the holders of a lock has no key");
+    /* A request for the lock waits until a new lease has collected the locks of the one before. */
+    l.hash = key_hash(l.key);
+    st = local_lock(store, &owner, &l, &moved);
+    local_release_locks(store, &owner, false); /* before any yield: the owner is no transaction */
+    TRY_RETURN(st);
+    TRY_RETURN(blankets_recall(store, l.key, l.hash, true));
+    if (moved || !replicator_holds(store->replicator, &l.lease))
+        return status_new(ST_SERIALIZATION, "the lease has moved");
+    linera__holders__answer__init(out);
+    out->ids = lock_holders(eval_locks(store->evaluator), l.key, l.hash,
+                            (enum lock_strength)q->strength, a, &out->n_ids);
+    *answer = &out->base;
+    return STATUS_OK;
+}

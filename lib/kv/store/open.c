@@ -1,0 +1,259 @@
+/* The life of a store, and the events of its leases. */
+#include "kv/blanket.h"
+#include "kv/bulk.pb-c.h"
+#include "kv/holders.pb-c.h"
+#include "kv/store/kv_store.h"
+#include "kv/store/stage.h"
+
+enum { TICKET_US = 10 * 1000 * 1000 }; /* for which an unused ticket of bulk.h is kept */
+
+/* ---- events ---- */
+
+void tell_system_writes(struct kv_store *store, slice encoded)
+{
+    static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
+    struct batch_op   op;
+
+    while (batch_take_op(&encoded, &op)) {
+        bool is_point = op.kind == BATCH_PUT || op.kind == BATCH_DELETE;
+
+        if (!is_point && op.kind != BATCH_CLEAR_RANGE)
+            continue;
+        if (slice_cmp(op.key, slice_make(behind, 1)) >= 0) {
+            if (is_point)
+                return; /* points are in order, behind the spans */
+        } else if (is_point && op.key.data[0] == KEY_SPACE_SYSTEM) {
+            gateway_hear_system_write(store->gateway, op.key);
+        } else if (!is_point && (op.end.size == 0 || slice_cmp(op.end, slice_make(first, 1)) > 0)) {
+            gateway_hear_system_write(store->gateway, SLICE_EMPTY);
+        }
+    }
+}
+
+static void on_applied(void *ctx, slice encoded_batch)
+{
+    tell_system_writes(ctx, encoded_batch);
+}
+
+static void on_lease_begins(void *ctx, const struct lease_event *e)
+{
+    static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
+    struct kv_store  *store = ctx;
+
+    meta_index_lead(store->meta_index, e->start, e->end);
+    if (store->options.rpc != NULL) {
+        uint64_t era = tenure_begin(store, e);
+
+        loans_presume(store, e->start, e->end);
+        announce_lease(store, e, era);
+    }
+    if (slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
+        (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
+        gateway_hear_system_write(store->gateway, SLICE_EMPTY);
+}
+
+/* The locks stay where they are, but the next lease will accept only stamps of the new range. */
+static void on_lease_continues(void *ctx, const struct lease_event *e)
+{
+    struct kv_store *store = ctx;
+
+    meta_index_lead(store->meta_index, e->start, e->end);
+    tenure_rename(store, e);
+    announce_lease(store, e, 0);
+}
+
+static void on_lease_ends(void *ctx, const struct lease_event *e)
+{
+    struct kv_store *store = ctx;
+
+    meta_index_leave(store->meta_index, e->start, e->end);
+    locks_hand_over(store, e);
+    tenure_end(store, e);
+}
+
+static void on_urgent(void *store)
+{
+    recover_leftovers(store);
+}
+
+/* ---- other nodes ---- */
+
+/* The calls that a store answers. Each handler gets the store. */
+static const struct service {
+    enum rpc_method                   method;
+    const ProtobufCMessageDescriptor *request;
+    rpc_call_fn                      *serve;
+} services[] = {
+    {RPC_KV_BULK, &bulk__request__descriptor, local_serve_bulk},
+    {RPC_BLANKET, &linera__blanket__request__descriptor, blanket_serve},
+    {RPC_KV, &kv__request__descriptor, serve_request},
+    {RPC_RANGE_LOOKUP, &kv__lookup__descriptor, serve_lookup},
+    {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor, local_serve_holders},
+    {RPC_LOAN, &linera__loan__request__descriptor, loan_serve},
+};
+
+static void serve_others(struct kv_store *store)
+{
+    stage_on_urgent(store->evaluator, on_urgent, store);
+    rpc_on_message(store->options.rpc, RPC_KV_END, &kv__end__descriptor, visitors_hear, store);
+    for (const struct service *s = services; s < services + ARRAY_LEN(services); s++)
+        rpc_on_call(store->options.rpc, s->method, s->request, s->serve, store);
+}
+
+/* ---- opening ---- */
+
+static void upkeep_main(struct env *env, void *arg)
+{
+    struct kv_store *store = arg;
+
+    (void)env;
+    while (!store->background.is_stopping) {
+        review_gateways(store);
+        announce_upkeep(store);
+        recover_leftovers(store);
+        search_deadlocks(store);
+        bulk_expire_tickets(store, TICKET_US);
+        background_pause(&store->background, REPORT_US);
+    }
+}
+
+static status open_meta_index(struct kv_store *store)
+{
+    const struct kv_options  *o = &store->options;
+    struct meta_index_options index = {o->rpc, o->node_id, o->nodes, o->nodes_ctx};
+
+    if (o->rpc == NULL || o->nodes == NULL)
+        return STATUS_OK;
+    return meta_index_open(store->env, &index, &store->meta_index);
+}
+
+static struct kv_store *store_new(struct env *env, const struct kv_options *options,
+                                  struct kv *gateway)
+{
+    struct kv_store *store = heap_must_alloc(env_heap(env), 1, sizeof *store);
+
+    store->env = env;
+    store->options = *options;
+    store->gateway = gateway;
+    store->replicator = options->replicator;
+    background_init(&store->background, env);
+    umap_init(&store->visitors, env_heap(env));
+    umap_init(&store->gateways, env_heap(env));
+    list_init(&store->visitor_list);
+    list_init(&store->open_rounds);
+    list_init(&store->loans);
+    list_init(&store->presumed);
+    list_init(&store->passes);
+    env_cond_init(&store->tenures_changed);
+    env_cond_init(&store->pass_left);
+    return store;
+}
+
+status local_open(struct env *env, const struct kv_options *options, struct kv *gateway,
+                  struct kv_store **out)
+{
+    struct kv_store     *store = store_new(env, options, gateway);
+    struct eval_listener listener = {.applied = on_applied,
+                                     .warn = loans_warn,
+                                     .lease_begins = on_lease_begins,
+                                     .lease_continues = on_lease_continues,
+                                     .lease_ends = on_lease_ends,
+                                     .is_announcing = announce_is_under_way,
+                                     .ctx = store};
+    status               st;
+
+    TRY(st, open_meta_index(store), fail);
+    TRY(st, eval_open(env, options, &listener, &store->evaluator), fail);
+    (void)next_era(store);
+    store->opened_us = env_mono_us(env);
+    TRY(st, env_spawn(env, "kv upkeep", upkeep_main, store, &store->upkeep), fail);
+    if (options->rpc != NULL)
+        serve_others(store);
+    *out = store;
+    return STATUS_OK;
+
+fail:
+    local_close(store);
+    return st;
+}
+
+void local_stop(struct kv_store *store)
+{
+    struct rpc *rpc = store->options.rpc;
+
+    for (size_t i = 0; i < ARRAY_LEN(services) && rpc != NULL; i++)
+        rpc_off(rpc, services[i].method);
+    if (store->registry != NULL)
+        metrics_remove(store->registry, &store->metrics);
+    background_stop(&store->background);
+    fiber_join(store->upkeep);
+    if (rpc != NULL)
+        rpc_off(rpc, RPC_KV_END);
+    visitors_stop(store);
+    background_await(&store->background);
+}
+
+void local_close(struct kv_store *store)
+{
+    eval_close(store->evaluator);
+    meta_index_close(store->meta_index);
+    bulk_expire_tickets(store, 0);
+    loans_free(store);
+    visitors_free(store);
+    announce_free(store);
+    tenures_free(store);
+    heap_free(store);
+}
+
+/* ---- garbage collection ---- */
+
+static hlc_ts oldest_read(void *ctx)
+{
+    const struct kv_store *store = ctx;
+
+    return MIN(gateway_oldest_read(store->gateway), visitors_oldest_read(store));
+}
+
+status local_gc_start(struct kv_store *store)
+{
+    return eval_gc_start(store->evaluator, oldest_read, store);
+}
+
+void local_gc_stop(struct kv_store *store)
+{
+    eval_gc_stop(store->evaluator);
+}
+
+/* ---- figures ---- */
+
+struct local_work local_work(const struct kv_store *store)
+{
+    const struct lock_table *locks = eval_locks(store->evaluator);
+    struct eval_stats        stats;
+
+    eval_stats(store->evaluator, &stats);
+    return (struct local_work){.locks = lock_table_count(locks),
+                               .waiters = lock_table_waiter_count(locks),
+                               .latches = stats.latches,
+                               .prepared = stats.prepared,
+                               .visitors = umap_count(&store->visitors),
+                               .background = store->background.count,
+                               .fences = store->fences,
+                               .condensed = store->condensed,
+                               .void_tickets = store->void_tickets};
+}
+
+void local_set_load(struct kv_store *store, struct load *l)
+{
+    store->load = l;
+}
+
+void local_register_metrics(struct kv_store *store, struct metrics *m)
+{
+#define X(...) METRIC_DESC(struct lender_metrics, __VA_ARGS__)
+    static const struct metric_desc loans[] = {LENDER_METRICS(X)};
+#undef X
+
+    store->registry = m;
+    metrics_add(m, loans, ARRAY_LEN(loans), &store->metrics, NULL);
+}
