@@ -44,7 +44,6 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s)
     struct table_desc       *t;
     size_t                   position;
 
-    d->result->tag = "CLUSTER";
     if (s->relation == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &before));

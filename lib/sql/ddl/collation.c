@@ -94,7 +94,7 @@ static status define(const struct ddl *d, const PgQuery__DefElem *const *options
                : ddl_unsupported("nondeterministic collations not supported with this provider");
 }
 
-static status create(const struct ddl *d, const PgQuery__DefineStmt *s)
+status ddl_create_collation(const struct ddl *d, const PgQuery__DefineStmt *s)
 {
     static const char *const names[] = {"from",     "locale",        "lc_collate", "lc_ctype",
                                         "provider", "deterministic", "version",    NULL};
@@ -102,7 +102,6 @@ static status create(const struct ddl *d, const PgQuery__DefineStmt *s)
     struct collation         c;
     struct named_desc       *n;
 
-    d->result->tag = "CREATE COLLATION";
     TRY_RETURN(
         options_by_name(d, "collation attribute", s->definition, s->n_definition, names, options));
     if (options[FROM] != NULL && s->n_definition > 1)
@@ -116,7 +115,7 @@ static status create(const struct ddl *d, const PgQuery__DefineStmt *s)
     return catalog_put_named(d->v, n);
 }
 
-static status refresh(const struct ddl *d, const PgQuery__AlterCollationStmt *s)
+status ddl_alter_collation(const struct ddl *d, const PgQuery__AlterCollationStmt *s)
 {
     struct written_name name = name_of_parts(s->collname, s->n_collname);
     struct named_desc  *n = NULL;
@@ -124,7 +123,6 @@ static status refresh(const struct ddl *d, const PgQuery__AlterCollationStmt *s)
     uint32_t            oid;
     const char         *before;
 
-    d->result->tag = "ALTER COLLATION";
     TRY_RETURN(collation_find(d->v, name.schema, name.name, &oid));
     if (oid >= OID_FIRST_USER)
         TRY_RETURN(named_hold(d, oid, false, &n));
@@ -139,14 +137,4 @@ static status refresh(const struct ddl *d, const PgQuery__AlterCollationStmt *s)
     ddl_notice(d, status_new(ST_SUCCESS, "changing version from %s to %s", before, c.version));
     n->data = collation_data(d->a, &c);
     return catalog_put_named(d->v, n);
-}
-
-status collation_statement(const struct ddl *d, const PgQuery__Node *n)
-{
-    if (n->node_case == PG_QUERY__NODE__NODE_ALTER_COLLATION_STMT)
-        return refresh(d, n->alter_collation_stmt);
-    if (n->node_case == PG_QUERY__NODE__NODE_DEFINE_STMT &&
-        n->define_stmt->kind == PG_QUERY__OBJECT_TYPE__OBJECT_COLLATION)
-        return create(d, n->define_stmt);
-    return STATUS_NO_DATA;
 }

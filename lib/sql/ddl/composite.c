@@ -23,7 +23,6 @@ status ddl_create_composite(const struct ddl *d, const PgQuery__CompositeTypeStm
     struct table_desc        *t = ARENA_NEW(d->a, struct table_desc);
     const struct schema_desc *schema;
 
-    d->result->tag = "CREATE TYPE";
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_TYPES));
     TRY_RETURN(ddl_target_schema(d, s->typevar, &schema));
     TRY_RETURN(type_claim_name(d, schema->oid, s->typevar->relname));
@@ -255,6 +254,7 @@ status ddl_create_typed_table(const struct ddl *d, const PgQuery__CreateStmt *s)
 
     TRY_RETURN(find_type_of_table(d, s->of_typename, &type));
     TRY_RETURN(write_out_columns(d, type, s, &plain));
+    d->result->tag = "CREATE TABLE";
     TRY_RETURN(ddl_create_table(d, &plain));
     changes = catalog_table_changes(d->v, d->a, mark, &count);
     for (size_t i = 0; i < count; i++) {

@@ -317,7 +317,6 @@ status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
     struct like_later *likes = NULL, **tail = &likes;
     bool               taken;
 
-    d->result->tag = "CREATE TABLE";
     TRY_RETURN(refuse_extras(d, s));
     TRY_RETURN(table_begin(d, s->relation, s->if_not_exists, &taken, &t));
     if (t == NULL)

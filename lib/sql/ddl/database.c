@@ -103,7 +103,6 @@ status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
                                  .owner_oid = d->c->user_oid};
     uint32_t           taken, builtin;
 
-    d->result->tag = "CREATE SCHEMA";
     if (s->authrole != NULL)
         TRY_RETURN(ddl_role(d, s->authrole, &schema.owner_oid));
     TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, schema.database_oid, ACL_CREATE));
@@ -275,7 +274,6 @@ status ddl_create_database(const struct ddl *d, const PgQuery__CreatedbStmt *s)
     struct schema_desc   schema = {.name = "public", .comment = "standard public schema"};
     uint32_t             taken;
 
-    d->result->tag = "CREATE DATABASE";
     for (size_t i = 0; i < s->n_options; i++)
         TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
     TRY_RETURN(database_need_create(d, "create"));
@@ -420,7 +418,6 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
 {
     const struct database_desc *database;
 
-    d->result->tag = "DROP DATABASE";
     TRY_RETURN(catalog_database_by_name(d->v, s->dbname, &database));
     if (database == NULL && s->missing_ok) {
         ddl_notice(d, status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist, skipping",
@@ -446,7 +443,6 @@ status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt 
 {
     struct database_desc copy;
 
-    d->result->tag = "ALTER DATABASE";
     TRY_RETURN(database_for_update(d, s->dbname, &copy));
     for (size_t i = 0; i < s->n_options; i++)
         TRY_RETURN(apply_option(d, s->options[i]->def_elem, &copy));

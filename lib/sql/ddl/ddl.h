@@ -10,16 +10,8 @@
 #include "sql/context.h"
 #include "sql/parse/parse.h"
 
-/* Whether ddl_execute() takes statements of this kind. Includes SELECT ... INTO and CREATE TABLE
- * ... AS. */
-bool ddl_handles(const PgQuery__Node *node);
-
-/* Whether the statement must not run inside a transaction block ("CREATE DATABASE cannot run inside
- * a transaction block", 25001): NULL when it may, else its name for that message. */
+/* The statement's name if it must not run inside a transaction block; else NULL. */
 const char *ddl_block_name(const PgQuery__Node *node);
-
-/* The error for a statement that nobody takes: it says what is not supported. */
-status ddl_missing_statement(const PgQuery__Node *node) MUST_CHECK;
 
 struct planned;
 struct runner;
@@ -42,7 +34,8 @@ struct ddl_result {
     uint32_t    table_with_new_terms; /* CREATE INDEX has given it an inverted index; 0: none */
 };
 
-/* Run one statement in c->txn. `text` is the text that was parsed, for positions; `hooks` may be NULL.
+/* Run one statement of FAMILY_DDL (statement/kind.h) in c->txn.
+ * `text` is the text that was parsed, for positions; `hooks` may be NULL.
  * Notices go through c->notice. After an error the caller rolls the transaction back, or back to a
  * savepoint. Everything is refused with READ_ONLY_TRANSACTION in a read-only transaction.
  * MAY_YIELD. */

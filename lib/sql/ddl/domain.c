@@ -180,7 +180,6 @@ status ddl_create_domain(const struct ddl *d, const PgQuery__CreateDomainStmt *s
 {
     struct named_desc *n;
 
-    d->result->tag = "CREATE DOMAIN";
     TRY_RETURN(
         named_begin(d, OBJECT_TYPE, name_of_parts(s->domainname, s->n_domainname), false, &n));
     n->type.kind = TYPE_DOMAIN;
@@ -357,7 +356,6 @@ status ddl_alter_domain(const struct ddl *d, const PgQuery__AlterDomainStmt *s)
 {
     struct named_desc *n;
 
-    d->result->tag = "ALTER DOMAIN";
     TRY_RETURN(domain_for_change(d, name_of_parts(s->type_name, s->n_type_name), &n));
     switch (s->subtype[0]) {
     case 'T':
@@ -402,7 +400,6 @@ status domain_comment_on_check(const struct ddl *d, const PgQuery__CommentStmt *
     struct named_desc   *n;
     struct domain_check *check;
 
-    d->result->tag = "COMMENT";
     TRY_RETURN(domain_for_change(d, name_of_node(s->object->list->items[0]), &n));
     if ((check = check_named(n, name)) == NULL)
         return no_such_check(d, n, name);

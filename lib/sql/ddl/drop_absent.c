@@ -199,7 +199,7 @@ static status conclude(const struct ddl *d, const char *noun, bool missing_ok, s
     return STATUS_OK;
 }
 
-static status drop_objects(const struct ddl *d, const PgQuery__DropStmt *s)
+status drop_absent(const struct ddl *d, const PgQuery__DropStmt *s)
 {
     for (const struct kind *k = kinds; k < kinds + ARRAY_LEN(kinds); k++) {
         if (k->type != s->remove_type)
@@ -214,34 +214,23 @@ static status drop_objects(const struct ddl *d, const PgQuery__DropStmt *s)
     return STATUS_NO_DATA;
 }
 
-static status drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s)
+status ddl_drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s)
 {
     uint32_t oid;
     status   st = securable_fixed_oid(ACL_ON_TABLESPACE, s->tablespacename, &oid);
 
-    d->result->tag = "DROP TABLESPACE";
     if (st_ok(st))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for tablespace %s",
                           s->tablespacename);
     return conclude(d, "tablespace", s->missing_ok, st);
 }
 
-status drop_absent_statement(const struct ddl *d, const PgQuery__Node *n)
+status ddl_drop_subscription(const struct ddl *d, const PgQuery__DropSubscriptionStmt *s)
 {
-    switch (n->node_case) {
-    case PG_QUERY__NODE__NODE_DROP_STMT:
-        return drop_objects(d, n->drop_stmt);
-    case PG_QUERY__NODE__NODE_DROP_TABLE_SPACE_STMT:
-        return drop_tablespace(d, n->drop_table_space_stmt);
-    case PG_QUERY__NODE__NODE_DROP_SUBSCRIPTION_STMT:
-        d->result->tag = "DROP SUBSCRIPTION";
-        return conclude(d, "subscription", n->drop_subscription_stmt->missing_ok,
-                        absent("subscription", n->drop_subscription_stmt->subname));
-    case PG_QUERY__NODE__NODE_DROP_USER_MAPPING_STMT:
-        d->result->tag = "DROP USER MAPPING";
-        return conclude(d, "user mapping", n->drop_user_mapping_stmt->missing_ok,
-                        absent("server", n->drop_user_mapping_stmt->servername));
-    default:
-        return STATUS_NO_DATA;
-    }
+    return conclude(d, "subscription", s->missing_ok, absent("subscription", s->subname));
+}
+
+status ddl_drop_user_mapping(const struct ddl *d, const PgQuery__DropUserMappingStmt *s)
+{
+    return conclude(d, "user mapping", s->missing_ok, absent("server", s->servername));
 }

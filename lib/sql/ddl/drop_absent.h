@@ -4,7 +4,12 @@
 
 #include "sql/ddl/internal.h"
 
-/* NO_DATA: it is another statement. */
-status MAY_YIELD drop_absent_statement(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
+/* NO_DATA: objects of this kind can be created. */
+status MAY_YIELD drop_absent(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+
+status ddl_drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s) MUST_CHECK;
+status ddl_drop_subscription(const struct ddl *d, const PgQuery__DropSubscriptionStmt *s)
+    MUST_CHECK;
+status ddl_drop_user_mapping(const struct ddl *d, const PgQuery__DropUserMappingStmt *s) MUST_CHECK;
 
 #endif

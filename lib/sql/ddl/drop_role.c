@@ -126,7 +126,6 @@ static status hold_to_drop(const struct ddl *d, const char *name, const struct r
 
 status ddl_drop_role(const struct ddl *d, const PgQuery__DropRoleStmt *s)
 {
-    d->result->tag = "DROP ROLE";
     TRY_RETURN(role_need_create_role(d, "permission denied to drop role"));
     for (size_t i = 0; i < s->n_roles; i++) {
         const char             *name = s->roles[i]->role_spec->rolename;
@@ -238,7 +237,6 @@ status ddl_drop_owned(const struct ddl *d, const PgQuery__DropOwnedStmt *s)
     struct ddl    locking = *d;
     uint32_t     *roles;
 
-    d->result->tag = "DROP OWNED";
     locking.hooks = NULL; /* it may drop a table whose list it has changed: see acl_hold() */
     TRY_RETURN(roles_hold(d, s->roles, s->n_roles, false, &roles));
     for (size_t i = 0; i < s->n_roles; i++)

@@ -93,7 +93,6 @@ status ddl_create_enum(const struct ddl *d, const PgQuery__CreateEnumStmt *s)
     struct hmap        names;
     status             st;
 
-    d->result->tag = "CREATE TYPE";
     TRY_RETURN(named_begin(d, OBJECT_TYPE, name_of_parts(s->type_name, s->n_type_name), false, &n));
     n->type.kind = TYPE_ENUM;
     hmap_init(&names, arena_heap(d->a));
@@ -161,7 +160,6 @@ status ddl_alter_enum(const struct ddl *d, const PgQuery__AlterEnumStmt *s)
     uint32_t           oid;
     size_t             renamed = 0;
 
-    d->result->tag = "ALTER TYPE";
     TRY_RETURN(type_find_own(d, name_of_parts(s->type_name, s->n_type_name), &oid));
     if (type_by_oid(oid)->kind != TYPE_ENUM)
         return status_new(ST_WRONG_OBJECT_TYPE, "%s is not an enum",

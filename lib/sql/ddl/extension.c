@@ -180,7 +180,7 @@ static status exists_already(const struct ddl *d, const PgQuery__CreateExtension
     return STATUS_OK;
 }
 
-static status create(const struct ddl *d, const PgQuery__CreateExtensionStmt *s)
+status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionStmt *s)
 {
     enum { SCHEMA, VERSION, CASCADE, OPTIONS_END };
     static const char *const  names[] = {"schema", "new_version", "cascade", NULL};
@@ -190,7 +190,6 @@ static status create(const struct ddl *d, const PgQuery__CreateExtensionStmt *s)
     const struct schema_desc *schema;
     struct named_desc         n = {.kind = OBJECT_EXTENSION, .name = s->extname};
 
-    d->result->tag = "CREATE EXTENSION";
     if (e == NULL)
         return not_available(s->extname);
     TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, e->name, &found));
@@ -217,12 +216,11 @@ static status create(const struct ddl *d, const PgQuery__CreateExtensionStmt *s)
     return e->views != NULL ? create_views(d, e, schema->name, &n) : STATUS_OK;
 }
 
-static status update(const struct ddl *d, const PgQuery__AlterExtensionStmt *s)
+status ddl_alter_extension(const struct ddl *d, const PgQuery__AlterExtensionStmt *s)
 {
     const struct extension *e = extension_by_name(s->extname);
     struct named_desc      *n;
 
-    d->result->tag = "ALTER EXTENSION";
     if (e == NULL || e->number != EXTENSION_PLPGSQL)
         TRY_RETURN(named_for_change(d, OBJECT_EXTENSION, (struct written_name){NULL, s->extname},
                                     false, &n));
@@ -234,36 +232,25 @@ static status update(const struct ddl *d, const PgQuery__AlterExtensionStmt *s)
     return STATUS_OK;
 }
 
-status extension_statement(const struct ddl *d, const PgQuery__Node *n)
+status extension_drop_views(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    const PgQuery__ObjectType extension = PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION;
-
-    switch (n->node_case) {
-    case PG_QUERY__NODE__NODE_CREATE_EXTENSION_STMT:
-        return create(d, n->create_extension_stmt);
-    case PG_QUERY__NODE__NODE_ALTER_EXTENSION_STMT:
-        return update(d, n->alter_extension_stmt);
-    case PG_QUERY__NODE__NODE_DROP_STMT:
-        for (size_t i = 0; n->drop_stmt->remove_type == extension && i < n->drop_stmt->n_objects;
-             i++)
-            TRY_RETURN(
-                change_views(d, n->drop_stmt->objects[i], NULL,
-                             n->drop_stmt->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
-        return STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_ALTER_OBJECT_SCHEMA_STMT:
-        if (n->alter_object_schema_stmt->object_type == extension)
-            TRY_RETURN(change_views(d, n->alter_object_schema_stmt->object,
-                                    n->alter_object_schema_stmt->newschema, false));
-        return STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_COMMENT_STMT:
-        /* Dumps of old servers repeat the comment of plpgsql, which is not stored. */
-        if (n->comment_stmt->objtype != extension ||
-            !ddl_equal(ddl_node_string(n->comment_stmt->object),
-                       extension_at(EXTENSION_PLPGSQL)->name))
-            return STATUS_NO_DATA;
-        d->result->tag = "COMMENT";
+    if (s->remove_type != PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION)
         return STATUS_OK;
-    default:
-        return STATUS_NO_DATA;
-    }
+    for (size_t i = 0; i < s->n_objects; i++)
+        TRY_RETURN(change_views(d, s->objects[i], NULL,
+                                s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
+    return STATUS_OK;
+}
+
+status extension_move_views(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)
+{
+    if (s->object_type != PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION)
+        return STATUS_OK;
+    return change_views(d, s->object, s->newschema, false);
+}
+
+bool extension_ignores_comment(const PgQuery__CommentStmt *s)
+{
+    return s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION &&
+           ddl_equal(ddl_node_string(s->object), extension_at(EXTENSION_PLPGSQL)->name);
 }

@@ -5,11 +5,23 @@
 
 #include "sql/ddl/named.h"
 
-/* Each runs the statement if it is one of its own; else NO_DATA. For DROP and SET SCHEMA of an
- * extension, that is the answer after its views are dealt with: named_statement() must follow. */
-status extension_statement(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
-status search_statement(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
-status collation_statement(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
+status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionStmt *s) MUST_CHECK;
+status ddl_alter_extension(const struct ddl *d, const PgQuery__AlterExtensionStmt *s) MUST_CHECK;
+status ddl_create_collation(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
+status ddl_alter_collation(const struct ddl *d, const PgQuery__AlterCollationStmt *s) MUST_CHECK;
+status ddl_create_dictionary(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
+status ddl_alter_dictionary(const struct ddl *d, const PgQuery__AlterTSDictionaryStmt *s)
+    MUST_CHECK;
+status ddl_create_search_config(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
+status ddl_alter_search_config(const struct ddl *d, const PgQuery__AlterTSConfigurationStmt *s)
+    MUST_CHECK;
+
+/* Before named.c drops or moves an extension: do so with its views. Other objects have none. */
+status extension_drop_views(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+status extension_move_views(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)
+    MUST_CHECK;
+/* Dumps of old servers repeat the comment of plpgsql, which is not stored. */
+bool extension_ignores_comment(const PgQuery__CommentStmt *s);
 
 /* Put each option of a list where `values` has the position of its name in `names`, which ends with
  * NULL. SYNTAX_ERROR: another name, or one that comes twice. `what` has these options. */

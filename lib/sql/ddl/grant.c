@@ -232,7 +232,6 @@ status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s)
     struct acl_batch   batch = {0};
     struct grant       g;
 
-    d->result->tag = s->is_grant ? "GRANT" : "REVOKE";
     if (s->grantor != NULL)
         TRY_RETURN(ddl_role(d, s->grantor, &grantor));
     if (grantor != d->c->user_oid)

@@ -352,6 +352,7 @@ status drop_one(const struct ddl *d, const struct drop_item *item) MUST_CHECK;
 /* "RENAME of domains is not supported" */
 status ddl_missing_object(const char *statement, PgQuery__ObjectType kind) MUST_CHECK;
 status ddl_missing_change(PgQuery__AlterTableType change) MUST_CHECK;
+status ddl_missing_definition(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
 status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s) MUST_CHECK;
 
 /* ---- statements ---- */

@@ -355,7 +355,6 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     struct query      *q;
     bool               taken;
 
-    d->result->tag = "CREATE MATERIALIZED VIEW";
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
     if (ddl_equal(s->into->rel->relpersistence, "u"))
@@ -389,7 +388,6 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
     struct table_desc       *t;
     uint32_t                 storage;
 
-    d->result->tag = "REFRESH MATERIALIZED VIEW";
     TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false,
                                  s->concurrent ? HOLD_EXTEND : HOLD_CHANGE, &before));
     if (!relation_is_materialized(before))

@@ -199,7 +199,6 @@ static status grant_roles(const struct ddl *d, const PgQuery__GrantRoleStmt *s,
                                   .is_grant = s->is_grant,
                                   .admin_option = dialect_has_admin_option(s)};
 
-    d->result->tag = s->is_grant ? "GRANT ROLE" : "REVOKE ROLE";
     if (s->is_grant && s->grantor != NULL) /* REVOKE ignores GRANTED BY */
         TRY_RETURN(ddl_role(d, s->grantor, &m.grantor));
     for (size_t i = 0; i < s->n_granted_roles; i++) {

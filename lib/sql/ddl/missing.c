@@ -1,55 +1,9 @@
-/* What is not supported, by name: docs/limits.md lists the same. */
+/* Objects and changes that are not supported, by name: docs/limits.md lists the same. */
 #include "sql/ddl/internal.h"
 
 struct node_name {
     int         node;
     const char *name;
-};
-
-#define NODE(kind, name)                                                                           \
-    {                                                                                              \
-        PG_QUERY__NODE__NODE_##kind, name                                                          \
-    }
-
-static const struct node_name statements[] = {
-    NODE(ALTER_DATABASE_REFRESH_COLL_STMT, "ALTER DATABASE ... REFRESH COLLATION VERSION"),
-    NODE(ALTER_EVENT_TRIG_STMT, "ALTER EVENT TRIGGER"),
-    NODE(ALTER_EXTENSION_CONTENTS_STMT, "ALTER EXTENSION ... ADD or DROP"),
-    NODE(ALTER_FDW_STMT, "ALTER FOREIGN DATA WRAPPER"),
-    NODE(ALTER_FOREIGN_SERVER_STMT, "ALTER SERVER"),
-    NODE(ALTER_FUNCTION_STMT, "ALTER FUNCTION"),
-    NODE(ALTER_OBJECT_DEPENDS_STMT, "ALTER ... DEPENDS ON EXTENSION"),
-    NODE(ALTER_OPERATOR_STMT, "ALTER OPERATOR"),
-    NODE(ALTER_OP_FAMILY_STMT, "ALTER OPERATOR FAMILY"),
-    NODE(ALTER_PUBLICATION_STMT, "ALTER PUBLICATION"),
-    NODE(ALTER_SUBSCRIPTION_STMT, "ALTER SUBSCRIPTION"),
-    NODE(ALTER_SYSTEM_STMT, "ALTER SYSTEM"),
-    NODE(ALTER_TABLE_MOVE_ALL_STMT, "ALTER TABLE ALL IN TABLESPACE"),
-    NODE(ALTER_TABLE_SPACE_OPTIONS_STMT, "ALTER TABLESPACE"),
-    NODE(ALTER_TYPE_STMT, "ALTER TYPE ... SET"),
-    NODE(ALTER_USER_MAPPING_STMT, "ALTER USER MAPPING"),
-    NODE(CALL_STMT, "CALL"),
-    NODE(CHECK_POINT_STMT, "CHECKPOINT"),
-    NODE(CREATE_AM_STMT, "CREATE ACCESS METHOD"),
-    NODE(CREATE_CAST_STMT, "CREATE CAST"),
-    NODE(CREATE_CONVERSION_STMT, "CREATE CONVERSION"),
-    NODE(CREATE_EVENT_TRIG_STMT, "CREATE EVENT TRIGGER"),
-    NODE(CREATE_FDW_STMT, "CREATE FOREIGN DATA WRAPPER"),
-    NODE(CREATE_FOREIGN_SERVER_STMT, "CREATE SERVER"),
-    NODE(CREATE_FOREIGN_TABLE_STMT, "CREATE FOREIGN TABLE"),
-    NODE(CREATE_FUNCTION_STMT, "CREATE FUNCTION"),
-    NODE(CREATE_OP_CLASS_STMT, "CREATE OPERATOR CLASS"),
-    NODE(CREATE_OP_FAMILY_STMT, "CREATE OPERATOR FAMILY"),
-    NODE(CREATE_PLANG_STMT, "CREATE LANGUAGE"),
-    NODE(CREATE_PUBLICATION_STMT, "CREATE PUBLICATION"),
-    NODE(CREATE_SUBSCRIPTION_STMT, "CREATE SUBSCRIPTION"),
-    NODE(CREATE_TABLE_SPACE_STMT, "CREATE TABLESPACE"),
-    NODE(CREATE_TRANSFORM_STMT, "CREATE TRANSFORM"),
-    NODE(CREATE_USER_MAPPING_STMT, "CREATE USER MAPPING"),
-    NODE(DO_STMT, "DO"),
-    NODE(IMPORT_FOREIGN_SCHEMA_STMT, "IMPORT FOREIGN SCHEMA"),
-    NODE(LOAD_STMT, "LOAD"),
-    NODE(SEC_LABEL_STMT, "SECURITY LABEL"),
 };
 
 #define OBJECT(kind, name)                                                                         \
@@ -117,15 +71,12 @@ static const char *find(const struct node_name *names, size_t count, int node)
     return NULL;
 }
 
-status ddl_missing_statement(const PgQuery__Node *node)
+status ddl_missing_definition(const struct ddl *d, const PgQuery__DefineStmt *s)
 {
-    const char *name = find(statements, ARRAY_LEN(statements), (int)node->node_case);
+    const char *name = find(objects, ARRAY_LEN(objects), (int)s->kind);
 
-    if (node->node_case == PG_QUERY__NODE__NODE_DEFINE_STMT)
-        name = find(objects, ARRAY_LEN(objects), (int)node->define_stmt->kind);
-    return name == NULL
-               ? ddl_unsupported("this statement is not supported")
-               : ddl_unsupported("%s %s not supported", name, name[0] >= 'a' ? "are" : "is");
+    (void)d;
+    return ddl_unsupported("%s are not supported", name != NULL ? name : "such objects");
 }
 
 status ddl_missing_object(const char *statement, PgQuery__ObjectType kind)

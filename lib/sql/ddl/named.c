@@ -410,7 +410,6 @@ static status comment(const struct ddl *d, const struct kind_of_statement *k,
 {
     struct subject x;
 
-    d->result->tag = "COMMENT";
     TRY_RETURN(find_subject(d, k, s->object, &x));
     if (x.named == NULL) {
         x.relation->comment = s->comment;
@@ -500,29 +499,39 @@ static status drop(const struct ddl *d, const struct kind_of_statement *k,
     return drop_items(d, items, count, s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
 }
 
-status named_statement(const struct ddl *d, const PgQuery__Node *n)
+status named_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    const struct kind_of_statement *k;
+    const struct kind_of_statement *k = kind_of(s->remove_type);
 
-    switch (n->node_case) {
-    case PG_QUERY__NODE__NODE_DROP_STMT:
-        k = kind_of(n->drop_stmt->remove_type);
-        return k != NULL ? drop(d, k, n->drop_stmt) : STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_RENAME_STMT:
-        k = kind_of(n->rename_stmt->rename_type);
-        return k != NULL ? rename_subject(d, k, n->rename_stmt) : STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_ALTER_OBJECT_SCHEMA_STMT:
-        k = kind_of(n->alter_object_schema_stmt->object_type);
-        return k != NULL ? set_schema(d, k, n->alter_object_schema_stmt) : STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_ALTER_OWNER_STMT:
-        k = kind_of(n->alter_owner_stmt->object_type);
-        return k != NULL ? set_owner(d, k, n->alter_owner_stmt) : STATUS_NO_DATA;
-    case PG_QUERY__NODE__NODE_COMMENT_STMT:
-        if (n->comment_stmt->objtype == OBJECT(DOMCONSTRAINT))
-            return domain_comment_on_check(d, n->comment_stmt);
-        k = kind_of(n->comment_stmt->objtype);
-        return k != NULL ? comment(d, k, n->comment_stmt) : STATUS_NO_DATA;
-    default:
-        return STATUS_NO_DATA;
-    }
+    return k != NULL ? drop(d, k, s) : STATUS_NO_DATA;
+}
+
+status named_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
+{
+    const struct kind_of_statement *k = kind_of(s->rename_type);
+
+    return k != NULL ? rename_subject(d, k, s) : STATUS_NO_DATA;
+}
+
+status named_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)
+{
+    const struct kind_of_statement *k = kind_of(s->object_type);
+
+    return k != NULL ? set_schema(d, k, s) : STATUS_NO_DATA;
+}
+
+status named_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
+{
+    const struct kind_of_statement *k = kind_of(s->object_type);
+
+    return k != NULL ? set_owner(d, k, s) : STATUS_NO_DATA;
+}
+
+status named_set_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
+{
+    const struct kind_of_statement *k = kind_of(s->objtype);
+
+    if (s->objtype == OBJECT(DOMCONSTRAINT))
+        return domain_comment_on_check(d, s);
+    return k != NULL ? comment(d, k, s) : STATUS_NO_DATA;
 }

@@ -45,8 +45,12 @@ status named_target_schema(const struct ddl *d, struct written_name name,
 /* The OID of a type that the current user owns. UNDEFINED_OBJECT, INSUFFICIENT_PRIVILEGE. */
 status type_find_own(const struct ddl *d, struct written_name name, uint32_t *oid) MUST_CHECK;
 
-/* Run the statement if it is one of those common ones about a named object; else NO_DATA. */
-status named_statement(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
+/* NO_DATA: the statement is about another kind of object. */
+status named_drop(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+status named_rename(const struct ddl *d, const PgQuery__RenameStmt *s) MUST_CHECK;
+status named_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s) MUST_CHECK;
+status named_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s) MUST_CHECK;
+status named_set_comment(const struct ddl *d, const PgQuery__CommentStmt *s) MUST_CHECK;
 
 /* ---- enum.c, domain.c, range.c ---- */
 

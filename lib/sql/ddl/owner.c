@@ -156,7 +156,6 @@ status ddl_reassign_owned(const struct ddl *d, const PgQuery__ReassignOwnedStmt 
 {
     uint32_t *roles, owner;
 
-    d->result->tag = "REASSIGN OWNED";
     TRY_RETURN(roles_hold(d, s->roles, s->n_roles, false, &roles));
     TRY_RETURN(ddl_role(d, s->newrole, &owner));
     if (!access_has_role(d->v, d->c->user_oid, owner))

@@ -122,7 +122,6 @@ status ddl_create_policy(const struct ddl *d, const PgQuery__CreatePolicyStmt *s
                                   .command = command_named(s->cmd_name),
                                   .is_restrictive = !s->permissive};
 
-    d->result->tag = "CREATE POLICY";
     TRY_RETURN(require_gate(d));
     if (writes_no_row(p.command) && s->with_check != NULL)
         return status_new(ST_SYNTAX_ERROR, "WITH CHECK cannot be applied to SELECT or DELETE");
@@ -142,7 +141,6 @@ status ddl_alter_policy(const struct ddl *d, const PgQuery__AlterPolicyStmt *s)
     struct table_desc       *rest;
     struct policy_desc       p = {0};
 
-    d->result->tag = "ALTER POLICY";
     TRY_RETURN(ddl_relation(d, s->table, WANT_TABLE, false, &t));
     TRY_RETURN(take_policy(d, t, s->policy_name, &rest, &p));
     if (writes_no_row(p.command) && s->with_check != NULL)

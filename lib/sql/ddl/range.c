@@ -139,7 +139,6 @@ status ddl_create_range(const struct ddl *d, const PgQuery__CreateRangeStmt *s)
     const PgQuery__Node *values[OPTIONS] = {0};
     struct named_desc   *n;
 
-    d->result->tag = "CREATE TYPE";
     TRY_RETURN(named_begin(d, OBJECT_TYPE, name_of_parts(s->type_name, s->n_type_name), false, &n));
     n->type.kind = TYPE_RANGE;
     TRY_RETURN(read_options(s, values));

@@ -248,7 +248,6 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     struct role_desc role = {.name = s->role, .inherit = true, .connection_limit = -1};
     struct options   o = {s->options, s->n_options};
 
-    d->result->tag = "CREATE ROLE";
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
     role.is_unchecked = !privileges_are_stored(d);
     TRY_RETURN(apply_attributes(d, o, &role));
@@ -292,7 +291,6 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
     struct role_desc        copy;
     uint32_t                oid;
 
-    d->result->tag = "ALTER ROLE";
     TRY_RETURN(role_to_alter(d, s->role, &oid));
     TRY_RETURN(find_held(d, oid, &role));
     TRY_RETURN(check_alter(d, role, o));

@@ -79,7 +79,6 @@ static status change_database(const struct ddl *d, const PgQuery__VariableSetStm
 
 status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
 {
-    d->result->tag = "ALTER DATABASE";
     return change_database(d, s->setstmt, s->dbname);
 }
 
@@ -87,7 +86,6 @@ status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *
 {
     uint32_t role, database = 0;
 
-    d->result->tag = "ALTER ROLE";
     if (s->role == NULL && given(s->database))
         return change_database(d, s->setstmt, s->database);
     if (s->role == NULL) {

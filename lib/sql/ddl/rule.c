@@ -72,7 +72,6 @@ status ddl_create_rule(const struct ddl *d, const PgQuery__RuleStmt *s)
     struct query            *q;
     struct rule_desc         r = {.name = s->rulename, .firing = RULE_AT_ORIGIN};
 
-    d->result->tag = "CREATE RULE";
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED, false, &t));
     if (relation_is_materialized(t))

@@ -92,11 +92,10 @@ static status find_template(const struct ddl *d, const PgQuery__DefElem *e, uint
     return status_new(ST_UNDEFINED_OBJECT, "text search template \"%s\" does not exist", name.name);
 }
 
-static status create_dictionary(const struct ddl *d, const PgQuery__DefineStmt *s)
+status ddl_create_dictionary(const struct ddl *d, const PgQuery__DefineStmt *s)
 {
     struct named_desc *n;
 
-    d->result->tag = "CREATE TEXT SEARCH DICTIONARY";
     TRY_RETURN(named_begin(d, OBJECT_SEARCH_DICTIONARY, name_of_parts(s->defnames, s->n_defnames),
                            false, &n));
     for (size_t i = 0; i < s->n_definition; i++) {
@@ -112,11 +111,10 @@ static status create_dictionary(const struct ddl *d, const PgQuery__DefineStmt *
     return put_dictionary(d, n);
 }
 
-static status alter_dictionary(const struct ddl *d, const PgQuery__AlterTSDictionaryStmt *s)
+status ddl_alter_dictionary(const struct ddl *d, const PgQuery__AlterTSDictionaryStmt *s)
 {
     struct named_desc *n;
 
-    d->result->tag = "ALTER TEXT SEARCH DICTIONARY";
     TRY_RETURN(
         for_change(d, OBJECT_SEARCH_DICTIONARY, name_of_parts(s->dictname, s->n_dictname), &n));
     for (size_t i = 0; i < s->n_options; i++)
@@ -138,7 +136,7 @@ static status put_config(const struct ddl *d, struct named_desc *n, slice mappin
     return catalog_put_named(d->v, n);
 }
 
-static status create_config(const struct ddl *d, const PgQuery__DefineStmt *s)
+status ddl_create_search_config(const struct ddl *d, const PgQuery__DefineStmt *s)
 {
     enum { PARSER, COPY, OPTIONS_END };
     static const char *const names[] = {"parser", "copy", NULL};
@@ -147,7 +145,6 @@ static status create_config(const struct ddl *d, const PgQuery__DefineStmt *s)
     struct written_name      name;
     struct named_desc       *n;
 
-    d->result->tag = "CREATE TEXT SEARCH CONFIGURATION";
     TRY_RETURN(options_by_name(d, "text search configuration parameter", s->definition,
                                s->n_definition, names, options));
     if (options[PARSER] != NULL && options[COPY] != NULL)
@@ -215,7 +212,7 @@ static status remap_type(const struct ddl *d, const PgQuery__AlterTSConfiguratio
     return STATUS_OK;
 }
 
-static status alter_config(const struct ddl *d, const PgQuery__AlterTSConfigurationStmt *s)
+status ddl_alter_search_config(const struct ddl *d, const PgQuery__AlterTSConfigurationStmt *s)
 {
     struct buf mappings SCOPED(buf);
     struct named_desc  *n;
@@ -224,7 +221,6 @@ static status alter_config(const struct ddl *d, const PgQuery__AlterTSConfigurat
     unsigned            mapped = 0;
 
     buf_init_in(&mappings, d->a);
-    d->result->tag = "ALTER TEXT SEARCH CONFIGURATION";
     TRY_RETURN(for_change(d, OBJECT_SEARCH_CONFIG, name_of_parts(s->cfgname, s->n_cfgname), &n));
     TRY_RETURN(read_remapping(d, s, &r));
     for (slice old = n->data; ts_mapping_next(&old, &m);) {
@@ -240,19 +236,4 @@ static status alter_config(const struct ddl *d, const PgQuery__AlterTSConfigurat
         if (r.types & BIT(type))
             TRY_RETURN(remap_type(d, s, &r, type, mapped & BIT(type), &mappings));
     return put_config(d, n, buf_slice(&mappings));
-}
-
-status search_statement(const struct ddl *d, const PgQuery__Node *n)
-{
-    if (n->node_case == PG_QUERY__NODE__NODE_ALTER_TSDICTIONARY_STMT)
-        return alter_dictionary(d, n->alter_tsdictionary_stmt);
-    if (n->node_case == PG_QUERY__NODE__NODE_ALTER_TSCONFIGURATION_STMT)
-        return alter_config(d, n->alter_tsconfiguration_stmt);
-    if (n->node_case != PG_QUERY__NODE__NODE_DEFINE_STMT)
-        return STATUS_NO_DATA;
-    if (n->define_stmt->kind == PG_QUERY__OBJECT_TYPE__OBJECT_TSDICTIONARY)
-        return create_dictionary(d, n->define_stmt);
-    if (n->define_stmt->kind == PG_QUERY__OBJECT_TYPE__OBJECT_TSCONFIGURATION)
-        return create_config(d, n->define_stmt);
-    return STATUS_NO_DATA;
 }

@@ -327,7 +327,6 @@ status ddl_create_sequence(const struct ddl *d, const PgQuery__CreateSeqStmt *s)
     struct table_desc        *t;
     bool                      taken;
 
-    d->result->tag = "CREATE SEQUENCE";
     TRY_RETURN(ddl_target_schema(d, s->sequence, &schema));
     TRY_RETURN(
         ddl_claim_relation(d, schema, s->sequence->relname, s->if_not_exists ? &taken : NULL));
@@ -346,7 +345,6 @@ status ddl_alter_sequence(const struct ddl *d, const PgQuery__AlterSeqStmt *s)
     const struct table_desc *before;
     struct table_desc       *t;
 
-    d->result->tag = "ALTER SEQUENCE";
     TRY_RETURN(ddl_relation(d, s->sequence, WANT_SEQUENCE, s->missing_ok, &before));
     if (before == NULL)
         return STATUS_OK;

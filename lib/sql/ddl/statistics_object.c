@@ -157,7 +157,6 @@ status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt
     const struct schema_desc *schema;
     uint32_t                  taken;
 
-    d->result->tag = "CREATE STATISTICS";
     TRY_RETURN(find_table(d, stmt, &s.table));
     name.relname = stmt->defnames[stmt->n_defnames - 1]->string->sval;
     if (stmt->n_defnames > 1)
@@ -267,7 +266,6 @@ status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *
     struct statistics_object s;
     int                      target = dialect_statistics_target(stmt);
 
-    d->result->tag = "ALTER STATISTICS";
     if (target < -1)
         return status_new(ST_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);
     TRY_RETURN(

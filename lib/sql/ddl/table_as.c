@@ -181,7 +181,6 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
     bool               taken;
     status             st = STATUS_OK;
 
-    d->result->tag = "CREATE TABLE AS";
     TRY_RETURN(options_check(d, into->options, into->n_options, OPTIONS_OF_TABLE));
     TRY_RETURN(table_begin(d, into->rel, if_not_exists, &taken, &t));
     if (t == NULL)
@@ -207,8 +206,6 @@ static status create_as(const struct ddl *d, const PgQuery__Node *query,
 
 status ddl_create_table_as(const struct ddl *d, const PgQuery__CreateTableAsStmt *s)
 {
-    if (s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_MATVIEW)
-        return ddl_create_materialized(d, s);
     return create_as(d, s->query, s->into, s->if_not_exists);
 }
 

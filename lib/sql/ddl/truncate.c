@@ -95,7 +95,6 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
     struct targets           p = {0};
     const struct table_desc *t;
 
-    d->result->tag = "TRUNCATE TABLE";
     for (size_t i = 0; i < s->n_relations; i++) {
         TRY_RETURN(
             ddl_guarded_relation(d, s->relations[i]->range_var, HOLD_CHANGE, may_truncate, &t));
@@ -245,7 +244,6 @@ status ddl_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
     const char *schema, *name;
 
-    d->result->tag = "COMMENT";
     node_names(s->object, &schema, &name);
     switch (s->objtype) {
     case PG_QUERY__OBJECT_TYPE__OBJECT_TABLE:

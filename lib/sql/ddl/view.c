@@ -528,7 +528,6 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
     struct query             *q;
     bool                      taken;
 
-    d->result->tag = "CREATE VIEW";
     TRY_RETURN(take_options(d, s, t));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
     TRY_RETURN(view_schema(d, *s->view, q, &schema));

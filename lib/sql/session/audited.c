@@ -5,7 +5,6 @@
 #include "audit/entry.h"
 #include "base/utf8.h"
 #include "sql/bind/authorize.h"
-#include "sql/ddl/ddl.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/parse/names.h"
 #include "sql/session/session_internal.h"
@@ -191,85 +190,6 @@ void audited_note_prepared(struct sql_session *s, const struct prepared *p)
 
 /* ---- the class of a statement ---- */
 
-static bool changes_access(const PgQuery__AlterTableStmt *stmt)
-{
-    for (size_t i = 0; i < stmt->n_cmds; i++) {
-        switch (stmt->cmds[i]->alter_table_cmd->subtype) {
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRowSecurity:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_ForceRowSecurity:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_NoForceRowSecurity:
-            return true;
-        default:
-            break;
-        }
-    }
-    return false;
-}
-
-static bool is_of_access(PgQuery__ObjectType type)
-{
-    return type == PG_QUERY__OBJECT_TYPE__OBJECT_ROLE ||
-           type == PG_QUERY__OBJECT_TYPE__OBJECT_POLICY;
-}
-
-static bool sets_role(const PgQuery__VariableSetStmt *stmt)
-{
-    int id = setting_find(slice_cstr(stmt->name));
-
-    return id == SETTING_ROLE || id == SETTING_SESSION_AUTHORIZATION;
-}
-
-/* A statement may be of several; 0: of none in particular. */
-static unsigned classes_of(const PgQuery__Node *node)
-{
-    const unsigned role = BIT(AUDIT_CLASS_ROLE), ddl = BIT(AUDIT_CLASS_DDL),
-                   write = BIT(AUDIT_CLASS_WRITE), read = BIT(AUDIT_CLASS_READ);
-
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_SELECT_STMT:
-        return statement_is_plannable(node) ? read : ddl | read;
-    case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
-    case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
-        return ddl | read;
-    case PG_QUERY__NODE__NODE_INSERT_STMT:
-    case PG_QUERY__NODE__NODE_UPDATE_STMT:
-    case PG_QUERY__NODE__NODE_DELETE_STMT:
-    case PG_QUERY__NODE__NODE_MERGE_STMT:
-    case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
-        return write;
-    case PG_QUERY__NODE__NODE_COPY_STMT:
-        return node->copy_stmt->is_from ? write : read;
-    case PG_QUERY__NODE__NODE_VARIABLE_SET_STMT:
-        return sets_role(node->variable_set_stmt) ? role : 0;
-    case PG_QUERY__NODE__NODE_CREATE_ROLE_STMT:
-    case PG_QUERY__NODE__NODE_ALTER_ROLE_STMT:
-    case PG_QUERY__NODE__NODE_ALTER_ROLE_SET_STMT:
-    case PG_QUERY__NODE__NODE_DROP_ROLE_STMT:
-    case PG_QUERY__NODE__NODE_GRANT_STMT:
-    case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
-    case PG_QUERY__NODE__NODE_ALTER_DEFAULT_PRIVILEGES_STMT:
-    case PG_QUERY__NODE__NODE_REASSIGN_OWNED_STMT:
-        return role;
-    case PG_QUERY__NODE__NODE_DROP_OWNED_STMT:
-    case PG_QUERY__NODE__NODE_ALTER_OWNER_STMT:
-    case PG_QUERY__NODE__NODE_CREATE_POLICY_STMT:
-    case PG_QUERY__NODE__NODE_ALTER_POLICY_STMT:
-        return role | ddl;
-    case PG_QUERY__NODE__NODE_CREATE_SCHEMA_STMT: /* it may contain GRANT */
-        return node->create_schema_stmt->n_schema_elts > 0 ? role | ddl : ddl;
-    case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
-        return changes_access(node->alter_table_stmt) ? role | ddl : ddl;
-    case PG_QUERY__NODE__NODE_DROP_STMT:
-        return is_of_access(node->drop_stmt->remove_type) ? role | ddl : ddl;
-    case PG_QUERY__NODE__NODE_RENAME_STMT:
-        return is_of_access(node->rename_stmt->rename_type) ? role | ddl : ddl;
-    default:
-        return ddl_handles(node) ? ddl : 0;
-    }
-}
-
 /* The first of the statement's classes that is asked for; if none is, its first. */
 static enum audit_class choose_class(unsigned of_statement, unsigned asked)
 {
@@ -367,7 +287,7 @@ void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text
     if (st_ok(st) && !st_ok(x->skipped))
         e.reason = status_message(x->skipped);
     e.outcome = e.reason != NULL ? AUDIT_REFUSED : st_ok(st) ? AUDIT_ALLOWED : AUDIT_FAILED;
-    classes = x->of_plans | (node != NULL ? classes_of(node) : 0);
+    classes = x->of_plans | (node != NULL ? statement_kind(node)->audit : 0);
     e.class =
         choose_class((classes != 0 ? classes : BIT(AUDIT_CLASS_OTHER)) | x->of_effects, x->classes);
     if (!audit_is_wanted(x->classes, &e))

@@ -9,7 +9,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/table/table.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 #include "sql/types/type.h"
 #include "txn/trail.h"
 
@@ -175,20 +175,20 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     return STATUS_OK;
 }
 
-status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *stmt, slice text)
+status utility_declare(struct sql_session *s, struct utility_call *u)
 {
-    struct prepared *p;
-    struct portal   *x;
-    status           st;
+    const PgQuery__DeclareCursorStmt *stmt = u->node->declare_cursor_stmt;
+    struct prepared                  *p;
+    struct portal                    *x;
+    status                            st;
 
-    if (stmt->query->node_case == PG_QUERY__NODE__NODE_SELECT_STMT &&
-        stmt->query->select_stmt->into_clause != NULL)
+    if (statement_is(stmt->query, STATEMENT_SELECT_INTO))
         return status_at(
             status_new(ST_SYNTAX_ERROR, "SELECT ... INTO is not allowed here"),
-            parse_position(text, stmt->query->select_stmt->into_clause->rel->location));
+            parse_position(u->text, stmt->query->select_stmt->into_clause->rel->location));
     p = prepared_new(&s->context, "");
     p->message = arena_copy(p->arena, s->message);
-    TRY(st, prepared_parse(&s->context, p, text), out);
+    TRY(st, prepared_parse(&s->context, p, u->text), out);
     p->node = p->node->declare_cursor_stmt->query;
     prepared_inherit_params(s, p);
     TRY(st, prepared_bind(&s->context, p), out);
@@ -424,9 +424,23 @@ static status end_fetch(struct portal *x, status st)
     return st;
 }
 
-status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool describe,
-                    const char **tag)
+status columns_of_fetch(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
+                        struct utility_rows *out)
 {
+    const struct portal        *x = portal_find(s, node->fetch_stmt->portalname);
+    const struct result_column *columns;
+
+    if (x == NULL)
+        return STATUS_OK;
+    out->has_rows = x->has_rows;
+    columns = portal_columns(x, &out->count);
+    out->columns = result_columns_copy(a, columns, out->count);
+    return STATUS_OK;
+}
+
+status utility_fetch(struct sql_session *s, struct utility_call *u)
+{
+    const PgQuery__FetchStmt   *stmt = u->node->fetch_stmt;
     struct portal              *x = portal_find(s, stmt->portalname);
     struct fetch                f = {.session = s, .portal = x};
     const struct result_column *columns;
@@ -436,13 +450,12 @@ status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool 
         return cursor_missing(stmt->portalname);
     TRY_RETURN(make_ready(s, x));
     columns = portal_columns(x, &count);
-    f.formats = x->binary && describe ? x->formats : utility_formats(s, count);
+    f.formats = x->binary && u->describe ? x->formats : utility_formats(s, count);
     f.is_silent = stmt->ismove || !x->has_rows || (s->utility != NULL && !s->utility->has_rows);
-    if (describe && !stmt->ismove)
+    if (u->describe && !stmt->ismove)
         TRY_RETURN(s->sink->describe(s->sink, columns, count, f.formats));
     TRY_RETURN(end_fetch(x, move(&f, stmt)));
-    *tag = arena_printf(s->scratch, "%s %llu", stmt->ismove ? "MOVE" : "FETCH",
-                        (unsigned long long)f.count);
+    u->rows = f.count;
     return STATUS_OK;
 }
 
@@ -457,21 +470,23 @@ status cursor_execute(struct sql_session *s, struct portal *x, uint32_t rows_max
                                           command_tag(s->scratch, x->run.statement->node, f.count));
 }
 
-status cursor_close(struct sql_session *s, const PgQuery__ClosePortalStmt *stmt, const char **tag)
+status utility_close(struct sql_session *s, struct utility_call *u)
 {
-    bool all = stmt->portalname == NULL || stmt->portalname[0] == '\0';
+    const char          *name = u->node->close_portal_stmt->portalname;
+    const struct portal *x = portal_find(s, name);
 
-    *tag = all ? "CLOSE CURSOR ALL" : "CLOSE CURSOR";
-    if (all) {
-        portals_close_others(s);
-        return STATUS_OK;
-    }
-    if (portal_find(s, stmt->portalname) == NULL)
-        return cursor_missing(stmt->portalname);
-    if (portal_find(s, stmt->portalname) == s->utility)
-        return status_new(ST_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"",
-                          stmt->portalname);
-    session_close_portal(s, stmt->portalname);
+    if (x == NULL)
+        return cursor_missing(name);
+    if (x == s->utility)
+        return status_new(ST_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"", name);
+    session_close_portal(s, name);
+    return STATUS_OK;
+}
+
+status utility_close_all(struct sql_session *s, struct utility_call *u)
+{
+    (void)u;
+    portals_close_others(s);
     return STATUS_OK;
 }
 

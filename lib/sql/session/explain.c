@@ -7,7 +7,7 @@
 #include "sql/exec/exec.h"
 #include "sql/explain/explain.h"
 #include "sql/plan/plan.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 #include "sql/types/type.h"
 
 /* The value of an option as text; NULL: it has none. */
@@ -89,7 +89,8 @@ enum { OID_XML = 142 };
 
 static const char *const explain_names[] = {"QUERY PLAN"};
 
-const struct result_column *explain_columns(struct arena *a, const PgQuery__ExplainStmt *stmt)
+static const struct result_column *explain_columns(struct arena               *a,
+                                                   const PgQuery__ExplainStmt *stmt)
 {
     struct explain_options      options;
     const struct result_column *text = session_text_columns(a, explain_names, 1);
@@ -104,6 +105,14 @@ const struct result_column *explain_columns(struct arena *a, const PgQuery__Expl
     *typed = *text;
     typed->type = options.format == EXPLAIN_JSON ? OID_JSON : OID_XML;
     return typed;
+}
+
+status columns_of_explain(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
+                          struct utility_rows *out)
+{
+    (void)s;
+    *out = (struct utility_rows){true, explain_columns(a, node->explain_stmt), 1};
+    return STATUS_OK;
 }
 
 /* One row a line; a document is one value. */
@@ -164,15 +173,15 @@ static status run_instrumented(struct sql_session *s, struct runner *r, struct e
     return STATUS_OK;
 }
 
-status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, slice text,
-                       bool describe)
+status utility_explain(struct sql_session *s, struct utility_call *u)
 {
-    struct explain_options options;
-    struct prepared       *p;
-    struct runner          r;
-    struct buf             out;
-    uint64_t               start = env_mono_us(s->context.env);
-    status                 st;
+    const PgQuery__ExplainStmt *stmt = u->node->explain_stmt;
+    struct explain_options      options;
+    struct prepared            *p;
+    struct runner               r;
+    struct buf                  out;
+    uint64_t                    start = env_mono_us(s->context.env);
+    status                      st;
 
     TRY_RETURN(explain_options(s->scratch, stmt, &options));
     if (!statement_is_plannable(stmt->query))
@@ -180,7 +189,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
                           "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
     buf_init(&out, s->heap);
     p = prepared_new(&s->context, "");
-    p->text = text;
+    p->text = u->text;
     p->node = stmt->query;
     prepared_inherit_params(s, p);
     runner_init(&r, &s->context, p, &s->account);
@@ -193,7 +202,7 @@ status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, 
         list_changed(s, &options);
     TRY(st, plan_explain(&s->context, p->planned->plan, r.execution, &options, &out), out);
     TRY(st,
-        send_plan(s, &out, options.format != EXPLAIN_TEXT, describe,
+        send_plan(s, &out, options.format != EXPLAIN_TEXT, u->describe,
                   explain_columns(s->scratch, stmt)),
         out);
 

@@ -4,7 +4,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
 #include "sql/ddl/ddl.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 
 /* ---- ANALYZE and VACUUM ---- */
 
@@ -147,11 +147,12 @@ static status check_analyzed_columns(const struct table_desc *t, const PgQuery__
     return STATUS_OK;
 }
 
-status maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt, const char **tag)
+/* VACUUM and ANALYZE skip, with a warning, what the current user does not own. */
+status utility_vacuum(struct sql_session *s, struct utility_call *u)
 {
-    bool analyzes = false;
+    const PgQuery__VacuumStmt *stmt = u->node->vacuum_stmt;
+    bool                       analyzes = false;
 
-    *tag = stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE";
     TRY_RETURN(check_options(stmt, &analyzes));
     if (stmt->is_vacuumcmd)
         TRY_RETURN(need_no_block(s, "VACUUM"));
@@ -269,10 +270,11 @@ static status lock_table(struct sql_session *s, const PgQuery__RangeVar *r, stru
     return st;
 }
 
-status maintenance_lock(struct sql_session *s, const PgQuery__LockStmt *stmt)
+status utility_lock(struct sql_session *s, struct utility_call *u)
 {
-    uint64_t timeout_us = txn_lock_timeout(s->txn);
-    status   st = STATUS_OK;
+    const PgQuery__LockStmt *stmt = u->node->lock_stmt;
+    uint64_t                 timeout_us = txn_lock_timeout(s->txn);
+    status                   st = STATUS_OK;
 
     if (!transaction_is_block(s))
         return status_new(ST_NO_ACTIVE_TRANSACTION,

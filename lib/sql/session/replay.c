@@ -120,41 +120,9 @@ void replay_begin(struct sql_session *s)
     s->sink->digest_begin(s->sink);
 }
 
-/* Statements that do the same when they run again, or show it when they do not. Those that change
- * the session without being undone (PREPARE, cursors), or take data from the client, do not. */
 static bool is_repeatable(const PgQuery__Node *node)
 {
-    if (statement_is_plannable(node))
-        return true;
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_VARIABLE_SET_STMT:
-    case PG_QUERY__NODE__NODE_VARIABLE_SHOW_STMT:
-    case PG_QUERY__NODE__NODE_LOCK_STMT:
-    case PG_QUERY__NODE__NODE_CONSTRAINTS_SET_STMT:
-    case PG_QUERY__NODE__NODE_NOTIFY_STMT:
-    case PG_QUERY__NODE__NODE_LISTEN_STMT:
-    case PG_QUERY__NODE__NODE_UNLISTEN_STMT:
-        return true;
-    case PG_QUERY__NODE__NODE_TRANSACTION_STMT:
-        switch (node->transaction_stmt->kind) {
-        case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_BEGIN:
-        case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START:
-        case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_SAVEPOINT:
-        case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_RELEASE:
-        case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO:
-            return true;
-        default:
-            return false;
-        }
-    default:
-        return false;
-    }
-}
-
-static bool is_command(const PgQuery__Node *node, PgQuery__TransactionStmtKind kind)
-{
-    return node != NULL && node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
-           node->transaction_stmt->kind == kind;
+    return (statement_kind(node)->flags & KIND_REPEATABLE) != 0;
 }
 
 static bool has_room(struct replay *r, size_t bytes)
@@ -192,7 +160,7 @@ void replay_note(struct sql_session *s, const PgQuery__Node *node, slice text, s
     }
     if (r->off)
         return;
-    r->has_undone |= is_command(node, PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO);
+    r->has_undone |= statement_is(node, STATEMENT_ROLLBACK_TO);
     if (s->block == BLOCK_FAILED || txn_isolation(s->txn) == TXN_READ_COMMITTED ||
         s->context.touched_outside || (node != NULL && !is_repeatable(node)) ||
         !has_room(r, x != NULL ? arena_size(x->run.arena) : text.size))
@@ -309,7 +277,7 @@ static status run_until_done(struct sql_session *s)
 static bool may_replay(struct sql_session *s, status st, const PgQuery__Node *node)
 {
     const struct replay *r = s->replay;
-    bool is_commit = is_command(node, PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT);
+    bool                 is_commit = statement_is(node, STATEMENT_COMMIT);
 
     if (r->off || r->running || !session_may_retry(s, &r->retry, st))
         return false;

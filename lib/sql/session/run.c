@@ -198,16 +198,17 @@ static inline status run_request(struct sql_session *s, struct request *q)
 
 /* ---- tags ---- */
 
-static const char *counted_tag(struct arena *a, const char *word, uint64_t rows)
+const char *counted_tag(struct arena *a, const char *word, uint64_t rows)
 {
     size_t size = strlen(word);
-    char  *digits = (char *)arena_alloc(a, size + 21) + size + 20; /* they grow to the left */
+    char  *digits = (char *)arena_alloc(a, size + 22) + size + 21; /* they grow to the left */
 
     *digits = '\0';
     do {
         *--digits = (char)('0' + rows % 10);
         rows /= 10;
     } while (rows > 0);
+    *--digits = ' ';
     digits -= size;
     memcpy(digits, word, size);
     return digits;
@@ -215,19 +216,7 @@ static const char *counted_tag(struct arena *a, const char *word, uint64_t rows)
 
 const char *command_tag(struct arena *a, const PgQuery__Node *node, uint64_t rows)
 {
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_SELECT_STMT:
-        return counted_tag(a, "SELECT ", rows);
-    case PG_QUERY__NODE__NODE_INSERT_STMT:
-        return counted_tag(a, "INSERT 0 ", rows);
-    case PG_QUERY__NODE__NODE_UPDATE_STMT:
-        return counted_tag(a, "UPDATE ", rows);
-    case PG_QUERY__NODE__NODE_MERGE_STMT:
-        return counted_tag(a, "MERGE ", rows);
-    default:
-        ASSERT(node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT);
-        return counted_tag(a, "DELETE ", rows);
-    }
+    return counted_tag(a, statement_kind(node)->tag, rows);
 }
 
 /* ---- portals ---- */
@@ -626,8 +615,7 @@ static status run_parsed(struct sql_session *s, const struct parse_statement *st
     struct request q = {.attempt = attempt_parsed, .node = stmt->node, .text = stmt->text};
 
     q.is_alone = !s->several && s->block == BLOCK_NONE &&
-                 (statement_is_plannable(stmt->node) ||
-                  stmt->node->node_case == PG_QUERY__NODE__NODE_NOTIFY_STMT);
+                 (statement_kind(stmt->node)->flags & KIND_RESTARTS) != 0;
     return status_shift(run_simple(s, &q), stmt->characters_before);
 }
 

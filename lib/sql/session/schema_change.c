@@ -1,4 +1,5 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
+#include "sql/catalog/change.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
@@ -90,6 +91,77 @@ static status await_job(struct sql_session *s, uint64_t job)
 
 /* ---- statements ---- */
 
+/* Whether a portal of this session reads the table: it needs the rows that it began with. */
+static bool is_in_use(const struct sql_session *s, uint32_t oid)
+{
+    size_t at = 0;
+    slice  name;
+    void  *value;
+
+    while (hmap_next(&s->portals, &at, &name, &value)) {
+        const struct portal *x = value;
+
+        for (size_t i = 0; x->run.planned != NULL && !x->failed && i < x->run.planned->table_count;
+             i++) {
+            if (x->run.planned->table_oids[i] == oid &&
+                x->run.statement->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
+                return true;
+        }
+    }
+    return false;
+}
+
+static status check_not_in_use(struct sql_session *s, const PgQuery__RangeVar *r,
+                               const char *command)
+{
+    const char *schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
+
+    /* Without a hold: two commands that each began with a weak one would deadlock. */
+    if (!is_in_use(s, catalog_relation_oid(s->view, schema, r->relname)))
+        return STATUS_OK; /* one that is missing is an error of the command itself, perhaps */
+    return status_new(ST_OBJECT_IN_USE,
+                      "cannot %s \"%s\" because it is being used by active queries in this session",
+                      command, r->relname);
+}
+
+static status check_dropped(struct sql_session *s, const PgQuery__DropStmt *stmt)
+{
+    for (size_t i = 0; i < stmt->n_objects; i++) {
+        const PgQuery__List *names = stmt->objects[i]->list;
+        PgQuery__RangeVar    r = PG_QUERY__RANGE_VAR__INIT;
+
+        r.relname = names->items[names->n_items - 1]->string->sval;
+        if (names->n_items > 1)
+            r.schemaname = names->items[names->n_items - 2]->string->sval;
+        TRY_RETURN(check_not_in_use(s, &r, "DROP TABLE"));
+    }
+    return STATUS_OK;
+}
+
+/* Commands that change a table need it for themselves, within their session too. */
+static status check_open_portals(struct sql_session *s, const PgQuery__Node *node)
+{
+    if (hmap_count(&s->portals) == 0)
+        return STATUS_OK;
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_TRUNCATE_STMT:
+        for (size_t i = 0; i < node->truncate_stmt->n_relations; i++)
+            TRY_RETURN(
+                check_not_in_use(s, node->truncate_stmt->relations[i]->range_var, "TRUNCATE"));
+        return STATUS_OK;
+    case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
+        return check_not_in_use(s, node->alter_table_stmt->relation, "ALTER TABLE");
+    case PG_QUERY__NODE__NODE_INDEX_STMT:
+        return check_not_in_use(s, node->index_stmt->relation, "CREATE INDEX");
+    case PG_QUERY__NODE__NODE_DROP_STMT:
+        return node->drop_stmt->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_TABLE
+                   ? check_dropped(s, node->drop_stmt)
+                   : STATUS_OK;
+    default:
+        return STATUS_OK;
+    }
+}
+
 static bool is_whole_transaction(struct sql_session *s)
 {
     return s->block == BLOCK_IMPLICIT && !s->several && !s->pipelined &&
@@ -149,7 +221,8 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
 
     forget_old_versions(s);
     st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
-    if (!txn_is_read_only(s->txn) || r->tag == NULL || strcmp(r->tag, "REINDEX") == 0)
+    if (!txn_is_read_only(s->txn) || r->tag == NULL ||
+        (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);
     st_clear(st); /* whatever it has found and told: PostgreSQL refuses without a look */
     (void)s->sink->rewind(s->sink, mark);
@@ -191,6 +264,7 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
     struct ddl_result *r = &x.result;
     bool               is_alone = is_whole_transaction(s);
 
+    TRY_RETURN(check_open_portals(s, node));
     if (is_alone)
         TRY_RETURN(retry_run(&(struct retry){0}, s->server->env, attempt_alone, &x));
     else
@@ -201,7 +275,6 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
         auto_analyze_terms(s->server, r->table_with_new_terms);
     else if (r->table_with_new_terms != 0)
         catalog_outdate_statistics(s->view, r->table_with_new_terms);
-    *tag = r->has_rows ? arena_printf(s->scratch, "%s %llu", r->tag, (unsigned long long)r->rows)
-                       : r->tag;
+    *tag = r->has_rows ? counted_tag(s->scratch, r->tag, r->rows) : r->tag;
     return STATUS_OK;
 }

@@ -454,7 +454,6 @@ bool   transaction_is_block(const struct sql_session *s);
 void   transaction_rollback(struct sql_session *s);
 /* The same, leaving portals alone: they will go on in the transaction's next attempt. */
 void   transaction_abandon(struct sql_session *s);
-/* BEGIN, COMMIT, SAVEPOINT ...; *tag is the command tag. */
 /* SET TRANSACTION, or with `characteristics` SET SESSION CHARACTERISTICS AS TRANSACTION. */
 status transaction_set_options(struct sql_session *s, PgQuery__Node *const *options, size_t count,
                                bool characteristics) MUST_CHECK;
@@ -475,13 +474,9 @@ status session_set(struct sql_session *s, slice name, const char *value, enum se
 status session_assign(struct sql_session *s, slice name, const char *value,
                       enum setting_scope scope) MUST_CHECK;
 status session_start_options(struct sql_session *s, const char *options) MUST_CHECK;
-status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
-                           const char **tag) MUST_CHECK;
 
 /* ---- statements.c ---- */
 
-/* COMMIT, ROLLBACK, ROLLBACK TO: what a failed block still hears. */
-bool             statement_ends_transaction(const PgQuery__Node *node);
 status           in_failed_transaction(void) MUST_CHECK;
 status           portal_missing(const struct sql_session *s, const char *name) MUST_CHECK;
 status           statement_missing(const struct sql_session *s, const char *name) MUST_CHECK;
@@ -544,6 +539,8 @@ status portal_cannot_run(const struct portal *x) MUST_CHECK;
 /* A statement's rows, to the client or to where they are held for it. */
 status session_send_rows(struct sql_session *s, const struct batch *b, const int16_t *formats)
     MUST_CHECK;
+/* "COPY 12", in `a`; the second for a planned statement. */
+const char *counted_tag(struct arena *a, const char *word, uint64_t rows);
 const char *command_tag(struct arena *a, const PgQuery__Node *node, uint64_t rows);
 
 /* Put an unnamed portal there that nothing can run, as one of `node` would be. Accepts NULL. */
@@ -609,19 +606,12 @@ status utility_columns(struct sql_session *s, struct arena *a, const PgQuery__No
 const struct result_column *result_columns_copy(struct arena *a, const struct result_column *from,
                                                 size_t count);
 
-/* The value that SET name gives, in `a`; NULL for DEFAULT and RESET. */
+/* set.c: the value that SET name gives, in `a`; NULL for DEFAULT and RESET. */
 status set_statement_value(struct sql_session *s, struct arena *a,
                            const PgQuery__VariableSetStmt *stmt, const char **value) MUST_CHECK;
 
 /* Commands that end their own transaction: 25001 within a block or behind others in a pipeline. */
 status need_no_block(struct sql_session *s, const char *command) MUST_CHECK;
-
-/* ---- maintenance.c ---- */
-
-/* VACUUM and ANALYZE skip, with a warning, what the current user does not own. */
-status MAY_YIELD maintenance_vacuum(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
-                                    const char **tag) MUST_CHECK;
-status MAY_YIELD maintenance_lock(struct sql_session *s, const PgQuery__LockStmt *stmt) MUST_CHECK;
 
 /* ---- schema_change.c ---- */
 
@@ -634,12 +624,6 @@ status MAY_YIELD schema_change_run(struct sql_session *s, const PgQuery__Node *n
 
 /* ---- cursor.c ---- */
 
-status cursor_declare(struct sql_session *s, const PgQuery__DeclareCursorStmt *stmt, slice text)
-    MUST_CHECK;
-status cursor_fetch(struct sql_session *s, const PgQuery__FetchStmt *stmt, bool describe,
-                    const char **tag) MUST_CHECK;
-status cursor_close(struct sql_session *s, const PgQuery__ClosePortalStmt *stmt, const char **tag)
-    MUST_CHECK;
 /* Execute of the protocol, for a portal with a cursor. */
 status cursor_execute(struct sql_session *s, struct portal *x, uint32_t rows_max, bool *suspended)
     MUST_CHECK;
@@ -672,10 +656,5 @@ status           auto_analyze_start(struct sql_server *server) MUST_CHECK;
 void             auto_analyze_stop(struct sql_server *server);
 /* Something was committed: look whether statistics are due. */
 void             auto_analyze_wake(struct sql_server *server);
-
-/* explain.c */
-status session_explain(struct sql_session *s, const PgQuery__ExplainStmt *stmt, slice text,
-                       bool describe) MUST_CHECK;
-const struct result_column *explain_columns(struct arena *a, const PgQuery__ExplainStmt *stmt);
 
 #endif

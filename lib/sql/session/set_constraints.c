@@ -1,9 +1,8 @@
-#include "sql/session/set_constraints.h"
-
+/* SET CONSTRAINTS. */
 #include "sql/catalog/change.h"
 #include "sql/catalog/search.h"
 #include "sql/write/write.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 
 struct named {
     struct sql_session *session;
@@ -66,9 +65,10 @@ static status add_named(struct named *n, const PgQuery__RangeVar *name)
                : status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->relname);
 }
 
-status set_constraints(struct sql_session *s, const PgQuery__ConstraintsSetStmt *stmt)
+status utility_set_constraints(struct sql_session *s, struct utility_call *u)
 {
-    struct named n = {.session = s, .defers = stmt->deferred};
+    const PgQuery__ConstraintsSetStmt *stmt = u->node->constraints_set_stmt;
+    struct named                       n = {.session = s, .defers = stmt->deferred};
 
     transaction_warn_no_block(s, "SET CONSTRAINTS");
     for (size_t i = 0; i < stmt->n_constraints; i++)

@@ -60,26 +60,12 @@ status prepared_add(struct sql_session *s, struct prepared *p)
     return STATUS_OK;
 }
 
-/* The query that a utility statement is about; its parameters are the statement's. */
-static const PgQuery__Node *inner_query(const PgQuery__Node *node)
-{
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_DECLARE_CURSOR_STMT:
-        return node->declare_cursor_stmt->query;
-    case PG_QUERY__NODE__NODE_EXPLAIN_STMT:
-        return node->explain_stmt->query;
-    case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
-        return node->create_table_as_stmt->query;
-    default:
-        return NULL;
-    }
-}
-
 static status find_param_types(struct sql_session *s, struct prepared *p)
 {
-    const PgQuery__Node *query = inner_query(p->node);
-    struct prepared     *inner;
-    status               st;
+    const struct statement_kind *k = statement_kind(p->node);
+    const PgQuery__Node         *query = k->query != NULL ? k->query(p->node) : NULL;
+    struct prepared             *inner;
+    status                       st;
 
     if (query == NULL || !statement_is_plannable(query))
         return STATUS_OK;
@@ -124,19 +110,6 @@ const struct result_column *prepared_columns(const struct prepared *p, size_t *c
         return plan_result_columns(p->planned->plan, count);
     *count = p->column_count;
     return p->columns;
-}
-
-bool statement_ends_transaction(const PgQuery__Node *node)
-{
-    const PgQuery__TransactionStmt *t;
-
-    if (node == NULL || node->node_case != PG_QUERY__NODE__NODE_TRANSACTION_STMT)
-        return false;
-    t = node->transaction_stmt;
-    return t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT ||
-           t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK ||
-           t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_PREPARE ||
-           t->kind == PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO;
 }
 
 status in_failed_transaction(void)

@@ -4,7 +4,7 @@
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
 #include "sql/write/write.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -431,8 +431,10 @@ status transaction_set_options(struct sql_session *s, PgQuery__Node *const *opti
     return STATUS_OK;
 }
 
-static status begin_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
+status utility_begin(struct sql_session *s, struct utility_call *u)
 {
+    const PgQuery__TransactionStmt *stmt = u->node->transaction_stmt;
+
     if (s->block == BLOCK_EXPLICIT) {
         notice(s, ST_ACTIVE_TRANSACTION, "there is already a transaction in progress");
         return transaction_set_options(s, stmt->options, stmt->n_options, false);
@@ -467,15 +469,15 @@ static status chain(struct sql_session *s, bool wanted, const struct opening *o)
     return begin(s);
 }
 
-static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
-                           const char **tag)
+status utility_commit(struct sql_session *s, struct utility_call *u)
 {
-    struct opening own = transaction_opening(s);
-    status         st;
+    const PgQuery__TransactionStmt *stmt = u->node->transaction_stmt;
+    struct opening                  own = transaction_opening(s);
+    status                          st;
 
     if (s->block == BLOCK_FAILED) {
         transaction_rollback(s);
-        *tag = "ROLLBACK"; /* as PostgreSQL answers the COMMIT of a failed block */
+        u->tag = "ROLLBACK"; /* as PostgreSQL answers the COMMIT of a failed block */
         return chain(s, stmt->chain, &own);
     }
     if (s->block != BLOCK_EXPLICIT) {
@@ -490,9 +492,10 @@ static status commit_block(struct sql_session *s, const PgQuery__TransactionStmt
     return st_ok(st) ? chain(s, stmt->chain, &own) : st;
 }
 
-static status rollback_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
+status utility_rollback(struct sql_session *s, struct utility_call *u)
 {
-    struct opening own = transaction_opening(s);
+    const PgQuery__TransactionStmt *stmt = u->node->transaction_stmt;
+    struct opening                  own = transaction_opening(s);
 
     if (s->block != BLOCK_EXPLICIT && s->block != BLOCK_FAILED) {
         if (stmt->chain)
@@ -521,8 +524,9 @@ static status need_block(struct sql_session *s, const char *command)
                       command);
 }
 
-static status savepoint_set(struct sql_session *s, const char *name)
+status utility_savepoint(struct sql_session *s, struct utility_call *u)
 {
+    const char       *name = u->node->transaction_stmt->savepoint_name;
     struct savepoint *p;
     txn_savepoint_id  id;
 
@@ -549,8 +553,9 @@ static status savepoint_missing(const char *name)
     return status_new(ST_INVALID_SAVEPOINT, "savepoint \"%s\" does not exist", name);
 }
 
-static status savepoint_release(struct sql_session *s, const char *name)
+status utility_release(struct sql_session *s, struct utility_call *u)
 {
+    const char       *name = u->node->transaction_stmt->savepoint_name;
     struct savepoint *p;
 
     TRY_RETURN(need_block(s, "RELEASE SAVEPOINT"));
@@ -571,8 +576,9 @@ static status savepoint_release(struct sql_session *s, const char *name)
     return STATUS_OK;
 }
 
-static status savepoint_rollback(struct sql_session *s, const char *name)
+status utility_rollback_to(struct sql_session *s, struct utility_call *u)
 {
+    const char       *name = u->node->transaction_stmt->savepoint_name;
     struct savepoint *p;
 
     TRY_RETURN(need_block(s, "ROLLBACK TO SAVEPOINT"));
@@ -606,43 +612,17 @@ static status not_prepared(void)
 }
 
 /* It ends the block, whatever comes of it. */
-static status prepare_block(struct sql_session *s, const PgQuery__TransactionStmt *stmt)
+status utility_prepare_transaction(struct sql_session *s, struct utility_call *u)
 {
     bool could_commit = s->block == BLOCK_EXPLICIT;
 
-    TRY_RETURN(rollback_block(s, stmt));
+    TRY_RETURN(utility_rollback(s, u));
     return could_commit ? not_prepared() : STATUS_OK;
 }
 
-status transaction_command(struct sql_session *s, const PgQuery__TransactionStmt *stmt,
-                           const char **tag)
+/* COMMIT PREPARED and ROLLBACK PREPARED. */
+status utility_end_prepared(struct sql_session *s, struct utility_call *u)
 {
-    switch (stmt->kind) {
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_BEGIN:
-        *tag = "BEGIN";
-        return begin_block(s, stmt);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_START:
-        *tag = "START TRANSACTION";
-        return begin_block(s, stmt);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_COMMIT:
-        *tag = "COMMIT";
-        return commit_block(s, stmt, tag);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK:
-        *tag = "ROLLBACK";
-        return rollback_block(s, stmt);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_SAVEPOINT:
-        *tag = "SAVEPOINT";
-        return savepoint_set(s, stmt->savepoint_name);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_RELEASE:
-        *tag = "RELEASE";
-        return savepoint_release(s, stmt->savepoint_name);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_ROLLBACK_TO:
-        *tag = "ROLLBACK";
-        return savepoint_rollback(s, stmt->savepoint_name);
-    case PG_QUERY__TRANSACTION_STMT_KIND__TRANS_STMT_PREPARE:
-        *tag = "ROLLBACK";
-        return prepare_block(s, stmt);
-    default:
-        return not_prepared();
-    }
+    (void)s, (void)u;
+    return not_prepared();
 }

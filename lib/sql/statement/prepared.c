@@ -47,21 +47,6 @@ void prepared_unref(struct prepared *p)
     heap_free(p);
 }
 
-bool statement_is_plannable(const PgQuery__Node *node)
-{
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_SELECT_STMT:
-        return node->select_stmt->into_clause == NULL;
-    case PG_QUERY__NODE__NODE_INSERT_STMT:
-    case PG_QUERY__NODE__NODE_UPDATE_STMT:
-    case PG_QUERY__NODE__NODE_DELETE_STMT:
-    case PG_QUERY__NODE__NODE_MERGE_STMT:
-        return true;
-    default:
-        return false;
-    }
-}
-
 status prepared_parse(struct sql_context *c, struct prepared *p, slice text)
 {
     struct parse_result parsed;

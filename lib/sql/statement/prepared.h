@@ -6,6 +6,7 @@
 #include "sql/bind/authorize.h"
 #include "sql/bind/bind.h"
 #include "sql/plan/plan.h"
+#include "sql/statement/kind.h"
 #include "sql/statement/plan_shape.h"
 
 struct statement_entry;
@@ -74,8 +75,6 @@ void             planned_unref(struct planned *p);
 status MAY_YIELD prepared_parse(struct sql_context *c, struct prepared *p, slice text) MUST_CHECK;
 /* Copy the types of $1 ...; the binder decides those that are 0. */
 void             prepared_set_param_types(struct prepared *p, const uint32_t *types, size_t count);
-/* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE, DELETE or MERGE. */
-bool             statement_is_plannable(const PgQuery__Node *node);
 
 static inline bool prepared_lacks_plan(const struct prepared *p)
 {

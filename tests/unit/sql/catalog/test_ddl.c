@@ -7,6 +7,7 @@
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/ddl/ddl.h"
+#include "sql/statement/kind.h"
 #include "sql/system/scan.h"
 #include "sql/table/table.h"
 #include "sql/parse/parse.h"
@@ -90,7 +91,7 @@ static status run(struct desk *d, const char *sql)
     TRY_RETURN(parse_statements(NULL, d->f->arena, slice_cstr(sql), &parsed));
     for (size_t i = 0; i < parsed.count; i++) {
         txn_step(d->a.txn);
-        assert_true(ddl_handles(parsed.statements[i].node));
+        assert_int_equal(statement_kind(parsed.statements[i].node)->family, FAMILY_DDL);
         TRY_RETURN(ddl_execute(&d->x, d->f->arena, parsed.statements[i].node, sql, NULL, &result));
         assert_non_null(result.tag);
     }

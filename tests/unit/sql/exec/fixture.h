@@ -147,7 +147,7 @@ static inline status run_statement(struct sql_fixture *s, struct arena *a,
     struct plan  *plan;
 
     buf_reset(&s->out);
-    if (ddl_handles(p->node)) {
+    if (statement_kind(p->node)->family == FAMILY_DDL) {
         struct ddl_result r;
 
         return ddl_execute(&s->context, a, p->node, text, NULL, &r);

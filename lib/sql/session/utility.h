@@ -1,0 +1,36 @@
+/* lib/sql/session/utility.h: the handlers of the utility statements in statement/statements.def,
+ * which this file declares. For lib/sql/session only. */
+#ifndef LINERA_SQL_SESSION_UTILITY_H
+#define LINERA_SQL_SESSION_UTILITY_H
+
+#include "sql/session/session_internal.h"
+
+/* One run of a statement. A transaction is open, unless the statement has KIND_ENDS. */
+struct utility_call {
+    const PgQuery__Node *node;
+    slice                text;
+    bool                 describe; /* rows need a RowDescription (simple protocol) */
+    const char          *tag;      /* the table's; a handler may put another here, in s->scratch */
+    uint64_t             rows;     /* for KIND_COUNTS: the handler sets it */
+};
+
+/* What a statement would return if it ran now. */
+struct utility_rows {
+    bool                        has_rows;
+    const struct result_column *columns;
+    size_t                      count;
+};
+
+/* After an error the caller takes back what the handler has done (statement/undo.h). */
+typedef status MAY_YIELD utility_fn(struct sql_session *s, struct utility_call *u);
+/* Fill *out, which is zeroed, with memory of `a`. A transaction need not be open. */
+typedef status MAY_YIELD utility_columns_fn(struct sql_session *s, struct arena *a,
+                                            const PgQuery__Node *node, struct utility_rows *out);
+
+#define UTILITY(name, when, handler, ...) utility_fn handler;
+#define UTILITY_ROWS(name, when, handler, columns, ...)                                            \
+    utility_fn         handler;                                                                    \
+    utility_columns_fn columns;
+#include "sql/statement/statements.def"
+
+#endif

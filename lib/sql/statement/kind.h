@@ -1,0 +1,66 @@
+/* lib/sql/statement/kind.h: what is known of a statement before it runs. statements.def has the values. */
+#ifndef LINERA_SQL_STATEMENT_KIND_H
+#define LINERA_SQL_STATEMENT_KIND_H
+
+#include "sql/parse/parse.h"
+
+enum statement_id {
+#define PLANNED(name, ...) STATEMENT_##name,
+#define UTILITY(name, ...) STATEMENT_##name,
+#define DDL(name, ...)     STATEMENT_##name,
+#define MISSING(name, ...) STATEMENT_##name,
+#include "sql/statement/statements.def"
+};
+
+/* Who runs it. */
+enum statement_family { FAMILY_PLANNED, FAMILY_UTILITY, FAMILY_DDL, FAMILY_MISSING };
+
+enum {
+    /* A replay may run it again: it does the same, or its output shows that it does not. Not so if it
+     * changes the session beyond any undo (PREPARE, cursors), or takes data from the client. */
+    KIND_REPEATABLE = 1 << 0,
+    KIND_RESTARTS =
+        1 << 1, /* as a whole transaction it begins again after a conflict, at any level */
+    KIND_NO_SNAPSHOT = 1 << 2, /* it may come before SET TRANSACTION */
+    KIND_ENDS = 1 << 3,   /* it ends a transaction or a part of one, so a failed block allows it */
+    KIND_COUNTS = 1 << 4, /* for a utility statement: a number of rows follows its tag */
+    /* For DDL: a read-only transaction allows it. Elsewhere only the plans that write are refused. */
+    KIND_READ_ONLY_OK = 1 << 5,
+};
+
+struct statement_kind {
+    enum statement_id     id;
+    enum statement_family family;
+    const char *tag;   /* the handler may set another; NULL: it must. FAMILY_MISSING: the name */
+    unsigned    audit; /* a set of enum audit_class; 0: of none in particular */
+    unsigned    flags;
+    const char *not_in_block; /* its name in the error 25001; NULL: a block allows it */
+    /* The query that it is about, whose parameters are the statement's. May be NULL. */
+    const PgQuery__Node *(*query)(const PgQuery__Node *n);
+};
+
+/* A constant entry for any statement. */
+const struct statement_kind *statement_kind(const PgQuery__Node *n);
+
+/* Whether it is a SELECT without INTO, VALUES, INSERT, UPDATE, DELETE or MERGE. */
+static inline bool statement_is_plannable(const PgQuery__Node *n)
+{
+    return statement_kind(n)->family == FAMILY_PLANNED;
+}
+
+/* Accepts NULL, which is of no kind. */
+static inline bool statement_is(const PgQuery__Node *n, enum statement_id id)
+{
+    return n != NULL && statement_kind(n)->id == id;
+}
+
+/* KIND_ENDS. Accepts NULL. */
+static inline bool statement_ends_transaction(const PgQuery__Node *n)
+{
+    return n != NULL && (statement_kind(n)->flags & KIND_ENDS) != 0;
+}
+
+/* FEATURE_NOT_SUPPORTED, for FAMILY_MISSING. */
+status statement_kind_missing(const struct statement_kind *k) MUST_CHECK;
+
+#endif
