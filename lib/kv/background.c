@@ -1,5 +1,7 @@
 #include "kv/background.h"
 
+#include "env/request.h"
+
 void background_init(struct background *b, struct env *env)
 {
     *b = (struct background){.env = env};
@@ -9,7 +11,7 @@ void background_init(struct background *b, struct env *env)
 
 bool background_start(struct background *b, const char *name, env_fn *fn, void *arg)
 {
-    status st = env_spawn(b->env, name, fn, arg, NULL);
+    status st = env_spawn_service(b->env, name, fn, arg, NULL);
     bool   started = st_ok(st);
 
     st_clear(st);

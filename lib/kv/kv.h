@@ -84,7 +84,7 @@ struct kv_txn {
     /* Reads that a loan may serve before the snapshot has asked the leaseholder for anything. */
     uint32_t      unobserved_reads;
     struct cover *covers; /* blanket.h: the newest of the locks that this node holds for it */
-    uint64_t      client; /* load_client() when it began */
+    uint64_t      client; /* of env_request() when it began */
     /* The leases of the locks of `owner`. */
     struct lease_id leases[KV_TXN_LEASES], *more_leases;
     size_t          lease_count, more_capacity;

@@ -246,11 +246,6 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
         l->period_us *= 2;
 }
 
-void load_set_client(struct env *env, uint64_t node_id)
-{
-    env_set_request_client(env, node_id);
-}
-
 void load_note_read(struct load *l, uint64_t txn_id, slice key)
 {
     uint64_t cost_us = is_row(key) ? READ_US : SYSTEM_READ_US;

@@ -63,9 +63,6 @@ void         kv_set_load(struct kv *kv, struct load *l);
 
 /* ---- requests, for the client of env_request(); these accept NULL ---- */
 
-/* The running fiber works for a client of that node from now on. */
-void load_set_client(struct env *env, uint64_t node_id);
-
 void load_note_read(struct load *l, uint64_t txn_id, slice key);
 void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan);
 void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, size_t bytes);

@@ -3,6 +3,7 @@
 #include "kv/blanket.h"
 
 #include "base/assert.h"
+#include "env/request.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/lock/advisory_key.h"
@@ -210,7 +211,7 @@ static void blanket_main(struct env *env, void *arg)
 static struct blanket *blanket_new(struct kv *kv, const struct kv_lock *l)
 {
     struct blanket *b = heap_must_alloc(env_heap(kv->env), 1, sizeof *b + l->key.size);
-    status          st = env_spawn(kv->env, "kv blanket", blanket_main, b, NULL);
+    status          st = env_spawn_service(kv->env, "kv blanket", blanket_main, b, NULL);
 
     if (!st_ok(st)) {
         st_clear(st);

@@ -1,6 +1,7 @@
 /* Commits whose proposer has stopped waiting, as on full disks. Such an entry may still apply under
  * the same lease, at its old timestamp. So a copy of its latch stays until a later entry of the
  * range is applied, or the lease has gone. */
+#include "env/request.h"
 #include "kv/store/eval_internal.h"
 #include "kv/write_set.h"
 
@@ -83,7 +84,7 @@ void eval_keep_latch(struct evaluator *e, const struct latch *latch)
     *d = (struct doubt){.e = e, .arena = a, .latch = copy_latch(a, latch)};
     latches_force(&e->latches, &d->latch);
     list_push_back(&e->doubts, &d->link);
-    st = env_spawn(e->env, "kv doubt", doubt_main, d, NULL);
+    st = env_spawn_service(e->env, "kv doubt", doubt_main, d, NULL);
     if (!st_ok(st))
         end_doubt(d);
     st_clear(st);

@@ -13,6 +13,7 @@
  * leaseholder sweeps once.
  */
 #include "base/assert.h"
+#include "env/request.h"
 #include "kv/hash.h"
 #include "range/threshold.h"
 #include "kv/store/eval_internal.h"
@@ -197,6 +198,7 @@ static void gc_main(struct env *env, void *arg)
 {
     struct evaluator *e = arg;
 
+    env_begin_request(env, 0, REQUEST_LOW);
     while (!e->gc.stopping) {
         st_clear(env_wait(env, &e->gc.wake, env_deadline(env, e->options.gc_interval_us)));
         /* A store that fails or is full says so to its users; here the next round tries again. */

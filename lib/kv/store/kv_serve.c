@@ -1,6 +1,7 @@
 /* Requests of other nodes' transactions: unpack, do what a transaction of this node would do
  * (kv_local.c), pack. */
 #include "base/assert.h"
+#include "env/request.h"
 #include "kv/hash.h"
 #include "kv/load.h"
 #include "kv/store/kv_store.h"
@@ -780,7 +781,8 @@ status serve_request(void *ctx, const struct rpc_peer *from, const ProtobufCMess
                        .answer = ARENA_NEW(arena, Kv__Answer)};
 
     kv__answer__init(s.answer);
-    load_set_client(s.store->env, s.q->client != 0 ? s.q->client : from->node_id);
+    if (s.q->client != 0) /* a node of release 0.2.0 tells it only here */
+        env_set_request_client(s.store->env, s.q->client);
     TRY_RETURN(serve(&s));
     if (s.answer->visit != 0)
         s.answer->clock_us = MAX(env_mono_us(s.store->env), (uint64_t)1);
