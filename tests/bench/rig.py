@@ -13,7 +13,7 @@ import time
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = [HERE + "/../crash", HERE + "/../diff"]
+sys.path[1:1] = [HERE + "/../trials", HERE + "/../diff"]
 os.environ.setdefault("LINERA_BIN", HERE + "/../../bin")
 os.environ.update(PGUSER="postgres", PGDATABASE="postgres", PGSSLMODE="disable")
 
