@@ -256,6 +256,16 @@ unsigned page_upper_bound(const struct page *p, const struct page_target *t)
     return search(p, t, true);
 }
 
+int page_compare(const struct page *p, unsigned pos, const struct page_target *t)
+{
+    slice prefix = page_prefix(p);
+    int   c = slice_cmp(prefix, slice_make(t->key.data, MIN(prefix.size, t->key.size)));
+
+    if (c == 0)
+        c = slice_cmp(page_suffix(p, pos), slice_from(t->key, prefix.size));
+    return c != 0 ? c : (page_ts(p, pos) < t->ts) - (page_ts(p, pos) > t->ts);
+}
+
 static size_t body_size(size_t suffix_size, const struct page_item *item)
 {
     return PAGE_BODY_HEADER + suffix_size + item->payload.size;

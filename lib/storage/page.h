@@ -112,6 +112,8 @@ struct page *page_make_writable(struct page_pool *pool, struct page **ref);
 /* Position of the first entry at or above the target, or (upper) above it. */
 unsigned page_lower_bound(const struct page *p, const struct page_target *t);
 unsigned page_upper_bound(const struct page *p, const struct page_target *t);
+/* Below, equal to or above 0 as the entry comes before the target, is it, or comes behind it. */
+int      page_compare(const struct page *p, unsigned pos, const struct page_target *t);
 
 /* Insert at `pos`; false, with the page unchanged, when the key does not share the prefix or the
  * page has no room. */

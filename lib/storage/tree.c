@@ -2,12 +2,7 @@
 
 #include "base/assert.h"
 
-/* The way from the root to a leaf, for changing it. */
-struct path {
-    struct page *page[TREE_DEPTH_MAX];
-    unsigned     pos[TREE_DEPTH_MAX];
-    unsigned     depth;
-};
+enum { LONG_RUN = 16 };
 
 void tree_init(struct tree *t, struct page_pool *pool)
 {
@@ -28,6 +23,7 @@ void tree_deinit(struct tree *t)
     buf_deinit(&t->separators[1]);
     buf_deinit(&t->least);
     t->root = NULL;
+    t->last.depth = 0;
     t->scratch_items = NULL;
 }
 
@@ -299,8 +295,9 @@ static size_t collect_with(struct tree *t, const struct page *p, unsigned pos,
 }
 
 /* Where to cut the items in two. Appending in order leaves the left page full, prepending the right
- * one, so that sequential loads fill pages; otherwise both get half of the bytes. */
-static size_t split_point(const struct page_item *items, size_t count, size_t inserted)
+ * one, so that sequential loads fill pages; otherwise both get half of the bytes. A run of keys
+ * leaves behind what follows it, and then appends. */
+static size_t split_point(const struct page_item *items, size_t count, size_t inserted, bool is_run)
 {
     size_t total = 0, half = 0, at = 0;
 
@@ -314,6 +311,8 @@ static size_t split_point(const struct page_item *items, size_t count, size_t in
         half += items[at].key.size + items[at].payload.size + PAGE_BODY_HEADER;
         at++;
     }
+    if (is_run && inserted >= at && page_size_for(items, inserted + 1) <= PAGE_SIZE_USUAL)
+        return inserted + 1;
     return MAX(at, 1);
 }
 
@@ -338,7 +337,7 @@ static struct page_item child_item(slice key, hlc_ts ts, struct page **child)
     return (struct page_item){.key = key, .ts = ts, .payload = slice_make(child, sizeof *child)};
 }
 
-static void set_page(struct tree *t, struct path *path, unsigned at, struct page *p)
+static void set_page(struct tree *t, struct tree_path *path, unsigned at, struct page *p)
 {
     if (at == 0)
         t->root = p;
@@ -348,7 +347,7 @@ static void set_page(struct tree *t, struct path *path, unsigned at, struct page
 }
 
 /* Replace the page at `at` by one made from the first `count` scratch items. */
-static void replace_page(struct tree *t, struct path *path, unsigned at, size_t count)
+static void replace_page(struct tree *t, struct tree_path *path, unsigned at, size_t count)
 {
     struct page *old = path->page[at];
 
@@ -358,8 +357,8 @@ static void replace_page(struct tree *t, struct path *path, unsigned at, size_t 
 
 /* The first separator of a page says nothing, until what stands left of it splits: from then on it
  * must be below the new separator. It becomes the least key of the child. */
-static void lower_first_separator(struct tree *t, struct path *path, unsigned at, hlc_ts least_ts,
-                                  const struct page_target *separator)
+static void lower_first_separator(struct tree *t, struct tree_path *path, unsigned at,
+                                  hlc_ts least_ts, const struct page_target *separator)
 {
     struct page *p = path->page[at], *child;
     size_t       count;
@@ -381,15 +380,15 @@ struct split {
 
 /* Split the first `count` scratch items, of which `inserted` is new, into two pages in place of the
  * one at `at`. Keys that go up are copied first: the parent's rebuild uses the scratch space. */
-static void split_page(struct tree *t, struct path *path, unsigned at, size_t count,
+static void split_page(struct tree *t, struct tree_path *path, unsigned at, size_t count,
                        size_t inserted, struct split *out)
 {
     struct page            *old = path->page[at];
     const struct page_item *items = t->scratch_items;
-    size_t                  cut = split_point(items, count, inserted);
-    struct buf             *key = &t->separators[at & 1];
-    struct page_item        separator;
-    struct page            *left;
+    size_t      cut = split_point(items, count, inserted, old->level == 0 && t->run >= LONG_RUN);
+    struct buf *key = &t->separators[at & 1];
+    struct page_item separator;
+    struct page     *left;
 
     left = page_build(t->pool, old->level, items, cut);
     out->right = page_build(t->pool, old->level, items + cut, count - cut);
@@ -426,8 +425,8 @@ static bool fits_one_page(const struct tree *t, unsigned level, size_t count)
            page_size_for(t->scratch_items, count) <= PAGE_SIZE_USUAL - PAGE_SIZE_USUAL / 16;
 }
 
-/* Insert at `pos` of the path's page `at`, splitting upwards as needed. */
-static void insert_at(struct tree *t, struct path *path, unsigned at, unsigned pos,
+/* Insert at `pos` of the path's page `at`, splitting upwards as needed. A split voids the path. */
+static void insert_at(struct tree *t, struct tree_path *path, unsigned at, unsigned pos,
                       struct page_item item)
 {
     struct split split;
@@ -440,6 +439,7 @@ static void insert_at(struct tree *t, struct path *path, unsigned at, unsigned p
             replace_page(t, path, at, count);
             return;
         }
+        path->depth = 0;
         split_page(t, path, at, count, pos, &split);
         if (at == 0) {
             grow_root(t, &split);
@@ -456,10 +456,12 @@ static void insert_at(struct tree *t, struct path *path, unsigned at, unsigned p
 /* ---- changing ---- */
 
 /* Find the leaf for the target, making every page on the way our own. The tree is not empty. */
-static void descend_to_change(struct tree *t, struct path *path, const struct page_target *target)
+static void descend_to_change(struct tree *t, struct tree_path *path,
+                              const struct page_target *target)
 {
     struct page *p = page_make_writable(t->pool, &t->root);
 
+    t->last.depth = 0;
     for (path->depth = 0;; path->depth++) {
         struct page *child, *own;
 
@@ -483,13 +485,32 @@ static bool is_at(const struct page *p, unsigned pos, const struct page_target *
     return pos < p->count && page_ts(p, pos) == target->ts && page_key_is(p, pos, target->key);
 }
 
+/* Move t->last to the next place of its leaf, if the target belongs there. */
+static bool step_from_last(struct tree *t, const struct page_target *target)
+{
+    struct tree_path *path = &t->last;
+    unsigned          leaf = path->depth - 1, at = leaf;
+
+    /* A snapshot shares the root, until a change copies it. */
+    if (path->depth == 0 || t->root->refs > 1 ||
+        page_compare(path->page[leaf], path->pos[leaf], target) >= 0)
+        return false;
+    while (at > 0 && path->pos[at] + 1 == path->page[at]->count)
+        at--;
+    if (path->pos[at] + 1 < path->page[at]->count &&
+        page_compare(path->page[at], path->pos[at] + 1, target) <= 0)
+        return false;
+    path->pos[leaf]++;
+    return true;
+}
+
 void tree_put(struct tree *t, slice key, hlc_ts ts, slice value, uint32_t flags)
 {
     struct page_target target = {.key = key, .ts = ts};
     struct page_blob  *blob = NULL;
     struct page_item   item = {
           .key = key, .ts = ts, .info = (uint32_t)value.size | flags, .payload = value};
-    struct path path;
+    struct tree_path *path = &t->last;
 
     ASSERT(value.size <= PAGE_SIZE_MASK);
     if (value.size > PAGE_INLINE_MAX) {
@@ -502,16 +523,21 @@ void tree_put(struct tree *t, slice key, hlc_ts ts, slice value, uint32_t flags)
         t->entries++;
         return;
     }
-    descend_to_change(t, &path, &target);
-    if (is_at(path.page[path.depth - 1], path.pos[path.depth - 1], &target)) {
-        struct page *leaf = path.page[path.depth - 1];
-        unsigned     pos = path.pos[path.depth - 1];
+    if (step_from_last(t, &target)) {
+        t->run++;
+    } else {
+        t->run = 0;
+        descend_to_change(t, path, &target);
+        if (is_at(path->page[path->depth - 1], path->pos[path->depth - 1], &target)) {
+            struct page *leaf = path->page[path->depth - 1];
+            unsigned     pos = path->pos[path->depth - 1];
 
-        page_release_blob_at(t->pool, leaf, pos);
-        page_remove(leaf, pos, pos + 1);
-        t->entries--;
+            page_release_blob_at(t->pool, leaf, pos);
+            page_remove(leaf, pos, pos + 1);
+            t->entries--;
+        }
     }
-    insert_at(t, &path, path.depth - 1, path.pos[path.depth - 1], item);
+    insert_at(t, path, path->depth - 1, path->pos[path->depth - 1], item);
     t->entries++;
 }
 
@@ -529,7 +555,7 @@ static void shrink_root(struct tree *t)
 
 /* Join the path's page `at`, which is nearly empty, with a neighbour when both fit in one with room
  * to spare. True: the parent lost an entry. */
-static bool merge_with_neighbour(struct tree *t, struct path *path, unsigned at)
+static bool merge_with_neighbour(struct tree *t, struct tree_path *path, unsigned at)
 {
     struct page *parent = path->page[at - 1];
     unsigned     left_pos = path->pos[at - 1] > 0 ? path->pos[at - 1] - 1 : 0;
@@ -572,7 +598,7 @@ static bool merge_with_neighbour(struct tree *t, struct path *path, unsigned at)
 
 /* After entries were taken out of the leaf at the end of the path: drop empty pages, join small
  * ones. */
-static void tidy(struct tree *t, struct path *path)
+static void tidy(struct tree *t, struct tree_path *path)
 {
     for (unsigned at = path->depth - 1;; at--) {
         struct page *p = path->page[at];
@@ -598,7 +624,7 @@ bool tree_remove(struct tree *t, slice key, hlc_ts ts)
 {
     struct page_target target = {.key = key, .ts = ts};
     const struct page *found;
-    struct path        path;
+    struct tree_path   path;
     struct page       *leaf;
     unsigned           pos;
 
@@ -623,8 +649,8 @@ void tree_remove_from(struct tree *t, slice key, hlc_ts ts)
     bool               goes_on = true;
 
     while (goes_on && tree_find(t->root, key, ts, &found, &pos) && page_key_is(found, pos, key)) {
-        struct path  path;
-        struct page *leaf;
+        struct tree_path path;
+        struct page     *leaf;
 
         descend_to_change(t, &path, &(struct page_target){.key = key, .ts = page_ts(found, pos)});
         leaf = path.page[path.depth - 1];
@@ -707,6 +733,7 @@ void tree_clear(struct tree *t, slice start, slice end)
         return;
     if (!tree_find(t->root, start, HLC_TS_MAX, &leaf, &pos))
         return;
+    t->last.depth = 0;
     clear_below(t, &t->root, start.size > 0 ? &low : NULL, end.size > 0 ? &high : NULL);
     shrink_root(t);
 }

@@ -16,6 +16,13 @@
 
 enum { TREE_DEPTH_MAX = 16 };
 
+/* The way from the root to a leaf, for changing it. */
+struct tree_path {
+    struct page *page[TREE_DEPTH_MAX];
+    unsigned     pos[TREE_DEPTH_MAX];
+    unsigned     depth;
+};
+
 struct tree {
     struct page_pool *pool;
     struct page      *root; /* NULL when empty */
@@ -25,6 +32,9 @@ struct tree {
     struct buf        scratch_keys;
     struct buf        separators[2]; /* of the level being split, and of the one before */
     struct buf        least;
+    /* To the entry that was put last: sorted batches need no search. depth 0: it is not known. */
+    struct tree_path  last;
+    unsigned          run; /* so many entries in a row went right behind the one before */
 };
 
 void tree_init(struct tree *t, struct page_pool *pool);
