@@ -11,6 +11,7 @@
 enum {
     RESULT_SCALE_MAX = 2 * NUMERIC_DISPLAY_SCALE_MAX, /* bound of exponents that exp() looks at */
     GUARD_BITS = 64,
+    SPLIT_FROM_BITS = 4096,         /* below, a series is added up term by term */
     POWER_EXACT_BITS_MAX = 1 << 20, /* above, integer powers go through logarithms */
 };
 
@@ -106,15 +107,8 @@ static void from_fixed(struct num *n, const mpz_t v, long bits, int scale)
     n->scale = scale;
 }
 
-/* A term may have a hundred thousand bits. */
-static void pause_in_series(struct arena *a, unsigned long term)
-{
-    if (term % 16 == 0)
-        mem_account_pause(arena_account(a));
-}
-
 /* out = 2 * artanh(p / q), 0 <= p < q: the series 2 * sum (p/q)^(2k+1) / (2k+1). */
-static void log_series(struct arena *a, mpz_t out, const mpz_t p, const mpz_t q, long bits)
+static void log_series(mpz_t out, const mpz_t p, const mpz_t q, long bits)
 {
     mpz_t term, square, part;
 
@@ -129,10 +123,114 @@ static void log_series(struct arena *a, mpz_t out, const mpz_t p, const mpz_t q,
         mpz_tdiv_q_2exp(term, term, (mp_bitcnt_t)bits);
         mpz_tdiv_q_ui(part, term, k);
         mpz_add(out, out, part);
-        pause_in_series(a, k / 2);
     }
     mpz_mul_2exp(out, out, 1);
     mpz_clears(term, square, part, NULL);
+}
+
+/* Terms [first, end) of the sum of x^k / (2k + 1), for x = above / below, divided by x^first. */
+struct terms {
+    mpz_t above, below; /* of x^(end - first) */
+    mpz_t odds;         /* the product of all 2k + 1 */
+    mpz_t sum;          /* times `below` and `odds` */
+};
+
+/* Binary splitting: the halves are joined as exact fractions, so most products are of small numbers.
+ * The caller clears *out. */
+static void split_terms(struct arena *a, struct terms *out, const mpz_t above, const mpz_t below,
+                        unsigned long first, unsigned long end)
+{
+    struct terms right;
+
+    if (end - first == 1) {
+        mpz_init_set(out->above, above);
+        mpz_init_set(out->below, below);
+        mpz_init_set_ui(out->odds, 2 * first + 1);
+        mpz_init_set(out->sum, below);
+        return;
+    }
+    split_terms(a, out, above, below, first, (first + end) / 2);
+    split_terms(a, &right, above, below, (first + end) / 2, end);
+    mpz_mul(out->sum, out->sum, right.below);
+    mpz_mul(out->sum, out->sum, right.odds);
+    mpz_mul(right.sum, right.sum, out->above);
+    mpz_addmul(out->sum, right.sum, out->odds);
+    mpz_mul(out->above, out->above, right.above);
+    mpz_mul(out->below, out->below, right.below);
+    mpz_mul(out->odds, out->odds, right.odds);
+    mpz_clears(right.above, right.below, right.odds, right.sum, NULL);
+    if (mpz_size(out->sum) > 64)
+        mem_account_pause(arena_account(a));
+}
+
+/* out += 2 * artanh(p / q), for 0 < |p / q| <= 1 / 2. Quick if p and q are short, or p / q is tiny. */
+static void add_split_series(struct arena *a, mpz_t out, const mpz_t p, const mpz_t q, long bits)
+{
+    long         p_bits, q_bits;
+    double       head = mpz_get_d_2exp(&q_bits, q) / fabs(mpz_get_d_2exp(&p_bits, p));
+    double       bits_per_term = 2 * ((double)(q_bits - p_bits) + log2(head));
+    struct terms t;
+    mpz_t        above, below;
+
+    mpz_inits(above, below, NULL);
+    mpz_mul(above, p, p);
+    mpz_mul(below, q, q);
+    split_terms(a, &t, above, below, 0, (unsigned long)((double)bits / bits_per_term) + 1);
+    mpz_mul(above, t.sum, p);
+    mpz_mul_2exp(above, above, (mp_bitcnt_t)bits + 1);
+    mpz_mul(below, t.below, t.odds);
+    mpz_mul(below, below, q);
+    mpz_tdiv_q(above, above, below);
+    mpz_add(out, out, above);
+    mpz_clears(above, below, t.above, t.below, t.odds, t.sum, NULL);
+}
+
+/* out = ln(m), 1/2 < m < 2; m is spent. Each round takes from m a factor (q + p) / (q - p), whose
+ * logarithm is 2 * artanh(p / q), and so doubles the digits that m shares with 1 (Brent and Zimmermann,
+ * Modern Computer Arithmetic, 4.9). */
+static void log_by_factors(struct arena *a, mpz_t out, mpz_t m, const mpz_t one, long bits)
+{
+    mpz_t p, q, sum;
+
+    mpz_inits(p, q, sum, NULL);
+    mpz_set_ui(out, 0);
+    for (long digits = 4; digits < 2 * bits; digits *= 2) {
+        mpz_set_ui(q, 0);
+        mpz_setbit(q, (mp_bitcnt_t)MIN(digits, bits));
+        mpz_add(sum, m, one);
+        mpz_sub(p, m, one);
+        mpz_mul(p, p, q);
+        mpz_tdiv_q(p, p, sum);
+        if (mpz_sgn(p) == 0)
+            continue;
+        add_split_series(a, out, p, q, bits);
+        mpz_sub(sum, q, p);
+        mpz_mul(m, m, sum);
+        mpz_add(sum, q, p);
+        mpz_tdiv_q(m, m, sum);
+    }
+    mpz_clears(p, q, sum, NULL);
+}
+
+/* The same for few bits: eight square roots bring m near 1. */
+static void log_by_roots(mpz_t out, mpz_t m, const mpz_t one, long bits)
+{
+    enum { ROOTS = 8 };
+    mpz_t sum;
+    bool  is_negative;
+
+    mpz_init(sum);
+    for (int i = 0; i < ROOTS; i++) {
+        mpz_mul_2exp(m, m, (mp_bitcnt_t)bits);
+        mpz_sqrt(m, m);
+    }
+    mpz_add(sum, m, one);
+    mpz_sub(m, m, one);
+    is_negative = mpz_sgn(m) < 0; /* the series wants a non-negative argument; artanh is odd */
+    mpz_abs(m, m);
+    log_series(out, m, sum, bits);
+    mpz_mul_si(out, out, is_negative ? -(1 << ROOTS) : 1 << ROOTS);
+    mpz_clear(sum);
 }
 
 /* 2 * artanh(1 / 3). Dividing each term by 9 is far cheaper than log_series()'s multiplication. */
@@ -141,6 +239,14 @@ static void log_of_2(struct arena *a, mpz_t out, long bits)
     mpz_t term, part;
 
     mpz_inits(term, part, NULL);
+    if (bits >= SPLIT_FROM_BITS) {
+        mpz_set_ui(out, 0);
+        mpz_set_ui(term, 1);
+        mpz_set_ui(part, 3);
+        add_split_series(a, out, term, part, bits);
+        mpz_clears(term, part, NULL);
+        return;
+    }
     mpz_setbit(term, (mp_bitcnt_t)bits + 1);
     mpz_tdiv_q_ui(term, term, 3);
     mpz_set(out, term);
@@ -148,15 +254,13 @@ static void log_of_2(struct arena *a, mpz_t out, long bits)
         mpz_tdiv_q_ui(term, term, 9);
         mpz_tdiv_q_ui(part, term, k);
         mpz_add(out, out, part);
-        pause_in_series(a, k / 2);
     }
     mpz_clears(term, part, NULL);
 }
 
-/* out = ln(n), n > 0. n = m * 2^k with m near 1; eight square roots bring m nearer still. */
+/* out = ln(n), n > 0. n = m * 2^k with 1/2 < m < 2. */
 static void log_fixed(struct arena *a, mpz_t out, const struct num *n, long bits)
 {
-    enum { ROOTS = 8 };
     mpz_t m, power, one, sum;
     long  k;
 
@@ -170,22 +274,12 @@ static void log_fixed(struct arena *a, mpz_t out, const struct num *n, long bits
     mpz_tdiv_q(m, m, power);
     mpz_set_ui(one, 1);
     mpz_mul_2exp(one, one, (mp_bitcnt_t)bits);
-    for (int i = 0; i < ROOTS; i++) {
-        mpz_mul_2exp(m, m, (mp_bitcnt_t)bits);
-        mpz_sqrt(m, m);
-    }
-    mpz_add(sum, m, one);
-    mpz_sub(m, m, one);
-    /* The series wants a non-negative argument; artanh is odd. */
-    if (mpz_sgn(m) >= 0) {
-        log_series(a, out, m, sum, bits);
-    } else {
-        mpz_neg(m, m);
-        log_series(a, out, m, sum, bits);
-        mpz_neg(out, out);
-    }
-    mpz_mul_2exp(out, out, ROOTS);
-    log_of_2(a, sum, bits);
+    if (bits < SPLIT_FROM_BITS)
+        log_by_roots(out, m, one, bits);
+    else
+        log_by_factors(a, out, m, one, bits);
+    if (k != 0)
+        log_of_2(a, sum, bits);
     mpz_mul_si(sum, sum, k);
     mpz_add(out, out, sum);
     mpz_clears(m, power, one, sum, NULL);
@@ -210,7 +304,8 @@ static void exp_fixed(struct arena *a, mpz_t out, const mpz_t x, long bits)
         mpz_tdiv_q_2exp(term, term, (mp_bitcnt_t)bits);
         mpz_tdiv_q_ui(term, term, i);
         mpz_add(out, out, term);
-        pause_in_series(a, i);
+        if (i % 16 == 0) /* a term may have a hundred thousand bits */
+            mem_account_pause(arena_account(a));
     }
     for (int i = 0; i < HALVINGS; i++) {
         mpz_mul(out, out, out);
@@ -374,7 +469,7 @@ status numeric_log(struct arena *a, slice base, slice x, slice *out)
 {
     struct num b SCOPED(num), n SCOPED(num);
     int   scale, weight_b, weight_n;
-    long  bits;
+    long  bits, base_bits;
     bool  done;
     mpz_t v, w;
 
@@ -386,15 +481,17 @@ status numeric_log(struct arena *a, slice base, slice x, slice *out)
     weight_b = log_weight(&b);
     weight_n = log_weight(&n);
     scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - (weight_n - weight_b), MAX(b.scale, n.scale));
-    bits = bits_for(scale + 2 * labs(weight_b) + labs(weight_n) + 32);
+    /* Only the divisor needs further bits for its leading zeros. */
+    bits = bits_for(scale + labs(weight_b) + labs(weight_n) + 32);
+    base_bits = bits + bits_for(labs(weight_b));
     mpz_inits(v, w, NULL);
     log_fixed(a, v, &n, bits);
-    log_fixed(a, w, &b, bits);
+    log_fixed(a, w, &b, base_bits);
     if (mpz_sgn(w) == 0) {
         mpz_clears(v, w, NULL);
         return status_new(ST_DIVISION_BY_ZERO, "division by zero");
     }
-    mpz_mul_2exp(v, v, (mp_bitcnt_t)bits);
+    mpz_mul_2exp(v, v, (mp_bitcnt_t)base_bits);
     mpz_tdiv_q(v, v, w);
     from_fixed(&n, v, bits, scale);
     mpz_clears(v, w, NULL);
