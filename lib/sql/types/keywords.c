@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/compiler.h"
+#include "sql/types/quote.h"
 
 #define X(word, category, is_bare_label) {#word, CATEGORY_##category, is_bare_label},
 enum { CATEGORY_U = 'U', CATEGORY_C = 'C', CATEGORY_T = 'T', CATEGORY_R = 'R' };
@@ -136,7 +137,7 @@ bool sql_is_keyword(slice word)
 
 /* ---- quoting ---- */
 
-static bool is_plain_name(slice name)
+static bool is_plain_name(struct mem_account *account, slice name)
 {
     for (size_t i = 0; i < name.size; i++) {
         char c = name.data[i];
@@ -144,21 +145,18 @@ static bool is_plain_name(slice name)
 
         if (!letter && (!digit || i == 0))
             return false;
+        mem_account_step(account, i);
     }
     return name.size > 0 && !sql_is_keyword(name);
 }
 
 void reg_quote_identifier(slice name, struct buf *out)
 {
-    if (is_plain_name(name)) {
+    if (is_plain_name(out->account, name)) {
         buf_append_slice(out, name);
         return;
     }
     buf_put_u8(out, '"');
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] == '"')
-            buf_put_u8(out, '"');
-        buf_put_u8(out, (uint8_t)name.data[i]);
-    }
+    quote_doubling(name, '"', '"', out);
     buf_put_u8(out, '"');
 }

@@ -10,6 +10,23 @@ static status take_turn(struct sql_context *c, size_t at)
     return at % TURN_BYTES == 0 && c != NULL ? sql_turn(c) : STATUS_OK;
 }
 
+void quote_doubling(slice text, char one, char other, struct buf *out)
+{
+    for (size_t done = 0, at = 0; done < text.size; done = at) {
+        size_t end = MIN(text.size, done + TURN_BYTES);
+
+        while (at < end && text.data[at] != one && text.data[at] != other)
+            at++;
+        buf_append(out, text.data + done, at - done);
+        if (at < end) {
+            buf_put_u8(out, (uint8_t)text.data[at]);
+            buf_put_u8(out, (uint8_t)text.data[at++]);
+        }
+        if (at / TURN_BYTES != done / TURN_BYTES)
+            mem_account_pause(out->account);
+    }
+}
+
 status quote_part(struct sql_context *c, const struct quoting *q, slice text, struct buf *out)
 {
     bool quotes = text.size == 0 || (q->quotes_null && ascii_eq_any_case(text, "null"));

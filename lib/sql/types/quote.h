@@ -16,4 +16,7 @@ struct quoting {
 status MAY_YIELD quote_part(struct sql_context *c, const struct quoting *q, slice text,
                             struct buf *out) MUST_CHECK;
 
+/* Append `text`, with each of the two characters twice. It pauses with the buffer's account. */
+void MAY_YIELD quote_doubling(slice text, char one, char other, struct buf *out);
+
 #endif

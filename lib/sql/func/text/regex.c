@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/types/fill.h"
 
 _Static_assert(REGEX_UNSET == PCRE2_UNSET, "spans are copied as they are");
 
@@ -58,14 +59,20 @@ static void arena_no_free(void *p, void *arena)
     (void)p, (void)arena;
 }
 
-static void *heap_malloc(size_t size, void *heap)
+/* PCRE2 doubles its stack of choices, and copies it without a callout. Most of that time would go into
+ * first touches of pages, so they are made here, with pauses. */
+static void *heap_malloc(size_t size, void *arena)
 {
-    return heap_alloc(heap, size);
+    void *p = heap_alloc(arena_heap(arena), size);
+
+    if (p != NULL && size > MEM_PIECE)
+        fill_in_turns(arena, p, 0, size);
+    return p;
 }
 
-static void heap_release(void *p, void *heap)
+static void heap_release(void *p, void *arena)
 {
-    (void)heap;
+    (void)arena;
     heap_free(p);
 }
 
@@ -363,7 +370,7 @@ status regex_search(struct regex *r, struct fn_call *call, slice text, size_t fr
                     struct regex_span *spans)
 {
     pcre2_general_context *memory =
-        pcre2_general_context_create(heap_malloc, heap_release, arena_heap(call->arena));
+        pcre2_general_context_create(heap_malloc, heap_release, call->arena);
     struct search s = {.r = r, .call = call, .text = text.data != NULL ? text : SLICE_LIT("")};
     status        st = STATUS_OOM;
 

@@ -2,6 +2,7 @@
  * characters of UTF-8. */
 #include "sql/func/text/text.h"
 
+#include "base/find.h"
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/types/numeric.h"
@@ -327,14 +328,7 @@ bool text_find(struct fn_call *call, slice s, slice what, size_t from, size_t *a
         *at = from;
         return true;
     }
-    for (size_t step = MAX(what.size, (size_t)MEM_PIECE);; from += step) {
-        size_t size = MIN(s.size - from, step + what.size);
-
-        found = memmem(s.data + from, size, what.data, what.size);
-        if (found != NULL || size == s.size - from)
-            break;
-        mem_account_pause(arena_account(call->arena));
-    }
+    found = find_in_turns(arena_account(call->arena), slice_from(s, from), what);
     if (found != NULL)
         *at = (size_t)(found - s.data);
     return found != NULL;

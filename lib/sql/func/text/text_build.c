@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "sql/types/array.h"
 #include "sql/types/keywords.h"
+#include "sql/types/quote.h"
 
 /* ---- quoting ---- */
 
@@ -13,11 +14,7 @@ void text_quote_literal(slice s, struct buf *out)
     if (s.size > 0 && memchr(s.data, '\\', s.size) != NULL)
         buf_append_cstr(out, "E");
     buf_put_u8(out, '\'');
-    for (size_t i = 0; i < s.size; i++) {
-        if (s.data[i] == '\'' || s.data[i] == '\\')
-            buf_put_u8(out, (uint8_t)s.data[i]);
-        buf_put_u8(out, (uint8_t)s.data[i]);
-    }
+    quote_doubling(s, '\'', '\\', out);
     buf_put_u8(out, '\'');
 }
 
@@ -277,7 +274,7 @@ static status append_value(struct fn_call *call, const struct values *v, size_t 
         text_quote_literal(s, &text);
     else
         buf_append_slice(&text, s);
-    length = utf8_length(buf_slice(&text));
+    length = d->width != 0 ? utf8_length(buf_slice(&text)) : 0;
     if ((size_t)d->width > TEXT_SIZE_MAX)
         return text_too_long();
     for (size_t n = length; !d->left && n < (size_t)d->width; n++)

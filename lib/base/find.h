@@ -1,0 +1,12 @@
+/* lib/base/find.h: memmem() for texts and patterns of megabytes. */
+#ifndef LINERA_BASE_FIND_H
+#define LINERA_BASE_FIND_H
+
+#include "base/account.h"
+#include "base/slice.h"
+
+/* The first place of `what`, which is not empty, in `text`; NULL: none. It takes linear time, and
+ * pauses. */
+const char *MAY_YIELD find_in_turns(struct mem_account *account, slice text, slice what);
+
+#endif
