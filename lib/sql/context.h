@@ -48,7 +48,9 @@ struct sql_settings {
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
     bool     no_hashjoin, no_mergejoin, no_nestloop; /* enable_... = off */
     bool     no_seqscan, no_indexscan, no_bitmapscan;
-    bool     no_rewrites;        /* linera.enable_rewrites = off */
+    bool     no_rewrites;                                     /* linera.enable_rewrites = off */
+    bool     no_bulk_deletes, no_large_pieces, no_list_walks; /* the same for linera.enable_... */
+    bool     no_regex_search, no_term_statistics;
     bool     skips_foreign_keys; /* session_replication_role = replica */
     uint64_t generation;         /* grows when a plan made before may mean something else */
 };

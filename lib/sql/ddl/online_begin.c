@@ -137,6 +137,7 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
         t->log_key_id = t->next_key_id++;
     TRY_RETURN(catalog_put_table(d->v, t));
     change->must_list_writers = true;
+    change->has_small_pieces = d->c->settings.no_large_pieces;
     change->has_tiny_pieces = d->hooks->tiny_jobs;
     j->checkpoint = pb_bytes(message_pack(&change->base, d->a));
     j->phase = arena_strdup(d->a, "initializing");

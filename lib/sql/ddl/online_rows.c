@@ -110,7 +110,7 @@ static status choose_piece_size(const struct online *o, size_t *size)
     }
     TRY_RETURN(give_way_to_writers(o));
     *size = o->step->gives_way ? POLITE_PIECE_SIZE : LOGGED_PIECE_SIZE;
-    if (o->step->gives_way || !o->step->is_quiet)
+    if (o->step->gives_way || !o->step->is_quiet || o->change->has_small_pieces)
         return STATUS_OK;
     TRY_RETURN(count_keys(o, o->table->log_key_id, 1, &logged));
     if (logged == 0)

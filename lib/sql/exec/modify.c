@@ -796,7 +796,8 @@ static status adapt_to_size(struct modify_op *o)
     enum { GATHER_FROM = 1024, BULK_FROM = 32768 };
     bool bypasses_log;
 
-    if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large)
+    if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
+        o->op.x->c->settings.no_bulk_deletes)
         return STATUS_OK;
     if (!o->has_rivals)
         table_gather_removals(write_target_table(o->target));

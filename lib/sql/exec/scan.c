@@ -163,7 +163,8 @@ static void begin_walk(struct scan_op *o, struct key_spans *spans)
 
 static bool is_worth_a_walk(struct scan_op *o, const struct key_spans *spans)
 {
-    return spans->count > COMBINATIONS_MAX && spans->count > 2 * (double)spans->value_count &&
+    return spans->count > COMBINATIONS_MAX && !o->op.x->c->settings.no_list_walks &&
+           spans->count > 2 * (double)spans->value_count &&
            (spans->count > FAR_COMBINATIONS_MAX || !table_is_far(o->table));
 }
 

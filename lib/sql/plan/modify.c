@@ -322,7 +322,8 @@ static void want_indexed_columns(struct level *lv, struct plan_modify *m,
 
     if (m->kind != QUERY_DELETE || lv->q->returning_count > 0 || input->kind != PLAN_SCAN ||
         input->scan.table != table || input->scan.index != input->scan.layout->indexes ||
-        input->scan.unique_point || m->layout->index_count == 1)
+        input->scan.unique_point || m->layout->index_count == 1 ||
+        lv->p->c->settings.no_bulk_deletes)
         return;
     m->indexed_columns = ARENA_ARRAY(lv->p->a, int16_t, m->layout->column_count);
     for (int16_t column = 1; (size_t)column <= m->layout->column_count; column++) {

@@ -371,6 +371,11 @@ static bool match_point(struct level *lv, const struct rel *r, const struct inde
 
 /* ---- inverted indexes ---- */
 
+static bool is_regex_match(const char *name)
+{
+    return strcmp(name, "~") == 0 || strcmp(name, "~*") == 0;
+}
+
 /* `part op value` in either writing, for an operator that the part's terms serve. */
 static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
                            struct expr *e, uint64_t outer_rels, struct part_bound *b)
@@ -381,6 +386,9 @@ static bool match_operator(struct level *lv, const struct rel *r, const struct l
     if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.arg_count != 2 ||
         (p->terms == TERMS_SCALAR &&
          !comparison_with_part(lv, r, p, e, outer_rels, &order, &value)))
+        return false;
+    if (p->terms == TERMS_TRIGRAM && lv->p->c->settings.no_regex_search &&
+        is_regex_match(e->call.op->name))
         return false;
     for (int side = 0; side < 2; side++) {
         b->operator_name = terms_operator(p->terms, e->call.op->name, side == 1);

@@ -250,7 +250,8 @@ struct search_estimate estimate_search(struct level *lv, const struct rel *r,
     datum                value;
     bool                 null, varies;
 
-    if (statistics_of(r->stats, ix) == NULL || expr_rels(lv, g.value) != 0)
+    if (lv->p->c->settings.no_term_statistics || statistics_of(r->stats, ix) == NULL ||
+        expr_rels(lv, g.value) != 0)
         return estimate_blindly(r->raw_rows);
     for (k = lv->p->searches; k != NULL; k = k->next, count++)
         if (k->what.index == ix && k->what.column == g.column &&

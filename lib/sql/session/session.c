@@ -575,6 +575,16 @@ static bool *avoided_by(struct sql_settings *o, enum setting_id id)
         return &o->no_indexscan;
     case SETTING_ENABLE_BITMAPSCAN:
         return &o->no_bitmapscan;
+    case SETTING_ENABLE_BULK_DELETES:
+        return &o->no_bulk_deletes;
+    case SETTING_ENABLE_LARGE_PIECES:
+        return &o->no_large_pieces;
+    case SETTING_ENABLE_LIST_WALKS:
+        return &o->no_list_walks;
+    case SETTING_ENABLE_REGEX_SEARCH:
+        return &o->no_regex_search;
+    case SETTING_ENABLE_TERM_STATISTICS:
+        return &o->no_term_statistics;
     default:
         return NULL;
     }

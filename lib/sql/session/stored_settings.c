@@ -107,7 +107,12 @@ static bool waits_for_third_version(enum setting_id id, const char *canonical)
         return strcmp(canonical, "on") != 0;
     case SETTING_SHIPPING:
         return strcmp(canonical, "eager") == 0;
+    case SETTING_ENABLE_BULK_DELETES:
+    case SETTING_ENABLE_LARGE_PIECES:
+    case SETTING_ENABLE_LIST_WALKS:
+    case SETTING_ENABLE_REGEX_SEARCH:
     case SETTING_ENABLE_REWRITES:
+    case SETTING_ENABLE_TERM_STATISTICS:
     case SETTING_RETRY_TIMEOUT:
     case SETTING_TRANSACTION_TIMEOUT:
         return true;
